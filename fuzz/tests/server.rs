@@ -23,7 +23,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
     .unwrap();
 
     // The first server would look correct, and the second one would look like it has a bug.
-    for action in ["alarm", "alarm_and_abort"] {
+    for action in ["swapon", "swapon_and_abort"] {
         let cluster = format!("command = ['{{here}}/a.out', 'restart', '{action}']");
         fs::write(folder.path().join("cluster.toml"), cluster).unwrap();
 
@@ -37,7 +37,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
         ] {
             let output = Command::new(env!("CARGO_BIN_EXE_server"))
                 .args(command.split(' '))
-                .args(["--cluster=cluster.toml", "--allow-incomplete-sandbox"])
+                .arg("--cluster=cluster.toml")
                 .current_dir(&folder)
                 .output()
                 .unwrap();
@@ -45,7 +45,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
             let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
             assert_eq!(output.status.code(), Some(2), "{command}: {text}");
             assert!(
-                text.contains("does not control: \"alarm\""),
+                text.contains("does not control: \"swapon\""),
                 "{command}: {text}"
             );
             assert!(

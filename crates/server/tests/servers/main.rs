@@ -1,15 +1,26 @@
-//! Runs small servers in C under schedules.
+//! Runs small servers under schedules. Their sources are in `tests/programs`.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
-mod sandbox;
+mod cases;
+mod cluster_files;
+mod disks;
+mod escapes;
+mod leftovers;
+mod limits;
+mod mistakes;
+mod network;
+mod processes;
+mod python;
 mod schedules;
 mod snapshots;
 
 use std::fs;
+use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::schedule::Schedule;
@@ -19,14 +30,14 @@ use tempfile::TempDir;
 
 /// A folder with programs and the file `cluster.toml`.
 struct Setup {
-    folder: TempDir,
+    folder: Arc<TempDir>,
     options: Options,
 }
 
 impl Setup {
     fn new() -> Setup {
         let mut setup = Setup {
-            folder: tempfile::tempdir().unwrap(),
+            folder: Arc::new(tempfile::tempdir().unwrap()),
             options: Server.defaults(),
         };
         setup.set_option("cluster", setup.path("cluster.toml").to_str().unwrap());
@@ -45,26 +56,54 @@ impl Setup {
         fs::write(self.path(name), contents).unwrap();
     }
 
-    /// Compiles `tests/NAME.c` to the file `NAME`.
+    /// Compiles `programs/NAME.c` to the file `NAME`.
     fn compile(&self, name: &str, flags: &[&str]) {
-        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/{name}.c"));
         let status = Command::new("cc")
             .args(flags)
-            .arg(source)
+            .arg(program(&format!("{name}.c")))
             .arg("-o")
             .arg(self.path(name))
             .status();
         assert!(status.unwrap().success());
     }
 
-    fn start(&self) -> Box<dyn System> {
-        Server.system(&self.options).unwrap()
+    fn start(&self) -> Running {
+        let system = Server.system(&self.options);
+        Running {
+            system: system.unwrap_or_else(|error| panic!("{error}")),
+            _folder: self.folder.clone(),
+        }
     }
 
     fn start_error(&self) -> String {
         let error = Server.system(&self.options).err();
         error.expect("the servers must not start").to_string()
     }
+}
+
+/// Servers that have started. They keep the folder of their setup, because a restart reads it.
+struct Running {
+    system: Box<dyn System>,
+    _folder: Arc<TempDir>,
+}
+
+impl Deref for Running {
+    type Target = dyn System;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.system
+    }
+}
+
+impl DerefMut for Running {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut *self.system
+    }
+}
+
+/// Returns the path of a file in `tests/programs`.
+fn program(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/programs/{name}"))
 }
 
 /// Applies a schedule and returns its events.
@@ -78,6 +117,21 @@ fn events(system: &mut dyn System, schedule: &str) -> Vec<String> {
         assert_ne!(applied, Applied::Skipped, "{choice}: {error:?} {failure:?}");
     }
     trace.iter().map(ToString::to_string).collect()
+}
+
+/// Applies a schedule that must not fail. Returns the output of the nodes, such as `n1: hello`.
+#[track_caller]
+fn output(system: &mut dyn System, schedule: &str) -> Vec<String> {
+    system.watch_messages(true);
+    events(system, schedule);
+
+    assert_eq!(system.setup_error(), None, "{schedule}");
+    if let Err(failure) = system.check() {
+        panic!("{schedule}\n{failure}");
+    }
+
+    let lines = system.take_output().into_iter();
+    lines.map(|(id, line)| format!("{id}: {line}")).collect()
 }
 
 #[track_caller]

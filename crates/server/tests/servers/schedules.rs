@@ -259,10 +259,6 @@ fn the_default_spec_has_the_nodes_of_the_cluster_file() {
 #[test]
 fn errors_of_a_cluster_file_name_the_file_or_the_program() {
     let setup = Setup::new();
-    // The user's `python3` may be a script of a version manager.
-    let datagrams = "environment.PATH = '/usr/bin'\n\
-                     command = ['python3', '-c', 'import socket as s; \
-                     s.socket(s.AF_INET, s.SOCK_DGRAM).bind((\"127.0.0.1\", 9))']";
 
     for (lines, expected) in [
         (
@@ -280,8 +276,7 @@ fn errors_of_a_cluster_file_name_the_file_or_the_program() {
             "command = ['x']\nstart = ['n4 GET']",
             "the cluster has 3 nodes",
         ),
-        ("command = ['x']\nprobes = ['none']", "could not preload"),
-        (datagrams, "modelfuzz does not control: \"datagrams\""),
+        ("command = ['true']\nprobes = ['none']", "could not preload"),
     ] {
         setup.write("cluster.toml", lines);
         assert_contains(&setup.start_error(), expected);

@@ -1,15 +1,12 @@
 //! Tests executions that continue from a snapshot.
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::thread::sleep;
-use std::time::Duration;
 
 use modelfuzz_testkit::check_snapshots;
 
+use crate::python::python;
 use crate::schedules::{register, store, write_spec};
-use crate::{Setup, assert_contains, events};
+use crate::{assert_contains, events};
 
 /// A prefix that is long enough for a snapshot.
 const PREFIX: &str = "write n1 2\ntick n1\ncrash n2 keep\nrestart n2";
@@ -56,103 +53,72 @@ fn a_server_can_end_in_each_tail() {
 }
 
 #[test]
-fn there_is_no_snapshot_if_a_copy_could_differ() {
-    let setup = Setup::new();
-    setup.compile("use_file", &[]);
+fn a_snapshot_keeps_locked_mapped_and_removed_files() {
+    // The digest of an execution contains all bytes that the server prints.
+    let code = "
+        import fcntl, mmap
 
-    for action in [
-        "open",
-        "remove",
-        "link",
-        "lock",
-        "map",
-        "protect",
-        "set_time",
-        "read_outside",
-    ] {
-        let cluster = format!("command = ['{{here}}/use_file', '{action}']\nnodes = 1");
-        setup.write("cluster.toml", cluster);
-        let mut system = setup.start();
+        def open_file(name):
+            return os.open(name, os.O_RDWR | os.O_CREAT)
 
-        events(&mut *system, "crash n1 keep\nrestart n1\ntimeout n1");
-        assert_eq!(system.save_snapshot(), action == "open", "{action}");
+        locked, mapped, removed = map(open_file, ['locked', 'mapped', 'removed'])
+        os.remove('removed')
+        os.ftruncate(mapped, 1)
+        memory = mmap.mmap(mapped, 1)
+        outside = os.open('/here/letters', os.O_RDONLY)
 
-        system.apply("timeout n1".parse().unwrap(), &mut Vec::new());
-        assert_eq!(system.check(), Ok(()), "{action}");
-        assert_eq!(system.setup_error(), None, "{action}");
-    }
-}
+        def write():
+            memory[0] += 1
+            os.write(removed, b'a')
+            fcntl.flock(locked, fcntl.LOCK_EX if memory[0] % 2 else fcntl.LOCK_UN)
+            if memory[0] % 3 == 0:
+                memory.flush()
+            read()
 
-#[test]
-fn snapshots_leave_no_processes_or_folders() {
-    let setup = register("");
-    let program = setup.path("register").canonicalize().unwrap();
+        def read():
+            print(os.pread(mapped, 1, 0), os.pread(removed, 99, 0), os.read(outside, 1))
+            with open('locked') as file:
+                try:
+                    fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                except BlockingIOError:
+                    print('locked')";
+    let setup = python(1, "", code);
+    setup.write("letters", "abcdefghijklmnopqrstuvwxyz");
     let mut system = setup.start();
 
-    events(&mut *system, PREFIX);
+    events(&mut *system, "write n1 3");
     assert!(system.save_snapshot());
-    system.restore_snapshot();
-    // Each node has a process for restarts, for resets, for the snapshot and for the execution.
-    await_processes(&program, 3 * 4);
-
-    events(&mut *system, PREFIX);
-    let processes = await_processes(&program, 3 * 3);
-    let root = processes[0].join("cwd/../..").canonicalize().unwrap();
-
-    // Another test may reuse the name of the folder, but not the name of this file.
-    let marker = root.join("marker");
-    fs::write(&marker, "").unwrap();
-    assert!(system.save_snapshot());
-    drop(system);
-    await_processes(&program, 0);
-    assert!(!marker.exists());
-}
-
-/// Waits until `count` processes run a program. Returns their folders in `/proc`.
-#[track_caller]
-fn await_processes(program: &Path, count: usize) -> Vec<PathBuf> {
-    let mut processes = Vec::new();
-    for _ in 0..1000 {
-        processes = fs::read_dir("/proc")
-            .unwrap()
-            .map(|entry| entry.unwrap().path())
-            .filter(|process| fs::read_link(process.join("exe")).is_ok_and(|exe| exe == program))
-            .collect();
-        if processes.len() == count {
-            return processes;
+    for _ in 0..2 {
+        system.watch_messages(true);
+        for choice in ["read n1", "write n1"] {
+            system.apply(choice.parse().unwrap(), &mut Vec::new());
         }
-        sleep(Duration::from_millis(10));
+
+        let lines = system.take_output().into_iter().map(|(_, line)| line);
+        assert_eq!(
+            lines.collect::<Vec<_>>(),
+            [r"b'\x03' b'aaa' b'd'", "locked", r"b'\x04' b'aaaa' b'e'"]
+        );
+        system.restore_snapshot();
     }
-    panic!("expected {count} processes: {processes:?}");
+
+    check_snapshots(&mut *system, 0..6);
 }
 
 #[test]
-fn the_copies_of_a_snapshot_are_not_left_to_the_first_process() {
-    let setup = register("");
-    let program = setup.path("register").canonicalize().unwrap();
-    let mut system = setup.start();
+fn there_is_no_snapshot_while_a_child_runs() {
+    let code = "
+        import time
 
-    events(&mut *system, PREFIX);
-    let before = await_processes(&program, 3 * 3);
+        def write():
+            if os.fork() == 0:
+                time.sleep(1)
+                os._exit(0)";
+    let mut system = python(1, "", code).start();
+
+    events(&mut *system, "write n1\ntick n1 1");
+    assert!(!system.save_snapshot());
+
+    events(&mut *system, "write n1\ntick n1 3");
     assert!(system.save_snapshot());
-    let after = await_processes(&program, 3 * 4);
-    let copy = after.iter().find(|one| !before.contains(one)).unwrap();
-
-    // The process of the snapshot ends before its copy.
-    let snapshot = parent_id(copy);
-    let kill = Command::new("sh")
-        .args(["-c", &format!("kill -9 {snapshot}")])
-        .status();
-    assert!(kill.unwrap().success());
-    while parent_id(copy) == snapshot {
-        sleep(Duration::from_millis(10));
-    }
-
-    assert!(before.contains(&Path::new("/proc").join(parent_id(copy))));
-}
-
-fn parent_id(process: &Path) -> String {
-    let status = fs::read_to_string(process.join("status")).unwrap();
-    let id = status.lines().find_map(|line| line.strip_prefix("PPid:"));
-    id.unwrap().trim().to_owned()
 }

@@ -39,13 +39,6 @@ static void copy(const char *port, long value) {
 }
 
 int main(int count, char **arguments) {
-    /* At the start, no other node listens. A server must survive this. */
-    struct sockaddr_in last = address(arguments[count - 1]);
-    int link = socket(AF_INET, SOCK_STREAM, 0);
-    if (connect(link, (struct sockaddr *)&last, sizeof last) != 0)
-        perror("connect");
-    close(link);
-
     long value = 0;
     FILE *old = fopen("value", "r");
     if (old && fscanf(old, "%ld", &value) != 1)

@@ -1,0 +1,136 @@
+//! Tests the keys `files`, `setup`, `upgrade` and `client`.
+
+use std::fs;
+
+use crate::python::{command, python};
+use crate::{assert_contains, events, output};
+
+#[test]
+fn files_can_be_folders_and_binary_files() {
+    let code = "
+        def read():
+            with open('data/inner/binary', 'rb') as file:
+                print(contents('data/text'), file.read(), os.listdir('data/empty'))";
+    let setup = python(2, "files.data = 'template'", code);
+    fs::create_dir_all(setup.path("template/inner")).unwrap();
+    fs::create_dir_all(setup.path("template/empty")).unwrap();
+    setup.write("template/text", "{node}");
+    setup.write("template/inner/binary", b"\xff\0{node}");
+
+    // The first files survive a loss of power.
+    assert_eq!(
+        output(&mut *setup.start(), "crash n2 lose\nrestart n2\nread n2"),
+        [r"n2: n2 b'\xff\x00{node}' []"]
+    );
+}
+
+#[test]
+fn a_restart_sees_a_configuration_that_the_server_has_changed() {
+    let code = "
+        configuration = contents('server.conf')
+
+        def write():
+            append('server.conf', ' changed')
+
+        def read():
+            print(configuration)";
+    let setup = python(1, "files.'server.conf' = 'template'", code);
+    setup.write("template", "original");
+    let mut system = setup.start();
+
+    for (crash, expected) in [("keep", "n1: original changed"), ("lose", "n1: original")] {
+        let schedule = format!("write n1\ncrash n1 {crash}\nrestart n1\nread n1");
+        assert_eq!(output(&mut *system, &schedule), [expected]);
+    }
+}
+
+#[test]
+fn setup_prepares_the_folder_of_each_node_once() {
+    let lines = "files.name = 'template'\nsetup = ['sh', '-c', 'cat name >>id; rm name']";
+    let setup = python(2, lines, "read = print_files");
+    setup.write("template", "{node}");
+
+    let schedule = "read n1\ncrash n2 lose\nrestart n2\nread n2";
+    assert_eq!(
+        output(&mut *setup.start(), schedule),
+        ["n1: [id=n1]", "n2: [id=n2]"]
+    );
+}
+
+#[test]
+fn a_setup_that_fails_is_an_error_with_its_output() {
+    let lines = "setup = ['sh', '-c', 'echo no space for data >&2; exit 3']";
+    let error = python(1, lines, "").start_error();
+
+    for part in ["setup", "code 3", "no space for data"] {
+        assert_contains(&error, part);
+    }
+}
+
+#[test]
+fn a_node_keeps_its_files_and_its_new_command_after_an_upgrade() {
+    let version =
+        |name| format!("def write(): append('log', '{name}')\ndef read(): print(contents('log'))");
+    let lines = format!("upgrade = {}", command("new.py"));
+    let setup = python(2, &lines, &version("old,"));
+    setup.write("new.py", version("new,"));
+    let mut system = setup.start();
+
+    let schedule = "write n1\ncrash n1 keep\nupgrade n1\nwrite n1\n\
+                    crash n1 keep\nrestart n1\nwrite n1\nread n1\n\
+                    crash n2 keep\nrestart n2\nwrite n2\nread n2";
+    // The second execution must start with the old version again.
+    for _ in 0..2 {
+        assert_eq!(
+            output(&mut *system, schedule),
+            ["n1: old,new,new,", "n2: old,"]
+        );
+    }
+}
+
+/// A client that passes requests to `serve.py`. It refuses the first request `join`, and its reply
+/// to a read is the port.
+const CLIENT: &str = "
+import socket, sys
+
+fuzzer, _ = socket.create_server(('127.0.0.1', int(sys.argv[1]))).accept()
+joins = 0
+for line in fuzzer.makefile():
+    call, port, request = line.split()
+    joins += request == 'join'
+    try:
+        if request == 'join' and joins == 1:
+            raise OSError('not yet')
+        with socket.create_connection(('127.0.0.1', int(port))) as server:
+            server.sendall(request.encode() + b'\\n')
+            reply = server.recv(100).decode().strip()
+    except OSError as error:
+        reply = f'error: {error}'
+    fuzzer.sendall(f'{call} {joins if request == \"read\" else reply}\\n'.encode())
+";
+
+#[test]
+fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
+    let lines = "client = ['python3', '-S', '{here}/client.py', '{port}']\nform = ['n2 join']";
+    let code = "
+        def join():
+            append('log', 'joined,')
+
+        def write():
+            append('log', 'written')
+
+        read = print_files";
+    let setup = python(2, lines, code);
+    setup.write("client.py", CLIENT);
+    let mut system = setup.start();
+
+    let schedule = "write n2\nread n1\nread n2";
+    assert_eq!(
+        output(&mut *system, schedule),
+        ["n1: []", "n2: [log=joined,written]"]
+    );
+    assert_eq!(
+        events(&mut *system, schedule).last().unwrap(),
+        "observe Returned(call = 3, result = 2)"
+    );
+}

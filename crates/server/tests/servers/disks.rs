@@ -1,0 +1,228 @@
+//! Tests the model of the disk, and faults at single disk operations.
+
+use std::collections::BTreeSet;
+
+use modelfuzz_adapter::cluster::System;
+
+use crate::python::python;
+use crate::{Running, events, output};
+
+/// Starts a node that prints its files for each read.
+fn node(lines: &str, code: &str) -> Running {
+    let code = format!("{code}\n        read = print_files");
+    python(1, lines, &code).start()
+}
+
+/// Applies a schedule that ends with a crash. Returns the files after a restart.
+fn files_after(system: &mut dyn System, schedule: &str) -> String {
+    let mut lines = output(system, &format!("{schedule}\nrestart n1\nread n1"));
+    lines.pop().unwrap().replace("n1: ", "")
+}
+
+/// Returns the different files that the variants of `tear` leave after one write.
+fn torn_files(system: &mut dyn System) -> BTreeSet<String> {
+    let tear = |variant| files_after(system, &format!("write n1\ntear n1 {variant}"));
+    (1..=8).map(tear).collect()
+}
+
+const REPLACE: &str = "
+        def write():
+            append('new', 'a')
+            append('new', 'b')
+            sync('new')
+            os.rename('new', 'old')
+            sync('.')";
+
+#[test]
+fn a_node_crashes_before_its_nth_creation_write_sync_or_rename() {
+    let mut system = node("", REPLACE);
+
+    for (count, kept, synced) in [
+        (1, "[]", "[]"),
+        (2, "[new=]", "[]"),
+        (3, "[new=a]", "[]"),
+        (4, "[new=ab]", "[]"),
+        (5, "[new=ab]", "[new=ab]"),
+        (6, "[old=ab]", "[new=ab]"),
+    ] {
+        for (loss, expected) in [("keep", kept), ("lose", synced)] {
+            let schedule = format!("crash-at n1 {count} {loss}\nwrite n1");
+            assert_eq!(files_after(&mut *system, &schedule), expected, "{schedule}");
+        }
+    }
+}
+
+#[test]
+fn the_count_of_a_crash_continues_over_several_choices_until_a_heal() {
+    let mut system = node("", REPLACE);
+    let mut crashes = |schedule| {
+        let found = events(&mut *system, schedule);
+        found.iter().any(|event| event.starts_with("Crash"))
+    };
+
+    assert!(!crashes("crash-at n1 7 keep\nwrite n1"));
+    assert!(crashes("crash-at n1 7 keep\nwrite n1\nwrite n1"));
+    assert!(!crashes("crash-at n1 7 keep\nwrite n1\nheal\nwrite n1"));
+}
+
+#[test]
+fn a_node_can_crash_while_it_recovers() {
+    let code = "
+        append('starts', 'a')
+        append('starts', 'b')";
+    let schedule = "crash n1 keep\ncrash-at n1 2 keep\nrestart n1";
+
+    let files = files_after(&mut *node("", code), schedule);
+    assert_eq!(files, "[starts=abaab]");
+}
+
+#[test]
+fn a_slow_sync_holds_one_thread_until_it_ends() {
+    let code = "
+        def save():
+            append('log', 'a')
+            sync('log')
+            print('synced')
+
+        def write():
+            in_thread(save)";
+    let mut system = node("", code);
+
+    let held = "slow n1 3\nwrite n1\ntick n1 2\nread n1";
+    assert_eq!(output(&mut *system, held), ["n1: [log=a]"]);
+
+    for end in ["tick n1 2", "heal\nread n1"] {
+        let lines = output(&mut *system, &format!("{held}\n{end}"));
+        assert!(lines.contains(&"n1: synced".to_owned()), "{end}: {lines:?}");
+
+        let schedule = format!("{held}\n{end}\ncrash n1 lose");
+        assert_eq!(files_after(&mut *system, &schedule), "[log=a]", "{end}");
+    }
+
+    // The data is not safe before the sync ends.
+    let schedule = format!("{held}\ncrash n1 lose");
+    assert_eq!(files_after(&mut *system, &schedule), "[]");
+}
+
+#[test]
+fn a_tear_keeps_the_start_of_the_unsynced_writes() {
+    let code = "
+        def write():
+            append('log', 'a')
+            sync('log')
+            for letter in 'bcdefg':
+                append('log', letter)";
+    let found = torn_files(&mut *node("", code));
+
+    let possible: BTreeSet<_> = (1..=7)
+        .map(|length| format!("[log={}]", &"abcdefg"[..length]))
+        .collect();
+    assert!(found.is_subset(&possible) && found.len() > 2, "{found:?}");
+}
+
+#[test]
+fn a_tear_keeps_changes_of_names_in_their_order() {
+    let code = "
+        def write():
+            append('a', '')
+            os.rename('a', 'b')
+            append('c', '')
+            os.remove('b')";
+    let found = torn_files(&mut *node("", code));
+
+    let possible = ["[]", "[a=]", "[b=]", "[b= c=]", "[c=]"].map(String::from);
+    assert!(
+        found.is_subset(&possible.into()) && found.len() > 2,
+        "{found:?}"
+    );
+}
+
+#[test]
+fn a_tear_can_keep_some_pages_of_one_write() {
+    let code = "
+        if not os.path.exists('pages'):
+            append('pages', 'o' * 4 * 4096)
+            sync('pages')
+
+        def write():
+            os.write(os.open('pages', os.O_WRONLY), b'n' * 4 * 4096)
+
+        def print_files():
+            text = contents('pages')
+            print(len(text), text[::512])";
+    let found = torn_files(&mut *node("", code));
+
+    assert!(found.iter().all(|file| file.starts_with("16384 ")));
+    let is_mixed = |file: &String| file.contains('o') && file.contains('n');
+    assert!(found.iter().any(is_mixed), "{found:?}");
+}
+
+#[test]
+fn a_loss_of_power_takes_back_a_rename_that_is_not_synced() {
+    let mut system = node("", REPLACE.trim_end_matches("sync('.')"));
+
+    for (crash, expected) in [("keep", "[old=ab]"), ("lose", "[new=ab]")] {
+        let schedule = format!("write n1\ncrash n1 {crash}");
+        assert_eq!(files_after(&mut *system, &schedule), expected);
+    }
+}
+
+#[test]
+fn a_sync_commits_all_names_but_only_the_data_of_its_file() {
+    let code = "
+        def write():
+            append('other', 'a')
+            append('own', 'b')
+            sync('own')";
+
+    let files = files_after(&mut *node("", code), "write n1\ncrash n1 lose");
+    assert_eq!(files, "[other= own=b]");
+}
+
+#[test]
+fn writes_that_outlive_a_process_can_still_be_lost() {
+    let mut system = node("", REPLACE);
+    let schedule = "crash-at n1 4 keep\nwrite n1\nrestart n1\ncrash n1 lose";
+
+    assert_eq!(files_after(&mut *system, schedule), "[]");
+}
+
+#[test]
+fn changes_are_written_back_after_30_seconds() {
+    let code = "
+        def write():
+            append('log', 'a')";
+    let mut system = node("tick = 7000", code);
+
+    for (schedule, expected) in [
+        ("write n1\ntick n1 4", "[]"),
+        ("write n1\ntick n1 5", "[log=a]"),
+        ("write n1\ntick n1 5\nwrite n1", "[log=a]"),
+        ("write n1\ntick n1 2\njump n1 +8\nread n1", "[]"),
+    ] {
+        let schedule = format!("{schedule}\ncrash n1 lose");
+        assert_eq!(files_after(&mut *system, &schedule), expected, "{schedule}");
+    }
+}
+
+#[test]
+fn writes_to_a_shared_mapping_are_lost_unless_they_are_synced() {
+    let code = "
+        import mmap
+
+        if not os.path.exists('map'):
+            append('map', '00')
+            sync('map')
+        memory = mmap.mmap(os.open('map', os.O_RDWR), 2)
+
+        def write():
+            memory[:1] = b'a'
+            memory.flush()
+            memory[1:] = b'b'";
+    let mut system = node("", code);
+
+    for (crash, expected) in [("keep", "[map=ab]"), ("lose", "[map=a0]")] {
+        let schedule = format!("write n1\ncrash n1 {crash}");
+        assert_eq!(files_after(&mut *system, &schedule), expected);
+    }
+}

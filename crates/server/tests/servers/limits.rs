@@ -1,0 +1,186 @@
+//! Tests hangs, and the errors for everything that modelfuzz does not support.
+
+use std::fs;
+
+use crate::python::python;
+use crate::{Setup, assert_contains, events};
+
+/// The moments of `misbehave.c` within an execution, with a schedule that reaches each.
+const LATE_MOMENTS: [(&str, &str); 2] = [
+    ("execution", "timeout n2"),
+    ("restart", "crash n2 keep\nrestart n2"),
+];
+
+pub(crate) fn misbehaving_server() -> Setup {
+    let setup = Setup::new();
+    setup.compile("misbehave", &[]);
+    setup
+}
+
+/// Returns a cluster file in which the node n2 carries out an action of `misbehave.c`.
+pub(crate) fn cluster(moment: &str, action: &str) -> String {
+    format!(
+        "nodes = 2\n\
+         command = ['{{here}}/misbehave', 'never', 'nothing']\n\
+         commands.n2 = ['{{here}}/misbehave', '{moment}', '{action}']\n"
+    )
+}
+
+/// Checks that an error names a limit, and does not blame the server.
+#[track_caller]
+fn assert_limit(error: &str, limit: &str) {
+    assert_contains(error, &format!("modelfuzz does not control: \"{limit}"));
+    assert_contains(error, "not a bug of the server");
+}
+
+#[test]
+fn uncontrolled_calls_are_errors_of_the_setup_whenever_they_happen() {
+    let setup = misbehaving_server();
+
+    for (action, limit) in [
+        ("swapon", "swapon"),
+        ("swapon_and_abort", "swapon"),
+        ("swapon_in_child", "swapon"),
+        ("background", "a server that moves to the background"),
+        ("shared_mapping", "memory that several processes share"),
+        ("system_v_memory", "memory that several processes share"),
+        ("outside_file", "writing outside of the folder: /var/log/"),
+    ] {
+        for moment in ["before_libraries", "start", "formation"] {
+            setup.write("cluster.toml", cluster(moment, action));
+            assert_limit(&setup.start_error(), limit);
+        }
+
+        for (moment, schedule) in LATE_MOMENTS {
+            setup.write("cluster.toml", cluster(moment, action));
+            let mut system = setup.start();
+            assert_eq!(system.setup_error(), None);
+
+            events(&mut *system, schedule);
+            assert_limit(&system.setup_error().expect(action), limit);
+        }
+    }
+}
+
+#[test]
+fn a_child_that_keeps_running_is_an_error_of_the_setup() {
+    let setup = misbehaving_server();
+    setup.write("cluster.toml", cluster("formation", "busy_child"));
+
+    assert_limit(&setup.start_error(), "a child process that keeps running");
+}
+
+#[test]
+fn a_child_that_only_waits_is_no_error() {
+    let setup = misbehaving_server();
+    setup.write("cluster.toml", cluster("formation", "idle_child"));
+    let mut system = setup.start();
+
+    events(&mut *system, "timeout n2\ntick n1");
+    assert_eq!((system.setup_error(), system.check()), (None, Ok(())));
+}
+
+#[test]
+fn an_address_outside_of_the_cluster_is_an_error_of_the_setup() {
+    let setup = python(1, "", "socket.create_connection(('192.0.2.1', 80))");
+
+    let limit = "an address outside of the cluster: 192.0.2.1";
+    assert_limit(&setup.start_error(), limit);
+}
+
+#[test]
+fn a_cluster_file_can_allow_an_uncontrolled_call() {
+    let setup = misbehaving_server();
+    let lines = cluster("start", "swapon") + "allow = ['swapon']";
+    setup.write("cluster.toml", lines);
+
+    assert_eq!(setup.start().setup_error(), None);
+}
+
+/// Checks that an action of `misbehave.c` is a hang, and that the next execution works.
+fn assert_hang(action: &str) {
+    let setup = misbehaving_server();
+    setup.write("cluster.toml", cluster("execution", action));
+    let mut system = setup.start();
+
+    events(&mut *system, "timeout n2");
+    assert_eq!(system.setup_error(), None);
+    assert_contains(&system.check().unwrap_err().to_string(), "did not wait");
+
+    events(&mut *system, "timeout n1");
+    assert_eq!(system.check(), Ok(()));
+}
+
+#[test]
+fn an_empty_loop_is_a_hang() {
+    assert_hang("empty_loop");
+}
+
+#[test]
+#[ignore = "takes 40 seconds"]
+fn a_server_or_child_that_computes_forever_is_a_hang() {
+    assert_hang("count");
+    assert_hang("count_in_child");
+}
+
+#[test]
+fn a_file_that_is_no_program_for_this_processor_is_refused() {
+    let setup = misbehaving_server();
+    setup.write("cluster.toml", cluster("never", "nothing"));
+
+    let mut bytes = fs::read(setup.path("misbehave")).unwrap();
+    bytes[std::mem::offset_of!(libc::Elf64_Ehdr, e_machine)] = libc::EM_AARCH64 as u8;
+    for contents in [&bytes, &bytes[..10]] {
+        setup.write("misbehave", contents);
+        assert_contains(&setup.start_error(), "x86_64");
+    }
+}
+
+#[test]
+fn no_server_runs_without_seccomp() {
+    let setup = Setup::new();
+    setup.write("cluster.toml", "command = ['true']");
+
+    with_denied_call(libc::SYS_seccomp, || {
+        assert_contains(&setup.start_error(), "the kernel refuses seccomp filters");
+    });
+}
+
+/// Runs a test in a thread for which the kernel refuses a system call. Servers inherit this.
+fn with_denied_call(call: libc::c_long, test: impl FnOnce() + Send) {
+    let instruction = |code: u32, k: u32, jf: u8| libc::sock_filter {
+        code: code as u16,
+        jt: 0,
+        jf,
+        k,
+    };
+    let refuse = libc::SECCOMP_RET_ERRNO | libc::EPERM as u32;
+    let mut filter = [
+        instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, 0, 0),
+        instruction(libc::BPF_JMP | libc::BPF_JEQ, call as u32, 1),
+        instruction(libc::BPF_RET, refuse, 0),
+        instruction(libc::BPF_RET, libc::SECCOMP_RET_ALLOW, 0),
+    ];
+
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            let program = libc::sock_fprog {
+                len: filter.len() as u16,
+                filter: filter.as_mut_ptr(),
+            };
+            // SAFETY: the kernel only reads the program and its instructions.
+            let result = unsafe {
+                libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1_u64, 0_u64, 0_u64, 0_u64);
+                libc::syscall(
+                    libc::SYS_seccomp,
+                    libc::SECCOMP_SET_MODE_FILTER,
+                    0,
+                    &raw const program,
+                )
+            };
+            assert_eq!(result, 0);
+
+            test();
+        });
+    });
+}

@@ -1,0 +1,59 @@
+//! Searches for the classic mistakes of `programs/durable.c`.
+
+use std::fs;
+
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::search::Search;
+use modelfuzz_server::Server;
+
+use crate::{Setup, assert_contains, program};
+
+/// Searches from an empty corpus. Returns the class of the first failure.
+fn search(storage: &str, mistake: &str, executions: u64) -> Option<String> {
+    let mut setup = Setup::new();
+    setup.compile("durable", &[]);
+    let cluster = fs::read_to_string(program("durable.toml"))
+        .unwrap()
+        .replace("{env.STORAGE}", storage)
+        .replace("{env.MISTAKE}", mistake);
+    setup.write("cluster.toml", cluster);
+    setup.options.oracles = "linearizability,progress".parse().unwrap();
+
+    let options = &setup.options;
+    let mut execution = Execution::new(&Server, options).unwrap();
+    let mut search = Search::new(&Server, options, CoverageSource::default(), &mut execution);
+    for seed in 0..executions {
+        let mut plan = search.plan(&[], options.choices, seed);
+        if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
+            return Some(failure.class.to_string());
+        }
+    }
+    None
+}
+
+#[test]
+fn each_classic_mistake_fails_within_1000_executions() {
+    for (storage, mistake, expected) in [
+        ("log", "reply-before-sync", "linearizability"),
+        ("log", "two-writes", "is_complete"),
+        ("file", "rename-without-file-sync", "has_value"),
+        ("file", "rename-without-folder-sync", "linearizability"),
+    ] {
+        let failure = search(storage, mistake, 1000).expect(mistake);
+        assert_contains(&failure, expected);
+    }
+}
+
+#[test]
+fn the_correct_versions_pass_200_executions() {
+    assert_eq!(search("log", "none", 200), None);
+    assert_eq!(search("file", "none", 200), None);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn the_correct_versions_pass_10000_executions() {
+    assert_eq!(search("log", "none", 10_000), None);
+    assert_eq!(search("file", "none", 10_000), None);
+}

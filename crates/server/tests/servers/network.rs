@@ -1,0 +1,128 @@
+//! Tests UDP, IPv6, host names and TLS between nodes.
+
+use std::process::Command;
+
+use crate::python::python;
+use crate::{Setup, output};
+
+#[test]
+fn datagrams_can_be_lost_and_reordered() {
+    let code = "
+        own = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        own.bind(('0.0.0.0', 5000))
+
+        @in_thread
+        def receive():
+            while True:
+                text, sender = own.recvfrom(100)
+                print(text.decode(), *sender)
+
+        def write():
+            for text in [b'a', b'b', b'c']:
+                own.sendto(text, ('n2', 5000))";
+    let mut system = python(2, "", code).start();
+
+    for (fault, letters) in [
+        ("read n1", "abc"),
+        ("drop n1->n2 1", "bc"),
+        ("reorder n1->n2 1", "bac"),
+        ("reorder n1->n2 2", "cab"),
+        ("crash n2 keep", ""),
+    ] {
+        let expected: Vec<String> = letters
+            .chars()
+            .map(|letter| format!("n2: {letter} 127.0.1.1 5000"))
+            .collect();
+        let schedule = format!("write n1\n{fault}\ndeliver n1->n2 8");
+        assert_eq!(output(&mut *system, &schedule), expected, "{fault}");
+    }
+}
+
+/// Code for servers that send their name to each client of `listener`. A write calls `connect`.
+const GREET: &str = "
+        @in_thread
+        def greet():
+            while True:
+                client, _ = listener.accept()
+                client.sendall(NODE.encode())
+
+        def write():
+            client = connect()
+            print(client.recv(100).decode(), 'at', client.getpeername()[0])";
+
+#[test]
+fn nodes_reach_each_other_over_ipv6() {
+    let code = "
+        listener = socket.create_server(('::1', 5000 + int(NODE[1])), family=socket.AF_INET6)
+
+        def connect():
+            return socket.create_connection(('::1', 5002))";
+    let mut system = python(2, "", &format!("{code}{GREET}")).start();
+
+    assert_eq!(output(&mut *system, "write n1\ntick n1"), ["n1: n2 at ::1"]);
+}
+
+#[test]
+fn nodes_with_the_same_port_have_different_host_names() {
+    let code = "
+        listener = socket.create_server((socket.gethostname(), 5000))
+
+        def connect():
+            return socket.create_connection(('n3' if NODE == 'n1' else 'n1', 5000))";
+    let mut system = python(3, "", &format!("{code}{GREET}")).start();
+
+    assert_eq!(
+        output(&mut *system, "write n1\ntick n1\nwrite n2\ntick n1"),
+        ["n1: n3 at 127.0.1.3", "n2: n1 at 127.0.1.1"]
+    );
+}
+
+#[test]
+fn nodes_speak_tls_with_the_same_bytes_in_every_run() {
+    let code = "
+        import ssl
+
+        certificate = os.path.dirname(__file__) + '/certificate.pem'
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(certificate, os.path.dirname(__file__) + '/key.pem')
+        listener = context.wrap_socket(socket.create_server(('', 5000)), server_side=True)
+
+        def connect():
+            context = ssl.create_default_context(cafile=certificate)
+            client = socket.create_connection(('n2', 5000))
+            client = context.wrap_socket(client, server_hostname='n2')
+            print(client.version(), client.get_channel_binding().hex())
+            return client";
+    let setup = python(2, "", &format!("{code}{GREET}"));
+    create_certificate(&setup);
+
+    let [first, second] = [(); 2].map(|()| {
+        let mut system = setup.start();
+        let lines = output(&mut *system, "write n1\ntick n1");
+        (lines, system.digest().unwrap())
+    });
+    assert!(first.0[0].starts_with("n1: TLSv1.3 "), "{first:?}");
+    assert_eq!(first.0[1], "n1: n2 at 127.0.1.2");
+    assert_eq!(first, second);
+}
+
+/// Creates a certificate for n2. It is valid only in November 2023, which is the simulated time.
+fn create_certificate(setup: &Setup) {
+    let configuration = "[ca]\ndefault_ca = own\n[own]\ndatabase = index\nnew_certs_dir = .\n\
+                         serial = serial\npolicy = any\ndefault_md = sha256\n[any]\ncommonName = supplied";
+    setup.write("ca.conf", configuration);
+    setup.write("index", "");
+
+    for arguments in [
+        "req -new -newkey ed25519 -nodes -subj /CN=n2 -keyout key.pem -out request.pem",
+        "ca -batch -selfsign -rand_serial -config ca.conf -keyfile key.pem -in request.pem \
+         -startdate 20231101000000Z -enddate 20231201000000Z -out certificate.pem",
+    ] {
+        let output = Command::new("openssl")
+            .args(arguments.split(' '))
+            .current_dir(setup.path(""))
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+}

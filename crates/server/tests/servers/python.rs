@@ -1,0 +1,40 @@
+//! Servers whose code in Python stands in the test.
+
+use crate::{Setup, program};
+
+/// Returns a cluster whose nodes run `code` in `programs/serve.py`, with more lines in the cluster
+/// file. The code may be indented.
+pub(crate) fn python(nodes: u8, lines: &str, code: &str) -> Setup {
+    let setup = Setup::new();
+    setup.write("serve.py", std::fs::read(program("serve.py")).unwrap());
+    setup.write("code.py", dedent(code));
+
+    let command = command("code.py");
+    // The user's `python3` may be a script of a version manager.
+    let cluster = format!(
+        "nodes = {nodes}
+        command = {command}
+        environment.PATH = '/usr/bin:/bin'
+        protocol = 'lines'
+        requests = {{ set = 'write', get = 'read' }}
+        {lines}"
+    );
+    setup.write("cluster.toml", cluster);
+    setup
+}
+
+/// Returns the command that runs a file with code, as a value for a cluster file.
+pub(crate) fn command(file: &str) -> String {
+    format!("['python3', '-S', '{{here}}/serve.py', '{{port}}', '{{node}}', '{{here}}/{file}']")
+}
+
+/// Removes the indentation of the first line that is not empty from all lines.
+fn dedent(code: &str) -> String {
+    let code = code.trim_start_matches('\n');
+    let indentation = code.len() - code.trim_start().len();
+    let lines: Vec<&str> = code
+        .lines()
+        .map(|line| line.get(indentation..).unwrap_or(""))
+        .collect();
+    lines.join("\n")
+}
