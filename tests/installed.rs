@@ -170,7 +170,7 @@ fn servers_are_found_on_the_path_of_the_user() {
 
     let start = |cluster: &str, path: &str| {
         home.write("cluster.toml", cluster);
-        let line = "random server --cluster=cluster.toml --allow-incomplete-sandbox";
+        let line = "random server --cluster=cluster.toml";
         output(home.command(line).env("PATH", path), 2)
     };
 
@@ -204,7 +204,7 @@ fn the_examples_of_servers_are_complete() {
             .replace("\"redis-se", "\"no-redis-se");
         home.write(cluster, &text);
 
-        let line = format!("random server --cluster={cluster} --allow-incomplete-sandbox");
+        let line = format!("random server --cluster={cluster}");
         assert_contains(&home.run(&line, 2), "is not on PATH");
     }
 }
