@@ -288,13 +288,17 @@ impl Network {
         lost
     }
 
-    /// Closes all connections of a host that crashed. Bytes that it sent before are lost if its
-    /// machine crashed, too.
-    pub(crate) fn crash(&mut self, host: Host, loses_packets: bool) {
+    /// Loses all packets that a host has sent.
+    pub(crate) fn lose_packets(&mut self, host: Host) {
+        self.streams.retain(|end, _| end.host != host);
+    }
+
+    /// Closes all connections of a host that crashed.
+    pub(crate) fn crash(&mut self, host: Host) {
         // Nobody would complete or close a connection that the host has only begun to open.
         self.streams.retain(|end, stream| {
             let is_opening = matches!(stream.packets[0], (_, Packet::Connect { .. }));
-            end.host != host || !(loses_packets || is_opening)
+            end.host != host || !is_opening
         });
 
         let ends: Vec<End> = self
@@ -361,7 +365,10 @@ mod tests {
         for loses_packets in [false, true] {
             let (mut network, first, second) = network();
             network.send(first, B, data("sent"));
-            network.crash(A, loses_packets);
+            if loses_packets {
+                network.lose_packets(A);
+            }
+            network.crash(A);
 
             let arrived: Vec<Packet> = std::iter::from_fn(|| network.take(A, B))
                 .map(|(_, _, packet)| packet)

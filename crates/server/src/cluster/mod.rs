@@ -295,7 +295,10 @@ impl Cluster {
     fn handle_ending(&mut self, id: NodeId, ending: Ending, trace: &mut Trace) {
         self.output.finish_line(id);
         if let Some(crash) = self.nodes[id.index()].faults.explain(ending) {
-            return self.crash(id, crash, trace);
+            // A schedule could not deliver the last packets before this crash, so they survive.
+            // Otherwise no other node would see a confirmation that comes before its sync.
+            self.stop(id, crash);
+            return trace.push(crash.event(id));
         }
 
         if Some(id) == self.client_program() {
@@ -316,6 +319,11 @@ impl Cluster {
 
     /// Crashes a running node.
     pub(crate) fn crash(&mut self, id: NodeId, crash: Crash, trace: &mut Trace) {
+        // A loss of power also takes the packets that the node has sent.
+        if crash != Crash::Keep {
+            self.network.lose_packets(Host::Node(id));
+        }
+
         self.output.finish_line(id);
         self.stop(id, crash);
         trace.push(crash.event(id));
@@ -344,9 +352,8 @@ impl Cluster {
         node.listens.clear();
         node.faults.end_process();
 
-        // A loss of power also takes the packets that the node has sent.
         self.lose_client(id);
-        self.network.crash(Host::Node(id), crash != Crash::Keep);
+        self.network.crash(Host::Node(id));
     }
 
     /// Starts a crashed node again.
