@@ -124,6 +124,51 @@ fn a_server_or_child_that_computes_forever_is_a_hang() {
 }
 
 #[test]
+#[ignore = "takes 40 seconds"]
+fn a_counting_loop_is_a_hang_only_if_no_other_thread_ends_it() {
+    let setup = Setup::new();
+    setup.compile("count_rounds", &[]);
+
+    for mode in ["set", "never"] {
+        let cluster = format!("nodes = 1\ncommand = ['{{here}}/count_rounds', '{mode}']");
+        setup.write("cluster.toml", cluster);
+        let mut system = setup.start();
+        events(&mut *system, "timeout n1");
+
+        if mode == "set" {
+            assert_limit(&system.setup_error().unwrap(), "a thread that loops");
+        } else {
+            assert_eq!(system.setup_error(), None);
+            assert_contains(&system.check().unwrap_err().to_string(), "did not wait");
+        }
+    }
+}
+
+#[test]
+fn the_processor_time_for_copies_is_no_hang() {
+    let mut system = python(1, "", "").start();
+
+    // The formed server uses processor time for each copy. These signals of its timer stand for the
+    // 30 seconds of a long run.
+    let children = fs::read_to_string("/proc/thread-self/children").unwrap();
+    let formed: libc::pid_t = children.split(' ').next().unwrap().parse().unwrap();
+    let status = format!("/proc/{formed}/status");
+    for _ in 0..3000 {
+        // SAFETY: the call takes no pointers.
+        assert_eq!(unsafe { libc::kill(formed, libc::SIGPROF) }, 0);
+        while !fs::read_to_string(&status)
+            .unwrap()
+            .contains("ShdPnd:\t0000000000000000")
+        {
+            std::thread::yield_now();
+        }
+    }
+
+    events(&mut *system, "read n1");
+    assert_eq!((system.setup_error(), system.check()), (None, Ok(())));
+}
+
+#[test]
 fn a_file_that_is_no_program_for_this_processor_is_refused() {
     let setup = misbehaving_server();
     setup.write("cluster.toml", cluster("never", "nothing"));

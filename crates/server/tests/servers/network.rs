@@ -38,6 +38,23 @@ fn datagrams_can_be_lost_and_reordered() {
     }
 }
 
+#[test]
+fn a_message_can_arrive_although_its_sender_has_lost_power_before_the_next_write() {
+    let code = "
+        own = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        own.bind(('0.0.0.0', 5000))
+        in_thread(lambda: print(own.recv(100).decode()))
+
+        def write():
+            own.sendto(b'stored', ('n2', 5000))
+            append('log', 'entry')";
+    let mut system = python(2, "", code).start();
+
+    let schedule = "crash-at n1 1 lose\nwrite n1\ntick n2";
+    assert_eq!(output(&mut *system, schedule), ["n2: stored"]);
+    assert!(output(&mut *system, "write n1\ncrash n1 lose\ntick n2").is_empty());
+}
+
 /// Code for servers that send their name to each client of `listener`. A write calls `connect`.
 const GREET: &str = "
         @in_thread
