@@ -104,8 +104,8 @@ fn assert_nothing_is_left(setup: &Setup, controller: &Child) {
 fn no_process_or_folder_remains_after_a_normal_end() {
     if let Some(setup) = controller_setup() {
         let mut system = setup.start();
-        for _ in 0..200 {
-            // The node crashes right after it has created a child.
+        for _ in 0..3 {
+            // The node crashes while it has a child.
             let schedule = "timeout n2\ncrash n2 keep\nrestart n2\ntimeout n1\ntimeout n1";
             events(&mut *system, schedule);
             assert!(system.save_snapshot());
@@ -120,6 +120,25 @@ fn no_process_or_folder_remains_after_a_normal_end() {
 
     let setup = misbehaving_server();
     setup.write("cluster.toml", cluster("execution", "idle_child"));
+    let mut controller = start_controller(&setup);
+
+    assert!(controller.wait().unwrap().success());
+    assert_nothing_is_left(&setup, &controller);
+}
+
+#[test]
+fn no_child_remains_if_its_parent_ends_at_once() {
+    if let Some(setup) = controller_setup() {
+        // The kernel may not have run the child yet when modelfuzz ends its parent.
+        let mut system = setup.start();
+        for _ in 0..500 {
+            events(&mut *system, "timeout n2");
+        }
+        return;
+    }
+
+    let setup = misbehaving_server();
+    setup.write("cluster.toml", cluster("execution", "background"));
     let mut controller = start_controller(&setup);
 
     assert!(controller.wait().unwrap().success());
