@@ -43,6 +43,8 @@ const ALLOWED: &[(u64, &[(u32, u32)])] = &[
     (SYS_CLONE, &[(0, SIGCHLD)]),
     (SYS_CLONE, &[(0, CLONE_PARENT | SIGCHLD)]),
     (SYS_PRCTL, &[(0, PR_SET_PDEATHSIG), (1, SIGKILL)]),
+    (SYS_GETPID, &[]),
+    (SYS_GETPPID, &[]),
     (SYS_SETITIMER, &[]),
     (SYS_EXIT_GROUP, &[]),
 ];

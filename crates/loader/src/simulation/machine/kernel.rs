@@ -69,18 +69,27 @@ pub(super) fn follow_parent() {
 ///
 /// A sibling has the same parent as this process.
 pub(crate) fn fork(is_sibling: bool) -> Option<i32> {
-    let flags = if is_sibling {
-        CLONE_PARENT | SIGCHLD
+    let (flags, get_parent) = if is_sibling {
+        (CLONE_PARENT | SIGCHLD, SYS_GETPPID)
     } else {
-        SIGCHLD
+        (SIGCHLD, SYS_GETPID)
     };
+    // SAFETY: the call takes no pointers.
+    let parent = unsafe { call(get_parent, []) };
+
     // SAFETY: the process has one thread, and the copy has its own memory.
     let pid = unsafe { call(SYS_CLONE, [flags.into()]) }.expect("the kernel copies the process");
     if pid != 0 {
         return Some(pid as i32);
     }
 
+    // If the parent has ended before this point, the kernel sends no signal.
     follow_parent();
+    // SAFETY: the call takes no pointers.
+    if unsafe { call(SYS_GETPPID, []) } != parent {
+        exit();
+    }
+
     super::cpu::start_timer();
     None
 }
