@@ -75,10 +75,11 @@ pub enum Command {
     /// Loads the server.
     Start { launch: Box<Launch> },
     /// Continues after [`Report::Paused`] with another disk. The numbers of new connections start
-    /// at `first_connection`.
+    /// at `first_connection`. Copies with different values of `seed` get different random numbers.
     Resume {
         disk: Box<Disk>,
         first_connection: Connection,
+        seed: u64,
     },
     /// Moves the clock forward.
     Time { now: i64 },
@@ -294,7 +295,7 @@ encode_struct!(Port {
 
 encode_enum!(Command {
     0 => Start { launch },
-    1 => Resume { disk, first_connection },
+    1 => Resume { disk, first_connection, seed },
     2 => Time { now },
     3 => RunTimers { until },
     4 => WallClock { offset },

@@ -10,6 +10,12 @@ impl Random {
         Random(Random(seed).next())
     }
 
+    /// Changes all further numbers, unless `seed` is 0.
+    #[cfg(any(program, test, clippy))]
+    pub(crate) fn mix(&mut self, seed: u64) {
+        self.0 ^= seed;
+    }
+
     pub(crate) fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
 

@@ -14,7 +14,7 @@ use crate::process::{Loader, Process};
 
 /// The number of restarts of a node that get different random numbers from their first instruction
 /// on. Servers draw ids before they pause, and other nodes notice a restart by the new id.
-const GENERATIONS: u32 = 4;
+pub(crate) const GENERATIONS: u32 = 4;
 
 /// The points of restart. Each is prepared when an execution first needs it.
 #[derive(Debug)]

@@ -162,7 +162,9 @@ impl Node {
             Command::Resume {
                 disk,
                 first_connection,
+                seed,
             } => {
+                self.random.mix(seed);
                 self.disk = *disk;
                 self.network.next_connection = first_connection;
             }

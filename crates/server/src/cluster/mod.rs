@@ -25,7 +25,7 @@ use crate::network::{Host, Network};
 use crate::output::Output;
 use crate::problems::Problems;
 use crate::process::{Loader, Process};
-use crate::restart::Restarts;
+use crate::restart::{GENERATIONS, Restarts};
 
 /// The maximum number of answers in a row that a process gets to its own calls. Further answers
 /// wait until time passes.
@@ -370,6 +370,9 @@ impl Cluster {
             .ok_or_else(|| io::Error::other("its disk is lost"))?;
         let (process, reports) = restarts.copy(id, node.is_upgraded, node.restarts, &disk)?;
         self.processes.0[id.index()] = Some(process);
+
+        // Later restarts use the same paused servers again, but must not repeat their numbers.
+        let seed = u64::from(node.restarts / GENERATIONS);
         node.restarts += 1;
 
         // Packets for the connections of earlier processes may still be on their way.
@@ -377,6 +380,7 @@ impl Cluster {
             Command::Resume {
                 disk: Box::new(Rc::unwrap_or_clone(disk)),
                 first_connection: u64::from(node.restarts) << 32,
+                seed,
             },
             Command::WallClock {
                 offset: node.wall_offset,

@@ -153,6 +153,15 @@ fn each_node_and_each_restart_has_other_random_numbers() {
 }
 
 #[test]
+fn random_numbers_after_the_start_differ_in_any_number_of_restarts() {
+    let mut system = python(1, "", "def read(): print(os.urandom(8).hex())").start();
+    let schedule = "crash n1 keep\nrestart n1\nread n1\n".repeat(10);
+
+    let lines = output(&mut *system, &schedule);
+    assert_eq!(BTreeSet::from_iter(&lines).len(), 10, "{lines:?}");
+}
+
+#[test]
 fn threads_and_signals_behave_as_on_linux() {
     let setup = Setup::new();
     setup.write(
