@@ -223,8 +223,12 @@ fn assert_confined(flags: &[&str], last_argument: Option<&str>) {
         setup.write("cluster.toml", format!("nodes = 1\ncommand = {command:?}"));
 
         let error = setup.start_error();
-        println!("{attempt}: {error}");
         assert_eq!(world.state(), world.first_state, "{attempt}");
+
+        // Any other end could mean that the attempt has not happened. A kernel without support for
+        // 32-bit programs answers `int 0x80` with a signal.
+        let has_tried = error.contains("exited with code 7") || error.contains("does not control");
+        assert!(has_tried || attempt == "int_0x80", "{attempt}: {error}");
     }
     assert!(!world.changes_within(100), "{}", world.state());
 }
@@ -246,7 +250,7 @@ fn the_kernel_confines_a_server_that_jumps_into_the_loader() {
 }
 
 #[test]
-fn a_server_changes_no_file_of_another_node() {
+fn a_server_sees_no_file_of_another_node() {
     let code = "
         def write():
             append('/node/own', 'a')

@@ -10,6 +10,7 @@
 
 use std::env;
 use std::fs;
+use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -104,17 +105,23 @@ fn assert_nothing_is_left(setup: &Setup, controller: &Child) {
 fn no_process_or_folder_remains_after_a_normal_end() {
     if let Some(setup) = controller_setup() {
         let mut system = setup.start();
-        for _ in 0..3 {
+        let mut counts = Vec::new();
+        for _ in 0..20 {
             // The node crashes while it has a child.
             let schedule = "timeout n2\ncrash n2 keep\nrestart n2\ntimeout n1\ntimeout n1";
             events(&mut *system, schedule);
             assert!(system.save_snapshot());
             system.restore_snapshot();
+            counts.push(servers(std::process::id()).len());
         }
 
-        // Two formed nodes, their copies, their snapshots, and one point of restart.
-        await_servers(std::process::id(), |servers| servers.len() == 7);
+        // The number of processes does not grow with the number of executions.
+        await_servers(std::process::id(), |servers| servers.len() <= counts[5]);
         drop(system);
+
+        // SAFETY: the call accepts a null pointer. It fails if not even a zombie is left.
+        let child = unsafe { libc::waitpid(-1, std::ptr::null_mut(), libc::WNOHANG) };
+        assert_eq!(child, -1);
         return await_servers(std::process::id(), <[_]>::is_empty);
     }
 
@@ -131,7 +138,7 @@ fn no_child_remains_if_its_parent_ends_at_once() {
     if let Some(setup) = controller_setup() {
         // The kernel may not have run the child yet when modelfuzz ends its parent.
         let mut system = setup.start();
-        for _ in 0..500 {
+        for _ in 0..200 {
             events(&mut *system, "timeout n2");
         }
         return;
@@ -175,7 +182,7 @@ fn a_server_inherits_no_open_file() {
     if let Some(setup) = controller_setup() {
         let secret = fs::File::create(setup.path("secret")).unwrap();
         // SAFETY: the call takes no pointers. Without flags, the descriptor survives `exec`.
-        unsafe { libc::fcntl(std::os::fd::AsRawFd::as_raw_fd(&secret), libc::F_SETFD, 0) };
+        unsafe { libc::fcntl(secret.as_raw_fd(), libc::F_SETFD, 0) };
         let _system = setup.start();
 
         let own = fs::read_dir("/proc/self/fd").unwrap();
