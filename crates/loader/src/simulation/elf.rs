@@ -110,3 +110,20 @@ fn number(bytes: &[u8], offset: u64, size: usize) -> Option<u64> {
     word[..size].copy_from_slice(bytes.get(offset as usize..)?.get(..size)?);
     Some(u64::from_le_bytes(word))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_code_of_the_loader_shares_no_page_with_other_segments() {
+        let elf = Elf::parse(crate::PROGRAM).unwrap();
+        let segments: Vec<&Segment> = elf.segments(PT_LOAD).collect();
+        let [code, next, ..] = segments[..] else {
+            panic!("{segments:?}");
+        };
+
+        assert_eq!(code.protection(), PROT_READ | PROT_EXEC);
+        assert!((code.address + code.memory_size).next_multiple_of(4096) <= next.address);
+    }
+}
