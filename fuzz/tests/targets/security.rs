@@ -100,7 +100,7 @@ fn a_schedule_cannot_load_a_library() {
 
 #[cfg(all(feature = "server", target_arch = "x86_64"))]
 #[test]
-fn a_schedule_cannot_weaken_the_sandbox() {
+fn a_schedule_cannot_set_an_option_of_servers() {
     use modelfuzz_adapter::Target;
 
     let folder = Folder::new();
