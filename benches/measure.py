@@ -34,7 +34,6 @@ SYSTEMS = {
     "etcd_raft": "etcd_raft",
     "hashicorp_raft": "hashicorp_raft --ignore-bug=torn_vote,stale_read",
     "micro_raft": "micro_raft",
-    "nats_server": "nats_server",
     "omnipaxos": "omnipaxos",
     "openraft": "openraft --ignore-bug=late_entries",
     "raft_rs": "raft_rs --ignore-bug=next_index_not_above_match",

@@ -22,9 +22,6 @@ func hostEvent(bytes unsafe.Pointer, length uint32)
 //go:noescape
 func hostWrite(bytes unsafe.Pointer, length uint32)
 
-//go:wasmimport modelfuzz extend
-func hostExtend(bytes unsafe.Pointer, length uint32) uint32
-
 // Send sends a message to another node. The message leaves after everything that the node wrote
 // before is on its disk.
 func Send(to int, message Message) {
@@ -35,7 +32,6 @@ func Send(to int, message Message) {
 	}
 
 	body, content := message.Body, message.Content
-	latest = nil
 	hostSend(uint32(to), address(body), uint32(len(body)), address(content), uint32(len(content)))
 }
 
@@ -69,8 +65,6 @@ var (
 const (
 	acceptsRequests = 1 << iota
 	acceptsReads
-	forms
-	isMember
 )
 
 //go:wasmexport mf_buffer
@@ -157,12 +151,6 @@ func settle(sleep time.Duration) (accepts uint32) {
 	}
 	if reader, ok := running.(Reader); ok && reader.AcceptsReads() {
 		accepts |= acceptsReads
-	}
-	if member, ok := running.(Member); ok {
-		accepts |= isMember
-		if !member.Formed() {
-			accepts |= forms
-		}
 	}
 	return accepts
 }

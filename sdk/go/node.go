@@ -55,17 +55,9 @@ type Timer interface {
 	Timeout()
 }
 
-// Member is a node that needs the others before it is ready, for example to elect a leader.
-// Executions start when all nodes are ready. Until then, the nodes work without failures, and their
-// events are not reported.
-type Member interface {
-	// Formed returns whether the node is ready.
-	Formed() bool
-}
-
 // Observer is a node that reports events after a step.
 type Observer interface {
-	// Settled is called when all goroutines wait, and before [TCP] sends data.
+	// Settled is called when all goroutines wait.
 	Settled()
 }
 

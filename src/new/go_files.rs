@@ -7,11 +7,10 @@ use super::outline::Outline;
 use super::template::fill;
 
 /// The files of the Go package `modelfuzz`.
-const PACKAGE: [(&str, &str); 8] = [
+const PACKAGE: [(&str, &str); 7] = [
     ("node.go", include_str!("../../sdk/go/node.go")),
     ("value.go", include_str!("../../sdk/go/value.go")),
     ("host.go", include_str!("../../sdk/go/host.go")),
-    ("tcp.go", include_str!("../../sdk/go/tcp.go")),
     ("memory.go", include_str!("../../sdk/go/memory.go")),
     (
         "order_default.go",

@@ -23,10 +23,6 @@
 //! ```
 
 mod cache;
-mod descriptors;
-mod file_calls;
-mod files;
-mod formation;
 mod jumps;
 mod machine;
 mod machines;

@@ -8,8 +8,6 @@ use std::sync::Arc;
 
 use wasmtime::{Global, Instance, Store, TypedFunc, Val, WasmParams};
 
-use crate::descriptors::Descriptors;
-use crate::files::Files;
 use crate::memory::{Changes, Image, Region};
 use crate::program::Program;
 use crate::world::{Record, World};
@@ -73,7 +71,6 @@ pub(crate) struct Snapshot {
 /// The state of a machine without its memory.
 struct Context {
     registers: Vec<Val>,
-    disk: Descriptors,
     now: u64,
     random: u64,
 }
@@ -95,13 +92,11 @@ impl Machine {
         program: &Program,
         seed: u64,
     ) -> Result<(Store<World>, Instance), String> {
-        let disk = Descriptors::new(Files::of_new_node());
         let mut store = Store::new(
             &program.engine,
             World {
                 now: START,
                 random: seed,
-                disk,
                 ..World::default()
             },
         );
@@ -209,28 +204,16 @@ impl Machine {
         std::mem::take(&mut self.store.data_mut().records)
     }
 
-    /// Returns what the program printed in the last call.
-    pub(crate) fn output(&self) -> String {
-        self.store.data().output()
-    }
-
     /// Returns the clock of the machine in nanoseconds.
     pub(crate) fn now(&self) -> u64 {
         self.store.data().now
     }
 
-    /// Sets the clock of the machine forward, the seed for its random numbers, and the files that
-    /// it finds.
-    pub(crate) fn prepare_restart(&mut self, now: u64, seed: u64, files: Files) {
+    /// Sets the clock of the machine forward, and the seed for its random numbers.
+    pub(crate) fn prepare_restart(&mut self, now: u64, seed: u64) {
         let world = self.store.data_mut();
         world.now = world.now.max(now);
         world.random = seed;
-        world.disk = Descriptors::new(files);
-    }
-
-    /// Returns the files of the machine.
-    pub(crate) fn files(&mut self) -> &mut Files {
-        &mut self.store.data_mut().disk.files
     }
 
     /// Saves the current state.
@@ -310,7 +293,6 @@ impl Context {
         let world = store.data();
         Context {
             registers,
-            disk: world.disk.clone(),
             now: world.now,
             random: world.random,
         }
@@ -326,7 +308,6 @@ impl Context {
         let world = store.data_mut();
         world.now = self.now;
         world.random = self.random;
-        world.disk.clone_from(&self.disk);
         Ok(())
     }
 }

@@ -6,7 +6,6 @@ use modelfuzz_adapter::TargetError;
 use modelfuzz_adapter::cluster::{NODES, System};
 use modelfuzz_adapter::node::NodeId;
 
-use crate::formation;
 use crate::machine::{Call, Machine, Snapshot};
 use crate::node::Disk;
 use crate::program::Program;
@@ -34,11 +33,9 @@ pub(crate) struct Crashes {
 /// A machine whose saved state is a started node.
 pub(crate) struct Started {
     pub machine: Machine,
-    /// Everything that the node did when it started. Nodes of a formed cluster have no records.
+    /// Everything that the node did when it started.
     pub records: Vec<Record>,
-    /// The disk of the node after the formation of the cluster.
-    pub disk: Disk,
-    /// The result of the last call.
+    /// The result of the start.
     pub accepts: u32,
 }
 
@@ -74,7 +71,6 @@ pub fn cluster(
         }
     }
 
-    let are_servers = formation::form(&mut started)?;
     if let Some(first) = started.first_mut() {
         check(&mut first.machine)?;
     }
@@ -89,17 +85,12 @@ pub fn cluster(
         options,
         slots: RefCell::new(slots.collect()),
     };
-    Ok(Box::new(GoSystem::new(nodes, machines, are_servers)?))
+    Ok(Box::new(GoSystem::new(nodes, machines)?))
 }
 
-/// Starts a new node.
+/// Starts a new node, and saves its state.
 fn start(program: &Program, id: NodeId, nodes: u8, options: &str) -> Result<Started, String> {
     let mut machine = Machine::new(program, seed(id, 0))?;
-    let disk = Disk {
-        files: machine.files().clone(),
-        ..Disk::default()
-    };
-
     let accepts = machine.call(Call::Start {
         node: id.0,
         nodes,
@@ -107,10 +98,11 @@ fn start(program: &Program, id: NodeId, nodes: u8, options: &str) -> Result<Star
         pieces: &[options.as_bytes()],
     })?;
     let records = machine.take_records();
+
+    machine.save()?;
     Ok(Started {
         machine,
         records,
-        disk,
         accepts,
     })
 }
@@ -188,10 +180,10 @@ impl Machines {
 
         // The clock continues from the crash, and each restart gets other random numbers.
         let Crashes { count, time } = slot.crashes;
-        machine.prepare_restart(time, seed(id, count), disk.files.clone());
+        machine.prepare_restart(time, seed(id, count));
 
         let mut pieces = vec![self.options.as_bytes()];
-        pieces.extend(disk.records.iter().map(|record| &record[..]));
+        pieces.extend(disk.0.iter().map(|record| &record[..]));
         let result = machine.call(Call::Start {
             node: id.0,
             nodes,

@@ -9,38 +9,20 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Unsynced;
 use modelfuzz_adapter::trace::{Event, Value};
 
-use crate::files::{Change, Files};
 use crate::machine::Call;
 use crate::machines::{Machines, Running, SavedMachine};
 use crate::values;
 use crate::world::Record;
 
-/// The disk of a node.
+/// The records that a node wrote, in order.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Disk {
-    /// The records that the node wrote, in order.
-    pub records: Vec<Rc<[u8]>>,
-    pub files: Files,
-}
-
-/// A write to the disk of a node.
-#[derive(Clone, Debug)]
-pub(crate) enum Write {
-    Record(Rc<[u8]>),
-    Change(Change),
-    /// Everything that the node wrote while the cluster was formed.
-    Formed(Disk),
-}
+pub(crate) struct Disk(pub Vec<Rc<[u8]>>);
 
 impl Durable for Disk {
-    type Write = Write;
+    type Write = Rc<[u8]>;
 
-    fn apply(&mut self, write: &Write) {
-        match write {
-            Write::Record(record) => self.records.push(Rc::clone(record)),
-            Write::Change(change) => self.files.apply(change),
-            Write::Formed(disk) => self.clone_from(disk),
-        }
+    fn apply(&mut self, record: &Rc<[u8]>) {
+        self.0.push(Rc::clone(record));
     }
 }
 
@@ -73,22 +55,12 @@ const REQUESTS: u32 = 1;
 /// The bit for a node that accepts reads.
 const READS: u32 = 2;
 
-/// The bit for a node that still forms the cluster.
-pub(crate) const FORMS: u32 = 4;
-
-/// The bit for a node with the method `Formed`.
-pub(crate) const MEMBER: u32 = 8;
-
 impl GoNode {
     /// Takes a machine and starts the program on it.
     fn boot(&mut self, boot: Boot, nodes: u8, cx: &mut Context<'_, GoNode>) -> Result<(), String> {
         match boot {
             Boot::First => {
                 let started = self.machines.first(self.id);
-                // The simulated disk starts empty, but the saved machine has already written data.
-                cx.disk.write(Write::Formed(started.disk.clone()));
-                cx.disk.sync();
-
                 self.process(Ok(started.accepts), started.records.clone(), cx);
                 self.running = Running::First(started);
             }
@@ -139,18 +111,11 @@ impl GoNode {
 
         let writes = records
             .iter()
-            .filter(|record| matches!(record, Record::Write(_) | Record::Change(_)))
+            .filter(|record| matches!(record, Record::Write(_)))
             .count();
 
         // The remainder is less than `writes`, so the last write is never synced here.
         let mut to_sync = if writes == 0 { 0 } else { self.calls % writes };
-        let mut write = |write, cx: &mut Context<'_, GoNode>| {
-            cx.disk.write(write);
-            if to_sync > 0 {
-                to_sync -= 1;
-                cx.disk.sync();
-            }
-        };
 
         for record in records {
             match record {
@@ -165,8 +130,13 @@ impl GoNode {
                         },
                     );
                 }
-                Record::Write(record) => write(Write::Record(record.into()), cx),
-                Record::Change(change) => write(Write::Change(change), cx),
+                Record::Write(record) => {
+                    cx.disk.write(record.into());
+                    if to_sync > 0 {
+                        to_sync -= 1;
+                        cx.disk.sync();
+                    }
+                }
             }
         }
     }
@@ -245,16 +215,10 @@ impl Node for GoNode {
         }
     }
 
-    /// If the writes reached the disk, everything after them happened, too. Otherwise, the machine
-    /// loses power, and with it all data of files that the program did not sync.
+    /// If the writes reached the disk, everything after them happened, too.
     fn crash(mut self, unsynced: Unsynced, cx: &mut Context<'_, GoNode>) {
-        match unsynced {
-            Unsynced::Kept => self.synced(cx),
-            Unsynced::Lost => {
-                // The cluster discards unsynced writes after a crash, so this change needs a sync.
-                cx.disk.write(Write::Change(Change::LosePower));
-                cx.disk.sync();
-            }
+        if unsynced == Unsynced::Kept {
+            self.synced(cx);
         }
     }
 

@@ -3,16 +3,12 @@
 use std::rc::Rc;
 
 use modelfuzz_adapter::cluster::{Applied, Cluster, Movement, Pending, Snapshot, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_adapter::{CheckError, TargetError};
 
 use crate::machines::{Crashes, Machines};
 use crate::node::GoNode;
-
-/// The maximum number of deliveries in a tick. It stops servers that answer each other for ever.
-const MAX_DELIVERIES: usize = 1000;
 
 /// The minimum number of choices with an effect before a snapshot. Repeating fewer choices costs
 /// about as much as saving the memory.
@@ -22,9 +18,6 @@ const MIN_CHOICES: usize = 5;
 pub(crate) struct GoSystem {
     cluster: Cluster<GoNode>,
     machines: Rc<Machines>,
-    /// Whether the nodes are whole servers. They exchange many messages for each request, so a tick
-    /// lets all of them work together.
-    are_servers: bool,
     /// The number of choices with an effect since the last reset.
     choices: usize,
     saved: Option<Saved>,
@@ -39,58 +32,14 @@ struct Saved {
 
 impl GoSystem {
     /// Creates a cluster of running nodes. Fails if [`Cluster::new`] fails.
-    pub(crate) fn new(
-        nodes: u8,
-        machines: Machines,
-        are_servers: bool,
-    ) -> Result<GoSystem, TargetError> {
+    pub(crate) fn new(nodes: u8, machines: Machines) -> Result<GoSystem, TargetError> {
         let machines = Rc::new(machines);
         Ok(GoSystem {
             cluster: Cluster::new(nodes, Rc::clone(&machines))?,
             machines,
-            are_servers,
             choices: 0,
             saved: None,
         })
-    }
-
-    /// Lets servers work without failures: all messages arrive, and then time passes on each
-    /// running node. Partitions stay.
-    fn tick_servers(&mut self, count: u8, trace: &mut Trace) -> Applied {
-        let running: Vec<NodeId> = (0..self.nodes())
-            .map(NodeId)
-            .filter(|node| self.cluster.node(*node).is_some())
-            .collect();
-        let Some(first) = running.first().copied() else {
-            return Applied::Skipped;
-        };
-
-        for _ in 0..count {
-            self.deliver_all(trace);
-            for node in &running {
-                let node = NodeRef::to(*node);
-                self.cluster.apply(Choice::Tick { node, count: 1 }, trace);
-            }
-        }
-        self.deliver_all(trace);
-
-        // The tick applies to all running nodes, so the choice can name any of them.
-        Applied::Done(Choice::Tick {
-            node: NodeRef::to(first),
-            count,
-        })
-    }
-
-    /// Delivers all messages, and those that the servers send meanwhile.
-    fn deliver_all(&mut self, trace: &mut Trace) {
-        for _ in 0..MAX_DELIVERIES {
-            let Some(Pending { from, to, .. }) = self.cluster.pending().into_iter().next() else {
-                break;
-            };
-            let link = LinkRef::between(from, to);
-            self.cluster
-                .apply(Choice::Deliver { link, count: 1 }, trace);
-        }
     }
 }
 
@@ -106,11 +55,7 @@ impl System for GoSystem {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        let applied = match choice.clamped() {
-            Choice::Tick { count, .. } if self.are_servers => self.tick_servers(count, trace),
-            _ => self.cluster.apply(choice, trace),
-        };
-
+        let applied = self.cluster.apply(choice, trace);
         if applied != Applied::Skipped {
             self.choices += 1;
         }

@@ -6,9 +6,7 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Event;
 use wasmtime::{Error, Linker, Memory, Module, Result, Val};
 
-use crate::descriptors::Descriptors;
-use crate::files::Change;
-use crate::{file_calls, values};
+use crate::values;
 
 /// Something that a node did.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,8 +21,6 @@ pub(crate) enum Record {
     },
     /// The node wrote a record to its disk.
     Write(Vec<u8>),
-    /// The node changed a file.
-    Change(Change),
 }
 
 /// Everything around a program.
@@ -36,8 +32,6 @@ pub(crate) struct World {
     pub now: u64,
     /// The state of the random number generator.
     pub random: u64,
-    /// The files of the program.
-    pub disk: Descriptors,
     /// The things that the node did since the last call.
     pub records: Vec<Record>,
     /// The latest output of the program since the last call, without that of a panic.
@@ -65,20 +59,20 @@ const MAX_OUTPUT: usize = 8 << 10;
 /// The name of the program, which is its only argument. Many programs read it when they start.
 const NAME: &[u8] = b"node\0";
 
+/// The error number of WASI for a descriptor that is not open.
+const BAD_DESCRIPTOR: i32 = 8;
+
 /// The error number of WASI for functions that do not exist here.
 const NOT_SUPPORTED: i32 = 58;
 
-/// The descriptors of the outputs of the program.
-pub(crate) const OUTPUTS: [u32; 2] = [1, 2];
-
 /// The module of the functions of WASI.
-pub(crate) const WASI: &str = "wasi_snapshot_preview1";
+const WASI: &str = "wasi_snapshot_preview1";
 
 /// The program that calls a function.
-pub(crate) type Caller<'a> = wasmtime::Caller<'a, World>;
+type Caller<'a> = wasmtime::Caller<'a, World>;
 
 /// Returns the memory of the program and the world, so that a call can change both.
-pub(crate) fn parts<'a>(caller: &'a mut Caller<'_>) -> Result<(&'a mut [u8], &'a mut World)> {
+fn parts<'a>(caller: &'a mut Caller<'_>) -> Result<(&'a mut [u8], &'a mut World)> {
     let memory = caller
         .data()
         .memory
@@ -87,7 +81,7 @@ pub(crate) fn parts<'a>(caller: &'a mut Caller<'_>) -> Result<(&'a mut [u8], &'a
 }
 
 /// Returns `length` bytes at an address of the program. Fails if they are outside of its memory.
-pub(crate) fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]> {
+fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]> {
     let bytes = memory
         .get_mut(at as usize..)
         .and_then(|rest| rest.get_mut(..length as usize));
@@ -99,18 +93,18 @@ pub(crate) fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]
 }
 
 /// Reads a 32-bit number at an address of the program.
-pub(crate) fn word(memory: &mut [u8], at: u32) -> Result<u32> {
+fn word(memory: &mut [u8], at: u32) -> Result<u32> {
     let bytes = slice(memory, at, 4)?;
     Ok(u32::from_le_bytes(bytes.try_into()?))
 }
 
 /// Writes bytes to an address of the program.
-pub(crate) fn put(memory: &mut [u8], at: u32, bytes: &[u8]) -> Result<()> {
+fn put(memory: &mut [u8], at: u32, bytes: &[u8]) -> Result<()> {
     slice(memory, at, u32::try_from(bytes.len())?)?.copy_from_slice(bytes);
     Ok(())
 }
 
-pub(crate) fn put_length(memory: &mut [u8], at: u32, length: usize) -> Result<()> {
+fn put_length(memory: &mut [u8], at: u32, length: usize) -> Result<()> {
     put(memory, at, &u32::try_from(length)?.to_le_bytes())
 }
 
@@ -130,7 +124,6 @@ pub(crate) fn define(linker: &mut Linker<World>, module: &Module) -> Result<()> 
     }
 
     linker.func_wrap("modelfuzz", "send", send_message)?;
-    linker.func_wrap("modelfuzz", "extend", extend_message)?;
     linker.func_wrap("modelfuzz", "event", report_event)?;
     linker.func_wrap("modelfuzz", "write", write_record)?;
 
@@ -143,7 +136,11 @@ pub(crate) fn define(linker: &mut Linker<World>, module: &Module) -> Result<()> 
     linker.func_wrap(WASI, "clock_time_get", clock_time_get)?;
     linker.func_wrap(WASI, "random_get", random_get)?;
     linker.func_wrap(WASI, "poll_oneoff", poll_oneoff)?;
-    file_calls::define(linker)
+    linker.func_wrap(WASI, "fd_write", fd_write)?;
+
+    // Go asks for open folders until it gets this error. So a program has no files.
+    linker.func_wrap(WASI, "fd_prestat_get", |_: u32, _: u32| BAD_DESCRIPTOR)?;
+    Ok(())
 }
 
 fn send_message(
@@ -163,17 +160,6 @@ fn send_message(
     let content = slice(memory, content, content_length)?.to_vec();
     world.records.push(Record::Send { to, body, content });
     Ok(())
-}
-
-/// Appends bytes to the last message. Returns 0 if the node has done something else since then.
-fn extend_message(mut caller: Caller<'_>, at: u32, length: u32) -> Result<u32> {
-    let (memory, world) = parts(&mut caller)?;
-    let Some(Record::Send { body, .. }) = world.records.last_mut() else {
-        return Ok(0);
-    };
-
-    body.extend_from_slice(slice(memory, at, length)?);
-    Ok(1)
 }
 
 fn report_event(mut caller: Caller<'_>, at: u32, length: u32) -> Result<()> {
@@ -214,6 +200,29 @@ fn environ_sizes_get(mut caller: Caller<'_>, count_to: u32, size_to: u32) -> Res
     Ok(0)
 }
 
+/// Prints the buffers of a list. A program can write only to its standard output and error.
+fn fd_write(
+    mut caller: Caller<'_>,
+    _fd: u32,
+    list: u32,
+    count: u32,
+    length_to: u32,
+) -> Result<i32> {
+    let (memory, world) = parts(&mut caller)?;
+
+    // Each entry of the list has the address and the length of a buffer.
+    let mut text = Vec::new();
+    for entry in (list..).step_by(8).take(count as usize) {
+        let at = word(memory, entry)?;
+        let length = word(memory, entry + 4)?;
+        text.extend_from_slice(slice(memory, at, length)?);
+    }
+
+    world.print(&text);
+    put_length(memory, length_to, text.len())?;
+    Ok(0)
+}
+
 /// Stops the program with an error that contains its exit code and its last line of output.
 fn proc_exit(caller: Caller<'_>, code: u32) -> Result<()> {
     let output = caller.data().output();
@@ -243,7 +252,7 @@ fn clock_time_get(
     }
 
     let now = if clock == REALTIME {
-        World::date(world.now)
+        START + world.now
     } else {
         world.now
     };
@@ -310,20 +319,9 @@ impl World {
         self.clock_reads = 0;
     }
 
-    /// Returns the date at a time of the machine, in nanoseconds since 1970.
-    pub(crate) fn date(now: u64) -> u64 {
-        START + now
-    }
-
-    /// Records the changes of files since the last call.
-    pub(crate) fn record_changes(&mut self) {
-        self.records
-            .extend(self.disk.take_changes().into_iter().map(Record::Change));
-    }
-
     /// Keeps the output of the program, which is part of errors: the end of its log, and the
     /// beginning of a panic.
-    pub(crate) fn print(&mut self, text: &[u8]) {
+    fn print(&mut self, text: &[u8]) {
         // Go starts a new write with these words. All output after them belongs to the panic.
         if !self.panic.is_empty()
             || text.starts_with(b"panic: ")
@@ -361,7 +359,7 @@ impl World {
     }
 
     /// Returns the log of the program during the call.
-    pub(crate) fn output(&self) -> String {
+    fn output(&self) -> String {
         String::from_utf8_lossy(&self.output).trim_end().to_owned()
     }
 }

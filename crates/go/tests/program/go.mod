@@ -1,4 +1,4 @@
-module files
+module program
 
 go 1.26.0
 

@@ -1,0 +1,120 @@
+//! Tests with the Go program in the folder `program`. They are skipped if Go is not installed.
+
+#![allow(clippy::unwrap_used, reason = "a failed test panics")]
+
+use std::fs;
+use std::path::Path;
+use std::sync::OnceLock;
+
+use modelfuzz_adapter::TargetError;
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_go::Program;
+
+/// Builds the program. Returns `None` if Go is not installed.
+fn build(folder: &Path) -> Option<Vec<u8>> {
+    let file = folder.join("program.wasm");
+    let output = modelfuzz_testkit::go()
+        .args(["build", "-buildmode=c-shared", "-ldflags=-checklinkname=0"])
+        .arg("-o")
+        .arg(&file)
+        .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program"))
+        .envs([("GOOS", "wasip1"), ("GOARCH", "wasm")])
+        .output()
+        .ok()?;
+
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{errors}");
+    Some(fs::read(file).unwrap())
+}
+
+/// Starts two nodes with a behaviour of the program. Returns `None` if Go is not installed.
+fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
+    static WASM: OnceLock<Option<Vec<u8>>> = OnceLock::new();
+
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let Some(wasm) = WASM.get_or_init(|| build(folder)) else {
+        modelfuzz_testkit::skip("Go is not installed");
+        return None;
+    };
+
+    // SAFETY: only the tests write to this folder.
+    let program = unsafe { Program::load(wasm, folder) }.unwrap();
+    let options = [("test".to_owned(), test.to_owned())];
+    Some(modelfuzz_go::cluster(&program, 2, &options))
+}
+
+/// Applies choices that must have an effect, and returns their events.
+fn apply(system: &mut dyn System, choices: &[&str]) -> Trace {
+    let mut trace = Vec::new();
+    for choice in choices {
+        let applied = system.apply(choice.parse().unwrap(), &mut trace);
+        assert_ne!(applied, Applied::Skipped, "{choice}");
+    }
+    trace
+}
+
+#[test]
+fn a_node_cannot_send_to_itself() {
+    let Some(system) = cluster("sends to itself") else {
+        return;
+    };
+
+    let error = system.err().unwrap().to_string();
+    let expected =
+        "panic: modelfuzz: node 0 cannot send to node 0: expected another node from 0 to 1\n";
+    assert!(error.starts_with(expected), "{error}");
+}
+
+/// modelfuzz also sends a request before the first execution, which must not end the command.
+#[test]
+fn a_panic_is_a_failure_of_each_execution() {
+    let Some(system) = cluster("panics") else {
+        return;
+    };
+    let system = &mut *system.unwrap();
+
+    for _ in 0..2 {
+        system.reset(&mut Vec::new());
+        assert_eq!(system.check(), Ok(()));
+
+        apply(system, &["write n1"]);
+        let error = system.check().unwrap_err();
+        let message = error.message();
+        assert!(message.starts_with("panic: node panics\n"), "{message}");
+        assert!(message.ends_with("output before:\nlast words"), "{message}");
+    }
+}
+
+#[test]
+fn a_program_has_no_files() {
+    let Some(system) = cluster("creates a file") else {
+        return;
+    };
+    let system = &mut *system.unwrap();
+    system.reset(&mut Vec::new());
+
+    let expected = Event::new("Create").with("failed", Value::Bool(true));
+    assert_eq!(apply(system, &["write n1"]), [expected]);
+}
+
+#[test]
+fn a_snapshot_keeps_the_size_of_its_memory() {
+    let Some(system) = cluster("grows") else {
+        return;
+    };
+    let system = &mut *system.unwrap();
+    system.reset(&mut Vec::new());
+
+    let restart_and_grow = ["crash n1 keep", "restart n1", "write n1"];
+    apply(system, &restart_and_grow);
+    apply(system, &["write n1", "write n1"]);
+    assert!(system.save_snapshot());
+
+    // The same machine now runs with a smaller memory.
+    apply(system, &restart_and_grow);
+
+    system.restore_snapshot();
+    apply(system, &["read n1"]);
+    assert_eq!(system.check(), Ok(()));
+}

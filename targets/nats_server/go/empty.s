@@ -1,1 +1,0 @@
-// This file allows functions without a body in this package.
