@@ -8,12 +8,12 @@ CONSTANT MaxTerm  \* The last term that a server enters.
 
 Bounds == \A i \in Server : term[i] <= MaxTerm
 
-\* The stream has only published values, and each once.
+\* The stream has only published messages, and each once.
 Valid ==
   /\ \A k \in DOMAIN stream : stream[k] \in asked
   /\ \A k, l \in DOMAIN stream : stream[k] = stream[l] => k = l
 
-\* No server has more than the stream.
-StoredInStream == \A i \in Server : 1..stored[i] \subseteq DOMAIN stream
+\* Each leader has asked for votes in its term or later.
+LeadersWereCandidates == \A t \in DOMAIN leader : t \in 1..term[leader[t]]
 
 =============================================================================

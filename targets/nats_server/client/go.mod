@@ -1,11 +1,10 @@
-module nats_server
+module client
 
 go 1.26.0
 
 require (
 	github.com/nats-io/nats-server/v2 v2.14.7
 	github.com/nats-io/nats.go v1.51.0
-	modelfuzz v0.0.0
 )
 
 require (
@@ -21,4 +20,4 @@ require (
 	golang.org/x/time v0.16.0 // indirect
 )
 
-replace modelfuzz => ../../../sdk/go
+tool github.com/nats-io/nats-server/v2
