@@ -37,7 +37,7 @@ const KEPT_BYTES: usize = 1 << 20;
 /// The output of all nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Output {
-    /// The number of servers. The output of the client program has no events.
+    /// The number of servers. The client program comes after them.
     servers: u8,
     /// Finds the events in lines, if the cluster has a spec.
     reader: Option<Rc<EventReader>>,
@@ -127,15 +127,20 @@ impl Output {
 
     /// Appends the events of lines of a node, such as the text of its probe.
     pub(crate) fn observe(&mut self, id: NodeId, lines: &[u8], trace: &mut Trace) {
-        let Some(reader) = self.reader.as_ref().filter(|_| id.0 < self.servers) else {
+        let Some(reader) = &self.reader else {
             return;
+        };
+        let node = if id.0 < self.servers {
+            id.to_string()
+        } else {
+            "client".to_owned()
         };
 
         for line in String::from_utf8_lossy(lines).lines() {
-            match reader.event(line, &id.to_string()) {
+            match reader.event(line, &node) {
                 Ok(event) => trace.extend(event),
                 Err(error) => {
-                    self.error.get_or_insert(format!("{id}: {line}\n{error}"));
+                    self.error.get_or_insert(format!("{node}: {line}\n{error}"));
                 }
             }
         }

@@ -3,6 +3,7 @@
 use std::fs;
 
 use crate::python::{command, python};
+use crate::schedules::write_spec;
 use crate::{assert_contains, events, output};
 
 #[test]
@@ -97,6 +98,7 @@ fuzzer, _ = socket.create_server(('127.0.0.1', int(sys.argv[1]))).accept()
 joins = 0
 for line in fuzzer.makefile():
     call, port, request = line.split()
+    print('asks for', request)
     joins += request == 'join'
     try:
         if request == 'join' and joins == 1:
@@ -133,4 +135,21 @@ fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
         events(&mut *system, schedule).last().unwrap(),
         "observe Returned(call = 3, result = 2)"
     );
+}
+
+#[test]
+fn lines_of_the_client_program_are_events() {
+    let lines = "client = ['python3', '-S', '{here}/client.py', '{port}']
+        spec = 'Steps.tla'
+        log_format = 'log.toml'";
+    let setup = python(2, lines, "read = print_files");
+    setup.write("client.py", CLIENT);
+    write_spec(
+        &setup,
+        "Ask(i, r) == x' = r",
+        r"Ask = '^asks for (?<r>\w+)'",
+    );
+
+    let found = events(&mut *setup.start(), "read n1");
+    assert_eq!(found[1], r#"Ask(i = "client", r = "read")"#);
 }
