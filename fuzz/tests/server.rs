@@ -10,7 +10,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
     let folder = tempfile::tempdir().unwrap();
     let source = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../crates/server/tests/misbehave.c"
+        "/../crates/server/tests/programs/misbehave.c"
     );
     let compiled = Command::new("cc").arg(source).current_dir(&folder).status();
     assert!(compiled.unwrap().success());
