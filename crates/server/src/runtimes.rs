@@ -11,7 +11,7 @@ use crate::cluster_file::HOME;
 pub(crate) const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// The variables that a cluster file can replace.
-const VARIABLES: [(&str, &str); 7] = [
+const VARIABLES: &[(&str, &str)] = &[
     ("HOME", HOME),
     ("PATH", PATH),
     ("PWD", HOME),
@@ -22,6 +22,16 @@ const VARIABLES: [(&str, &str); 7] = [
     ("PYTHONDONTWRITEBYTECODE", "1"),
     // The output of Python must appear at the choice that has caused it.
     ("PYTHONUNBUFFERED", "1"),
+    // The schedulers of Erlang would spin before they sleep. The daemon `epmd` would keep running,
+    // and it is not needed: each node has its own address, so all nodes can use the same port.
+    // Erlang still tries to register with `epmd`. With the port 0, this fails at once.
+    (
+        "ERL_AFLAGS",
+        "+sbwt none +sbwtdcpu none +sbwtdio none \
+         -start_epmd false -epmd_port 0 -erl_epmd_port 4370",
+    ),
+    // Erlang would ask a child process for each host name. The loader provides this file.
+    ("ERL_INETRC", "/etc/inetrc"),
 ];
 
 /// The lists of options that a cluster file can extend. A later option overrides an earlier one.
@@ -32,7 +42,7 @@ const OPTIONS: [(&str, &str); 1] = [
 
 /// Returns the environment for these variables of a cluster file, each as `NAME=VALUE`.
 pub(crate) fn environment(mut variables: BTreeMap<String, String>) -> Vec<String> {
-    for (name, value) in VARIABLES {
+    for &(name, value) in VARIABLES {
         variables
             .entry(name.to_owned())
             .or_insert_with(|| value.to_owned());

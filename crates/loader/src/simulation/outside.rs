@@ -24,9 +24,10 @@ const MAX_OPEN: usize = 200;
 /// The folders whose real content the server never sees.
 const HIDDEN: [&str; 4] = ["/proc", "/sys", "/dev", "/run"];
 
-const TEXTS: [(&str, &str); 21] = [
+const TEXTS: &[(&str, &str)] = &[
     ("/etc/group", "root:x:0:\nserver:x:1000:\n"),
     ("/etc/host.conf", ""),
+    ("/etc/inetrc", "{lookup, [file]}.\n"),
     ("/etc/machine-id", "00000000000000000000000000000001\n"),
     (
         "/etc/nsswitch.conf",

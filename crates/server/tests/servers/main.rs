@@ -13,6 +13,7 @@ mod mistakes;
 mod network;
 mod processes;
 mod python;
+mod runtimes;
 mod schedules;
 mod snapshots;
 

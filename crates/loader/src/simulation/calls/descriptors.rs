@@ -104,6 +104,9 @@ impl Node {
                 let count = self.available_bytes(id)?;
                 self.answer(argument, count as i32)
             }
+            SIOCGIFNAME..=SIOCGIFINDEX if matches!(self.files[id].object, Object::Socket(_)) => {
+                self.ask_interface(command, argument)
+            }
             // No descriptor is a terminal or has the features of a particular file system.
             _ => Err(ENOTTY.into()),
         }

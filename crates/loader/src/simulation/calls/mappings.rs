@@ -156,6 +156,14 @@ impl Node {
                     .filter(|place| !self.is_folder(place))
                     .ok_or(ENODEV)?;
 
+                // Some compilers write code through one mapping, and run it through another. The
+                // second mapping would lag behind. After this error, they use a single mapping.
+                let is_on_disk = matches!(place, Place::Disk(_));
+                require(
+                    !(is_shared && is_on_disk && protection & PROT_EXEC != 0),
+                    EPERM,
+                )?;
+
                 self.map_file(range.clone(), protection, &place, offset, is_shared)?;
                 if offset == 0 {
                     self.find_probe(&place, range.start)?;

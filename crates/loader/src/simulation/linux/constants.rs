@@ -171,11 +171,14 @@ pub(crate) const MS_SYNC: u32 = 4;
 
 pub(crate) const MSG_OOB: u32 = 1;
 pub(crate) const MSG_PEEK: u32 = 2;
+pub(crate) const MSG_CTRUNC: u32 = 8;
 pub(crate) const MSG_TRUNC: u32 = 32;
 pub(crate) const MSG_DONTWAIT: u32 = 64;
 pub(crate) const MSG_WAITALL: u32 = 0x100;
 pub(crate) const MSG_ERRQUEUE: u32 = 0x2000;
 pub(crate) const MSG_NOSIGNAL: u32 = 0x4000;
+pub(crate) const MSG_CMSG_CLOEXEC: u32 = 0x4000_0000;
+pub(crate) const SCM_RIGHTS: u32 = 1;
 
 pub(crate) const X_OK: u32 = 1;
 pub(crate) const W_OK: u32 = 2;

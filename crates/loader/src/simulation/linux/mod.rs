@@ -2,9 +2,11 @@
 
 mod calls;
 mod constants;
+mod interfaces;
 
 pub(super) use calls::*;
 pub(super) use constants::*;
+pub(super) use interfaces::*;
 
 /// The error of a system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -26,6 +26,8 @@ pub(super) enum Address {
         name: Vec<u8>,
         inode: Option<InodeId>,
     },
+    /// The kernel has the port 0.
+    Netlink { port: u32 },
 }
 
 /// Returns the address of a socket that is not bound.
@@ -39,13 +41,17 @@ pub(super) fn unspecified(family: u32) -> SocketAddr {
 }
 
 /// Returns `struct sockaddr` for a socket of a family.
-fn encode(family: u32, address: Option<&Address>) -> Vec<u8> {
+pub(super) fn encode(family: u32, address: Option<&Address>) -> Vec<u8> {
     let mut bytes = (family as u16).to_le_bytes().to_vec();
     match address {
         None if family == AF_UNIX => {}
+        None if family == AF_NETLINK => bytes.extend([0; 10]),
         None => return encode(family, Some(&Address::Internet(unspecified(family)))),
         Some(Address::Unix { name, inode }) => {
             bytes.extend(name.iter().copied().chain(inode.map(|_| 0)))
+        }
+        Some(Address::Netlink { port }) => {
+            bytes.extend([&[0; 2][..], &port.to_le_bytes(), &[0; 4]].concat())
         }
         Some(Address::Internet(address)) => {
             bytes.extend(address.port().to_be_bytes());
@@ -72,6 +78,11 @@ impl Node {
         let family = u32::from(u16::from_le_bytes(*family));
 
         let own_family = self.socket_ref(id).family;
+        if own_family == AF_NETLINK {
+            // The kernel is the only peer, and it selects the port of each socket.
+            require(family == AF_NETLINK, EINVAL)?;
+            return Ok(Address::Netlink { port: 0 });
+        }
         if own_family == AF_UNIX {
             require(family == AF_UNIX && !rest.is_empty(), EINVAL)?;
             let name = if rest[0] == 0 { rest } else { until_zero(rest) };

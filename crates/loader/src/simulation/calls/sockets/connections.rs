@@ -80,6 +80,7 @@ impl Node {
         match self.socket_ref(id).state {
             State::New => match self.read_address(id, address, length)? {
                 Address::Unix { name, .. } => return self.connect_unix(id, &name),
+                Address::Netlink { .. } => unreachable!("netlink has only datagrams"),
                 Address::Internet(to) => {
                     self.connect_internet(id, to)?;
                     require(is_blocking, EINPROGRESS)?;
@@ -119,6 +120,8 @@ impl Node {
     }
 
     fn connect_internet(&mut self, id: FileId, to: SocketAddr) -> Outcome<()> {
+        // No node can listen on the port 0, so a starting server need not pause.
+        require(to.port() != 0, ECONNREFUSED)?;
         self.require_resumed()?;
         let (from, to) = self.route_packet(id, to)?;
 
@@ -160,6 +163,7 @@ impl Node {
                 self.socket_mut(id).local = Some(Address::Internet(from));
                 Some(Address::Internet(to))
             }
+            kernel @ Address::Netlink { .. } => Some(kernel),
             Address::Unix { name, .. } => {
                 let other = self.find_unix_socket(&name)?;
                 require(self.socket_ref(other).is_datagram(), EPROTOTYPE)?;

@@ -59,19 +59,20 @@ impl Node {
         message: u64,
         flags: u32,
     ) -> Outcome {
-        let [name, name_length, list, count, _, control_length] =
+        let [name, name_length, list, count, control, control_length] =
             self.memory().get::<[u64; 6]>(message)?;
+        let id = self.socket_of(fd)?;
+
         // For the Internet, control data only selects details such as the interface.
-        if control_length > 0 && self.socket_ref(self.socket_of(fd)?).family == AF_UNIX {
-            return Err(self.unsupported("sending descriptors to another process", EOPNOTSUPP));
+        let mut files = Vec::new();
+        if self.socket_ref(id).family == AF_UNIX {
+            files = self.files_to_pass(id, control, control_length)?;
         }
-        self.sendto(
-            fd,
-            &self.buffers(list, count)?,
-            flags,
-            name,
-            name_length as u32,
-        )
+
+        let buffers = self.buffers(list, count)?;
+        let length = self.sendto(fd, &buffers, flags, name, name_length as u32)?;
+        self.pass_files(id, files, length);
+        Ok(length)
     }
 
     /// Carries out `write` for a socket.
@@ -128,6 +129,8 @@ impl Node {
         let socket = self.socket_ref(id);
         let receiver = match (to.or(socket.remote.clone()), socket.peer) {
             (Some(Address::Internet(to)), _) => return self.send_udp(id, bytes, to),
+            (Some(Address::Netlink { .. }), _) => return self.answer_netlink(id, &bytes),
+            (None, _) if socket.family == AF_NETLINK => return self.answer_netlink(id, &bytes),
             (Some(Address::Unix { name, .. }), _) => self.find_unix_socket(&name)?,
             (None, Peer::Local(peer)) => peer,
             (None, _) if socket.state == State::Connected => return Err(ECONNREFUSED.into()),
@@ -233,10 +236,16 @@ impl Node {
         {
             return Err(error.into());
         }
-        Ok(Received {
-            bytes: take_bytes(&mut socket.bytes, length, removes),
-            from: None,
-        })
+
+        let start = socket.passed.position;
+        let bytes = take_bytes(&mut socket.bytes, socket.passed.limit(length), removes);
+        if removes {
+            socket.passed.position += bytes.len() as u64;
+        }
+
+        // An earlier call without a buffer for control data may have left files behind.
+        self.drop_passed_files(id, start);
+        Ok(Received { bytes, from: None })
     }
 
     /// Returns the result of `recvfrom`, and whether the datagram was longer than the buffers.
@@ -278,13 +287,17 @@ impl Node {
         message: u64,
         flags: u32,
     ) -> Outcome {
-        let [name, _, list, count] = self.memory().get::<[u64; 4]>(message)?;
+        let [name, _, list, count, control, space] = self.memory().get::<[u64; 6]>(message)?;
         let buffers = self.buffers(list, count)?;
         let (length, is_truncated) =
             self.recvfrom(fd, &buffers, flags, name, message + NAME_LENGTH)?;
 
-        self.answer(message + CONTROL_LENGTH, 0_u64)?;
-        self.answer(message + FLAGS, if is_truncated { MSG_TRUNC } else { 0 })?;
+        let (size, loses_files) =
+            self.receive_files(self.socket_of(fd)?, [control, space], flags)?;
+        let truncations = u32::from(is_truncated) * MSG_TRUNC + u32::from(loses_files) * MSG_CTRUNC;
+
+        self.answer(message + CONTROL_LENGTH, size)?;
+        self.answer(message + FLAGS, truncations)?;
         Ok(length)
     }
 

@@ -5,8 +5,10 @@
 
 mod address;
 mod connections;
+mod interface;
 mod messages;
 mod options;
+mod passing;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -14,6 +16,7 @@ use alloc::vec::Vec;
 use core::net::SocketAddr;
 
 use address::Address;
+use passing::PassedFiles;
 
 use crate::protocol::{Connection, Port, Report};
 use crate::simulation::linux::*;
@@ -59,6 +62,7 @@ pub(in crate::simulation) struct Socket {
     peer: Peer,
     /// The bytes that a stream has received.
     bytes: VecDeque<u8>,
+    passed: PassedFiles,
     /// The datagrams that the socket has received, with their senders.
     datagrams: VecDeque<(Option<Address>, Vec<u8>)>,
     /// Whether no more bytes will arrive.
@@ -232,6 +236,10 @@ impl Node {
     }
 
     pub(super) fn socket(&mut self, family: u32, flags: u32, protocol: u32) -> Outcome {
+        if family == AF_NETLINK {
+            return self.netlink_socket(flags, protocol);
+        }
+
         let socket = Socket::new(family, self.check_kind(family, flags)?);
         require(
             protocol == 0 || protocol == socket.protocol(),
@@ -259,6 +267,7 @@ impl Node {
         match address {
             Address::Internet(address) => self.bind_port(id, address)?,
             Address::Unix { name, .. } => self.bind_name(id, name)?,
+            Address::Netlink { .. } => _ = self.bind_netlink(id),
         }
         Ok(0)
     }
@@ -339,6 +348,7 @@ impl Node {
     pub(in crate::simulation) fn close_socket(&mut self, id: FileId) {
         self.stop_listening(id);
         self.close_connection(id);
+        self.drop_passed_files(id, u64::MAX);
     }
 
     fn stop_listening(&mut self, id: FileId) {

@@ -22,7 +22,7 @@ impl Socket {
 
     pub(super) fn protocol(&self) -> u32 {
         match (self.family, self.kind) {
-            (AF_UNIX, _) => 0,
+            (AF_UNIX | AF_NETLINK, _) => 0,
             (_, SOCK_STREAM) => IPPROTO_TCP,
             _ => IPPROTO_UDP,
         }

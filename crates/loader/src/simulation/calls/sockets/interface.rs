@@ -1,0 +1,189 @@
+//! Describes the only network interface of a node: `lo` with 127.0.0.1, the address of the node,
+//! and ::1. Go and glibc ask with a netlink socket, and Java asks with `ioctl`.
+
+use alloc::vec;
+use alloc::vec::Vec;
+use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use super::Socket;
+use super::address::{self, Address, LOOPBACK};
+use crate::protocol::address_of;
+use crate::simulation::linux::*;
+use crate::simulation::open_files::FileId;
+use crate::simulation::{Node, Outcome, require, require_flags};
+
+const NAME: &[u8] = b"lo\0";
+const INDEX: u32 = 1;
+const MTU: u32 = 65_536;
+const FLAGS: u32 = IFF_UP | IFF_LOOPBACK | IFF_RUNNING;
+
+/// The size of `struct nlmsghdr`, in bytes.
+const HEADER_SIZE: usize = 16;
+
+/// The size of the name at the start of `struct ifreq`, in bytes.
+const NAME_SIZE: usize = 16;
+
+/// The size of `struct ifreq`, in bytes.
+const REQUEST_SIZE: usize = 40;
+
+/// Appends `struct rtattr` with its value.
+fn add_attribute(message: &mut Vec<u8>, kind: u16, value: &[u8]) {
+    message.extend((4 + value.len() as u16).to_le_bytes());
+    message.extend(kind.to_le_bytes());
+    message.extend(value);
+    message.resize(message.len().next_multiple_of(4), 0);
+}
+
+/// Returns `struct ifinfomsg` with its attributes.
+fn describe_link() -> Vec<u8> {
+    let words = [ARPHRD_LOOPBACK << 16, INDEX, FLAGS, 0];
+    let mut message = words.map(u32::to_le_bytes).concat();
+
+    add_attribute(&mut message, IFLA_IFNAME, NAME);
+    add_attribute(&mut message, IFLA_MTU, &MTU.to_le_bytes());
+    add_attribute(&mut message, IFLA_ADDRESS, &[0; 6]);
+    message
+}
+
+/// Returns `struct ifaddrmsg` with its attributes.
+fn describe_address(address: IpAddr) -> Vec<u8> {
+    let (family, prefix, bytes) = match address {
+        IpAddr::V4(address) => (AF_INET, 8, address.octets().to_vec()),
+        IpAddr::V6(address) => (AF_INET6, 128, address.octets().to_vec()),
+    };
+    let mut message = vec![family as u8, prefix, IFA_F_PERMANENT, RT_SCOPE_HOST];
+    message.extend(INDEX.to_le_bytes());
+
+    add_attribute(&mut message, IFA_ADDRESS, &bytes);
+    if address.is_ipv4() {
+        add_attribute(&mut message, IFA_LOCAL, &bytes);
+        add_attribute(&mut message, IFA_LABEL, NAME);
+    }
+    message
+}
+
+/// Returns `struct sockaddr_in`.
+fn socket_address(address: IpAddr) -> Vec<u8> {
+    let address = Address::Internet(SocketAddr::new(address, 0));
+    address::encode(AF_INET, Some(&address))
+}
+
+impl Node {
+    pub(super) fn netlink_socket(&mut self, flags: u32, protocol: u32) -> Outcome {
+        let kind = flags & 0xf;
+        require_flags(flags - kind, O_CLOEXEC | O_NONBLOCK)?;
+        require(matches!(kind, SOCK_RAW | SOCK_DGRAM), ESOCKTNOSUPPORT)?;
+        require(protocol == NETLINK_ROUTE, EPROTONOSUPPORT)?;
+
+        let id = self.add_socket(Socket::new(AF_NETLINK, SOCK_DGRAM), flags);
+        self.add_descriptor(id, 0, flags & O_CLOEXEC != 0)
+    }
+
+    /// Binds a netlink socket, unless it is already bound. Returns its port.
+    pub(super) fn bind_netlink(&mut self, id: FileId) -> u32 {
+        let port = self.running;
+        match self
+            .socket_mut(id)
+            .local
+            .get_or_insert(Address::Netlink { port })
+        {
+            Address::Netlink { port } => *port,
+            _ => panic!("a netlink socket has a netlink address"),
+        }
+    }
+
+    /// Answers a request to the kernel. All lists are empty, except for links and addresses.
+    pub(super) fn answer_netlink(&mut self, id: FileId, request: &[u8]) -> Outcome<()> {
+        let header = request.first_chunk::<HEADER_SIZE>().ok_or(EINVAL)?;
+        let kind = u16::from_le_bytes([header[4], header[5]]);
+        let flags = u16::from_le_bytes([header[6], header[7]]);
+        let sequence_number = &header[8..12];
+        let family = request.get(HEADER_SIZE).map_or(AF_UNSPEC, |&f| f.into());
+
+        // The lowest two bits of the kind say whether the request adds, removes, gets or sets.
+        if flags & NLM_F_DUMP == 0 || kind % 4 != RTM_GETLINK % 4 {
+            return Err(self.unsupported("a netlink request that asks for no list", EOPNOTSUPP));
+        }
+
+        let mut messages = Vec::new();
+        if kind == RTM_GETLINK {
+            messages.push((RTM_NEWLINK, describe_link()));
+        }
+        if kind == RTM_GETADDR {
+            for address in [LOOPBACK, address_of(self.index), Ipv6Addr::LOCALHOST.into()] {
+                if family != if address.is_ipv4() { AF_INET6 } else { AF_INET } {
+                    messages.push((RTM_NEWADDR, describe_address(address)));
+                }
+            }
+        }
+        messages.push((NLMSG_DONE, vec![0; 4]));
+
+        let port = self.bind_netlink(id);
+        let mut answer = Vec::new();
+        for (kind, body) in messages {
+            answer.extend(((HEADER_SIZE + body.len()) as u32).to_le_bytes());
+            answer.extend(kind.to_le_bytes());
+            answer.extend(NLM_F_MULTI.to_le_bytes());
+            answer.extend(sequence_number);
+            answer.extend(port.to_le_bytes());
+            answer.extend(body);
+        }
+
+        let kernel = Some(Address::Netlink { port: 0 });
+        self.socket_mut(id).datagrams.push_back((kernel, answer));
+        self.files.notify(id, EPOLLIN);
+        Ok(())
+    }
+
+    /// Carries out an `ioctl` of netdevice(7).
+    pub(in crate::simulation::calls) fn ask_interface(
+        &mut self,
+        command: u32,
+        request: u64,
+    ) -> Outcome {
+        if command == SIOCGIFCONF {
+            return self.list_addresses(request);
+        }
+
+        let name = self.memory().get::<[u8; NAME_SIZE]>(request)?;
+        let value_address = request + NAME_SIZE as u64;
+        if command == SIOCGIFNAME {
+            require(self.memory().get::<u32>(value_address)? == INDEX, ENODEV)?;
+            self.memory_mut().write(request, NAME)?;
+            return Ok(0);
+        }
+
+        require(name.starts_with(NAME), ENODEV)?;
+        let value = match command {
+            SIOCGIFFLAGS => (FLAGS as u16).to_le_bytes().to_vec(),
+            SIOCGIFINDEX => INDEX.to_le_bytes().to_vec(),
+            SIOCGIFMTU => MTU.to_le_bytes().to_vec(),
+            SIOCGIFHWADDR => u64::from(ARPHRD_LOOPBACK).to_le_bytes().to_vec(),
+            SIOCGIFADDR => socket_address(LOOPBACK),
+            SIOCGIFBRDADDR => socket_address(Ipv4Addr::UNSPECIFIED.into()),
+            SIOCGIFNETMASK => socket_address(Ipv4Addr::new(255, 0, 0, 0).into()),
+            _ => return Err(EOPNOTSUPP.into()),
+        };
+        self.memory_mut().write(value_address, &value)?;
+        Ok(0)
+    }
+
+    /// Fills `struct ifconf`. Without a buffer, the caller only asks for the size.
+    fn list_addresses(&mut self, request: u64) -> Outcome {
+        let mut list = Vec::new();
+        for address in [LOOPBACK, address_of(self.index)] {
+            let mut entry = NAME.to_vec();
+            entry.resize(NAME_SIZE, 0);
+            entry.extend(socket_address(address));
+            entry.resize(REQUEST_SIZE, 0);
+            list.extend(entry);
+        }
+
+        let [space, buffer] = self.memory().get::<[u64; 2]>(request)?;
+        if buffer != 0 {
+            list.truncate(space as u32 as usize / REQUEST_SIZE * REQUEST_SIZE);
+            self.memory_mut().write(buffer, &list)?;
+        }
+        self.answer(request, list.len() as u32)
+    }
+}

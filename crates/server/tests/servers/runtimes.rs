@@ -1,0 +1,174 @@
+//! Runs programs on the JVM and in Go, Erlang and Python. No cluster file has an `allow` line.
+
+use std::fs;
+use std::process::Command;
+
+use modelfuzz_testkit::skip;
+
+use crate::python::python;
+use crate::{Setup, assert_contains, output, program};
+
+/// Returns whether a program runs with an argument. Skips the test otherwise.
+fn is_installed(name: &str, argument: &str) -> bool {
+    let is_installed = Command::new(name).arg(argument).output().is_ok();
+    if !is_installed {
+        skip(&format!("`{name}` is not installed"));
+    }
+    is_installed
+}
+
+/// Returns a folder with a file of `programs/runtimes`, in which a command has run.
+fn build(source: &str, command: &[&str]) -> Setup {
+    let setup = Setup::new();
+    let text = fs::read(program(&format!("runtimes/{source}"))).unwrap();
+    setup.write(source, text);
+
+    let status = Command::new(command[0])
+        .args(&command[1..])
+        .current_dir(setup.path(""))
+        .status();
+    assert!(status.unwrap().success(), "{command:?}");
+    setup
+}
+
+/// Returns the output of n1 after a restart. Checks that a second execution makes the same calls.
+fn output_of_restart(setup: &Setup) -> String {
+    let schedule = "crash n1 keep\nrestart n1\ntick n1 2";
+    let mut system = setup.start();
+    let lines = output(&mut *system, schedule);
+    let digest = system.digest();
+
+    assert_eq!(output(&mut *system, schedule), lines);
+    assert_eq!(system.digest(), digest);
+
+    let own = lines.iter().filter_map(|line| line.strip_prefix("n1: "));
+    own.collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn the_jvm_needs_no_settings() {
+    if !is_installed("javac", "-version") {
+        return;
+    }
+    let setup = build("Features.java", &["javac", "Features.java"]);
+    let cluster = "nodes = 1\ncommand = ['java', '-cp', '{here}', 'Features']";
+    setup.write("cluster.toml", cluster);
+
+    assert_contains(
+        &output_of_restart(&setup),
+        "host n1/127.0.1.1\n\
+         addresses [0:0:0:0:0:0:0:1%lo, 127.0.0.1, 127.0.1.1]\n\
+         threads 42\n\
+         selector 1\n\
+         file 7\n\
+         child",
+    );
+}
+
+#[test]
+fn go_needs_no_settings() {
+    if !is_installed("go", "version") {
+        return;
+    }
+    let setup = build("features.go", &["go", "build", "features.go"]);
+    setup.write("cluster.toml", "nodes = 1\ncommand = ['{here}/features']");
+
+    assert_eq!(
+        output_of_restart(&setup),
+        "host n1 [127.0.1.1] server\n\
+         interface lo 65536 [127.0.0.1/8 127.0.1.1/8 ::1/128]\n\
+         signal hangup\n\
+         accepted at 127.0.1.1:7946\n\
+         child"
+    );
+}
+
+#[test]
+fn python_needs_no_settings() {
+    let venv = ["python3", "-m", "venv", "--without-pip", "venv"];
+    let setup = build("features.py", &venv);
+
+    // The user's `python3` may be a script of a version manager, such as pyenv.
+    for python in ["python3", "{here}/venv/bin/python"] {
+        let cluster = format!("nodes = 1\ncommand = ['{python}', '{{here}}/features.py']");
+        setup.write("cluster.toml", cluster);
+
+        assert_eq!(
+            output_of_restart(&setup),
+            "log n1 [(1, 'lo')]\n\
+             threads 42\n\
+             asyncio b'hello\\n'\n\
+             starts 2\n\
+             child\n\
+             exit code 1",
+            "{python}"
+        );
+    }
+}
+
+/// Returns a cluster of nodes of Erlang that evaluate expressions.
+fn erlang(nodes: u8, code: &str) -> Setup {
+    let setup = Setup::new();
+    let command =
+        format!("['erl', '-noinput', '-sname', 'a', '-setcookie', 'b', '-eval', '{code}']");
+    setup.write(
+        "cluster.toml",
+        format!("nodes = {nodes}\ncommand = {command}"),
+    );
+    setup
+}
+
+#[test]
+fn nodes_of_erlang_find_each_other_without_settings() {
+    if !is_installed("erl", "-version") {
+        return;
+    }
+    let code = r#"io:format("~w~n", [rpc:call(a@n2, erlang, node, [])])"#;
+
+    assert_eq!(output_of_restart(&erlang(2, code)), "a@n2");
+}
+
+#[test]
+fn a_late_command_of_erlang_is_an_error_that_names_the_limit() {
+    if !is_installed("erl", "-version") {
+        return;
+    }
+    let code = r#""a\n" = os:cmd("echo a"), timer:sleep(3500), os:cmd("echo b")"#;
+
+    let error = erlang(1, code).start_error();
+    assert_contains(&error, "a child process that keeps running");
+    assert_contains(&error, "erl_child_setup");
+}
+
+#[test]
+fn a_unix_socket_passes_descriptors_with_their_message() {
+    let code = "
+        def read():
+            sender, receiver = socket.socketpair()
+            for text in [b'one', b'two', b'lost']:
+                output, input = os.pipe()
+                os.write(input, text)
+                socket.send_fds(sender, [b'ab'], [output])
+                os.close(output)
+
+            for _ in range(2):
+                data, [file], _, _ = socket.recv_fds(receiver, 100, 5)
+                print(data, os.read(file, 100))
+
+            data, files, flags, _ = receiver.recvmsg(100)
+            print(data, files, flags == socket.MSG_CTRUNC)
+            try:
+                os.write(input, b'x')
+            except BrokenPipeError:
+                print('closed')";
+
+    assert_eq!(
+        output(&mut *python(1, "", code).start(), "read n1"),
+        [
+            "n1: b'ab' b'one'",
+            "n1: b'ab' b'two'",
+            "n1: b'ab' [] True",
+            "n1: closed"
+        ]
+    );
+}
