@@ -100,9 +100,10 @@ static long open_with(const char *name, int flags) {
 }
 
 static void overwrite(const char *name) {
-    /* The filter lets the loader write to the descriptor 0. */
+    /* The filter lets the loader write to one of the first descriptors. */
     long fd = open_with(name, O_WRONLY);
-    CALL(write, CALL(dup2, fd, 0), "x", 1);
+    for (int copy = 0; copy < 3; copy++)
+        CALL(write, CALL(dup2, fd, copy), "x", 1);
 }
 
 /* ---- The contents of files ---- */
