@@ -35,7 +35,7 @@ use crate::protocol::{SECOND, START};
 use crate::random::Random;
 
 /// The age at which Linux writes dirty data back (`vm.dirty_expire_centisecs`).
-const WRITE_BACK_AGE: i64 = 30 * SECOND;
+pub const WRITE_BACK_AGE: i64 = 30 * SECOND;
 
 /// The files of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]

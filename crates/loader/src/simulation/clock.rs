@@ -2,6 +2,7 @@
 
 use super::linux::*;
 use super::{Node, Outcome, require};
+use crate::disk::WRITE_BACK_AGE;
 use crate::protocol::{SECOND, START};
 
 /// The time at which the simulated machine was booted.
@@ -74,6 +75,12 @@ impl Node {
 
     /// Moves the clock to a time, unless the time is in the past.
     pub(super) fn advance_clock(&mut self, now: i64) {
+        // The disk cannot write back changes of mapped files that it does not know. The search for
+        // these changes is slow, so it happens only once in each period.
+        if now / WRITE_BACK_AGE > self.clock.now / WRITE_BACK_AGE && self.pause.is_none() {
+            self.save_all_mappings();
+        }
+
         self.clock.now = self.clock.now.max(now);
         self.expire_timers();
     }

@@ -180,6 +180,16 @@ fn a_sync_commits_all_names_but_only_the_data_of_its_file() {
 }
 
 #[test]
+fn a_file_with_o_dsync_needs_no_sync() {
+    let code = "
+        def write():
+            os.write(os.open('log', os.O_WRONLY | os.O_CREAT | os.O_DSYNC), b'a')";
+
+    let files = files_after(&mut *node("", code), "write n1\ncrash n1 lose");
+    assert_eq!(files, "[log=a]");
+}
+
+#[test]
 fn writes_that_outlive_a_process_can_still_be_lost() {
     let mut system = node("", REPLACE);
     let schedule = "crash-at n1 4 keep\nwrite n1\nrestart n1\ncrash n1 lose";
@@ -206,7 +216,7 @@ fn changes_are_written_back_after_30_seconds() {
 }
 
 #[test]
-fn writes_to_a_shared_mapping_are_lost_unless_they_are_synced() {
+fn writes_to_a_shared_mapping_are_lost_unless_they_are_synced_or_old() {
     let code = "
         import mmap
 
@@ -219,10 +229,16 @@ fn writes_to_a_shared_mapping_are_lost_unless_they_are_synced() {
             memory[:1] = b'a'
             memory.flush()
             memory[1:] = b'b'";
-    let mut system = node("", code);
+    let mut system = node("tick = 10000", code);
 
-    for (crash, expected) in [("keep", "[map=ab]"), ("lose", "[map=a0]")] {
-        let schedule = format!("write n1\ncrash n1 {crash}");
-        assert_eq!(files_after(&mut *system, &schedule), expected);
+    for (choices, expected) in [
+        ("crash n1 keep", "[map=ab]"),
+        ("crash n1 lose", "[map=a0]"),
+        ("tick n1 2\ncrash n1 lose", "[map=a0]"),
+        ("tick n1 6\ncrash n1 lose", "[map=ab]"),
+        ("tick n1 6\nread n1\ncrash n1 lose", "[map=ab]"),
+    ] {
+        let schedule = format!("write n1\n{choices}");
+        assert_eq!(files_after(&mut *system, &schedule), expected, "{choices}");
     }
 }
