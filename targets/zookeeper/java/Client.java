@@ -26,8 +26,8 @@ import org.apache.zookeeper.ZooKeeper;
  * </pre>
  */
 public final class Client {
-    /** The timeout of sessions in milliseconds. */
-    private static final int SESSION_TIMEOUT = 60_000;
+    /** The timeout of sessions in milliseconds. The servers allow at most 20 ticks. */
+    private static final int SESSION_TIMEOUT = 40_000;
 
     /** The version that lets a write replace any value. */
     private static final int ANY_VERSION = -1;
