@@ -14,7 +14,7 @@ use super::calls::files::File;
 use super::calls::sockets::Socket;
 use super::linux::*;
 use super::outside::Device;
-use super::{Node, Outcome, Stop};
+use super::{Node, Outcome, Stop, require};
 
 /// The number of descriptors that a process can have.
 pub(super) const MAX_DESCRIPTORS: i32 = 16_384;
@@ -50,7 +50,7 @@ pub(super) enum Object {
 
 impl OpenFile {
     pub(super) fn is_readable(&self) -> bool {
-        self.flags & O_PATH == 0 && matches!(self.flags & O_ACCMODE, O_RDONLY | O_RDWR)
+        matches!(self.flags & O_ACCMODE, O_RDONLY | O_RDWR)
     }
 
     pub(super) fn is_writable(&self) -> bool {
@@ -148,9 +148,16 @@ pub(super) struct Descriptor {
 pub(super) type Descriptors = BTreeMap<i32, Descriptor>;
 
 impl Node {
-    /// Returns the file of a descriptor.
-    pub(super) fn file(&self, fd: i32) -> Outcome<FileId> {
+    /// Returns the file of a descriptor, even if it was opened with `O_PATH`.
+    pub(super) fn any_file(&self, fd: i32) -> Outcome<FileId> {
         Ok(self.process().descriptors.get(&fd).ok_or(EBADF)?.file)
+    }
+
+    /// Returns the file of a descriptor. Most calls refuse a descriptor with `O_PATH`.
+    pub(super) fn file(&self, fd: i32) -> Outcome<FileId> {
+        let id = self.any_file(fd)?;
+        require(self.files[id].flags & O_PATH == 0, EBADF)?;
+        Ok(id)
     }
 
     /// Returns the file of a call that can wait. Later attempts get the file of the first attempt.

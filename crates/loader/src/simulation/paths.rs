@@ -75,7 +75,7 @@ impl Node {
 
     /// Returns the place behind a descriptor, or `None` for an object such as a socket.
     pub(super) fn place_of(&self, fd: i32) -> Outcome<Option<Place>> {
-        match &self.files[self.file(fd)?].object {
+        match &self.files[self.any_file(fd)?].object {
             Object::File(file) => Ok(Some(file.place.clone())),
             _ => Ok(None),
         }

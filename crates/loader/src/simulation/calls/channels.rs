@@ -18,7 +18,7 @@ const ATOMIC_WRITE: usize = 4096;
 #[derive(Default)]
 pub(in crate::simulation) struct Pipe {
     /// The bytes that this end can read.
-    pub bytes: VecDeque<u8>,
+    bytes: VecDeque<u8>,
     /// The other end, unless it is closed.
     other: Option<FileId>,
 }
@@ -130,6 +130,15 @@ impl Node {
         }
     }
 
+    /// Returns the number of unread bytes of a pipe. `id` may be either end.
+    pub(super) fn bytes_in_pipe(&self, id: FileId) -> usize {
+        match &self.files[id].object {
+            Object::Pipe(pipe) if self.files[id].is_readable() => pipe.bytes.len(),
+            Object::Pipe(pipe) => pipe.other.map_or(0, |reader| self.bytes_in_pipe(reader)),
+            _ => panic!("the caller has checked the kind of the file"),
+        }
+    }
+
     /// Returns the events of `poll` that a pipe, event or timer has now.
     pub(super) fn channel_events(&self, id: FileId) -> u32 {
         let flag = |is_set: bool, event: u32| if is_set { event } else { 0 };
@@ -138,12 +147,10 @@ impl Node {
             Object::Pipe(pipe) if self.files[id].is_readable() => {
                 flag(!pipe.bytes.is_empty(), EPOLLIN) | flag(pipe.other.is_none(), EPOLLHUP)
             }
-            Object::Pipe(pipe) => match pipe.other.map(|reader| &self.files[reader].object) {
-                Some(Object::Pipe(reader)) => {
-                    flag(reader.bytes.len() + ATOMIC_WRITE <= PIPE_SIZE, EPOLLOUT)
-                }
-                _ => EPOLLOUT | EPOLLERR,
-            },
+            Object::Pipe(pipe) => {
+                let has_room = self.bytes_in_pipe(id) + ATOMIC_WRITE <= PIPE_SIZE;
+                flag(has_room, EPOLLOUT) | flag(pipe.other.is_none(), EPOLLERR)
+            }
             Object::Event(event) => {
                 flag(event.count > 0, EPOLLIN) | flag(event.count < u64::MAX - 1, EPOLLOUT)
             }

@@ -50,7 +50,7 @@ impl Node {
     }
 
     pub(super) fn duplicate(&mut self, fd: i32, lowest: i32, closes_on_exec: bool) -> Outcome {
-        let file = self.file(fd)?;
+        let file = self.any_file(fd)?;
         require((0..MAX_DESCRIPTORS).contains(&lowest), EINVAL)?;
 
         self.files.hold(file);
@@ -61,14 +61,17 @@ impl Node {
         require_flags(flags, O_CLOEXEC)?;
         require(from != to, EINVAL)?;
         require((0..MAX_DESCRIPTORS).contains(&to), EBADF)?;
-        self.file(from)?;
+        self.any_file(from)?;
 
         self.close_where(|fd, _| fd == to);
         self.duplicate(from, to, flags != 0)
     }
 
     pub(super) fn fcntl(&mut self, fd: i32, command: u32, argument: u64) -> Outcome {
-        let id = self.file(fd)?;
+        let id = match command {
+            F_DUPFD | F_DUPFD_CLOEXEC | F_GETFD | F_SETFD | F_GETFL => self.any_file(fd)?,
+            _ => self.file(fd)?,
+        };
         let is_pipe = matches!(self.files[id].object, Object::Pipe(_));
 
         match command {
@@ -117,7 +120,7 @@ impl Node {
             Object::File(file) if !self.is_folder(&file.place) => {
                 Ok(self.size(&file.place).wrapping_sub(file.position))
             }
-            Object::Pipe(pipe) => Ok(pipe.bytes.len() as u64),
+            Object::Pipe(_) => Ok(self.bytes_in_pipe(id) as u64),
             Object::Socket(socket) => socket.available_bytes(),
             _ => Err(ENOTTY.into()),
         }

@@ -121,7 +121,7 @@ impl Node {
                 changes.max().unwrap_or(0)
             }
             _ if events & EPOLLOUT == 0 => file.read_change,
-            _ if events & EPOLLIN == 0 && events & EPOLLRDHUP == 0 => file.write_change,
+            _ if events & EPOLLIN == 0 => file.write_change,
             _ => file.read_change.max(file.write_change),
         }
     }

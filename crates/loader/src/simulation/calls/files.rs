@@ -44,7 +44,11 @@ impl Node {
         require(!creates || flags & O_DIRECTORY == 0, EINVAL)?;
 
         let path = self.memory().string(path)?;
-        let follows = flags & O_NOFOLLOW == 0 && !must_create || path.ends_with(b"/");
+        let follows = if path.ends_with(b"/") {
+            !creates
+        } else {
+            flags & O_NOFOLLOW == 0 && !must_create
+        };
         let lookup = self.resolve(folder, &path, follows)?;
         require(!creates || !lookup.has_slash, EISDIR)?;
         let mode = mode & 0o7777 & !self.process().umask;
@@ -225,7 +229,6 @@ impl Node {
 
     pub(super) fn lseek(&mut self, fd: i32, offset: i64, whence: u32) -> Outcome {
         let id = self.file(fd)?;
-        require(self.files[id].flags & O_PATH == 0, EBADF)?;
         require(whence <= SEEK_HOLE, EINVAL)?;
         let (place, position) = match &self.files[id].object {
             Object::File(file) => (file.place.clone(), file.position),
@@ -338,6 +341,7 @@ impl Node {
     }
 
     pub(super) fn fsync(&mut self, fd: i32) -> Outcome {
+        self.file(fd)?;
         match self.place_of(fd)?.ok_or(EINVAL)? {
             Place::Disk(inode) => self.sync_inode(inode),
             Place::Outside(_) => Ok(0),

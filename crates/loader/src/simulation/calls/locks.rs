@@ -46,12 +46,12 @@ impl Node {
     pub(super) fn flock(&mut self, fd: i32, operation: u32) -> Outcome {
         let kind = operation & !LOCK_NB;
         require(matches!(kind, LOCK_SH | LOCK_EX | LOCK_UN), EINVAL)?;
+        let owner = Owner::Flock(self.file(fd)?);
         let Some(place) = self.place_of(fd)? else {
             return Ok(0);
         };
 
         // Linux gives up the old lock before it asks for the new lock.
-        let owner = Owner::Flock(self.file(fd)?);
         let lock = Lock {
             place,
             owner,
@@ -188,7 +188,9 @@ impl Node {
 
     /// Removes the locks that the process has on a file. POSIX demands this for each `close`.
     pub(super) fn unlock_for_process(&mut self, id: FileId) {
-        if let Object::File(file) = &self.files[id].object {
+        if let Object::File(file) = &self.files[id].object
+            && self.files[id].flags & O_PATH == 0
+        {
             let (place, owner) = (file.place.clone(), Owner::Process(self.running));
             self.remove_locks(|lock| lock.owner == owner && lock.place == place);
         }

@@ -63,7 +63,7 @@ impl Node {
     }
 
     pub(super) fn fstat(&mut self, fd: i32, buffer: u64) -> Outcome {
-        let id = self.file(fd)?;
+        let id = self.any_file(fd)?;
         let mode = match &self.files[id].object {
             Object::File(file) => return self.stat_place(&file.place.clone(), buffer),
             Object::Pipe(_) | Object::Device(Device::Output) => S_IFIFO | 0o600,
@@ -157,7 +157,7 @@ impl Node {
     ) -> Outcome<Option<InodeId>> {
         let place = match path {
             Some(path) => Some(self.find_at(fd, path, flags)?),
-            None => self.place_of(fd)?,
+            None => self.file(fd).and_then(|_| self.place_of(fd))?,
         };
         let Some(place) = place else {
             return Ok(None);

@@ -45,7 +45,6 @@ impl Node {
     /// Lists a folder in the order of the names.
     pub(super) fn getdents64(&mut self, fd: i32, buffer: u64, capacity: u64) -> Outcome {
         let id = self.file(fd)?;
-        require(self.files[id].flags & O_PATH == 0, EBADF)?;
         let Object::File(file) = &self.files[id].object else {
             return Err(ENOTDIR.into());
         };
@@ -239,6 +238,9 @@ impl Node {
         require(flags != RENAME_NOREPLACE || new.place.is_none(), EEXIST)?;
         require(!exchanges || new.place.is_some(), ENOENT)?;
 
+        let from = self.name_to_change(&old)?;
+        let to = self.name_to_change(&new)?;
+
         let is_folder = self.is_folder(moved);
         let new_is_folder = if exchanges {
             new.place
@@ -252,8 +254,6 @@ impl Node {
             ENOTDIR,
         )?;
 
-        let from = self.name_to_change(&old)?;
-        let to = self.name_to_change(&new)?;
         self.require_resumed()?;
         require(!self.contains(moved, to.folder), EINVAL)?;
 

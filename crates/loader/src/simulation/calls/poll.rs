@@ -30,7 +30,8 @@ impl Node {
     pub(in crate::simulation) fn events(&self, id: FileId) -> u32 {
         let mut events = match &self.files[id].object {
             Object::File(_) | Object::Device(_) => EPOLLIN | EPOLLOUT,
-            Object::Pipe(_) | Object::Event(_) | Object::Timer(_) => self.channel_events(id),
+            Object::Pipe(_) => self.channel_events(id),
+            Object::Event(_) | Object::Timer(_) => return self.channel_events(id),
             Object::Socket(socket) => socket.events(),
             Object::Epoll(epoll) => self.epoll_events(epoll),
         };
@@ -92,10 +93,8 @@ impl Node {
             let [fd, wanted] = self.memory().get::<[i32; 2]>(entry)?;
             let events = match self.file(fd) {
                 _ if fd < 0 => 0,
-                Ok(id) if self.files[id].flags & O_PATH == 0 => {
-                    self.events(id) & (u32::from(wanted as u16) | ALWAYS_REPORTED)
-                }
-                _ => POLLNVAL,
+                Ok(id) => self.events(id) & (u32::from(wanted as u16) | ALWAYS_REPORTED),
+                Err(_) => POLLNVAL,
             };
 
             self.memory_mut().put(entry + 6, events as u16)?;

@@ -82,6 +82,16 @@ impl Node {
         self.write_bytes(id, bytes, offset)
     }
 
+    /// Works like `write`, but sends no empty datagram and reports no error of a socket for it.
+    pub(super) fn writev(&mut self, fd: i32, buffers: &[Buffer]) -> Outcome {
+        if total_length(buffers) > 0 {
+            return self.write(fd, buffers, None);
+        }
+
+        require(self.files[self.file(fd)?].is_writable(), EBADF)?;
+        Ok(0)
+    }
+
     fn write_bytes(&mut self, id: FileId, bytes: Vec<u8>, offset: Option<u64>) -> Outcome {
         self.mix_bytes(&bytes);
 

@@ -307,8 +307,11 @@ pub(crate) const SIG_SETMASK: u32 = 2;
 pub(crate) const SO_REUSEADDR: u32 = 2;
 pub(crate) const SO_TYPE: u32 = 3;
 pub(crate) const SO_ERROR: u32 = 4;
+pub(crate) const SO_BROADCAST: u32 = 6;
 pub(crate) const SO_SNDBUF: u32 = 7;
 pub(crate) const SO_RCVBUF: u32 = 8;
+pub(crate) const SO_KEEPALIVE: u32 = 9;
+pub(crate) const SO_LINGER: u32 = 13;
 pub(crate) const SO_REUSEPORT: u32 = 15;
 pub(crate) const SO_PEERCRED: u32 = 17;
 pub(crate) const SO_RCVTIMEO: u32 = 20;
@@ -325,6 +328,8 @@ pub(crate) const SOL_SOCKET: u32 = 1;
 
 pub(crate) const SS_ONSTACK: u32 = 1;
 pub(crate) const SS_DISABLE: u32 = 2;
+
+pub(crate) const TCP_NODELAY: u32 = 1;
 
 pub(crate) const TIMER_ABSTIME: u32 = 1;
 

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use super::State;
+use super::{Peer, State};
 use crate::disk::{InodeId, Kind};
 use crate::protocol::{address_of, node_of};
 use crate::simulation::linux::*;
@@ -210,13 +210,16 @@ impl Node {
 
     /// Binds a Unix socket.
     pub(super) fn bind_name(&mut self, id: FileId, name: Vec<u8>) -> Outcome<()> {
+        let is_new = self.socket_ref(id).local.is_none();
         let mut inode = None;
         if name[0] == 0 {
+            require(is_new, EINVAL)?;
             require(self.find_named(&name, None).is_none(), EADDRINUSE)?;
         } else {
             let lookup = self.resolve(AT_FDCWD, &name, false)?;
             require(lookup.place.is_none(), EADDRINUSE)?;
             let entry = self.new_name(&lookup, false)?;
+            require(is_new, EINVAL)?;
 
             self.begin_disk_operation()?;
             inode = Some(self.disk.create(
@@ -226,7 +229,13 @@ impl Node {
             ));
         }
 
-        self.socket_mut(id).local = Some(Address::Unix { name, inode });
+        let address = Some(Address::Unix { name, inode });
+        if let Peer::Local(peer) = self.socket_ref(id).peer
+            && self.socket_ref(peer).peer == Peer::Local(id)
+        {
+            self.socket_mut(peer).remote = address.clone();
+        }
+        self.socket_mut(id).local = address;
         Ok(())
     }
 
@@ -243,15 +252,12 @@ impl Node {
     }
 
     fn find_named(&self, wanted_name: &[u8], wanted: Option<InodeId>) -> Option<FileId> {
-        self.find_socket(|socket| {
-            // An accepted connection has the address of its listener.
-            let is_accepted = socket.state == State::Connected && !socket.is_datagram();
-            match &socket.local {
-                Some(Address::Unix { name, inode }) if !is_accepted => {
-                    *inode == wanted && (wanted.is_some() || name == wanted_name)
-                }
-                _ => false,
+        // An accepted connection has the address of its listener, but is not bound.
+        self.find_socket(|socket| match &socket.local {
+            Some(Address::Unix { name, inode }) if socket.is_bound => {
+                *inode == wanted && (wanted.is_some() || name == wanted_name)
             }
+            _ => false,
         })
     }
 }

@@ -1,15 +1,13 @@
-//! Opens and closes connections.
+//! Opens connections.
 
 use alloc::collections::VecDeque;
 use core::net::SocketAddr;
 
-use super::{Address, Peer, Socket, State};
+use super::{Address, BOTH, Peer, Socket, State};
 use crate::protocol::{Connection, Report};
 use crate::simulation::linux::*;
 use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, Stop, require, require_flags};
-
-const BOTH: u32 = EPOLLIN | EPOLLOUT;
 
 impl Node {
     pub(in crate::simulation::calls) fn listen(&mut self, fd: i32) -> Outcome {
@@ -52,6 +50,8 @@ impl Node {
             return Err(EINVAL.into());
         };
         let Some(id) = queue.pop_front() else {
+            let is_shut_down = socket.is_read_closed;
+            require(!is_shut_down || !self.can_wait(listener, 0), EINVAL)?;
             return Err(self.wait_for_socket(listener, 0));
         };
 
@@ -75,46 +75,56 @@ impl Node {
             return self.connect_datagrams(id, address, length);
         }
 
-        let is_blocking = self.files[id].flags & O_NONBLOCK == 0;
-        let has_waited = self.thread().call.has_waited;
-        match self.socket_ref(id).state {
-            State::New => match self.read_address(id, address, length)? {
-                Address::Unix { name, .. } => return self.connect_unix(id, &name),
-                Address::Netlink { .. } => unreachable!("netlink has only datagrams"),
-                Address::Internet(to) => {
-                    self.connect_internet(id, to)?;
-                    require(is_blocking, EINPROGRESS)?;
-                }
-            },
-            State::Connecting => require(is_blocking, EALREADY)?,
-            State::Connected if !has_waited => return Err(EISCONN.into()),
-            State::Listening(_) => return Err(EISCONN.into()),
-            State::Connected | State::Failed => {}
+        let to = match self.read_address(id, address, length)? {
+            Address::Unix { name, .. } => return self.connect_unix(id, &name),
+            Address::Netlink { .. } => unreachable!("netlink has only datagrams"),
+            Address::Internet(to) => to,
+        };
+
+        if !self.socket_ref(id).is_connect_pending {
+            require(self.socket_ref(id).state == State::New, EISCONN)?;
+            self.connect_internet(id, to)?;
+            self.socket_mut(id).is_connect_pending = true;
+            require(self.can_wait(id, 0), EINPROGRESS)?;
         }
 
         let socket = self.socket_mut(id);
         match socket.state {
-            State::Connecting => Err(self.wait_for_file(id, None)),
-            State::Failed => {
-                // After the error, the socket can try again.
-                let error = socket.error.unwrap_or(ECONNABORTED);
-                let options = core::mem::take(&mut socket.options);
-                *socket = Socket {
-                    options,
-                    ..Socket::new(socket.family, socket.kind)
-                };
-                Err(error.into())
+            State::Connecting => {
+                require(self.can_wait(id, 0), EALREADY)?;
+                Err(self.wait_for_file(id, None))
             }
-            _ => Ok(0),
+            State::Ended => {
+                // After the error, the socket can try again.
+                let old = core::mem::take(socket);
+                *socket = Socket {
+                    local: old.local.filter(|_| old.is_bound),
+                    is_bound: old.is_bound,
+                    options: old.options,
+                    peer: old.peer,
+                    ..Socket::new(old.family, old.kind)
+                };
+                self.close_connection(id);
+                Err(old.error.unwrap_or(ECONNABORTED).into())
+            }
+            _ => {
+                socket.is_connect_pending = false;
+                Ok(0)
+            }
         }
     }
 
     fn connect_unix(&mut self, id: FileId, name: &[u8]) -> Outcome {
         let listener = self.find_unix_socket(name)?;
-        require(!self.socket_ref(listener).is_datagram(), EPROTOTYPE)?;
-        require(self.socket_ref(listener).is_listener(), ECONNREFUSED)?;
+        let target = self.socket_ref(listener);
+        require(!target.is_datagram(), EPROTOTYPE)?;
+        require(target.is_listener() && !target.is_read_closed, ECONNREFUSED)?;
 
-        let other = self.enqueue(listener, self.socket_ref(listener).local.clone());
+        let socket = self.socket_ref(id);
+        require(!socket.is_listener(), EINVAL)?;
+        require(socket.state == State::New, EISCONN)?;
+
+        let other = self.enqueue(listener, target.local.clone());
         self.join_sockets(id, other);
         Ok(0)
     }
@@ -166,7 +176,8 @@ impl Node {
             kernel @ Address::Netlink { .. } => Some(kernel),
             Address::Unix { name, .. } => {
                 let other = self.find_unix_socket(&name)?;
-                require(self.socket_ref(other).is_datagram(), EPROTOTYPE)?;
+                self.check_receiver(id, other)?;
+                self.socket_mut(id).peer = Peer::Local(other);
                 self.socket_ref(other).local.clone()
             }
         };
@@ -179,11 +190,11 @@ impl Node {
     /// Adds a new connection to the queue of a listener. Returns its socket.
     fn enqueue(&mut self, listener: FileId, local: Option<Address>) -> FileId {
         let parent = self.socket_ref(listener);
-        let socket = Socket {
-            local,
-            options: parent.options.clone(),
-            ..Socket::new(parent.family, parent.kind)
-        };
+        let mut socket = Socket::new(parent.family, parent.kind);
+        socket.local = local;
+        if parent.family != AF_UNIX {
+            socket.options = parent.options.clone();
+        }
         let id = self.add_socket(socket, 0);
 
         if let State::Listening(queue) = &mut self.socket_mut(listener).state {
@@ -227,7 +238,7 @@ impl Node {
     }
 
     /// Returns the socket of a connection, unless the server has closed it in the meantime.
-    fn socket_for(&self, connection: Connection) -> Option<FileId> {
+    pub(super) fn socket_for(&self, connection: Connection) -> Option<FileId> {
         self.network.connections.get(&connection).copied()
     }
 
@@ -251,108 +262,26 @@ impl Node {
 
     pub(in crate::simulation) fn receive_bytes(&mut self, connection: Connection, bytes: &[u8]) {
         if let Some(id) = self.socket_for(connection) {
-            self.socket_mut(id).bytes.extend(bytes);
-            self.files.notify(id, EPOLLIN);
+            self.add_input(id, bytes);
         }
     }
 
-    /// Handles the end of the bytes from another node, which may have closed the whole connection.
-    pub(in crate::simulation) fn receive_end(&mut self, connection: Connection, is_closed: bool) {
-        if let Some(id) = self.socket_for(connection) {
-            if is_closed {
-                self.network.connections.remove(&connection);
-            }
-            self.end_input(id, is_closed);
-        }
-    }
-
-    fn end_input(&mut self, id: FileId, is_peer_closed: bool) {
+    /// Gives bytes to a stream.
+    pub(super) fn add_input(&mut self, id: FileId, bytes: &[u8]) {
         let socket = self.socket_mut(id);
-        socket.is_read_closed |= !socket.is_datagram();
-        if is_peer_closed {
-            socket.peer = Peer::None;
-            // TCP learns only from the answer to its next write that the other end is closed.
-            socket.is_write_closed |= socket.family == AF_UNIX && !socket.is_datagram();
+        if socket.is_read_closed && socket.is_write_closed {
+            // TCP resets a connection that receives bytes after a complete shutdown.
+            self.abort_connection(id);
+            return self.fail(id, ECONNRESET);
         }
-        self.files.notify(id, BOTH);
+
+        socket.bytes.extend(bytes);
+        self.files.notify(id, EPOLLIN);
     }
 
-    /// Ends a connection with an error.
-    pub(super) fn fail(&mut self, id: FileId, error: Errno) {
-        let socket = self.socket_mut(id);
-        if socket.family != AF_UNIX {
-            socket.state = State::Failed;
-        }
-        socket.peer = Peer::None;
-        socket.error = Some(error);
-        (socket.is_read_closed, socket.is_write_closed) = (true, true);
-        self.files.notify(id, BOTH);
-    }
-
-    pub(in crate::simulation::calls) fn shutdown(&mut self, fd: i32, how: u32) -> Outcome {
-        let id = self.socket_of(fd)?;
-        require(how <= SHUT_RDWR, EINVAL)?;
-        self.files.notify(id, BOTH);
-
-        let socket = self.socket_mut(id);
-        match socket.state {
-            State::Listening(_) => {
-                if how != SHUT_WR {
-                    self.stop_listening(id);
-                }
-                return Ok(0);
-            }
-            State::Connecting => {
-                self.close_connection(id);
-                self.fail(id, ECONNRESET);
-                return Ok(0);
-            }
-            State::Failed => return Err(ENOTCONN.into()),
-            State::New if !socket.is_datagram() && socket.family != AF_UNIX => {
-                return Err(ENOTCONN.into());
-            }
-            State::New | State::Connected => {}
-        }
-
-        socket.is_read_closed |= how != SHUT_WR;
-        let finishes = how != SHUT_RD && !core::mem::replace(&mut socket.is_write_closed, true);
-        // Even this error wakes the threads that wait for a datagram.
-        require(
-            socket.state == State::Connected || socket.family == AF_UNIX,
-            ENOTCONN,
-        )?;
-
-        match socket.peer {
-            Peer::Local(peer) if finishes => self.end_input(peer, false),
-            Peer::Remote(connection) if finishes => {
-                self.control.report(Report::Finishes { connection })
-            }
-            _ => {}
-        }
-        Ok(0)
-    }
-
-    /// Resets the connection if its other end is a socket of this node.
-    pub(super) fn reset_peer(&mut self, id: FileId) {
-        if let Peer::Local(peer) = self.socket_ref(id).peer {
-            self.socket_mut(id).peer = Peer::None;
-            self.fail(peer, ECONNRESET);
-        }
-    }
-
-    pub(super) fn close_connection(&mut self, id: FileId) {
-        if !self.socket_ref(id).bytes.is_empty() {
-            self.reset_peer(id);
-        }
-
-        match core::mem::take(&mut self.socket_mut(id).peer) {
-            Peer::Local(peer) => self.end_input(peer, true),
-            Peer::Remote(connection) => {
-                self.network.connections.remove(&connection);
-                self.control.report(Report::Closes { connection });
-            }
-            Peer::None => {}
-        }
+    /// Returns whether a call for a socket may wait. `flags` are those of `recv`.
+    pub(super) fn can_wait(&self, id: FileId, flags: u32) -> bool {
+        self.files[id].flags & O_NONBLOCK == 0 && flags & MSG_DONTWAIT == 0
     }
 
     /// Returns a wait until a socket can receive, or `EAGAIN`. `flags` are those of `recv`.

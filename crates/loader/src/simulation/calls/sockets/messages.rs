@@ -38,11 +38,12 @@ impl Node {
         length: u32,
     ) -> Outcome {
         let id = self.socket_of(fd)?;
-        let has_address = address != 0 && length != 0 && self.socket_ref(id).is_datagram();
-        let to = if has_address {
-            Some(self.read_address(id, address, length)?)
-        } else {
-            None
+        let socket = self.socket_ref(id);
+        let to = match socket.state {
+            _ if address == 0 || length == 0 || socket.protocol() == IPPROTO_TCP => None,
+            _ if socket.is_datagram() => Some(self.read_address(id, address, length)?),
+            State::Connected => return Err(EISCONN.into()),
+            _ => return Err(EOPNOTSUPP.into()),
         };
         if flags & MSG_OOB != 0 {
             return Err(self.unsupported("MSG_OOB", EOPNOTSUPP));
@@ -83,16 +84,15 @@ impl Node {
     fn send_to(&mut self, id: FileId, bytes: Vec<u8>, flags: u32, to: Option<Address>) -> Outcome {
         let length = bytes.len() as u64;
         let socket = self.socket_mut(id);
+        if socket.is_datagram() {
+            self.send_datagram(id, bytes, to)?;
+            return Ok(length);
+        }
+
         if socket.family != AF_UNIX
             && let Some(error) = socket.error.take()
         {
             return Err(self.write_error(error, flags));
-        }
-
-        if socket.is_datagram() {
-            require(!socket.is_write_closed, EPIPE)?;
-            self.send_datagram(id, bytes, to)?;
-            return Ok(length);
         }
 
         match socket.state {
@@ -108,10 +108,7 @@ impl Node {
         match socket.peer {
             _ if bytes.is_empty() => {}
             Peer::Remote(connection) => self.control.report(Report::Sends { connection, bytes }),
-            Peer::Local(peer) => {
-                self.socket_mut(peer).bytes.extend(&bytes);
-                self.files.notify(peer, EPOLLIN);
-            }
+            Peer::Local(peer) => self.add_input(peer, &bytes),
             // The write succeeds, and the other end answers with a reset.
             Peer::None => self.fail(id, EPIPE),
         }
@@ -126,23 +123,53 @@ impl Node {
     }
 
     fn send_datagram(&mut self, id: FileId, bytes: Vec<u8>, to: Option<Address>) -> Outcome<()> {
-        let socket = self.socket_ref(id);
-        let receiver = match (to.or(socket.remote.clone()), socket.peer) {
-            (Some(Address::Internet(to)), _) => return self.send_udp(id, bytes, to),
-            (Some(Address::Netlink { .. }), _) => return self.answer_netlink(id, &bytes),
-            (None, _) if socket.family == AF_NETLINK => return self.answer_netlink(id, &bytes),
-            (Some(Address::Unix { name, .. }), _) => self.find_unix_socket(&name)?,
-            (None, Peer::Local(peer)) => peer,
-            (None, _) if socket.state == State::Connected => return Err(ECONNREFUSED.into()),
-            (None, _) if socket.family == AF_UNIX => return Err(ENOTCONN.into()),
-            (None, _) => return Err(EDESTADDRREQ.into()),
+        let socket = self.socket_mut(id);
+        if socket.family == AF_NETLINK {
+            return self.answer_netlink(id, &bytes);
+        }
+
+        let no_address = if socket.family == AF_UNIX {
+            ENOTCONN
+        } else {
+            EDESTADDRREQ
         };
-        require(self.socket_ref(receiver).is_datagram(), EPROTOTYPE)?;
+        require(to.is_some() || socket.state == State::Connected, no_address)?;
+        if let Some(error) = socket.error.take() {
+            return Err(error.into());
+        }
+        require(!socket.is_write_closed, EPIPE)?;
+
+        let receiver = match (to, &socket.remote, socket.peer) {
+            (Some(Address::Internet(to)), ..) | (None, &Some(Address::Internet(to)), _) => {
+                return self.send_udp(id, bytes, to);
+            }
+            (Some(Address::Unix { name, .. }), ..) => self.find_unix_socket(&name)?,
+            (Some(Address::Netlink { .. }), ..) => unreachable!("only netlink has this address"),
+            (None, _, Peer::Local(peer)) => peer,
+            (None, ..) => {
+                // The other socket is closed. Linux ends the connection when it notices this.
+                (socket.state, socket.remote) = (State::New, None);
+                socket.datagrams.clear();
+                return Err(ECONNREFUSED.into());
+            }
+        };
+        self.check_receiver(id, receiver)?;
+        require(!self.socket_ref(receiver).is_read_closed, EPIPE)?;
 
         let from = self.socket_ref(id).local.clone();
         self.socket_mut(receiver).datagrams.push_back((from, bytes));
         self.files.notify(receiver, EPOLLIN);
         Ok(())
+    }
+
+    /// Fails unless a Unix socket accepts datagrams from `sender`.
+    pub(super) fn check_receiver(&self, sender: FileId, receiver: FileId) -> Outcome<()> {
+        let socket = self.socket_ref(receiver);
+        require(socket.is_datagram(), EPROTOTYPE)?;
+        require(
+            socket.state == State::New || socket.peer == Peer::Local(sender),
+            EPERM,
+        )
     }
 
     fn send_udp(&mut self, id: FileId, bytes: Vec<u8>, to: SocketAddr) -> Outcome<()> {
@@ -151,7 +178,7 @@ impl Node {
         require(bytes.len() <= MAX_DATAGRAM, EMSGSIZE)?;
         let (from, to) = self.route_packet(id, to)?;
 
-        if self.is_own(to.ip()) && self.receiver(true, to).is_some() {
+        if self.is_own(to.ip()) && self.datagram_receiver(from, to).is_some() {
             self.receive_datagram(from, to, bytes);
         } else if self.may_be_remote(to.ip()) {
             self.control.report(Report::Datagram { from, to, bytes });
@@ -169,16 +196,19 @@ impl Node {
         to: SocketAddr,
         bytes: Vec<u8>,
     ) {
-        let from = Some(Address::Internet(from));
-        let receiver = self.find_socket(|socket| {
-            let accepts_sender = socket.remote.is_none() || socket.remote == from;
-            accepts_sender && socket.port().is_some_and(|port| port.receives(true, to))
-        });
-
-        if let Some(id) = receiver {
-            self.socket_mut(id).datagrams.push_back((from, bytes));
+        if let Some(id) = self.datagram_receiver(from, to) {
+            let datagram = (Some(Address::Internet(from)), bytes);
+            self.socket_mut(id).datagrams.push_back(datagram);
             self.files.notify(id, EPOLLIN);
         }
+    }
+
+    fn datagram_receiver(&self, from: SocketAddr, to: SocketAddr) -> Option<FileId> {
+        self.find_socket(|socket| {
+            let accepts_sender =
+                socket.remote.is_none() || socket.remote == Some(Address::Internet(from));
+            accepts_sender && socket.port().is_some_and(|port| port.receives(true, to))
+        })
     }
 
     /// Takes at most `length` bytes or one datagram from a socket. `flags` are those of `recv`.
@@ -191,7 +221,7 @@ impl Node {
         require(flags & MSG_OOB == 0, EINVAL)?;
         require(flags & MSG_ERRQUEUE == 0, EAGAIN)?;
         let removes = flags & MSG_PEEK == 0;
-        let can_wait = self.files[id].flags & O_NONBLOCK == 0 && flags & MSG_DONTWAIT == 0;
+        let can_wait = self.can_wait(id, flags);
 
         let socket = self.socket_mut(id);
         if socket.is_datagram() {
@@ -245,7 +275,10 @@ impl Node {
 
         // An earlier call without a buffer for control data may have left files behind.
         self.drop_passed_files(id, start);
-        Ok(Received { bytes, from: None })
+
+        let socket = self.socket_ref(id);
+        let from = socket.remote.clone().filter(|_| socket.family == AF_UNIX);
+        Ok(Received { bytes, from })
     }
 
     /// Returns the result of `recvfrom`, and whether the datagram was longer than the buffers.

@@ -4,6 +4,7 @@
 //! through the controller. Buffers have no limit, so a write never waits.
 
 mod address;
+mod closing;
 mod connections;
 mod interface;
 mod messages;
@@ -28,6 +29,9 @@ const FIRST_FREE_PORT: u16 = 32_768;
 
 /// The number of these ports for each node. An answer to 127.0.0.1 finds its node by the port.
 const PORTS_PER_NODE: u16 = 1500;
+
+/// The events that a change of the state of a socket can cause.
+const BOTH: u32 = EPOLLIN | EPOLLOUT;
 
 /// The state of the network that the sockets of a node share.
 pub(in crate::simulation) struct Network {
@@ -57,7 +61,11 @@ pub(in crate::simulation) struct Socket {
     family: u32,
     kind: u32,
     state: State,
+    /// Whether `connect` has started a connection, and has not returned its result yet.
+    is_connect_pending: bool,
     local: Option<Address>,
+    /// Whether the server has called `bind` for this socket.
+    is_bound: bool,
     remote: Option<Address>,
     peer: Peer,
     /// The bytes that a stream has received.
@@ -65,8 +73,10 @@ pub(in crate::simulation) struct Socket {
     passed: PassedFiles,
     /// The datagrams that the socket has received, with their senders.
     datagrams: VecDeque<(Option<Address>, Vec<u8>)>,
-    /// Whether no more bytes will arrive.
+    /// Whether a read returns the end of the stream instead of waiting.
     is_read_closed: bool,
+    /// Whether the other end has said that it sends no more bytes.
+    has_received_end: bool,
     is_write_closed: bool,
     /// The error that the next call returns.
     error: Option<Errno>,
@@ -84,8 +94,8 @@ enum State {
     Listening(VecDeque<FileId>),
     Connecting,
     Connected,
-    /// The connection was refused or reset.
-    Failed,
+    /// The TCP connection was refused or reset, or both ends have finished sending.
+    Ended,
 }
 
 /// The other end of a connection.
@@ -131,8 +141,8 @@ impl Socket {
     /// Returns the events of `poll` that the socket has now.
     pub(super) fn events(&self) -> u32 {
         let mut events = match &self.state {
-            State::Listening(queue) => return if queue.is_empty() { 0 } else { EPOLLIN },
-            State::Connecting => 0,
+            State::Listening(queue) if !queue.is_empty() => EPOLLIN,
+            State::Listening(_) | State::Connecting => 0,
             State::New if !self.is_datagram() => EPOLLOUT | EPOLLHUP,
             _ => EPOLLOUT,
         };
@@ -191,7 +201,6 @@ impl Node {
     /// Returns the file of a descriptor that must be a socket.
     fn socket_of(&self, fd: i32) -> Outcome<FileId> {
         let id = self.file_of_call(fd)?;
-        require(self.files[id].flags & O_PATH == 0, EBADF)?;
         require(matches!(self.files[id].object, Object::Socket(_)), ENOTSOCK)?;
         Ok(id)
     }
@@ -262,13 +271,13 @@ impl Node {
     pub(super) fn bind(&mut self, fd: i32, address: u64, length: u32) -> Outcome {
         let id = self.socket_of(fd)?;
         let address = self.read_address(id, address, length)?;
-        require(self.socket_ref(id).local.is_none(), EINVAL)?;
 
         match address {
             Address::Internet(address) => self.bind_port(id, address)?,
             Address::Unix { name, .. } => self.bind_name(id, name)?,
             Address::Netlink { .. } => _ = self.bind_netlink(id),
         }
+        self.socket_mut(id).is_bound = true;
         Ok(0)
     }
 
@@ -278,6 +287,7 @@ impl Node {
             address.ip().is_unspecified() || self.is_own(address.ip()),
             EADDRNOTAVAIL,
         )?;
+        require(self.socket_ref(id).local.is_none(), EINVAL)?;
         if address.port() == 0 {
             address.set_port(self.select_port()?);
         }
@@ -342,31 +352,6 @@ impl Node {
         socket.announced = socket.port();
         if let Some(port) = socket.announced {
             self.control.report(Report::Listens { port });
-        }
-    }
-
-    pub(in crate::simulation) fn close_socket(&mut self, id: FileId) {
-        self.stop_listening(id);
-        self.close_connection(id);
-        self.drop_passed_files(id, u64::MAX);
-    }
-
-    fn stop_listening(&mut self, id: FileId) {
-        if let Some(port) = self.socket_mut(id).announced.take()
-            && self
-                .find_socket(|other| other.announced == Some(port))
-                .is_none()
-        {
-            self.control.report(Report::StopsListening { port });
-        }
-
-        if self.socket_ref(id).is_listener()
-            && let State::Listening(queue) = core::mem::take(&mut self.socket_mut(id).state)
-        {
-            for waiting in queue {
-                self.reset_peer(waiting);
-                self.release_file(waiting);
-            }
         }
     }
 }

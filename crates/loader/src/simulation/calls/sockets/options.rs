@@ -28,6 +28,13 @@ impl Socket {
         }
     }
 
+    /// Returns whether `SO_LINGER` is on with a time of zero.
+    pub(super) fn resets_on_close(&self) -> bool {
+        let value = self.options.get(&(SOL_SOCKET, SO_LINGER));
+        let has_no_time = value.is_some_and(|value| value.get(4..8) == Some(&[0; 4]));
+        self.protocol() == IPPROTO_TCP && self.is_on(SOL_SOCKET, SO_LINGER) && has_no_time
+    }
+
     /// Returns the value of `SO_RCVTIMEO` in nanoseconds.
     pub(super) fn receive_timeout(&self) -> Option<i64> {
         let (&[seconds, microseconds], _) =
@@ -87,6 +94,8 @@ impl Node {
             (SOL_SOCKET, SO_PROTOCOL) => number(socket.protocol()),
             (SOL_SOCKET, SO_ACCEPTCONN) => number(socket.is_listener().into()),
             (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => number(BUFFER_SIZE),
+            (SOL_SOCKET, SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST)
+            | (IPPROTO_TCP, TCP_NODELAY) => number(socket.is_on(level, name).into()),
             (SOL_SOCKET, SO_PEERCRED) => [pid, USER, USER].map(number).concat(),
             _ => match socket.options.get(&(level, name)) {
                 Some(value) => value.clone(),

@@ -58,7 +58,7 @@ impl Node {
             }
 
             for index in 0..(size - HEADER_SIZE) / 4 {
-                files.push(self.file(self.memory().get(header + HEADER_SIZE + 4 * index)?)?);
+                files.push(self.any_file(self.memory().get(header + HEADER_SIZE + 4 * index)?)?);
             }
             offset += size.next_multiple_of(8);
         }
