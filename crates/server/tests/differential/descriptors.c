@@ -58,10 +58,15 @@ void close_all(void) {
     }
 }
 
+void close_fd(int fd) {
+    if (report(CALL(close, fd), "close(%d)", fd))
+        kinds[fd] = 0;
+}
+
 void do_close(void) {
     int fd = pick_fd(ANY & ~EPOLL, EPOLL);
-    if (fd >= 0 && report(CALL(close, fd), "close(%d)", fd))
-        kinds[fd] = 0;
+    if (fd >= 0)
+        close_fd(fd);
 }
 
 void do_dup(void) {

@@ -71,6 +71,7 @@ enum kind kind_of(int fd);
 int find_fd(enum kind kinds);
 int pick_fd(enum kind usual, enum kind rare);
 int prefer_fd(enum kind usual, enum kind rare, bool (*is_preferred)(int fd));
+void close_fd(int fd);
 void close_all(void);
 void do_close(void), do_dup(void), do_flags(void), do_lock(void);
 
@@ -85,7 +86,8 @@ void forget_paths(void);
 void print_and_remove(const char *path);
 void do_create(void), do_open(void), do_stat(void), do_fstat(void), do_access(void);
 void do_chmod(void), do_truncate(void), do_mkdir(void), do_remove(void), do_rename(void);
-void do_link(void), do_symlink(void), do_readlink(void), do_list(void), do_chdir(void);
+void do_set_time(void), do_link(void), do_symlink(void), do_readlink(void), do_list(void),
+    do_chdir(void);
 
 // data.c
 
@@ -126,6 +128,7 @@ void do_socket_name(void), do_socket_option(void);
 // polling.c
 
 void forget_watches(void);
+int ready_events(int fd);
 bool has_input(int fd), accepts_output(int fd);
 void do_pipe(void), do_eventfd(void), do_timerfd(void), do_poll(void), do_select(void);
-void do_epoll_control(void), do_epoll_wait(void);
+void do_fill_pipe(void), do_epoll_control(void), do_epoll_wait(void);

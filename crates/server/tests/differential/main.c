@@ -1,10 +1,13 @@
 // Runs random sequences of system calls, and prints one line for each call.
 //
-//     differential FIRST_SEED COUNT
+//     differential FIRST_SEED COUNT DELAY_IN_SECONDS
 //
 // Each sequence runs in a new folder below the working folder, and no call waits. The output must
 // depend only on the seed. So the program prints no times, ports or inode numbers, and it avoids
 // calls whose results depend on the user, the file system or the version of Linux.
+//
+// Comments that start with "Difference" mark the cases that the program avoids, because the loader
+// does not imitate Linux. The README of the loader lists them.
 
 #include "differential.h"
 #include <limits.h>
@@ -16,10 +19,13 @@ struct action {
 };
 
 static const struct action names[] = {
-    {do_create, 4}, {do_open, 8},  {do_close, 2},    {do_mkdir, 6}, {do_remove, 5},
-    {do_rename, 7}, {do_link, 3},  {do_symlink, 4},  {do_stat, 5},  {do_fstat, 2},
-    {do_access, 1}, {do_chmod, 1}, {do_truncate, 1}, {do_list, 3},  {do_chdir, 3},
-    {do_write, 2},  {do_read, 2},  {do_readlink, 2}, {do_sync, 1},  {0},
+    {do_create, 4},   {do_open, 8},     {do_close, 2},
+    {do_mkdir, 6},    {do_remove, 5},   {do_rename, 7},
+    {do_link, 3},     {do_symlink, 4},  {do_stat, 5},
+    {do_fstat, 2},    {do_access, 1},   {do_chmod, 1},
+    {do_set_time, 1}, {do_truncate, 1}, {do_list, 3},
+    {do_chdir, 3},    {do_write, 2},    {do_read, 2},
+    {do_readlink, 2}, {do_sync, 1},     {0},
 };
 
 static const struct action contents[] = {
@@ -79,15 +85,13 @@ static const struct action polling[] = {
 };
 
 static const struct action mixed[] = {
-    {do_create, 2},       {do_open, 2},       {do_pipe, 2},
-    {do_eventfd, 1},      {do_timerfd, 1},    {do_socketpair, 1},
-    {do_socket, 1},       {do_connection, 1}, {do_close, 2},
-    {do_dup, 3},          {do_flags, 3},      {do_write, 6},
-    {do_read, 5},         {do_seek, 1},       {do_resize, 1},
-    {do_sync, 1},         {do_fstat, 2},      {do_sendfile, 3},
-    {do_count_unread, 1}, {do_send, 1},       {do_receive, 1},
-    {do_poll, 2},         {do_select, 1},     {do_epoll_control, 2},
-    {do_epoll_wait, 2},   {do_list, 1},       {0},
+    {do_create, 2},     {do_open, 2},       {do_pipe, 2},         {do_eventfd, 1},
+    {do_timerfd, 1},    {do_socketpair, 1}, {do_socket, 1},       {do_connection, 1},
+    {do_close, 2},      {do_dup, 3},        {do_flags, 3},        {do_write, 6},
+    {do_read, 5},       {do_seek, 1},       {do_resize, 1},       {do_sync, 1},
+    {do_fstat, 2},      {do_sendfile, 3},   {do_count_unread, 1}, {do_send, 1},
+    {do_receive, 1},    {do_poll, 2},       {do_select, 1},       {do_epoll_control, 2},
+    {do_epoll_wait, 2}, {do_list, 1},       {do_fill_pipe, 1},    {0},
 };
 
 // A sequence keeps to one topic, so that its calls often use the same file or socket.
@@ -151,10 +155,12 @@ static void run_sequence(long seed) {
 }
 
 int main(int argc, char **argv) {
-    if (argc != 3) {
-        fputs("usage: differential FIRST_SEED COUNT\n", stderr);
+    if (argc != 4) {
+        fputs("usage: differential FIRST_SEED COUNT DELAY_IN_SECONDS\n", stderr);
         return 2;
     }
+
+    sleep(atoi(argv[3]));
 
     static char buffer[1 << 16];
     setvbuf(stdout, buffer, _IOFBF, sizeof buffer);

@@ -8,7 +8,7 @@ enum { PAGE = 4096 };
 static struct mapping {
     char *memory;
     long offset, length;
-    bool is_writable;
+    bool is_writable, is_shared;
     ino_t inode;
     // The last known size of the file. An access after the end of the file can raise SIGBUS.
     long file_size;
@@ -28,6 +28,25 @@ void unmap_all(void) {
             must(CALL(munmap, mappings[i].memory, mappings[i].length), "unmap a file");
         mappings[i] = (struct mapping){0};
     }
+}
+
+// Returns the number of bytes of a mapping that are within its file.
+static long usable_length(const struct mapping *mapping) {
+    long length = mapping->file_size - mapping->offset;
+    return length < mapping->length ? length : mapping->length;
+}
+
+static void load(int index) {
+    long length = usable_length(&mappings[index]);
+    if (length > 0) {
+        printf("\n  load(m%d, %ld)", index, length);
+        print_data(mappings[index].memory, length);
+    }
+}
+
+static void sync_mapping(int index, int flags) {
+    long result = CALL(msync, mappings[index].memory, mappings[index].length, flags);
+    report(result, "msync(m%d, %d)", index, flags);
 }
 
 void do_map(void) {
@@ -61,32 +80,34 @@ void do_map(void) {
         .offset = offset,
         .length = length,
         .is_writable = protection & PROT_WRITE,
+        .is_shared = flags == MAP_SHARED,
         .inode = file.st_ino,
         .file_size = file.st_size,
     };
+    load(index);
 }
 
 void do_use_mapping(void) {
     int index = below(LENGTH(mappings));
     struct mapping *mapping = &mappings[index];
 
-    long usable = mapping->file_size - mapping->offset;
-    if (usable > mapping->length)
-        usable = mapping->length;
+    long usable = usable_length(mapping);
     if (usable <= 0)
         return;
 
     if (one_in(5)) {
-        int flags = ONE_OF(MS_SYNC, MS_SYNC, MS_ASYNC, MS_SYNC | MS_ASYNC);
-        report(CALL(msync, mapping->memory, mapping->length, flags), "msync(m%d, %d)", index,
-               flags);
+        sync_mapping(index, ONE_OF(MS_SYNC, MS_SYNC, MS_ASYNC, MS_SYNC | MS_ASYNC));
     } else if (mapping->is_writable && one_in(2)) {
         int start = below(usable);
         int size = 1 + below(usable - start < 20 ? usable - start : 20);
         memcpy(mapping->memory + start, random_text(size), size);
         printf("\n  store(m%d, %d, %d)", index, start, size);
-    } else {
-        printf("\n  load(m%d, %ld)", index, usable);
-        print_data(mapping->memory, usable);
+
+        // Difference: another mapping of the file sees the bytes only after a call uses the file.
+        if (mappings[0].inode == mappings[1].inode)
+            sync_mapping(index, MS_SYNC);
+    } else if (mapping->is_shared) {
+        // Difference: a private mapping never shows later changes of its file.
+        load(index);
     }
 }

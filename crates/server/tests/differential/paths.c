@@ -18,7 +18,11 @@ struct path {
 // Whether the working folder is known to be below the folder of the sequence.
 static bool is_in_subfolder;
 
+// Whether the target of a symbolic link ends with a slash.
+static bool has_link_with_slash;
+
 void forget_paths(void) {
+    has_link_with_slash = false;
     is_in_subfolder = false;
 }
 
@@ -95,6 +99,11 @@ static void open_path(const struct path *path, int flags) {
     int mode = draw_mode() & ONE_OF(0666, 0777);
     long fd = uses_old_call(path) ? CALL(open, path->text, flags, mode)
                                   : CALL(openat, path->at, path->text, flags, mode);
+
+    // Difference: Linux reports the slash of a link before the other faults of its target.
+    if (has_link_with_slash && flags & O_CREAT && (fd == -ELOOP || fd == -ENOENT || fd == -ENOTDIR))
+        fd = -EISDIR;
+
     if (!report(fd, "open(%s, %#o, %#o)", path->shown, flags, mode))
         return;
 
@@ -137,10 +146,13 @@ void do_open(void) {
 }
 
 // Prints the parts of a status that are the same on all file systems.
-static void print_status(mode_t mode, long links, long size) {
+static void print_status(const struct stat *status) {
+    mode_t mode = status->st_mode;
+    long size = status->st_size;
+
     printf(" mode=%#o", mode & (S_IFMT | 0777));
     if (S_ISREG(mode))
-        printf(" links=%ld size=%ld", links, size);
+        printf(" links=%ld size=%ld", (long)status->st_nlink, size);
 
     // Only an absolute target is longer than the root.
     if (S_ISLNK(mode))
@@ -152,14 +164,6 @@ void do_stat(void) {
     draw_path(&path, EXISTING, true);
     int flags = sometimes(2, AT_SYMLINK_NOFOLLOW);
 
-    if (one_in(4)) {
-        struct statx status;
-        long result = CALL(statx, path.at, path.text, flags, STATX_BASIC_STATS, &status);
-        if (report(result, "statx(%s, %#x)", path.shown, flags))
-            print_status(status.stx_mode, status.stx_nlink, status.stx_size);
-        return;
-    }
-
     struct stat status;
     long result;
     if (uses_old_call(&path))
@@ -168,7 +172,7 @@ void do_stat(void) {
         result = CALL(newfstatat, path.at, path.text, &status, flags);
 
     if (report(result, "stat(%s, %#x)", path.shown, flags))
-        print_status(status.st_mode, status.st_nlink, status.st_size);
+        print_status(&status);
 }
 
 void do_fstat(void) {
@@ -181,7 +185,7 @@ void do_fstat(void) {
         one_in(2) ? CALL(fstat, fd, &status) : CALL(newfstatat, fd, "", &status, AT_EMPTY_PATH);
     if (!report(result, "fstat(%d)", fd))
         return;
-    print_status(status.st_mode, status.st_nlink, status.st_size);
+    print_status(&status);
 
     // A file system can reuse the inode of a closed file, so only open files are compared.
     int other = find_fd(kind_of(fd) & (REGULAR | FOLDER));
@@ -215,6 +219,20 @@ void do_chmod(void) {
     long result = uses_old_call(&path) ? CALL(chmod, path.text, mode)
                                        : CALL(fchmodat, path.at, path.text, mode);
     report(result, "chmod(%s, %#o)", path.shown, mode);
+}
+
+void do_set_time(void) {
+    struct path path;
+    draw_path(&path, EXISTING, true);
+    int flags = sometimes(3, AT_SYMLINK_NOFOLLOW);
+
+    struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = 1000000000 + below(100)}};
+    long result = CALL(utimensat, path.at, path.text, times, flags);
+    if (report(result, "utimensat(%s, %ld, %#x)", path.shown, times[1].tv_sec, flags)) {
+        struct stat status;
+        must(CALL(newfstatat, path.at, path.text, &status, flags), "get the new time");
+        printf(" modified=%ld", status.st_mtime);
+    }
 }
 
 void do_truncate(void) {
@@ -259,6 +277,10 @@ void do_remove(void) {
     report(result, "%s(%s)", flags ? "rmdir" : "unlink", path.shown);
 }
 
+static bool ends_with_slash(const char *text) {
+    return text[0] && text[strlen(text) - 1] == '/';
+}
+
 void do_rename(void) {
     struct path from, to;
     draw_path(&from, EXISTING, true);
@@ -272,6 +294,12 @@ void do_rename(void) {
         result = CALL(rename, from.text, to.text);
     else
         result = CALL(renameat, from.at, from.text, to.at, to.text);
+
+    // Versions of Linux differ in whether they check the final slashes first.
+    bool has_slash = ends_with_slash(from.text) || ends_with_slash(to.text);
+    if (has_slash && (result == -EINVAL || result == -ENOTEMPTY))
+        result = -ENOTDIR;
+
     report(result, "rename(%s, %s, %d)", from.shown, to.shown, flags);
 }
 
@@ -296,8 +324,10 @@ void do_symlink(void) {
     if (one_in(6))
         strcat(strcpy(target, root), "/");
     append_names(target);
-    if (one_in(15))
+    if (one_in(15)) {
         strcat(target, "/");
+        has_link_with_slash = true;
+    }
 
     long result = uses_old_call(&path) ? CALL(symlink, target, path.text)
                                        : CALL(symlinkat, target, path.at, path.text);
@@ -386,7 +416,7 @@ void print_and_remove(const char *path) {
     struct stat status;
     must(CALL(lstat, path, &status), "get the status of a remaining file");
     printf("\n  remains: \"%s\"", without_root(path));
-    print_status(status.st_mode, status.st_nlink, status.st_size);
+    print_status(&status);
 
     if (S_ISREG(status.st_mode)) {
         static char data[1 << 16];

@@ -9,8 +9,8 @@
 
 static const struct timespec no_time;
 
-static int ready_events(int fd) {
-    struct pollfd entry = {fd, POLLIN | POLLOUT, 0};
+int ready_events(int fd) {
+    struct pollfd entry = {fd, POLLIN | POLLOUT | POLLRDHUP, 0};
     must(CALL(poll, &entry, 1, 0), "poll a descriptor");
     return entry.revents;
 }
@@ -21,6 +21,26 @@ bool has_input(int fd) {
 
 bool accepts_output(int fd) {
     return (ready_events(fd) & (POLLOUT | POLLHUP)) == POLLOUT;
+}
+
+// Fills a new pipe, and then reads whole pages.
+// Difference: Linux counts the capacity in pages, so other sizes would have other results.
+void do_fill_pipe(void) {
+    static char data[17 * 4096];
+    int ends[2];
+    must(CALL(pipe2, ends, O_NONBLOCK), "create a pipe");
+
+    for (int i = 0; i < 5; i++) {
+        int size = 4096 * ONE_OF(1, 2, 15, 16, 17);
+        if (one_in(3))
+            report(CALL(read, ends[0], data, size), "read(%d, %d)", ends[0], size);
+        else
+            report(CALL(write, ends[1], data, size), "write(%d, %d)", ends[1], size);
+        printf(" events=%#x,%#x", ready_events(ends[0]), ready_events(ends[1]));
+    }
+
+    close(ends[0]);
+    close(ends[1]);
 }
 
 void do_pipe(void) {
@@ -126,6 +146,17 @@ static bool was_not_added(int fd) {
     return !added[fd];
 }
 
+// Difference: Linux repeats the edge of EPOLLOUT when a socket frees a part of its send buffer, and
+// when TCP receives the acknowledgement of its end.
+static uint32_t draw_edges(int fd) {
+    int events = ONE_OF(EPOLLIN, EPOLLOUT, EPOLLIN | EPOLLOUT);
+    if (kind_of(fd) == TCP)
+        events |= EPOLLIN;
+    else if (kind_of(fd) & SOCKET)
+        events = EPOLLIN;
+    return EPOLLET | events | sometimes(2, EPOLLRDHUP);
+}
+
 void do_epoll_control(void) {
     long epoll = pick_fd(EPOLL, PIPE);
     if (epoll < 0 || one_in(30)) {
@@ -144,7 +175,9 @@ void do_epoll_control(void) {
         return;
 
     struct epoll_event event = {.events = draw_events()};
-    event.events |= sometimes(2, EPOLLET) | sometimes(6, EPOLLONESHOT);
+    if (kind_of(fd) != EPOLL && one_in(2))
+        event.events = draw_edges(fd);
+    event.events |= sometimes(6, EPOLLONESHOT);
     // The data names the descriptor and the call, so it is unique.
     event.data.u64 = fd * 100 + reported_calls;
 

@@ -2,6 +2,7 @@
 
 #include "differential.h"
 #include <netinet/tcp.h>
+#include <poll.h>
 
 // The kinds of sockets and the family of IP that this sequence uses.
 static enum kind socket_kinds;
@@ -36,6 +37,21 @@ static const char *name_of(enum kind kind) {
     return kind == TCP ? "TCP" : "UDP";
 }
 
+// Returns whether a stream socket neither listens nor has had a connection.
+static bool is_new(int fd) {
+    return kind_of(fd) & STREAM_SOCKET && (ready_events(fd) & (POLLHUP | POLLRDHUP)) == POLLHUP;
+}
+
+// Difference: Linux can use a TCP socket again after its connection has ended.
+static bool has_ended(int fd) {
+    return kind_of(fd) == TCP && ready_events(fd) & POLLHUP && !is_new(fd);
+}
+
+static bool has_peer(int fd) {
+    struct address address = {.size = sizeof address.local};
+    return CALL(getpeername, fd, &address.any, &address.size) == 0;
+}
+
 static void turn_on(int fd, int level, int option) {
     int on = 1;
     must(CALL(setsockopt, fd, level, option, &on, sizeof on), "set an option");
@@ -67,6 +83,8 @@ static int new_socket(enum kind kind) {
     // Otherwise the first send would bind the socket to all interfaces.
     if (kind == UDP && (one_in(4) || !bind_to(fd, below(ADDRESS_COUNT))))
         bind_to_any_port(fd);
+    if (kind == UNIX_DATAGRAM && one_in(2))
+        bind_to(fd, below(ADDRESS_COUNT));
     return fd;
 }
 
@@ -88,7 +106,11 @@ void do_socketpair(void) {
 
 void do_bind(void) {
     int fd = pick_fd(SOCKET, ANY);
-    if (fd < 0)
+    if (fd < 0 || has_ended(fd))
+        return;
+
+    // Difference: Linux gives a late name also to the datagrams that the socket has sent before.
+    if (kind_of(fd) == UNIX_DATAGRAM)
         return;
 
     int index = below(ADDRESS_COUNT);
@@ -97,10 +119,7 @@ void do_bind(void) {
         report(CALL(unlink, address.local.sun_path), "unlink(s%d)", index);
     }
 
-    if (kind_of(fd) == TCP && one_in(5))
-        bind_to_any_port(fd);
-    else
-        bind_to(fd, index);
+    bind_to(fd, index);
 }
 
 static bool has_host(int fd) {
@@ -118,29 +137,52 @@ static void listen_on(int fd) {
 
 void do_listen(void) {
     int fd = pick_fd(STREAM_SOCKET, ANY);
-    if (fd >= 0)
+    if (fd >= 0 && !has_ended(fd))
         listen_on(fd);
 }
 
-static void connect_to(int fd, int index) {
+static void connect_to(int fd, int index, bool blocks) {
     struct address address = address_of(family_of(kind_of(fd)), index);
-
-    // On the loopback interface, a blocking call also returns at once.
-    int nonblocking = kind_of(fd) != TCP || !one_in(3);
-    if (!nonblocking)
+    if (blocks)
         must(CALL(fcntl, fd, F_SETFL, 0), "clear O_NONBLOCK");
 
     long result = CALL(connect, fd, &address.any, address.size);
-    report(result, "connect(%d, s%d%s)", fd, index, nonblocking ? "" : ", blocking");
+    report(result, "connect(%d, s%d%s)", fd, index, blocks ? ", blocking" : "");
 
-    if (!nonblocking)
+    if (blocks)
         must(CALL(fcntl, fd, F_SETFL, O_NONBLOCK), "set O_NONBLOCK");
 }
 
+// Calls `connect` up to three times for a new socket, as a program does that waits for the result
+// or tries again. On the loopback interface, a blocking call also returns at once.
+static void connect_repeatedly(void) {
+    int fd = new_socket(TCP);
+    for (int count = 1 + below(3); count > 0; count--)
+        connect_to(fd, below(ADDRESS_COUNT), one_in(2));
+
+    // After a failure, other calls have different results in different versions of Linux.
+    if (is_new(fd))
+        close_fd(fd);
+}
+
 void do_connect(void) {
+    if (socket_kinds & TCP && one_in(4)) {
+        connect_repeatedly();
+        return;
+    }
+
     int fd = one_in(2) ? new_socket(draw_kind()) : pick_fd(SOCKET, ANY);
-    if (fd >= 0)
-        connect_to(fd, below(ADDRESS_COUNT));
+    if (fd < 0 || has_ended(fd))
+        return;
+
+    // Difference: the loader accepts any pair of ports, and no socket connects to itself.
+    if (kind_of(fd) == TCP && is_new(fd) && has_host(fd))
+        return;
+    // Difference: Linux drops the datagrams of a Unix socket that changes its peer.
+    if (kind_of(fd) == UNIX_DATAGRAM && has_peer(fd))
+        return;
+
+    connect_to(fd, below(ADDRESS_COUNT), false);
 }
 
 static void accept_on(int fd) {
@@ -177,7 +219,11 @@ void do_connection(void) {
     if (is_bound && kind & STREAM_SOCKET)
         listen_on(server);
 
-    connect_to(new_socket(kind), index);
+    int client = new_socket(kind);
+    if (kind == TCP && one_in(4))
+        bind_to_any_port(client);
+    connect_to(client, index, kind == TCP && one_in(3));
+
     if (is_bound && kind & STREAM_SOCKET)
         accept_on(server);
 }
@@ -219,7 +265,10 @@ void do_receive(void) {
 
     char data[64];
     int size = one_in(2) ? LENGTH(data) : 1 + below(12);
-    int flags = sometimes(5, MSG_PEEK) | sometimes(4, MSG_DONTWAIT) | sometimes(10, MSG_WAITALL);
+    int flags = sometimes(5, MSG_PEEK) | sometimes(4, MSG_DONTWAIT);
+    // Difference: with MSG_WAITALL, a Unix socket of Linux can lose the error of a reset.
+    if (kind_of(fd) != UNIX_STREAM)
+        flags |= sometimes(10, MSG_WAITALL);
     if (kind_of(fd) & (UDP | UNIX_DATAGRAM))
         flags |= sometimes(5, MSG_TRUNC);
 
@@ -246,9 +295,15 @@ void do_receive(void) {
 
 void do_shutdown(void) {
     int fd = prefer_fd(SOCKET, ANY, accepts_output);
+    // Difference: Linux remembers this call for the next connection of a new socket.
+    if (fd < 0 || is_new(fd))
+        return;
+
     int how = one_in(30) ? 5 : ONE_OF(SHUT_WR, SHUT_WR, SHUT_RD, SHUT_RDWR);
-    if (fd >= 0)
-        report(CALL(shutdown, fd, how), "shutdown(%d, %d)", fd, how);
+    // Versions of Linux differ in the error of a later send that also has no address.
+    if (kind_of(fd) == UNIX_DATAGRAM)
+        how = SHUT_RD;
+    report(CALL(shutdown, fd, how), "shutdown(%d, %d)", fd, how);
 }
 
 void do_socket_name(void) {

@@ -5,6 +5,7 @@
 
 mod cases;
 mod cluster_files;
+mod differential;
 mod disks;
 mod escapes;
 mod leftovers;
