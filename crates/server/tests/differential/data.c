@@ -70,7 +70,7 @@ static void write_eventfd(int fd) {
 
 void do_write(void) {
     int fd = prefer_fd((REGULAR | POLLABLE) & ~TIMERFD, ANY, accepts_output);
-    if (fd < 0)
+    if (fd < 0 || !may_send(fd))
         return;
     if (kind_of(fd) == EVENTFD) {
         write_eventfd(fd);
@@ -163,7 +163,7 @@ static void send_file(int to, int from) {
 
 void do_sendfile(void) {
     int to = prefer_fd(REGULAR | STREAM_SOCKET, 0, accepts_output);
-    if (to < 0)
+    if (to < 0 || !may_send(to))
         return;
 
     if (kind_of(to) & STREAM_SOCKET) {

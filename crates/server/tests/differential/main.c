@@ -7,7 +7,8 @@
 // calls whose results depend on the user, the file system or the version of Linux.
 //
 // Comments that start with "Difference" mark the cases that the program avoids, because the loader
-// does not imitate Linux. The README of the loader lists them.
+// does not imitate Linux. The README of the loader lists them. With -DNO_IPV6, the program runs on
+// a machine without the address ::1.
 
 #include "differential.h"
 #include <limits.h>

@@ -8,9 +8,26 @@
 static enum kind socket_kinds;
 static int ip_family;
 
+// The number of sends of each TCP descriptor, and of all Unix sockets for datagrams.
+static int tcp_sends[FD_LIMIT], unix_sends;
+
 void use_sockets(enum kind kinds) {
     socket_kinds = kinds;
     ip_family = one_in(3) ? AF_INET6 : AF_INET;
+#ifdef NO_IPV6
+    ip_family = AF_INET;
+#endif
+
+    memset(tcp_sends, 0, sizeof tcp_sends);
+    unix_sends = 0;
+}
+
+// Counts a send, and returns whether the sequence may make it.
+// Difference: Linux queues only 10 datagrams, and delays the 11th unacknowledged packet of TCP.
+bool may_send(int fd) {
+    if (kind_of(fd) == TCP)
+        return ++tcp_sends[fd] <= 10;
+    return kind_of(fd) != UNIX_DATAGRAM || ++unix_sends <= 10;
 }
 
 static enum kind draw_kind(void) {
@@ -45,6 +62,12 @@ static bool is_new(int fd) {
 // Difference: Linux can use a TCP socket again after its connection has ended.
 static bool has_ended(int fd) {
     return kind_of(fd) == TCP && ready_events(fd) & POLLHUP && !is_new(fd);
+}
+
+static struct address own_address(int fd) {
+    struct address address = {.size = sizeof address.local};
+    must(CALL(getsockname, fd, &address.any, &address.size), "get the address of a socket");
+    return address;
 }
 
 static bool has_peer(int fd) {
@@ -113,6 +136,10 @@ void do_bind(void) {
     if (kind_of(fd) == UNIX_DATAGRAM)
         return;
 
+    // Before Linux 5.14, a second name created a file although the call failed.
+    if (kind_of(fd) == UNIX_STREAM && own_address(fd).size > sizeof(sa_family_t))
+        return;
+
     int index = below(ADDRESS_COUNT);
     if (family_of(kind_of(fd)) == AF_UNIX && one_in(3)) {
         struct address address = address_of(AF_UNIX, index);
@@ -123,8 +150,7 @@ void do_bind(void) {
 }
 
 static bool has_host(int fd) {
-    struct address address = {.size = sizeof address.local};
-    must(CALL(getsockname, fd, &address.any, &address.size), "get the address of a socket");
+    struct address address = own_address(fd);
     return ip_family == AF_INET ? address.v4.sin_addr.s_addr != INADDR_ANY
                                 : !IN6_IS_ADDR_UNSPECIFIED(&address.v6.sin6_addr);
 }
@@ -230,7 +256,7 @@ void do_connection(void) {
 
 void do_send(void) {
     int fd = prefer_fd(SOCKET, ANY, accepts_output);
-    if (fd < 0)
+    if (fd < 0 || !may_send(fd))
         return;
 
     int size = one_in(20) ? 0 : 1 + below(20);

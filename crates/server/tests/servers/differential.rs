@@ -1,6 +1,7 @@
 //! Compares the loader with the real kernel, on random sequences of system calls.
 
 use std::fs;
+use std::net::TcpListener;
 use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
@@ -27,9 +28,12 @@ impl Program {
             .map(|entry| entry.unwrap().path())
             .filter(|path| path.extension().is_some_and(|extension| extension == "c"));
 
+        // Some containers have no IPv6.
+        let has_ipv6 = TcpListener::bind("[::1]:0").is_ok();
+
         let setup = Setup::new();
         let status = Command::new("cc")
-            .arg("-O1")
+            .args((!has_ipv6).then_some("-DNO_IPV6"))
             .args(sources)
             .arg("-o")
             .arg(setup.path("differential"))
@@ -151,7 +155,7 @@ fn calls_have_the_same_results_as_on_linux() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "takes more than a minute"]
 fn many_calls_have_the_same_results_as_on_linux() {
     compare_sequences(100_000);
 }
