@@ -1,6 +1,7 @@
 //! Wraps a target, so that a panic in its code counts as a failure of the system.
 
 use std::mem::ManuallyDrop;
+use std::path::Path;
 
 use crate::cluster::{Applied, Movement, Pending, System};
 use crate::node::NodeId;
@@ -166,6 +167,14 @@ impl System for ScopedSystem {
 
     fn take_output(&mut self) -> Vec<(NodeId, String)> {
         self.owner.run(|| self.system.take_output())
+    }
+
+    fn dependencies(&self) -> Vec<(String, String)> {
+        self.owner.run(|| self.system.dependencies())
+    }
+
+    fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
+        self.owner.run(|| self.system.dump(folder))
     }
 }
 

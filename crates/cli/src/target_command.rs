@@ -95,6 +95,12 @@ pub struct ReplayArgs {
     /// Show the lines that servers print under each choice
     #[arg(long)]
     pub output: bool,
+    /// Write the folders and core files of servers to this new folder
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["format", "out", "output"])]
+    pub dump: Option<String>,
+    /// Dump after this number of choices [default: at the failure, or at the end]
+    #[arg(long, value_name = "N", requires = "dump")]
+    pub at: Option<usize>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
     pub execution: ExecutionArgs,

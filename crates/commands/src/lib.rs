@@ -33,6 +33,7 @@ macro_rules! push_line {
 mod check_target;
 mod child_process;
 mod coverage;
+mod dump;
 pub mod log;
 mod merge;
 mod minimize;

@@ -44,7 +44,7 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
         target,
         settings: &input.settings,
         limits: args.limits,
-        runner: input.runner(target)?,
+        runner: input.runner(target, console)?,
         child,
     };
     let Some((minimized, time)) = minimizer.minimize(&input.schedule, in_child)? else {
@@ -207,7 +207,7 @@ impl Minimizer<'_> {
         if in_child {
             let file =
                 self.settings
-                    .repro_file(self.target, self.runner.nodes(), &minimized.schedule);
+                    .repro_file(self.target, self.runner.system(), &minimized.schedule);
             return Ok(file.with_class(&minimized.class));
         }
         self.runner.repro_file(self.settings, &minimized.schedule)

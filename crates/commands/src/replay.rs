@@ -7,8 +7,8 @@ use modelfuzz_cli::{
 use modelfuzz_engine::oracle::Failure;
 use modelfuzz_tla::shorten;
 
-use super::Runner;
 use super::schedule_files::{self as files, Input};
+use super::{Runner, dump};
 use crate::ExecutionLog;
 use modelfuzz_report::{
     Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
@@ -18,6 +18,10 @@ use modelfuzz_report::{
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<'_>) -> Outcome {
     let input = Input::read(target, &args.file, &args.execution, console)?;
+
+    if let Some(folder) = &args.dump {
+        return dump::run(target, &input, folder, args.at, console);
+    }
 
     let needs_model = matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf);
     if needs_model && !input.settings.options.model {
@@ -45,11 +49,11 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
             print_steps(target, &input, text_with_output, console)?
         }
         ReplayFormat::Text => print_steps(target, &input, text, console)?,
-        ReplayFormat::Html => render(target, &input, html)?,
-        ReplayFormat::Mermaid => render(target, &input, mermaid)?,
-        ReplayFormat::Shiviz => render(target, &input, shiviz)?,
-        ReplayFormat::Itf => render(target, &input, itf)?,
-        ReplayFormat::Ndjson => render(target, &input, ndjson)?,
+        ReplayFormat::Html => render(target, &input, html, console)?,
+        ReplayFormat::Mermaid => render(target, &input, mermaid, console)?,
+        ReplayFormat::Shiviz => render(target, &input, shiviz, console)?,
+        ReplayFormat::Itf => render(target, &input, itf, console)?,
+        ReplayFormat::Ndjson => render(target, &input, ndjson, console)?,
         ReplayFormat::Tla => unreachable!("this format writes a folder"),
     };
 
@@ -68,12 +72,13 @@ fn render(
     target: &dyn Target,
     input: &Input,
     format: fn(&Explanation) -> String,
+    console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
-    let explanation = explain(target, input, &mut input.runner(target)?)?;
+    let explanation = explain(target, input, &mut input.runner(target, console)?)?;
     Ok((format(&explanation), exit(explanation.failure.as_ref())))
 }
 
-fn exit(failure: Option<&Failure>) -> Exit {
+pub(super) fn exit(failure: Option<&Failure>) -> Exit {
     if failure.is_some() {
         Exit::Failure
     } else {
@@ -89,7 +94,9 @@ fn print_events(
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
     let mut log = ExecutionLog::default();
-    let failure = input.runner(target)?.run(&input.schedule, &mut log)?;
+    let failure = input
+        .runner(target, console)?
+        .run(&input.schedule, &mut log)?;
     if let Some(failure) = &failure {
         write!(console.err, "{failure}")?;
     }
@@ -111,7 +118,7 @@ fn print_steps(
     format: fn(&Explanation) -> String,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
-    let mut runner = input.runner(target)?;
+    let mut runner = input.runner(target, console)?;
     let mut recording = Recording::new(input.schedule.0.len());
     let mut first = ExecutionLog::default();
     let mut second = ExecutionLog::default();
@@ -126,7 +133,9 @@ fn print_steps(
     );
     let mut text = format(&explanation);
 
-    if first != second || failure != second_failure {
+    // The details of a hang can differ, because real time decides where the system stops.
+    let cause = |failure: &Failure| (failure.class.clone(), failure.choice);
+    if first != second || failure.as_ref().map(cause) != second_failure.as_ref().map(cause) {
         text += &format!("\n{}", first.difference(&second));
         return Ok((text, Exit::Differs));
     }
@@ -137,7 +146,7 @@ fn print_steps(
     };
     let now = input
         .settings
-        .repro_file(target, runner.nodes(), &input.schedule)
+        .repro_file(target, runner.system(), &input.schedule)
         .with_execution(&first, failure.as_ref());
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;
@@ -200,7 +209,7 @@ fn write_trace_spec(
         CommandError::usage("'--format=tla' writes several files: name a folder with --out")
     })?;
 
-    let mut runner = input.runner(target)?;
+    let mut runner = input.runner(target, console)?;
     let explanation = explain(target, input, &mut runner)?;
 
     let spec = runner.spec().expect("this format rejects --no-model");

@@ -6,7 +6,7 @@ use std::panic::{
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use modelfuzz_adapter::cluster::{Applied, Movement};
+use modelfuzz_adapter::cluster::{Applied, Movement, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
@@ -194,13 +194,23 @@ impl<'a> Runner<'a> {
         let mut log = ExecutionLog::default();
         let failure = self.run(schedule, &mut log)?;
         Ok(settings
-            .repro_file(self.target, self.nodes(), schedule)
+            .repro_file(self.target, self.system(), schedule)
             .with_execution(&log, failure.as_ref()))
     }
 
     /// Returns the number of nodes of the system. It may differ from [`Options::nodes`].
     pub fn nodes(&self) -> u8 {
         self.execution.nodes()
+    }
+
+    /// Returns the system.
+    pub fn system(&self) -> &dyn System {
+        self.execution.system()
+    }
+
+    /// Returns the system, in its state after the last schedule.
+    pub(crate) fn system_mut(&mut self) -> &mut dyn System {
+        self.execution.system_mut()
     }
 
     /// Returns a hash of the system after the last schedule, if the system provides one.

@@ -10,8 +10,9 @@ use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::schedule::{Kind, Schedule};
 use modelfuzz_cli as files;
-use modelfuzz_cli::{CommandError, Console, ExecutionArgs, quoted_or};
+use modelfuzz_cli::{CommandError, Console, ExecutionArgs, printable, quoted_or};
 use modelfuzz_engine::scheduler::corpus::file_name;
+use modelfuzz_tla::shorten;
 
 use super::Runner;
 use super::options::add_recorded_options;
@@ -32,6 +33,8 @@ pub(crate) struct Input {
     pub schedule: Schedule,
     /// The whole file, if it has the text format.
     pub recorded: Option<ReproFile>,
+    /// The text file beside an input of libFuzzer.
+    beside: Option<ReproFile>,
 }
 
 impl Input {
@@ -72,16 +75,31 @@ impl Input {
             settings,
             schedule,
             recorded,
+            beside: text_beside(path, &bytes),
         })
     }
 
-    /// Creates a runner for the schedule.
+    /// Creates a runner for the schedule. Warns if the schedule was recorded with other programs or
+    /// on another processor.
     ///
     /// # Errors
     ///
     /// Fails like [`Runner::new`]. The error names the options from the file.
-    pub(crate) fn runner<'t>(&self, target: &'t dyn Target) -> Result<Runner<'t>, CommandError> {
-        Runner::new(target, &self.settings.options).map_err(|error| self.with_options(error))
+    pub(crate) fn runner<'t>(
+        &self,
+        target: &'t dyn Target,
+        console: &mut Console<'_>,
+    ) -> Result<Runner<'t>, CommandError> {
+        let runner = Runner::new(target, &self.settings.options)
+            .map_err(|error| self.with_options(error))?;
+
+        if let Some(then) = self.recorded.as_ref().or(self.beside.as_ref()) {
+            let now = ReproFile::default().with_dependencies(&runner.system().dependencies());
+            for change in then.changed_dependencies(&now) {
+                writeln!(console.err, "warning: {}", printable(&shorten(&change)))?;
+            }
+        }
+        Ok(runner)
     }
 
     /// Adds the options from the file to an error that they may have caused.
@@ -135,7 +153,7 @@ fn parse_text(
 
     let recorded_target = match &recorded {
         Some(recorded) => recorded.target.clone(),
-        None => target_of_text_beside(path, bytes),
+        None => text_beside(path, bytes).and_then(|beside| beside.target),
     };
     if let Some(name) = recorded_target
         && name != target.name()
@@ -168,9 +186,8 @@ fn parse_choices(bytes: &[u8]) -> Result<Option<ReproFile>, TextError> {
     Ok(Some(ReproFile::default().with_schedule(text.parse()?)))
 }
 
-/// Returns the target that the text file beside an input of libFuzzer names, if both have the same
-/// schedule.
-fn target_of_text_beside(path: &str, bytes: &[u8]) -> Option<String> {
+/// Returns the text file beside an input of libFuzzer, if both have the same schedule.
+fn text_beside(path: &str, bytes: &[u8]) -> Option<ReproFile> {
     let recorded = read_repro_file(&text_path(Path::new(path)))?;
     let choices = Schedule::from_bytes(bytes, usize::MAX).0;
 
@@ -178,7 +195,7 @@ fn target_of_text_beside(path: &str, bytes: &[u8]) -> Option<String> {
     // of every input, so it matches only an empty input.
     let prefix = &recorded.schedule.0;
     if choices.starts_with(prefix) && prefix.is_empty() == choices.is_empty() {
-        recorded.target
+        Some(recorded)
     } else {
         None
     }

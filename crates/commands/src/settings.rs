@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
+use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli::{CommandError, ExecutionArgs};
@@ -52,13 +53,17 @@ impl Settings {
         args
     }
 
-    /// Returns the text file for a schedule that runs with these settings, in a system with `nodes`
-    /// nodes.
-    pub fn repro_file(&self, target: &dyn Target, nodes: u8, schedule: &Schedule) -> ReproFile {
+    /// Returns the text file for a schedule that runs in a system with these settings.
+    pub fn repro_file(
+        &self,
+        target: &dyn Target,
+        system: &dyn System,
+        schedule: &Schedule,
+    ) -> ReproFile {
         let mut file = ReproFile::new(target, &self.options, schedule);
-        file.nodes = Some(nodes.to_string());
+        file.nodes = Some(system.nodes().to_string());
         file.options = self.to_args(target);
-        file
+        file.with_dependencies(&system.dependencies())
     }
 
     /// Returns all settings as sorted arguments.

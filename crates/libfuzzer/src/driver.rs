@@ -96,7 +96,7 @@ impl Driver {
             search.report_all_features();
         }
 
-        let file = settings.repro_file(target, runner.nodes(), &Schedule::default());
+        let file = settings.repro_file(target, runner.system(), &Schedule::default());
         Ok(Driver {
             search,
             runner,

@@ -93,6 +93,15 @@ impl Explanation {
         (0..self.subject.nodes).map(NodeId)
     }
 
+    /// Returns a line of output with the name of its node, such as `n1 | ready`.
+    pub(super) fn output_line(&self, node: NodeId, line: &str) -> String {
+        if node.0 < self.subject.nodes {
+            format!("{node} | {line}")
+        } else {
+            format!("client | {line}")
+        }
+    }
+
     /// Returns all messages, sorted by number.
     pub fn messages(&self) -> impl Iterator<Item = &Message> {
         self.messages.iter()

@@ -11,6 +11,7 @@
 //! # options --nodes=5
 //! # spec 1:8f3d0c5b7a9e1f24        version of the hash, and XXH3-64 of the modules
 //! # config 1:02a4b1c93d5e6f70      the same for the configuration
+//! # uses program etcd = 1:5c0e...  a dependency of the system, with its version
 //! # finding conformance: ...       the class of the failure
 //! #> Event(...)                    an event of the start, or of the choice above
 //! #= 51b0e2f7a3c4d689              XXH3-64 of the spec states that match these events
@@ -55,6 +56,9 @@ pub struct ReproFile {
     pub schedule: Schedule,
     /// The number of nodes, as text.
     pub nodes: Option<String>,
+    /// The result of [`System::dependencies`](modelfuzz_adapter::cluster::System::dependencies).
+    /// The names are only compared, and never used as paths.
+    dependencies: Vec<(String, String)>,
     spec: Option<String>,
     config: Option<String>,
     /// The recorded start of the system, then one step for each executed choice. Empty if nothing
@@ -119,6 +123,15 @@ impl ReproFile {
     #[must_use]
     pub fn with_schedule(self, schedule: Schedule) -> ReproFile {
         ReproFile { schedule, ..self }
+    }
+
+    /// Adds the names and versions of the things on which the system depends.
+    #[must_use]
+    pub fn with_dependencies(mut self, dependencies: &[(String, String)]) -> ReproFile {
+        for (name, version) in dependencies {
+            self.dependencies.push((one_line(name), one_line(version)));
+        }
+        self
     }
 
     /// Adds the events and the failure of an execution.
@@ -196,8 +209,37 @@ impl ReproFile {
             "config" => self.config = text,
             "finding" => self.failure = text,
             "options" => self.options = value.split_whitespace().map(str::to_owned).collect(),
+            "uses" => {
+                if let Some((name, version)) = value.rsplit_once(" = ") {
+                    self.dependencies
+                        .push((name.to_owned(), version.to_owned()));
+                }
+            }
             _ => {}
         }
+    }
+
+    /// Describes each recorded dependency that the system no longer has in this version. The texts
+    /// can contain control characters.
+    pub fn changed_dependencies(&self, now: &ReproFile) -> Vec<String> {
+        let mut changes = Vec::new();
+        for dependency @ (name, recorded) in &self.dependencies {
+            if now.dependencies.contains(dependency) {
+                continue;
+            }
+
+            // Two programs can have the same name, for example before and after an upgrade.
+            let mut unmatched = now.dependencies.iter();
+            let current = unmatched
+                .find(|current| current.0 == *name && !self.dependencies.contains(current))
+                .map_or("(not used)", |(_, version)| version);
+            changes.push(format!(
+                "the schedule was recorded with another {name}\n  \
+                 recorded: {recorded}\n  \
+                 now:      {current}"
+            ));
+        }
+        changes
     }
 
     /// Lists what has changed since the file was written: the spec, its configuration, the number
@@ -266,12 +308,17 @@ impl ReproFile {
             ("options", &options),
             ("spec", &self.spec),
             ("config", &self.config),
-            ("finding", &self.failure),
         ];
         for (key, value) in head {
             if let Some(value) = value {
                 push_line!(text, "# {key} {value}");
             }
+        }
+        for (name, version) in &self.dependencies {
+            push_line!(text, "# uses {name} = {version}");
+        }
+        if let Some(failure) = &self.failure {
+            push_line!(text, "# finding {failure}");
         }
 
         // The first step is the start of the system. Each other step follows its choice.
@@ -409,7 +456,8 @@ mod tests {
         let failure = Failure::new(class, String::new(), String::new());
         let mut file = ReproFile::new(&Toy, &options, &Schedule(vec![choice; 2]));
         file.options = vec!["--nodes=4".to_owned()];
-        file.with_execution(&log, Some(&failure))
+        file.with_dependencies(&[("program a = b\nheal".to_owned(), "1:00".to_owned())])
+            .with_execution(&log, Some(&failure))
     }
 
     #[test]

@@ -88,7 +88,7 @@ fn add_steps(explanation: &Explanation, steps: &[Step], shows_output: bool, text
 
         if shows_output {
             for (node, line) in &step.output {
-                push_line!(text, "       {node} | {line}");
+                push_line!(text, "       {}", explanation.output_line(*node, line));
             }
         }
 

@@ -1,9 +1,11 @@
 //! The interface of a whole system that executes choices.
 
-use crate::CheckError;
+use std::path::Path;
+
 use crate::node::NodeId;
 use crate::schedule::Choice;
 use crate::trace::{Trace, Value};
+use crate::{CheckError, TargetError};
 
 /// The result of applying a choice.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -176,8 +178,32 @@ pub trait System {
     /// Returns the complete lines that nodes have printed since the last call or reset, in order
     /// and without their line breaks. `replay` shows them beside the choices.
     ///
-    /// A system records lines only while [`System::watch_messages`] is on.
+    /// A system records lines only while [`System::watch_messages`] is on. The number after the
+    /// last node stands for the client.
     fn take_output(&mut self) -> Vec<(NodeId, String)> {
         Vec::new()
+    }
+
+    /// Lists the things outside of the target on which executions depend, each with a name and a
+    /// version, such as `("program etcd", "1:8f3d0c5b7a9e1f24")`.
+    ///
+    /// A stored failure records the list, and `replay` warns if a version differs.
+    fn dependencies(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// Creates a folder, and writes the current files and memory of all nodes to it. Returns the
+    /// commands that open the memory in a debugger, each as a list of words.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the system has no such files, or if the folder exists or cannot be written.
+    fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
+        let _ = folder;
+        Err(
+            "this target has no folders or core files, because its nodes are not processes\n\
+             help: to debug a node, run the binary of the target in a debugger"
+                .into(),
+        )
     }
 }

@@ -43,6 +43,7 @@ impl System for Servers {
             }
             Choice::Read { .. } => {
                 self.print(LAST, "last words");
+                self.print(NodeId(LAST.0 + 1), "no reply");
                 panic!("no reads");
             }
             _ => {}
@@ -164,9 +165,22 @@ fn the_text_has_the_output_only_on_request() {
 fn the_output_before_a_panic_belongs_to_its_choice() {
     let (out, _, _) = replay("heal\nread n1", "--output");
     assert!(
-        out.contains("2. read n1\n       n6 | last words\n"),
+        out.contains("2. read n1\n       n6 | last words\n       client | no reply\n"),
         "{out}"
     );
+}
+
+#[test]
+fn a_target_without_processes_has_no_dump() {
+    let folder = Folder::new();
+    let dump = folder.file("schedule", b"heal") + ".dump";
+
+    let (_, err, exit) = replay("heal", &format!("--dump={dump}"));
+    assert!(
+        exit == Exit::Usage && err.contains("no folders or core files"),
+        "{err}"
+    );
+    assert!(fs::metadata(dump).is_err());
 }
 
 #[test]

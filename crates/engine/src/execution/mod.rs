@@ -205,7 +205,12 @@ impl Execution {
         self.end(choices.len(), observer)
     }
 
-    fn begin_with(
+    /// Resets the system and the model, then runs choices. The cluster does not heal afterwards.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Execution::run`].
+    pub fn begin_with(
         &mut self,
         choices: &[Choice],
         observer: &mut dyn Observer,
@@ -233,6 +238,11 @@ impl Execution {
         self.system.digest()
     }
 
+    /// Returns the system. A choice that the caller applies to it is not checked.
+    pub fn system_mut(&mut self) -> &mut dyn System {
+        &mut *self.system
+    }
+
     /// Returns the model, if the options ask for one.
     pub fn model(&self) -> Option<&Model> {
         self.model.as_ref()
@@ -244,7 +254,8 @@ impl Execution {
         self.model.as_mut()
     }
 
-    pub(crate) fn system(&self) -> &dyn System {
+    /// Returns the system.
+    pub fn system(&self) -> &dyn System {
         &*self.system
     }
 

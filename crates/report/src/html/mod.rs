@@ -231,7 +231,7 @@ fn rows(explanation: &Explanation) -> Vec<Row> {
         let output: Vec<String> = step
             .output
             .iter()
-            .map(|(node, line)| format!("{node} | {line}"))
+            .map(|(node, line)| explanation.output_line(*node, line))
             .collect();
 
         let summaries = usize::from(!output.is_empty());
