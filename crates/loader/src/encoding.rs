@@ -129,6 +129,16 @@ impl<T: Encode> Encode for Vec<T> {
     }
 }
 
+impl<T: Encode, const N: usize> Encode for [T; N] {
+    fn encode(&self, output: &mut Vec<u8>) {
+        T::encode_all(self, output);
+    }
+
+    fn decode(input: &mut &[u8]) -> Option<Self> {
+        T::decode_all(N, input)?.try_into().ok()
+    }
+}
+
 impl Encode for String {
     fn encode(&self, output: &mut Vec<u8>) {
         self.len().encode(output);

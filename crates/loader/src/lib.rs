@@ -15,6 +15,7 @@ extern crate alloc;
 
 pub mod disk;
 pub mod encoding;
+pub mod image;
 pub mod protocol;
 mod random;
 

@@ -16,6 +16,7 @@ use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use crate::disk::{Disk, Look};
 use crate::encoding::{Encode, encode_enum, encode_struct};
+use crate::image::Image;
 
 /// Nanoseconds in a millisecond.
 pub const MILLISECOND: i64 = 1_000_000;
@@ -132,6 +133,16 @@ pub enum Command {
     Copy,
     /// Asks for [`Report::Disk`]. The server does not run.
     SendDisk,
+    /// Asks for [`Report::Image`]. The server does not run.
+    SendImage,
+    /// Asks for [`Report::Memory`] with the pages in this range. The server does not run.
+    SendMemory { start: u64, end: u64 },
+    /// After a hang, lets the thread run briefly, at most up to an instruction. The answer is
+    /// [`Report::Continued`], unless the server ends.
+    RunTo { address: u64 },
+    /// After a hang, sends `SIGQUIT` if the server has a handler, and lets all threads run briefly.
+    /// The answer is [`Report::Continued`], unless the server ends.
+    Quit,
 }
 
 /// A message to the controller.
@@ -168,6 +179,9 @@ pub enum Report {
     Observes { text: Vec<u8> },
     /// The server has tried something that the loader does not simulate.
     Unsupported { what: String },
+    /// The server reads or maps the real file with this path. A program is a file that the first
+    /// process executes.
+    Uses { path: Vec<u8>, is_program: bool },
 
     /// All threads wait, at most until a time. `digest` is a hash of all system calls so far.
     Waits {
@@ -184,12 +198,18 @@ pub enum Report {
         looks: Vec<Look>,
         earlier_call: Option<u64>,
     },
-    /// The server has ended. The loader still answers [`Command::SendDisk`].
+    /// The server has ended. The loader still answers commands such as [`Command::SendDisk`].
     Ended { now: i64, ending: Ending },
     /// The copy has this real process id. It is a child of the controller.
     Copied { pid: i32 },
     /// The state of the disk.
     Disk { disk: Box<Disk> },
+    /// The threads and mappings of the process that has run last.
+    Image { image: Box<Image> },
+    /// Pages by their address. The other pages contain only zeros or cannot be read.
+    Memory { pages: BTreeMap<u64, Vec<u8>> },
+    /// The server has run after a hang. `has_arrived` refers to [`Command::RunTo`].
+    Continued { has_arrived: bool },
     /// The loader itself has failed, and its process ends.
     Broken { reason: String },
 }
@@ -314,6 +334,10 @@ encode_enum!(Command {
     17 => Late { count },
     18 => Copy {},
     19 => SendDisk {},
+    30 => SendImage {},
+    31 => SendMemory { start, end },
+    32 => RunTo { address },
+    33 => Quit {},
 });
 
 encode_enum!(Report {
@@ -333,6 +357,10 @@ encode_enum!(Report {
     13 => Copied { pid },
     14 => Disk { disk },
     15 => Broken { reason },
+    30 => Uses { path, is_program },
+    31 => Image { image },
+    32 => Memory { pages },
+    33 => Continued { has_arrived },
 });
 
 encode_enum!(Ending {

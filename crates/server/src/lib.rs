@@ -28,9 +28,12 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
+mod cause;
 mod client;
 mod cluster;
 mod cluster_file;
+mod debug;
+mod dependencies;
 mod faults;
 mod files;
 mod launch;
@@ -47,6 +50,7 @@ mod script;
 mod start;
 mod system;
 mod trial;
+mod used_files;
 
 use std::collections::BTreeMap;
 use std::path::Path;

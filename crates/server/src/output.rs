@@ -8,25 +8,20 @@ use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
 
+use crate::cause;
 use crate::client::Protocol;
+use crate::debug::Stack;
 use crate::message::{Splitter, Step};
 use crate::network::{End, Host};
-
-/// Texts that mark the line with the cause, the most specific one first.
-const CAUSES: [&str; 6] = [
-    "==> ",
-    "panicked at",
-    "Assertion",
-    "assert",
-    "panic",
-    "Segmentation fault",
-];
 
 /// The number of lines that a report shows before the cause.
 const LINES_BEFORE_CAUSE: usize = 4;
 
-/// The maximum number of lines in a report.
-const MAX_SHOWN_LINES: usize = 20;
+/// The number of lines that a report shows if it has no cause.
+const LAST_LINES: usize = 20;
+
+/// The maximum number of lines in a paragraph of a report. Go prints two lines for each function.
+const MAX_SHOWN_LINES: usize = 32;
 
 /// The maximum length of a line in bytes. Longer lines are split.
 const MAX_LINE_LENGTH: usize = 1 << 16;
@@ -184,7 +179,7 @@ impl Output {
     }
 
     /// Returns a paragraph for the end of a message, or nothing if there are no lines.
-    fn quote(&self, id: NodeId, lines: &[String]) -> String {
+    fn quote(&self, title: &str, id: NodeId, lines: &[String]) -> String {
         let mut text = String::new();
         if !lines.is_empty() {
             let name = if id.0 < self.servers {
@@ -192,7 +187,7 @@ impl Output {
             } else {
                 "the client program".to_owned()
             };
-            text = format!("\nthe output of {name}:");
+            text = format!("\nthe {title} of {name}:");
         }
 
         for line in lines.iter().take(MAX_SHOWN_LINES) {
@@ -205,11 +200,21 @@ impl Output {
     /// Returns the last lines of a node, as a paragraph for the end of a message.
     pub(crate) fn last_lines(&self, id: NodeId) -> String {
         let lines = self.lines(id);
-        self.quote(id, &lines[lines.len().saturating_sub(MAX_SHOWN_LINES)..])
+        self.quote(
+            "output",
+            id,
+            &lines[lines.len().saturating_sub(LAST_LINES)..],
+        )
     }
 
     /// Describes a program that ended by itself. The first line is the same for equal causes.
-    pub(crate) fn describe_ending(&self, subject: &str, id: NodeId, ending: Ending) -> String {
+    pub(crate) fn describe_ending(
+        &self,
+        subject: &str,
+        id: NodeId,
+        ending: Ending,
+        stack: &Stack,
+    ) -> String {
         let ending = match ending {
             Ending::Exit { code } => format!("exited with code {code}"),
             Ending::Signal { signal } => {
@@ -220,13 +225,22 @@ impl Output {
         };
 
         let lines = self.lines(id);
-        let Some((index, cause)) =
-            find_cause(&lines.iter().map(String::as_str).collect::<Vec<_>>())
-        else {
-            return format!("{subject} {ending}");
+        let cause = cause::find(&lines.iter().map(String::as_str).collect::<Vec<_>>());
+
+        // The last lines before a failed instruction rarely have anything to do with it.
+        let summary = match (&cause, &stack.failed_function) {
+            (Some(cause), None) => format!(": {}", cause.text),
+            (Some(cause), Some(_)) if !cause.is_guess => format!(": {}", cause.text),
+            (_, Some(function)) => format!(" in {function}"),
+            (None, None) => String::new(),
         };
-        let shown = self.quote(id, &lines[index.saturating_sub(LINES_BEFORE_CAUSE)..]);
-        format!("{subject} {ending}: {cause}{shown}")
+        let mut text = format!("{subject} {ending}{summary}");
+
+        if let Some(cause) = cause {
+            let lines = &lines[cause.line.saturating_sub(LINES_BEFORE_CAUSE)..];
+            text += &self.quote("output", id, lines);
+        }
+        text + &self.quote("stack", id, &stack.lines)
     }
 }
 
@@ -242,53 +256,5 @@ fn signal_name(signal: u32) -> &'static str {
         libc::SIGPIPE => " (SIGPIPE)",
         libc::SIGTERM => " (SIGTERM)",
         _ => "",
-    }
-}
-
-/// Returns the index of the line with the cause, and the cause without the time and process id
-/// before it.
-fn find_cause(lines: &[&str]) -> Option<(usize, String)> {
-    for mark in CAUSES {
-        for (index, line) in lines.iter().enumerate().rev() {
-            if let Some(start) = line.find(mark) {
-                return Some((index, line[start..].to_owned()));
-            }
-        }
-    }
-
-    // No line has a known mark. The best guess is the last error, or else the last line.
-    let last_line = lines.len().checked_sub(1)?;
-    let last_error = lines.iter().rposition(|line| {
-        let line = line.to_lowercase();
-        line.contains("error") || line.contains("fatal")
-    });
-    let index = last_error.unwrap_or(last_line);
-
-    // The line can contain ports or counts, which must not make equal causes different.
-    let line = lines[index].trim_start_matches(|c: char| !c.is_alphabetic());
-    Some((index, line.replace(|c: char| c.is_ascii_digit(), "#")))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_cause_is_the_line_with_the_assertion() {
-        let lines = [
-            "12:M 01 Jan # === ASSERTION FAILED ===",
-            "12:M 01 Jan # ==> log.c:7 'x' is not true",
-            "12:M bye",
-        ];
-        assert_eq!(
-            find_cause(&lines),
-            Some((1, "==> log.c:7 'x' is not true".to_owned()))
-        );
-        assert_eq!(
-            find_cause(&["12: An Error: port 71", "13: bye"]),
-            Some((0, "An Error: port ##".to_owned()))
-        );
-        assert_eq!(find_cause(&["12: done"]), Some((0, "done".to_owned())));
-        assert_eq!(find_cause(&[]), None);
     }
 }

@@ -5,10 +5,15 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::rc::Rc;
 
+use crate::used_files::UsedFiles;
+
 /// The problems of a run. All copies of the cluster share one value, so no problem is lost with its
 /// copy.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Problems(Rc<RefCell<Lists>>);
+pub(crate) struct Problems {
+    lists: Rc<RefCell<Lists>>,
+    pub used_files: UsedFiles,
+}
 
 #[derive(Debug, Default)]
 struct Lists {
@@ -19,12 +24,12 @@ struct Lists {
 impl Problems {
     /// Records something that a server has tried and that the loader does not simulate.
     pub(crate) fn add_unsupported(&self, what: String) {
-        self.0.borrow_mut().unsupported.insert(what);
+        self.lists.borrow_mut().unsupported.insert(what);
     }
 
     /// Records a message for the user.
     pub(crate) fn add_error(&self, message: String) {
-        self.0.borrow_mut().first_error.get_or_insert(message);
+        self.lists.borrow_mut().first_error.get_or_insert(message);
     }
 
     /// Records the error of a [`Process`](crate::process::Process).
@@ -34,7 +39,8 @@ impl Problems {
 
     /// Returns a message for the user if there is a problem that is not `allowed`.
     pub(crate) fn check(&self, allowed: &[String]) -> Result<(), String> {
-        let lists = self.0.borrow();
+        self.used_files.check()?;
+        let lists = self.lists.borrow();
 
         // An unsupported call is the likely cause of any other error, so it is reported first.
         let mut calls = Vec::new();

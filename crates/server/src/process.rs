@@ -1,8 +1,10 @@
 //! The real processes of the loader. Each process runs until its server waits, and then waits for
 //! commands.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Write};
+use std::ops::Range;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
@@ -10,9 +12,12 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use modelfuzz_loader::disk::Disk;
+use modelfuzz_loader::image::Image;
 use modelfuzz_loader::protocol::{
     Command, FRAME_HEADER, HANG_SECONDS, Launch, Report, decode_frame, encode_frame,
 };
+
+use crate::used_files::UsedFiles;
 
 /// The real time after which modelfuzz gives up on a process. The loader itself reports a hang of
 /// the server much earlier, even on a busy machine.
@@ -23,10 +28,13 @@ const BUFFER_SIZE: usize = 8192;
 
 /// The program of the loader, in a file that exists only in memory.
 #[derive(Debug)]
-pub(crate) struct Loader(File);
+pub(crate) struct Loader {
+    file: File,
+    pub used_files: UsedFiles,
+}
 
 impl Loader {
-    pub(crate) fn new() -> io::Result<Loader> {
+    pub(crate) fn new(used_files: UsedFiles) -> io::Result<Loader> {
         // SAFETY: the name is a C string.
         let fd = unsafe { libc::memfd_create(c"modelfuzz-loader".as_ptr(), libc::MFD_CLOEXEC) };
         if fd < 0 {
@@ -36,13 +44,13 @@ impl Loader {
         // SAFETY: the descriptor is new, so it has no other owner.
         let mut file = unsafe { File::from_raw_fd(fd) };
         file.write_all(modelfuzz_loader::PROGRAM)?;
-        Ok(Loader(file))
+        Ok(Loader { file, used_files })
     }
 
     /// Starts a server and lets it run until it waits, pauses or ends. Returns its reports.
     pub(crate) fn start(&self, launch: Launch) -> io::Result<(Process, Vec<Report>)> {
         let (stream, other_end) = UnixStream::pair()?;
-        let child = std::process::Command::new(format!("/proc/self/fd/{}", self.0.as_raw_fd()))
+        let child = std::process::Command::new(format!("/proc/self/fd/{}", self.file.as_raw_fd()))
             .arg0(format!("modelfuzz-loader {}", launch.program))
             .env_clear()
             .current_dir("/")
@@ -53,7 +61,7 @@ impl Loader {
             .process_group(0)
             .spawn()?;
 
-        let mut process = Process::new(stream, child.id().cast_signed())?;
+        let mut process = Process::new(stream, child.id().cast_signed(), self.used_files.clone())?;
         let reports = process.run(&[Command::Start {
             launch: Box::new(launch),
         }])?;
@@ -70,13 +78,15 @@ pub(crate) struct Process {
     /// The connection to the process. It is buffered, because a frame is read in two parts.
     stream: BufReader<UnixStream>,
     pub pid: libc::pid_t,
+    used_files: UsedFiles,
 }
 
 impl Process {
-    fn new(stream: UnixStream, pid: libc::pid_t) -> io::Result<Process> {
+    fn new(stream: UnixStream, pid: libc::pid_t, used_files: UsedFiles) -> io::Result<Process> {
         let process = Process {
             stream: BufReader::with_capacity(BUFFER_SIZE, stream),
             pid,
+            used_files,
         };
         process.stream.get_ref().set_read_timeout(Some(TIMEOUT))?;
         Ok(process)
@@ -96,8 +106,16 @@ impl Process {
             _ => io::Error::other("its process was killed, perhaps because memory is short"),
         })?;
 
-        let reports = decode_frame(&frame)
+        let mut reports = decode_frame(&frame)
             .ok_or_else(|| io::Error::other("its process sends invalid data"))?;
+        reports.retain(|report| {
+            let Report::Uses { path, is_program } = report else {
+                return true;
+            };
+            self.used_files.add(path, *is_program);
+            false
+        });
+
         match reports.last() {
             Some(Report::Broken { reason }) => {
                 Err(io::Error::other(format!("the loader failed: {reason}")))
@@ -125,7 +143,9 @@ impl Process {
         )?;
 
         match self.receive()?.pop() {
-            Some(Report::Copied { pid }) if is_child(pid) => Process::new(stream, pid),
+            Some(Report::Copied { pid }) if is_child(pid) => {
+                Process::new(stream, pid, self.used_files.clone())
+            }
             _ => Err(io::Error::other("its process was not copied")),
         }
     }
@@ -135,6 +155,23 @@ impl Process {
         match self.run(&[Command::SendDisk])?.pop() {
             Some(Report::Disk { disk }) => Ok(*disk),
             _ => Err(io::Error::other("its process did not send the disk")),
+        }
+    }
+
+    /// Returns the threads and mappings of the server.
+    pub(crate) fn image(&mut self) -> io::Result<Image> {
+        match self.run(&[Command::SendImage])?.pop() {
+            Some(Report::Image { image }) => Ok(*image),
+            _ => Err(io::Error::other("its process did not send its threads")),
+        }
+    }
+
+    /// Returns the pages of the server that are readable and not zero, by their address.
+    pub(crate) fn memory(&mut self, range: Range<u64>) -> io::Result<BTreeMap<u64, Vec<u8>>> {
+        let Range { start, end } = range;
+        match self.run(&[Command::SendMemory { start, end }])?.pop() {
+            Some(Report::Memory { pages }) => Ok(pages),
+            _ => Err(io::Error::other("its process did not send its memory")),
         }
     }
 }

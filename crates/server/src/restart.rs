@@ -110,6 +110,7 @@ impl Restarts {
         launch.pause_before = Some(key.last_call);
 
         let (process, mut reports) = self.loader.start(launch)?;
+        self.loader.used_files.look_for_changes();
         Ok(match reports.pop() {
             Some(Report::Paused {
                 looks,

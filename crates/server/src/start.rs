@@ -11,6 +11,7 @@ use modelfuzz_validate::EventReader;
 use crate::client::Reply;
 use crate::cluster::{Cluster, Request};
 use crate::cluster_file::{ClusterFile, port, split_request};
+use crate::debug::Stack;
 use crate::output::Output;
 use crate::problems::{Problems, describe_lost_control};
 use crate::process::Loader;
@@ -40,7 +41,8 @@ pub(crate) fn start(
     reader: Option<EventReader>,
     problems: &Problems,
 ) -> Result<Start, String> {
-    let loader = Loader::new().map_err(|error| format!("could not prepare the loader: {error}"))?;
+    let loader = Loader::new(problems.used_files.clone())
+        .map_err(|error| format!("could not prepare the loader: {error}"))?;
 
     // All programs are checked before the first one starts.
     let mut launches = BTreeMap::new();
@@ -101,10 +103,19 @@ pub(crate) fn start(
         launch.disk = formed.disk(*id).map_err(describe_lost_control)?;
         launch.now = formed.nodes[id.index()].clock();
     }
+
+    // The files of the upgrade must be known from the start, so that a change of them is noticed.
+    let mut restarts = Restarts::new(loader, launches);
+    if !file.upgrade.is_empty() {
+        let disk = formed.disk(NodeId(0)).map_err(describe_lost_control)?;
+        restarts
+            .copy(NodeId(0), true, 0, &disk)
+            .map_err(describe_lost_control)?;
+    }
     Ok(Start {
         formed,
         events,
-        restarts: Restarts::new(loader, launches),
+        restarts,
     })
 }
 
@@ -136,7 +147,8 @@ fn run_setup(loader: &Loader, mut launch: Launch, problems: &Problems) -> Result
                     return Ok(disk);
                 }
                 Report::Ended { ending, .. } => {
-                    return Err(output.describe_ending("the command `setup`", id, ending));
+                    let stack = Stack::of(&mut process, ending);
+                    return Err(output.describe_ending("the command `setup`", id, ending, &stack));
                 }
                 _ => {}
             }

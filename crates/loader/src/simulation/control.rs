@@ -25,6 +25,8 @@ pub(super) struct Control {
     reports: Vec<Report>,
     /// The output for the next frame.
     output: Vec<u8>,
+    /// The reports about real files for the next frame. They are no reason to send a frame.
+    used_files: Vec<Report>,
     /// The time up to which timers fire without the controller.
     timers_until: i64,
     /// The socket that came with the last frame.
@@ -47,8 +49,15 @@ impl Control {
         }
     }
 
+    /// Tells the controller that the execution depends on a real file.
+    pub(super) fn report_file(&mut self, path: &[u8], is_program: bool) {
+        let path = path.to_vec();
+        self.used_files.push(Report::Uses { path, is_program });
+    }
+
     /// Sends all reports, with `last` at the end.
     fn send(&mut self, last: Report) {
+        self.reports.append(&mut self.used_files);
         if !self.output.is_empty() {
             let bytes = core::mem::take(&mut self.output);
             self.reports.insert(0, Report::Prints { bytes });
@@ -126,6 +135,22 @@ impl Node {
                     let disk = Box::new(self.disk.clone());
                     self.control.send(Report::Disk { disk });
                 }
+                [Command::SendImage] => {
+                    let image = Box::new(self.image());
+                    self.control.send(Report::Image { image });
+                }
+                &[Command::SendMemory { start, end }] => {
+                    let pages = self.pages(start..end);
+                    self.control.send(Report::Memory { pages });
+                }
+                &[Command::RunTo { address }] => {
+                    let has_arrived = self.run_to(address);
+                    self.control.send(Report::Continued { has_arrived });
+                }
+                [Command::Quit] => {
+                    self.quit();
+                    self.control.send(Report::Continued { has_arrived: false });
+                }
                 _ => {
                     for command in commands {
                         self.carry_out(command);
@@ -199,7 +224,13 @@ impl Node {
             }
             Command::Late { count } => self.scheduler.late_runs = count,
 
-            Command::Start { .. } | Command::Copy | Command::SendDisk => {
+            Command::Start { .. }
+            | Command::Copy
+            | Command::SendDisk
+            | Command::SendImage
+            | Command::SendMemory { .. }
+            | Command::RunTo { .. }
+            | Command::Quit => {
                 panic!("this command must be alone in its frame");
             }
         }

@@ -8,6 +8,7 @@ use super::elf::{Elf, SEGMENT_SIZE, Segment};
 use super::linux::*;
 use super::machine::cpu::{Extended, Registers};
 use super::machine::memory::TOP;
+use super::outside::Source;
 use super::paths::Place;
 use super::{Node, Outcome, Stop, USER, require, vdso};
 use crate::disk::PAGE;
@@ -131,6 +132,15 @@ impl Node {
             let mode = self.mode(&file);
             require(mode & S_IFMT == S_IFREG && mode & 0o111 != 0, EACCES)?;
 
+            // The dynamic linker, which has no arguments, counts as a library.
+            if let Place::Outside(entry) = &file
+                && let Source::Real(real) = &entry.source
+                && self.running == self.first_process
+                && !arguments.is_empty()
+            {
+                self.control.report_file(real, true);
+            }
+
             let head = self.read_place(&file, 0, PAGE)?;
             let Some(script) = head.strip_prefix(b"#!") else {
                 return Ok(Program {
@@ -222,6 +232,7 @@ impl Node {
             (AT_EGID, USER.into()),
         ];
         let stack_pointer = self.build_stack(arguments, environment, &facts)?;
+        self.process_mut().auxiliary_vector = facts.to_vec();
 
         let registers = &mut self.thread_mut().registers.general;
         registers.rip = entry;

@@ -11,6 +11,7 @@ mod control;
 mod disk_faults;
 mod elf;
 mod exec;
+mod inspection;
 mod linux;
 mod machine;
 mod open_files;

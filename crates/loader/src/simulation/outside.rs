@@ -358,11 +358,12 @@ impl Node {
 
     /// Returns a real descriptor, which stays valid until the next call of this function.
     pub(super) fn open_real(&mut self, path: &[u8]) -> Outcome<Descriptor> {
-        let open = &mut self.process_mut().real_files;
-        if let Some(descriptor) = open.get(path) {
+        if let Some(descriptor) = self.process().real_files.get(path) {
             return Ok(*descriptor);
         }
+        self.control.report_file(path, false);
 
+        let open = &mut self.process_mut().real_files;
         if open.len() == MAX_OPEN {
             for descriptor in core::mem::take(open).into_values() {
                 descriptor.close();

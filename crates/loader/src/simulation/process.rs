@@ -26,6 +26,8 @@ pub(super) struct Process {
     pub program: Vec<u8>,
     /// The arguments, each with a zero at its end.
     pub command_line: Vec<u8>,
+    /// The kinds and values of the facts that the program got at its start.
+    pub auxiliary_vector: Vec<(u32, u64)>,
 
     pub memory: Memory,
     /// The memory of `brk`.
@@ -74,6 +76,7 @@ impl Default for Process {
             state: State::Running,
             program: Vec::new(),
             command_line: Vec::new(),
+            auxiliary_vector: Vec::new(),
             memory: Memory::default(),
             heap: 0..0,
             stack: 0..0,

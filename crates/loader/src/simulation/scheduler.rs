@@ -41,6 +41,9 @@ pub(super) struct Scheduler {
     /// The process that `fork` has created, and that has no real process yet. The child
     /// writes its id to the address, unless the address is 0.
     pub new_child: Option<(Pid, u64)>,
+    /// Whether the server runs after its hang, for an [inspection](super::inspection). The timer
+    /// and breakpoints then end a step.
+    pub is_inspected: bool,
     /// The thread that may run while the others are late.
     only: Option<Pid>,
     calls_in_turn: u32,
@@ -113,7 +116,7 @@ impl Node {
     }
 
     /// Returns whether a thread can run, or should try its system call again.
-    fn can_run(&self, thread: &Thread) -> bool {
+    pub(super) fn can_run(&self, thread: &Thread) -> bool {
         let Some((wait, until)) = thread.waiting else {
             return true;
         };
@@ -212,6 +215,10 @@ impl Node {
             };
 
             match trap {
+                Trap::Timer
+                | Trap::Fault(Fault {
+                    signal: SIGTRAP, ..
+                }) if self.scheduler.is_inspected => return None,
                 Trap::Step => examines = false,
                 Trap::Timer if cpu::ticks() - start > HANG_SECONDS * TICKS_PER_SECOND => {
                     self.suspend_overdue_thread();

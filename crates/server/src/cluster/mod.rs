@@ -1,6 +1,7 @@
 //! One running copy of the cluster: its processes with their clocks and disks, the network and the
 //! clients.
 
+mod failure;
 mod requests;
 mod time;
 mod traffic;
@@ -16,6 +17,7 @@ use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, Port, Report, START};
 
+use failure::Failed;
 use requests::Client;
 pub(crate) use requests::Request;
 
@@ -82,6 +84,8 @@ pub(crate) struct Cluster {
     pub ignored_reply: Option<String>,
     /// The description of the first server that ended by itself.
     pub failure: Option<String>,
+    /// The process of this server, which a dump needs.
+    failed: Option<Failed>,
     /// A hash of all system calls of the processes.
     pub hash: u64,
     /// The number of times that a process ran. It estimates the cost of an execution.
@@ -104,6 +108,7 @@ impl Cluster {
             form_reply: None,
             ignored_reply: None,
             failure: None,
+            failed: None,
             hash: 0,
             runs: 0,
             movements: None,
@@ -152,6 +157,7 @@ impl Cluster {
     /// Ends all processes, which frees their memory for the next copy.
     pub(crate) fn end_processes(&mut self) {
         self.processes.0.fill_with(|| None);
+        self.failed = None;
     }
 
     pub(crate) fn size(&self) -> u8 {
@@ -275,6 +281,10 @@ impl Cluster {
                     self.handle_ending(id, ending, trace);
                 }
                 Report::Paused { .. }
+                | Report::Uses { .. }
+                | Report::Image { .. }
+                | Report::Memory { .. }
+                | Report::Continued { .. }
                 | Report::Copied { .. }
                 | Report::Disk { .. }
                 | Report::Broken { .. } => {
@@ -301,15 +311,7 @@ impl Cluster {
             return trace.push(crash.event(id));
         }
 
-        if Some(id) == self.client_program() {
-            self.problems.add_error(
-                self.output
-                    .describe_ending("the client program", id, ending),
-            );
-        } else if self.failure.is_none() {
-            self.failure = Some(self.output.describe_ending("a server", id, ending));
-        }
-        self.stop(id, Crash::Keep);
+        self.fail(id, ending);
     }
 
     fn lose_control(&mut self, id: NodeId, error: &io::Error) {
@@ -329,13 +331,17 @@ impl Cluster {
         trace.push(crash.event(id));
     }
 
-    /// Ends the process of a node, keeps its disk and closes its connections.
-    fn stop(&mut self, id: NodeId, crash: Crash) {
+    /// Ends the process of a node, keeps its disk and closes its connections. The real process
+    /// lives until the result is dropped.
+    fn stop(&mut self, id: NodeId, crash: Crash) -> Option<Process> {
         let mut disk = match self.disk(id) {
             Ok(disk) => disk,
-            Err(error) => return self.lose_control(id, &error),
+            Err(error) => {
+                self.lose_control(id, &error);
+                return None;
+            }
         };
-        self.processes.0[id.index()] = None;
+        let process = self.processes.0[id.index()].take();
 
         let node = &mut self.nodes[id.index()];
         disk.set_time(node.clock, node.clock + node.wall_offset);
@@ -354,6 +360,7 @@ impl Cluster {
 
         self.lose_client(id);
         self.network.crash(Host::Node(id));
+        process
     }
 
     /// Starts a crashed node again.

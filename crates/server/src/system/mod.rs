@@ -1,17 +1,19 @@
 //! The cluster as a system that executes choices.
 
 use std::io::{self, Write};
+use std::path::Path;
 
-use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::cluster::{Applied, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Trace;
+use modelfuzz_adapter::{CheckError, TargetError};
 use modelfuzz_validate::EventReader;
 
 use crate::client::Workload;
 use crate::cluster::{Cluster, Request};
 use crate::cluster_file::{ClusterFile, split_request};
+use crate::dependencies::Dependencies;
 use crate::network::Host;
 use crate::problems::{Problems, describe_lost_control};
 use crate::processor::Affinity;
@@ -40,6 +42,7 @@ pub(crate) struct Servers {
     snapshot: Option<(Cluster, Workload)>,
     start: Start,
     problems: Problems,
+    dependencies: Dependencies,
     affinity: Option<Affinity>,
     executions: usize,
 }
@@ -76,6 +79,7 @@ impl Servers {
             workload: Workload::default(),
             snapshot: None,
             start,
+            dependencies: Dependencies::new(&problems.used_files),
             problems,
             affinity: Affinity::current(),
             executions: 0,
@@ -206,11 +210,7 @@ impl System for Servers {
         let recorded = self.cluster.output.recorded.as_mut().map(std::mem::take);
 
         let mut lines = Vec::new();
-        for (id, bytes) in recorded
-            .into_iter()
-            .flatten()
-            .filter(|(id, _)| id.0 < self.nodes())
-        {
+        for (id, bytes) in recorded.into_iter().flatten() {
             lines.extend(
                 String::from_utf8_lossy(&bytes)
                     .lines()
@@ -218,5 +218,17 @@ impl System for Servers {
             );
         }
         lines
+    }
+
+    fn dependencies(&self) -> Vec<(String, String)> {
+        self.dependencies.list(&self.file, self.nodes())
+    }
+
+    fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
+        // gdb would read the symbols of another program.
+        self.problems.used_files.look_for_changes();
+        self.problems.check(&self.file.allow)?;
+
+        Ok(self.cluster.dump(folder)?)
     }
 }

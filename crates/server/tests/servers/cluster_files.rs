@@ -129,7 +129,13 @@ fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
     let schedule = "write n2\nread n1\nread n2";
     assert_eq!(
         output(&mut *system, schedule),
-        ["n1: []", "n2: [log=joined,written]"]
+        [
+            "n3: asks for write",
+            "n3: asks for read",
+            "n1: []",
+            "n3: asks for read",
+            "n2: [log=joined,written]"
+        ]
     );
     assert_eq!(
         events(&mut *system, schedule).last().unwrap(),

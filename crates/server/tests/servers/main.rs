@@ -5,6 +5,7 @@
 
 mod cases;
 mod cluster_files;
+mod debugging;
 mod differential;
 mod disks;
 mod escapes;

@@ -122,7 +122,7 @@ impl Node {
     }
 
     /// Returns the size of a place in bytes.
-    pub(super) fn size(&self, place: &Place) -> u64 {
+    pub(in crate::simulation) fn size(&self, place: &Place) -> u64 {
         match place {
             Place::Outside(entry) => entry.size,
             Place::Disk(inode) => match &self.disk.inode(*inode).kind {

@@ -78,7 +78,7 @@ impl Info {
     }
 
     /// Returns `siginfo_t`.
-    pub(super) fn to_words(self) -> [u64; 16] {
+    pub(in crate::simulation) fn to_words(self) -> [u64; 16] {
         let Fault {
             signal,
             code,
@@ -116,6 +116,8 @@ fn first_in(pending: &Pending, set: u64) -> Option<u32> {
 pub(in crate::simulation) struct ProcessSignals {
     actions: BTreeMap<u32, Action>,
     pending: Pending,
+    /// The signal that has arrived last. A core file shows it.
+    pub last: Info,
 }
 
 impl ProcessSignals {
@@ -128,6 +130,10 @@ impl ProcessSignals {
             DEFAULT_HANDLER => HARMLESS.contains(&signal),
             handler => handler == IGNORE,
         }
+    }
+
+    pub(in crate::simulation) fn has_handler(&self, signal: u32) -> bool {
+        self.action(signal).handler > IGNORE
     }
 
     /// Returns whether the process has said that it will not wait for its children.
@@ -240,7 +246,7 @@ impl Node {
     }
 
     /// Sends a signal to a process of the node. All processes of the node are one group.
-    pub(super) fn kill(&mut self, pid: i32, signal: u32) -> Outcome {
+    pub(in crate::simulation) fn kill(&mut self, pid: i32, signal: u32) -> Outcome {
         require(signal <= SIGNALS, EINVAL)?;
         let pid = if pid == 0 {
             self.running
@@ -420,6 +426,7 @@ impl Node {
         let signal = info.fault.signal;
         let action = self.process().signals.action(signal);
         self.mix(signal.into());
+        self.process_mut().signals.last = info;
 
         if action.handler <= IGNORE || self.thread().signals.blocked & bit(signal) != 0 {
             if self.is_in_probe() {

@@ -282,6 +282,7 @@ pub(crate) const SI_TKILL: u32 = 0xffff_fffa;
 pub(crate) const SI_USER: u32 = 0;
 pub(crate) const SI_KERNEL: u32 = 0x80;
 
+pub(crate) const SIGQUIT: u32 = 3;
 pub(crate) const SIGILL: u32 = 4;
 pub(crate) const SIGTRAP: u32 = 5;
 pub(crate) const SIGBUS: u32 = 7;

@@ -1,0 +1,125 @@
+//! Reads the names of functions and the tables for unwinding from a program or library.
+
+use std::ops::Range;
+
+// The kinds of sections and symbols.
+const SHT_SYMTAB: u64 = 2;
+const SHT_DYNSYM: u64 = 11;
+const STT_FUNC: u8 = 2;
+
+const SYMBOL_SIZE: usize = 24;
+
+/// Returns the bytes of a file at an offset, with a length. The bytes may be fewer.
+pub(super) type Reader<'a> = &'a dyn Fn(u64, u64) -> Vec<u8>;
+
+/// The parts of an ELF file that stacks need. They exclude the large debug information.
+#[derive(Debug, Default)]
+pub(super) struct Elf {
+    /// The offsets of each segment in the file, with the address of its first byte.
+    segments: Vec<(Range<u64>, u64)>,
+    symbols: Vec<u8>,
+    names: Vec<u8>,
+    pub eh_frame: Section,
+    pub eh_frame_hdr: Section,
+}
+
+/// The address and the content of a section. A missing section is empty.
+#[derive(Debug, Default)]
+pub(super) struct Section {
+    pub address: u64,
+    pub bytes: Vec<u8>,
+}
+
+impl Elf {
+    /// Returns `None` if the file has another format.
+    pub(super) fn read(read: Reader<'_>) -> Option<Elf> {
+        let header = read(0, 64);
+        if !header.starts_with(b"\x7fELF\x02") {
+            return None;
+        }
+
+        let mut elf = Elf::default();
+        let segments = read(number(&header, 32, 8)?, 56 * number(&header, 56, 2)?);
+        for segment in segments.chunks(56) {
+            if number(segment, 0, 4)? == u64::from(libc::PT_LOAD) {
+                let (offset, size) = (number(segment, 8, 8)?, number(segment, 32, 8)?);
+                elf.segments
+                    .push((offset..offset.checked_add(size)?, number(segment, 16, 8)?));
+            }
+        }
+
+        // A program runs without sections, too.
+        elf.read_sections(&header, read);
+        Some(elf)
+    }
+
+    fn read_sections(&mut self, header: &[u8], read: Reader<'_>) -> Option<()> {
+        let table = read(number(header, 40, 8)?, 64 * number(header, 60, 2)?);
+        let headers: Vec<&[u8]> = table.chunks(64).collect();
+        let section = |header: &[u8]| {
+            Some(Section {
+                address: number(header, 16, 8)?,
+                bytes: read(number(header, 24, 8)?, number(header, 32, 8)?),
+            })
+        };
+
+        let names = section(headers.get(number(header, 62, 2)? as usize)?)?.bytes;
+        for header in &headers {
+            match string(&names, number(header, 0, 4)?)? {
+                b".eh_frame" => self.eh_frame = section(header)?,
+                b".eh_frame_hdr" => self.eh_frame_hdr = section(header)?,
+                _ => {}
+            }
+        }
+
+        // A stripped file has only the symbols that it exports.
+        let find = |kind| {
+            headers
+                .iter()
+                .find(|header| number(header, 4, 4) == Some(kind))
+        };
+        let symbols = find(SHT_SYMTAB).or(find(SHT_DYNSYM))?;
+        self.names = section(headers.get(number(symbols, 40, 4)? as usize)?)?.bytes;
+        self.symbols = section(symbols)?.bytes;
+        Some(())
+    }
+
+    /// Converts a position in the file to the address that symbols and `addr2line` use.
+    pub(super) fn address(&self, offset: u64) -> Option<u64> {
+        let (offsets, address) = self
+            .segments
+            .iter()
+            .find(|(offsets, _)| offsets.contains(&offset))?;
+        address.checked_add(offset - offsets.start)
+    }
+
+    /// Returns the start and the name of the function that contains an address.
+    pub(super) fn function(&self, address: u64) -> Option<(u64, String)> {
+        let mut found = Vec::new();
+        for symbol in self.symbols.chunks_exact(SYMBOL_SIZE) {
+            let start = number(symbol, 8, 8)?;
+            if symbol[4] & 0xf == STT_FUNC && address.wrapping_sub(start) < number(symbol, 16, 8)? {
+                found.push((start, string(&self.names, number(symbol, 0, 4)?)?));
+            }
+        }
+
+        // The shortest of several names is usually the public one, such as `raise` for `gsignal`.
+        let (start, name) = found.into_iter().min_by_key(|(_, name)| name.len())?;
+        let name = String::from_utf8_lossy(name);
+        Some((start, format!("{:#}", rustc_demangle::demangle(&name))))
+    }
+}
+
+/// Reads a little-endian number of `size` bytes.
+fn number(bytes: &[u8], offset: usize, size: usize) -> Option<u64> {
+    let mut word = [0; 8];
+    word[..size].copy_from_slice(bytes.get(offset..)?.get(..size)?);
+    Some(u64::from_le_bytes(word))
+}
+
+fn string(table: &[u8], offset: u64) -> Option<&[u8]> {
+    table
+        .get(offset as usize..)?
+        .split(|&byte| byte == 0)
+        .next()
+}

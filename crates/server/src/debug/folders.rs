@@ -1,0 +1,104 @@
+//! Writes the disk of a node to real folders.
+
+use std::fs::{DirBuilder, OpenOptions};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, symlink};
+use std::path::{Path, PathBuf};
+
+use modelfuzz_loader::disk::{Disk, HOME, InodeId, Kind, TEMPORARY};
+
+use super::as_path;
+use crate::cluster_file;
+
+/// Writes the folder of a node to `path`, and its `/tmp` to `PATH.tmp` unless that is empty.
+pub(crate) fn write_folders(disk: &Disk, path: &Path) -> io::Result<()> {
+    write_inode(disk, HOME, path)?;
+    if disk
+        .entries(TEMPORARY)
+        .is_some_and(|entries| !entries.is_empty())
+    {
+        write_inode(disk, TEMPORARY, &path.with_extension("tmp"))?;
+    }
+    Ok(())
+}
+
+/// Returns the place to which [`write_folders`] writes a file that the server sees at `file`.
+pub(super) fn written_path(path: &Path, file: &Path) -> Option<PathBuf> {
+    match file.strip_prefix(cluster_file::HOME) {
+        Ok(rest) => Some(path.join(rest)),
+        Err(_) => Some(
+            path.with_extension("tmp")
+                .join(file.strip_prefix("/tmp").ok()?),
+        ),
+    }
+}
+
+/// Creates a file, folder or link. Each call fails if its path exists, so no call follows a link of
+/// the server.
+fn write_inode(disk: &Disk, id: InodeId, path: &Path) -> io::Result<()> {
+    let inode = disk.inode(id);
+
+    // The user must be able to read and remove everything. No program becomes set-user-ID.
+    let mode = inode.mode & 0o755 | 0o600;
+    match &inode.kind {
+        Kind::Folder { entries, .. } => {
+            DirBuilder::new().mode(mode | 0o100).create(path)?;
+            for (name, child) in entries {
+                // A server that overwrites the memory of the loader can cause any name.
+                let name = as_path(name).as_os_str();
+                if Path::new(name).file_name() != Some(name) {
+                    return Err(io::Error::other(format!(
+                        "invalid name of a file: {name:?}"
+                    )));
+                }
+                write_inode(disk, *child, &path.join(name))?;
+            }
+        }
+        Kind::File { content } => {
+            let file = OpenOptions::new()
+                .write(true)
+                .create_new(true)
+                .mode(mode)
+                .open(path)?;
+            for (offset, bytes) in content.parts(0..content.size()) {
+                file.write_all_at(bytes, offset)?;
+            }
+            file.set_len(content.size())?;
+        }
+        Kind::Link { target } => symlink(as_path(target), path)?,
+        Kind::Socket => {}
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_loader::disk::Name;
+
+    use super::*;
+
+    #[test]
+    fn a_name_cannot_lead_out_of_the_folder() {
+        for text in ["../escaped", "link/escaped"] {
+            let folder = tempfile::tempdir().unwrap();
+            let name = |text: &str| {
+                Some(Name {
+                    folder: HOME,
+                    text: text.into(),
+                })
+            };
+            let mut disk = Disk::default();
+            disk.create(
+                name("link"),
+                Kind::Link {
+                    target: "..".into(),
+                },
+                0o777,
+            );
+            disk.create(name(text), Kind::file(), 0o600);
+
+            assert!(write_folders(&disk, &folder.path().join("n1")).is_err());
+            assert!(!folder.path().join("escaped").exists());
+        }
+    }
+}

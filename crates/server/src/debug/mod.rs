@@ -1,0 +1,22 @@
+//! Stacks, core files and folders, with which the user debugs a server.
+//!
+//! A debugger that attaches to a server sees only the loader, which holds the threads and the
+//! files. So the loader describes the process, and these modules write the usual formats.
+
+mod core_file;
+mod elf;
+mod folders;
+mod stack;
+mod unwind;
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
+pub(crate) use core_file::write_core;
+pub(crate) use folders::write_folders;
+pub(crate) use stack::Stack;
+
+fn as_path(bytes: &[u8]) -> &Path {
+    Path::new(OsStr::from_bytes(bytes))
+}

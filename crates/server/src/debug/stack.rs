@@ -1,0 +1,123 @@
+//! The stack of a server that was killed by a signal or has a hang.
+
+use modelfuzz_loader::protocol::{Command, Ending, Report};
+
+use super::unwind::{Frame, Unwinder};
+use crate::process::Process;
+
+/// The maximum number of frames in a report.
+const MAX_FRAMES: usize = 30;
+
+/// The maximum number of functions that a thread leaves on the way to its endless loop.
+const MAX_RETURNS: usize = 200;
+
+/// The signals that a failed instruction causes.
+const FAULTS: [libc::c_int; 4] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE];
+
+/// A stack as a report shows it. It is empty if the server has exited.
+#[derive(Debug, Default)]
+pub(crate) struct Stack {
+    /// One line for each function, the innermost one first.
+    pub lines: Vec<String>,
+    /// The function in which an instruction has failed.
+    pub failed_function: Option<String>,
+}
+
+impl Stack {
+    /// Returns the stack of a process that has reported its end.
+    ///
+    /// Errors only make the stack shorter. The next command to the process reports them.
+    pub(crate) fn of(process: &mut Process, ending: Ending) -> Stack {
+        let mut unwinder = Unwinder::new(process);
+        match ending {
+            Ending::Signal { signal } => {
+                let frames = unwinder.frames(MAX_FRAMES).unwrap_or_default();
+                let is_fault = FAULTS.contains(&signal.cast_signed());
+                Stack {
+                    lines: lines(&frames),
+                    failed_function: failed_function(&frames).filter(|_| is_fault),
+                }
+            }
+            Ending::Hang => {
+                let frames = frames_of_loop(&mut unwinder).unwrap_or_default();
+                let mut lines = lines(&frames);
+                // The instruction within the loop is random.
+                if let Some(innermost) = frames.first() {
+                    lines[0] = function_name(innermost);
+                }
+                Stack {
+                    lines,
+                    failed_function: None,
+                }
+            }
+            Ending::Exit { .. } | Ending::Crash => Stack::default(),
+        }
+    }
+}
+
+/// Returns the frames that never return.
+///
+/// A timer has stopped the thread in any function that the endless loop calls. So the thread
+/// continues until it has left all such functions.
+fn frames_of_loop(unwinder: &mut Unwinder<'_>) -> Option<Vec<Frame>> {
+    let mut frames = unwinder.frames(MAX_FRAMES)?;
+    for _ in 0..MAX_RETURNS {
+        let Some(caller) = frames.get(1) else { break };
+
+        let address = caller.next_instruction;
+        let reports = unwinder.process.run(&[Command::RunTo { address }]).ok()?;
+        if reports.last() != Some(&Report::Continued { has_arrived: true }) {
+            break;
+        }
+        frames = unwinder.frames(MAX_FRAMES)?;
+    }
+    Some(frames)
+}
+
+fn lines(frames: &[Frame]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for frame in frames {
+        if frame.is_interrupted {
+            lines.push("(a signal arrives)".to_owned());
+        }
+
+        let address = frame.address;
+        lines.push(match (&frame.function, &frame.file) {
+            (Some(function), Some(file)) => format!("{function} ({file}+{address:#x})"),
+            (None, Some(file)) => format!("{file}+{address:#x}"),
+            (_, None) => format!("{address:#x}"),
+        });
+    }
+    lines
+}
+
+/// Returns a name that is the same for all instructions of a function.
+fn function_name(frame: &Frame) -> String {
+    match (&frame.function, &frame.file, frame.start) {
+        (Some(function), _, _) => function.clone(),
+        (None, Some(file), Some(start)) => format!("{file}+{start:#x}"),
+        (None, Some(file), None) => file.clone(),
+        (None, None, _) => "generated code".to_owned(),
+    }
+}
+
+/// Returns the function that is to blame for a failed instruction.
+fn failed_function(frames: &[Frame]) -> Option<String> {
+    // Many servers print a report in a handler, and then send the signal again.
+    let handler_frames = frames
+        .iter()
+        .position(|frame| frame.is_interrupted)
+        .unwrap_or(0);
+
+    // Functions such as `memcpy` fail because of their callers.
+    let is_own = |frame: &&Frame| {
+        frame
+            .file
+            .as_ref()
+            .is_some_and(|file| !file.starts_with("libc.so"))
+    };
+    frames[handler_frames..]
+        .iter()
+        .find(is_own)
+        .map(function_name)
+}

@@ -1,0 +1,134 @@
+//! The hashes of the programs and the model of the processor, which a stored failure records.
+
+use std::cell::OnceCell;
+use std::fs::{self, File};
+use std::io::{self, Read};
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
+
+use crate::cluster_file::ClusterFile;
+use crate::files::{self, Content};
+use crate::used_files::{UsedFile, UsedFiles};
+
+/// The number of bytes of a file that are hashed at once.
+const BLOCK_SIZE: u64 = 1 << 18;
+
+/// The version of a dependency that cannot be read.
+const UNKNOWN: &str = "unknown";
+
+/// The things outside of the cluster file on which executions depend.
+#[derive(Debug)]
+pub(crate) struct Dependencies {
+    /// The files that were read before the first execution. Later files depend on the schedules.
+    files: Vec<UsedFile>,
+    /// The names and versions. Many commands never need them.
+    list: OnceCell<Vec<(String, String)>>,
+}
+
+impl Dependencies {
+    /// Takes the files that the servers have read so far.
+    pub(crate) fn new(used_files: &UsedFiles) -> Dependencies {
+        let mut files = used_files.list();
+        // The cache of the dynamic linker changes with each installed package.
+        files.retain(|file| !file.path.ends_with("ld.so.cache"));
+
+        Dependencies {
+            files,
+            list: OnceCell::new(),
+        }
+    }
+
+    /// Returns one entry for each program, one for all other files, and one for the processor. No
+    /// entry depends on the folders of the files.
+    pub(crate) fn list(&self, cluster: &ClusterFile, nodes: u8) -> Vec<(String, String)> {
+        self.list
+            .get_or_init(|| self.compute(cluster, nodes))
+            .clone()
+    }
+
+    fn compute(&self, cluster: &ClusterFile, nodes: u8) -> Vec<(String, String)> {
+        let mut list = Vec::new();
+        let mut others = hash_copied_files(cluster, nodes);
+        for file in &self.files {
+            let hash = hash_file(file).ok().filter(|_| !file.has_changed());
+            match file.path.file_name() {
+                Some(name) if file.is_program => {
+                    list.push((format!("program {}", name.display()), version(hash)));
+                }
+                _ => others.push(hash),
+            }
+        }
+        list.sort();
+
+        others.sort_unstable();
+        others.dedup();
+        let others: Option<Vec<u64>> = others.into_iter().collect();
+        let hash = others.map(|hashes| combine(&hashes));
+        list.push(("set of libraries and files".to_owned(), version(hash)));
+
+        let processor = processor().unwrap_or_else(|| UNKNOWN.to_owned());
+        list.push(("processor".to_owned(), processor));
+        list
+    }
+}
+
+fn version(hash: Option<u64>) -> String {
+    match hash {
+        Some(hash) => format!("{STABLE_VERSION}:{hash:016x}"),
+        None => UNKNOWN.to_owned(),
+    }
+}
+
+fn combine(hashes: &[u64]) -> u64 {
+    let bytes: Vec<u8> = hashes.iter().flat_map(|hash| hash.to_le_bytes()).collect();
+    stable64(&bytes)
+}
+
+fn hash_file(file: &UsedFile) -> io::Result<u64> {
+    let file = File::open(&file.path)?;
+    let mut hashes = Vec::new();
+    let mut block = Vec::new();
+    while (&file).take(BLOCK_SIZE).read_to_end(&mut block)? > 0 {
+        hashes.push(stable64(&block));
+        block.clear();
+    }
+    Ok(combine(&hashes))
+}
+
+/// Returns the hashes of the files that the key `files` copies to the nodes.
+fn hash_copied_files(cluster: &ClusterFile, nodes: u8) -> Vec<Option<u64>> {
+    let mut hashes = Vec::new();
+    for id in (0..nodes).map(NodeId) {
+        let Ok(entries) = files::read(cluster, id) else {
+            return vec![None];
+        };
+        for entry in entries {
+            match entry.content {
+                Content::Text(text) => hashes.push(Some(stable64(text.as_bytes()))),
+                Content::Binary(bytes) => hashes.push(Some(stable64(&bytes))),
+                Content::Folder => {}
+            }
+        }
+    }
+    hashes
+}
+
+/// Returns the model of the processor. Servers select their code by the features of the processor.
+fn processor() -> Option<String> {
+    let text = fs::read_to_string("/proc/cpuinfo").ok()?;
+    let field = |wanted: &str| {
+        let mut pairs = text.lines().filter_map(|line| line.split_once(':'));
+        pairs
+            .find(|(name, _)| name.trim() == wanted)
+            .map(|(_, value)| value.trim())
+    };
+
+    // Virtual machines give many models the same name.
+    Some(format!(
+        "{} (family {}, model {})",
+        field("model name")?,
+        field("cpu family")?,
+        field("model")?
+    ))
+}

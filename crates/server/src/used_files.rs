@@ -1,0 +1,101 @@
+//! The real files that servers read, such as programs, libraries and jars.
+//!
+//! Servers start again during a run, and they map their files. So no file may change during a run.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+/// The files that any process of a run has read. All clones share one list.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UsedFiles(Rc<RefCell<List>>);
+
+#[derive(Debug, Default)]
+struct List {
+    files: BTreeMap<PathBuf, UsedFile>,
+    /// The first file whose change was noticed.
+    changed: Option<PathBuf>,
+}
+
+/// A file as it was when a server first read it.
+#[derive(Clone, Debug)]
+pub(crate) struct UsedFile {
+    pub path: PathBuf,
+    pub is_program: bool,
+    stamp: Option<Stamp>,
+}
+
+/// The properties of a file that differ after a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Stamp {
+    inode: u64,
+    size: u64,
+    modified: (i64, i64),
+}
+
+impl Stamp {
+    fn of(path: &Path) -> Option<Stamp> {
+        let metadata = path.metadata().ok()?;
+        Some(Stamp {
+            inode: metadata.ino(),
+            size: metadata.size(),
+            modified: (metadata.mtime(), metadata.mtime_nsec()),
+        })
+    }
+}
+
+impl UsedFile {
+    pub(crate) fn has_changed(&self) -> bool {
+        Stamp::of(&self.path) != self.stamp
+    }
+}
+
+impl UsedFiles {
+    /// Records that a server opens a file, and notices if this file has changed.
+    pub(crate) fn add(&self, path: &[u8], is_program: bool) {
+        let path = Path::new(OsStr::from_bytes(path));
+        let stamp = Stamp::of(path);
+
+        let list = &mut *self.0.borrow_mut();
+        let file = list
+            .files
+            .entry(path.to_owned())
+            .or_insert_with(|| UsedFile {
+                path: path.to_owned(),
+                is_program,
+                stamp,
+            });
+        file.is_program |= is_program;
+        if file.stamp != stamp {
+            list.changed.get_or_insert_with(|| path.to_owned());
+        }
+    }
+
+    /// Examines all files. `add` misses a removed file, because no server can open it.
+    pub(crate) fn look_for_changes(&self) {
+        let list = &mut *self.0.borrow_mut();
+        if let Some(file) = list.files.values().find(|file| file.has_changed()) {
+            list.changed.get_or_insert_with(|| file.path.clone());
+        }
+    }
+
+    /// Returns a message for the user if a change was noticed.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        match &self.0.borrow().changed {
+            Some(path) => Err(format!(
+                "{} has changed since the run started\n\
+                 help: start the run again. To build during a run, let the cluster file name a copy",
+                path.display()
+            )),
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn list(&self) -> Vec<UsedFile> {
+        self.0.borrow().files.values().cloned().collect()
+    }
+}
