@@ -264,15 +264,20 @@ fn a_file_that_changes_during_a_run_is_an_error_of_the_setup() {
 
     let setup = failing("");
     let keys = "command = ['{here}/fail', '{port}']\nupgrade = ['{here}/next', '{port}']";
-    describe(&setup, keys, "abort");
+    // The server also runs without this library.
+    let optional = "environment.LD_PRELOAD = '{here}/optional.so'";
+    describe(&setup, &format!("{keys}\n{optional}"), "abort");
+
     for (name, change, schedule) in [
         ("fail", replace as fn(&Path), "crash n1 keep\nrestart n1"),
         ("libfail.so", remove, "crash n1 keep\nrestart n1"),
+        ("optional.so", remove, "crash n1 keep\nrestart n1"),
         ("next", remove, "crash n2 keep\nupgrade n2"),
         ("fail", replace, "read n1"),
     ] {
         move_to_library(&setup);
         fs::copy(setup.path("fail"), setup.path("next")).unwrap();
+        fs::copy(setup.path("libfail.so"), setup.path("optional.so")).unwrap();
         let mut system = setup.start();
 
         change(&setup.path(name));
