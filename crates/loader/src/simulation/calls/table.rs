@@ -139,7 +139,7 @@ impl Node {
             SYS_SENDTO => self.sendto(fd, &[[b, c]], d as u32, e, f as u32),
             SYS_SENDMSG => self.sendmsg(fd, b, c as u32),
             SYS_SENDMMSG => self.for_each_message(b, c, |node, message, _| node.sendmsg(fd, message, d as u32)),
-            SYS_RECVFROM => self.recvfrom(fd, &[[b, c]], d as u32, e, f).map(|(length, _)| length),
+            SYS_RECVFROM => self.recvfrom(fd, &[[b, c]], d as u32, e, f),
             SYS_RECVMSG => self.recvmsg(fd, b, c as u32),
             SYS_RECVMMSG => self.for_each_message(b, c, |node, message, flags| node.recvmsg(fd, message, d as u32 | flags)),
 

@@ -66,7 +66,7 @@ impl Node {
             Object::Pipe(_) => self.read_pipe(id, length)?,
             Object::Event(_) | Object::Timer(_) => self.read_counter(id, length)?,
             Object::Socket(_) if length == 0 => Vec::new(),
-            Object::Socket(_) => self.receive(id, length, 0)?.bytes,
+            Object::Socket(_) => return self.recvfrom(fd, buffers, 0, 0, 0),
             Object::Epoll(_) => return Err(EINVAL.into()),
         };
         self.scatter(buffers, &bytes)

@@ -22,9 +22,9 @@ const MESSAGE_LENGTH: u64 = 56;
 const MESSAGE_SIZE: u64 = 64;
 
 /// The result of a read.
-pub(in crate::simulation::calls) struct Received {
+struct Received {
     /// The bytes. A datagram is complete, even if it is longer than the buffers.
-    pub bytes: Vec<u8>,
+    bytes: Vec<u8>,
     from: Option<Address>,
 }
 
@@ -212,12 +212,7 @@ impl Node {
     }
 
     /// Takes at most `length` bytes or one datagram from a socket. `flags` are those of `recv`.
-    pub(in crate::simulation::calls) fn receive(
-        &mut self,
-        id: FileId,
-        length: u64,
-        flags: u32,
-    ) -> Outcome<Received> {
+    fn receive(&mut self, id: FileId, length: u64, flags: u32) -> Outcome<Received> {
         require(flags & MSG_OOB == 0, EINVAL)?;
         require(flags & MSG_ERRQUEUE == 0, EAGAIN)?;
         let removes = flags & MSG_PEEK == 0;
@@ -267,21 +262,16 @@ impl Node {
             return Err(error.into());
         }
 
-        let start = socket.passed.position;
         let bytes = take_bytes(&mut socket.bytes, socket.passed.limit(length), removes);
         if removes {
             socket.passed.position += bytes.len() as u64;
         }
 
-        // An earlier call without a buffer for control data may have left files behind.
-        self.drop_passed_files(id, start);
-
-        let socket = self.socket_ref(id);
         let from = socket.remote.clone().filter(|_| socket.family == AF_UNIX);
         Ok(Received { bytes, from })
     }
 
-    /// Returns the result of `recvfrom`, and whether the datagram was longer than the buffers.
+    /// Carries out `recvfrom`, and `read` for a socket.
     pub(in crate::simulation::calls) fn recvfrom(
         &mut self,
         fd: i32,
@@ -289,8 +279,24 @@ impl Node {
         flags: u32,
         address: u64,
         size: u64,
-    ) -> Outcome<(u64, bool)> {
+    ) -> Outcome {
         let id = self.socket_of(fd)?;
+        let (length, _) = self.receive_into(id, buffers, flags, address, size)?;
+
+        // Only `recvmsg` can return descriptors.
+        self.drop_passed_files(id, self.socket_ref(id).passed.position);
+        Ok(length)
+    }
+
+    /// Returns the result of `recvfrom`, and whether the datagram was longer than the buffers.
+    fn receive_into(
+        &mut self,
+        id: FileId,
+        buffers: &[Buffer],
+        flags: u32,
+        address: u64,
+        size: u64,
+    ) -> Outcome<(u64, bool)> {
         let Received { bytes, from } = self.receive(id, total_length(buffers), flags)?;
         let copied = self.scatter(buffers, &bytes)?;
 
@@ -322,11 +328,11 @@ impl Node {
     ) -> Outcome {
         let [name, _, list, count, control, space] = self.memory().get::<[u64; 6]>(message)?;
         let buffers = self.buffers(list, count)?;
+        let id = self.socket_of(fd)?;
         let (length, is_truncated) =
-            self.recvfrom(fd, &buffers, flags, name, message + NAME_LENGTH)?;
+            self.receive_into(id, &buffers, flags, name, message + NAME_LENGTH)?;
 
-        let (size, loses_files) =
-            self.receive_files(self.socket_of(fd)?, [control, space], flags)?;
+        let (size, loses_files) = self.receive_files(id, [control, space], flags)?;
         let truncations = u32::from(is_truncated) * MSG_TRUNC + u32::from(loses_files) * MSG_CTRUNC;
 
         self.answer(message + CONTROL_LENGTH, size)?;
