@@ -85,6 +85,11 @@ static const struct action polling[] = {
     {0},
 };
 
+static const struct action passing[] = {
+    {do_socketpair, 1}, {do_pipe, 2}, {do_create, 1}, {do_send_fd, 8}, {do_receive_fd, 8},
+    {do_write, 5},      {do_read, 4}, {do_close, 3},  {do_poll, 3},    {0},
+};
+
 static const struct action mixed[] = {
     {do_create, 2},     {do_open, 2},       {do_pipe, 2},         {do_eventfd, 1},
     {do_timerfd, 1},    {do_socketpair, 1}, {do_socket, 1},       {do_connection, 1},
@@ -111,6 +116,7 @@ static const struct topic {
     {"Unix sockets", do_connection, sockets, UNIX_STREAM | UNIX_DATAGRAM},
     {"polling", do_pipe, polling, SOCKET},
     {"polling with TCP", do_connection, polling, TCP},
+    {"passing descriptors", do_connection, passing, UNIX_STREAM},
     {"mixed", do_create, mixed, SOCKET},
 };
 
