@@ -53,6 +53,7 @@ impl Node {
 
     /// Reads at an offset, or at the position of the file.
     pub(super) fn read(&mut self, fd: i32, buffers: &[Buffer], offset: Option<u64>) -> Outcome {
+        require(offset.unwrap_or(0) as i64 >= 0, EINVAL)?;
         let id = self.file_of_call(fd)?;
         self.check_offset(id, offset)?;
         require(self.files[id].is_readable(), EBADF)?;
@@ -74,6 +75,7 @@ impl Node {
 
     /// Writes at an offset, or at the position of the file.
     pub(super) fn write(&mut self, fd: i32, buffers: &[Buffer], offset: Option<u64>) -> Outcome {
+        require(offset.unwrap_or(0) as i64 >= 0, EINVAL)?;
         let id = self.file_of_call(fd)?;
         self.check_offset(id, offset)?;
         require(self.files[id].is_writable(), EBADF)?;
@@ -111,14 +113,8 @@ impl Node {
     }
 
     fn check_offset(&self, id: FileId, offset: Option<u64>) -> Outcome<()> {
-        let Some(offset) = offset else {
-            return Ok(());
-        };
-        require(offset as i64 >= 0, EINVAL)?;
-        require(
-            matches!(self.files[id].object, Object::File(_) | Object::Device(_)),
-            ESPIPE,
-        )
+        let has_offsets = matches!(self.files[id].object, Object::File(_) | Object::Device(_));
+        require(offset.is_none() || has_offsets, ESPIPE)
     }
 
     pub(super) fn sendfile(
@@ -132,6 +128,7 @@ impl Node {
         let source = self.file(from)?;
         require(self.files[source].is_readable(), EBADF)?;
         self.check_offset(source, offset)?;
+        require(offset.unwrap_or(0) as i64 >= 0, EINVAL)?;
         let target = self.file_of_call(to)?;
         require(self.files[target].is_writable(), EBADF)?;
 
