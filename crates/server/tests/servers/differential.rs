@@ -15,6 +15,9 @@ const BATCH: u32 = 1000;
 /// on a busy machine, and another program can take a port. Both are too rare to happen each time.
 const REPETITIONS: usize = 3;
 
+/// The number of differences after which a test stops.
+const MAX_DIFFERENCES: usize = 5;
+
 /// The program in `tests/differential`.
 struct Program {
     setup: Setup,
@@ -85,8 +88,8 @@ impl Program {
         lines.map(|(_, line)| line + "\n").collect()
     }
 
-    /// Panics at the first sequence with different results. Returns the number of compared calls.
-    fn compare(&self, seeds: Range<u32>) -> usize {
+    /// Adds a text for each sequence with different results. Returns the number of compared calls.
+    fn compare(&self, seeds: Range<u32>, differences: &mut Vec<String>) -> usize {
         let on_linux = self.run_on_linux(seeds.clone());
         let under_loader = self.run_under_loader(seeds.clone());
 
@@ -94,13 +97,14 @@ impl Program {
         assert_eq!((expected.len(), found.len()), (seeds.len(), seeds.len()));
 
         for (seed, (expected, found)) in seeds.zip(expected.into_iter().zip(found)) {
-            if found == expected {
+            if found == expected || differences.len() == MAX_DIFFERENCES {
                 continue;
             }
 
             println!("Linux repeats the seed {seed}");
-            let is_possible = (0..REPETITIONS).any(|_| self.run_on_linux(seed..seed + 1) == found);
-            assert!(is_possible, "{}", describe_difference(expected, found));
+            if (0..REPETITIONS).all(|_| self.run_on_linux(seed..seed + 1) != found) {
+                differences.push(describe_difference(expected, found));
+            }
         }
 
         // Other lines are indented.
@@ -141,9 +145,13 @@ fn compare_sequences(count: u32) {
     let program = Program::compile();
 
     let mut calls = 0;
+    let mut differences = Vec::new();
     for first in (0..count).step_by(BATCH as usize) {
-        calls += program.compare(first..first + BATCH);
+        if differences.len() < MAX_DIFFERENCES {
+            calls += program.compare(first..first + BATCH, &mut differences);
+        }
     }
+    assert!(differences.is_empty(), "{}", differences.join("\n\n"));
 
     println!("{count} sequences with {calls} calls have equal results");
     assert!(calls >= 30 * count as usize);
