@@ -4,7 +4,7 @@
 //
 // Each sequence runs in a new folder below the working folder, and no call waits. The output must
 // depend only on the seed. So the program prints no times, ports or inode numbers, and it avoids
-// calls whose results depend on the user, the file system or the version of Linux.
+// calls whose results are known to depend on the user, the file system or the version of Linux.
 //
 // Comments that start with "Difference" mark the cases that the program avoids, because the loader
 // does not imitate Linux. The README of the loader lists them. With -DNO_IPV6, the program runs on
