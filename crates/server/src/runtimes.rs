@@ -16,6 +16,9 @@ const VARIABLES: &[(&str, &str)] = &[
     ("PATH", PATH),
     ("PWD", HOME),
     ("TZ", "UTC"),
+    // Executions are short, so Go collects garbage only if its heap is large.
+    ("GOGC", "off"),
+    ("GOMEMLIMIT", "1GiB"),
     // With one arena of glibc, a copy of the process touches fewer pages.
     ("MALLOC_ARENA_MAX", "1"),
     // Python would write compiled modules beside their sources.
