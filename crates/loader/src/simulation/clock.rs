@@ -34,6 +34,11 @@ impl Clock {
         }
     }
 
+    /// Returns the number of further reads that do not move the clock.
+    pub(super) fn free_reads(&self) -> u32 {
+        FREE_READS.saturating_sub(self.reads)
+    }
+
     pub(super) fn wall(&self) -> i64 {
         self.now + self.wall_offset
     }

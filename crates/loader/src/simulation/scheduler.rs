@@ -184,7 +184,9 @@ impl Node {
         }
 
         self.load_thread();
-        let Some(trap) = self.run_thread(was_spinning) else {
+        let (trap, reads) = self.with_clocks(|node| node.run_thread(was_spinning));
+        self.scheduler.calls_in_turn += reads;
+        let Some(trap) = trap else {
             return;
         };
         self.scheduler.progress += 1;
@@ -224,7 +226,8 @@ impl Node {
                     self.suspend_overdue_thread();
                     return None;
                 }
-                Trap::Timer => examines = cpu::ticks() - start > 1,
+                // Single steps are slow, and most threads without calls only compute.
+                Trap::Timer => examines = (cpu::ticks() - start) % 10 == 2,
                 _ => return Some(trap),
             }
         }

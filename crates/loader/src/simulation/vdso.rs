@@ -1,11 +1,16 @@
 //! Builds the vDSO: the small library in which glibc and Go look for the clock.
 //!
 //! The vDSO of the kernel would return the real time. Each function of this vDSO is a patched
-//! system call.
+//! system call. Only `clock_gettime` first tries the [`Clocks`], because Go calls this function
+//! more often than all system calls together.
 
 use alloc::vec;
 use alloc::vec::Vec;
+use core::sync::atomic::AtomicI64;
+use core::sync::atomic::Ordering::Relaxed;
 
+use super::Node;
+use super::clock::to_timespec;
 use super::linux::*;
 use super::patch::call_code;
 use super::probe::SYS_PROBE_RETURNS;
@@ -30,6 +35,43 @@ const CODE: u64 = 0x400;
 
 /// The offset of the code to which a probe returns.
 pub(super) const PROBE_RETURN: u64 = 0x800;
+
+/// The maximum number of times that a thread reads the [`Clocks`] between two system calls.
+const MAX_READS: u32 = 100;
+
+/// The values with which `clock_gettime` answers without a system call.
+#[repr(C)]
+struct Clocks {
+    /// The times of `CLOCK_REALTIME` and `CLOCK_MONOTONIC`, each as `struct timespec`.
+    times: [[AtomicI64; 2]; 2],
+    /// The number of further answers. The loader must notice a loop that waits for the clock.
+    reads_left: AtomicI64,
+}
+
+static CLOCKS: Clocks = Clocks {
+    times: [const { [const { AtomicI64::new(0) }; 2] }; 2],
+    reads_left: AtomicI64::new(0),
+};
+
+impl Node {
+    /// Lets the vDSO answer with the current time while `run` runs the server. Returns the result
+    /// of `run`, and the number of answers.
+    pub(super) fn with_clocks<T>(&mut self, run: impl FnOnce(&mut Node) -> T) -> (T, u32) {
+        for (clock, fields) in (0..).zip(&CLOCKS.times) {
+            let time = to_timespec(self.clock.now + self.clock.offset(clock));
+            fields[0].store(time[0], Relaxed);
+            fields[1].store(time[1], Relaxed);
+        }
+        let allowed = self.clock.free_reads().min(MAX_READS);
+        CLOCKS.reads_left.store(allowed.into(), Relaxed);
+
+        let result = run(self);
+
+        let reads = allowed.saturating_sub(CLOCKS.reads_left.swap(0, Relaxed) as u32);
+        self.clock.reads += reads;
+        (result, reads)
+    }
+}
 
 /// Returns the bytes of a vDSO at this address.
 pub(super) fn build(address: u64) -> Vec<u8> {
@@ -71,8 +113,13 @@ pub(super) fn build(address: u64) -> Vec<u8> {
     image.put_words(HASH, &[pair(1, count + 1), count.into()]);
 
     for (index, (name, number)) in (1..).zip(FUNCTIONS) {
-        let code = CODE + 64 * index;
-        image.put(code, &function(address + code, number));
+        let code = CODE + 128 * index;
+        let mut bytes = Vec::new();
+        if number == SYS_CLOCK_GETTIME {
+            bytes = read_clocks();
+        }
+        bytes.extend(function(address + code + bytes.len() as u64, number));
+        image.put(code, &bytes);
 
         // A global function in the first section.
         image.put_words(
@@ -91,6 +138,26 @@ pub(super) fn build(address: u64) -> Vec<u8> {
         &function(address + PROBE_RETURN + 3, SYS_PROBE_RETURNS),
     );
     image.0
+}
+
+/// Returns the start of `clock_gettime`. It either returns a time from [`CLOCKS`], or continues
+/// after its end.
+fn read_clocks() -> Vec<u8> {
+    let clocks = (&raw const CLOCKS).expose_provenance() as u32;
+    [
+        // cmp edi, CLOCK_MONOTONIC; ja END
+        &[0x83, 0xff, 0x01, 0x77, 26][..],
+        // mov eax, CLOCKS
+        &[0xb8],
+        &clocks.to_le_bytes(),
+        // mov ecx, [rax + reads_left]; jrcxz END; dec dword ptr [rax + reads_left]
+        &[0x8b, 0x48, 32, 0xe3, 16, 0xff, 0x48, 32],
+        // shl edi, 4; movups xmm0, [rax + rdi]; movups [rsi], xmm0
+        &[0xc1, 0xe7, 4, 0x0f, 0x10, 0x04, 0x38, 0x0f, 0x11, 0x06],
+        // xor eax, eax; ret
+        &[0x31, 0xc0, 0xc3],
+    ]
+    .concat()
 }
 
 /// Returns a function at this address that makes a system call.
