@@ -128,8 +128,8 @@ pub enum Command {
     /// Lets only one thread run, until the server has waited this often.
     Late { count: u8 },
 
-    /// Copies the process. The frame carries the socket of the copy. The server does not run, and
-    /// the answer is [`Report::Copied`].
+    /// Copies the process. The frame carries the two sockets of the copy. The server does not run,
+    /// and the answer is [`Report::Copied`].
     Copy,
     /// Asks for [`Report::Disk`]. The server does not run.
     SendDisk,

@@ -49,23 +49,47 @@ impl Loader {
 
     /// Starts a server and lets it run until it waits, pauses or ends. Returns its reports.
     pub(crate) fn start(&self, launch: Launch) -> io::Result<(Process, Vec<Report>)> {
-        let (stream, other_end) = UnixStream::pair()?;
+        let (own, other) = Sockets::pair()?;
         let child = std::process::Command::new(format!("/proc/self/fd/{}", self.file.as_raw_fd()))
             .arg0(format!("modelfuzz-loader {}", launch.program))
             .env_clear()
             .current_dir("/")
-            .stdin(OwnedFd::from(other_end))
-            .stdout(Stdio::null())
+            .stdin(OwnedFd::from(other.commands))
+            .stdout(OwnedFd::from(other.reports))
             .stderr(Stdio::null())
             // Ctrl-C must not reach the server before modelfuzz has finished the execution.
             .process_group(0)
             .spawn()?;
 
-        let mut process = Process::new(stream, child.id().cast_signed(), self.used_files.clone())?;
+        let mut process = Process::new(own, child.id().cast_signed(), self.used_files.clone())?;
         let reports = process.run(&[Command::Start {
             launch: Box::new(launch),
         }])?;
         Ok((process, reports))
+    }
+}
+
+/// One end of the connection to a process.
+///
+/// Each direction has its own socket. On a single socket, a read would wake the sender, which waits
+/// for the answer. The number of switches between the processes would double.
+struct Sockets {
+    commands: UnixStream,
+    reports: UnixStream,
+}
+
+impl Sockets {
+    fn pair() -> io::Result<(Sockets, Sockets)> {
+        let (commands, reports) = (UnixStream::pair()?, UnixStream::pair()?);
+        let own = Sockets {
+            commands: commands.0,
+            reports: reports.0,
+        };
+        let other = Sockets {
+            commands: commands.1,
+            reports: reports.1,
+        };
+        Ok((own, other))
     }
 }
 
@@ -75,27 +99,29 @@ impl Loader {
 /// An error of a method means that modelfuzz has lost control. It says nothing about the server.
 #[derive(Debug)]
 pub(crate) struct Process {
-    /// The connection to the process. It is buffered, because a frame is read in two parts.
-    stream: BufReader<UnixStream>,
+    commands: UnixStream,
+    /// The socket is buffered, because a frame is read in two parts.
+    reports: BufReader<UnixStream>,
     pub pid: libc::pid_t,
     used_files: UsedFiles,
 }
 
 impl Process {
-    fn new(stream: UnixStream, pid: libc::pid_t, used_files: UsedFiles) -> io::Result<Process> {
+    fn new(sockets: Sockets, pid: libc::pid_t, used_files: UsedFiles) -> io::Result<Process> {
         let process = Process {
-            stream: BufReader::with_capacity(BUFFER_SIZE, stream),
+            commands: sockets.commands,
+            reports: BufReader::with_capacity(BUFFER_SIZE, sockets.reports),
             pid,
             used_files,
         };
-        process.stream.get_ref().set_read_timeout(Some(TIMEOUT))?;
+        process.reports.get_ref().set_read_timeout(Some(TIMEOUT))?;
         Ok(process)
     }
 
     /// Sends commands and returns the answer.
     pub(crate) fn run(&mut self, commands: &[Command]) -> io::Result<Vec<Report>> {
         // If the loader has failed, its last frame explains more than the error of the write.
-        let sent = self.stream.get_mut().write_all(&encode_frame(commands));
+        let sent = self.commands.write_all(&encode_frame(commands));
         let reports = self.receive()?;
         sent.map(|()| reports)
     }
@@ -126,25 +152,21 @@ impl Process {
 
     fn read_frame(&mut self) -> io::Result<Vec<u8>> {
         let mut length = [0; FRAME_HEADER];
-        self.stream.read_exact(&mut length)?;
+        self.reports.read_exact(&mut length)?;
 
         let mut frame = vec![0; u32::from_le_bytes(length) as usize];
-        self.stream.read_exact(&mut frame)?;
+        self.reports.read_exact(&mut frame)?;
         Ok(frame)
     }
 
     /// Returns a copy of the process, with its own threads, connections and disk.
     pub(crate) fn copy(&mut self) -> io::Result<Process> {
-        let (stream, other_end) = UnixStream::pair()?;
-        send_with_socket(
-            self.stream.get_ref(),
-            &encode_frame(&[Command::Copy]),
-            &other_end,
-        )?;
+        let (own, other) = Sockets::pair()?;
+        send_with_sockets(&self.commands, &encode_frame(&[Command::Copy]), &other)?;
 
         match self.receive()?.pop() {
             Some(Report::Copied { pid }) if is_child(pid) => {
-                Process::new(stream, pid, self.used_files.clone())
+                Process::new(own, pid, self.used_files.clone())
             }
             _ => Err(io::Error::other("its process was not copied")),
         }
@@ -199,18 +221,19 @@ fn is_child(pid: libc::pid_t) -> bool {
     unsafe { libc::waitid(libc::P_PID, pid.cast_unsigned(), info.as_mut_ptr(), options) == 0 }
 }
 
-/// Sends a short frame, together with a socket.
-fn send_with_socket(stream: &UnixStream, frame: &[u8], socket: &UnixStream) -> io::Result<()> {
-    /// A control message with one descriptor.
+/// Sends a short frame, together with sockets.
+fn send_with_sockets(stream: &UnixStream, frame: &[u8], sockets: &Sockets) -> io::Result<()> {
+    /// A control message with two descriptors.
     #[repr(C)]
-    struct Rights(libc::cmsghdr, libc::c_int);
+    struct Rights(libc::cmsghdr, [libc::c_int; 2]);
 
     let header = libc::cmsghdr {
-        cmsg_len: size_of::<libc::cmsghdr>() + size_of::<libc::c_int>(),
+        cmsg_len: size_of::<Rights>(),
         cmsg_level: libc::SOL_SOCKET,
         cmsg_type: libc::SCM_RIGHTS,
     };
-    let mut rights = Rights(header, socket.as_raw_fd());
+    let descriptors = [sockets.commands.as_raw_fd(), sockets.reports.as_raw_fd()];
+    let mut rights = Rights(header, descriptors);
     let mut part = libc::iovec {
         iov_base: frame.as_ptr().cast_mut().cast(),
         iov_len: frame.len(),

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::Node;
 use super::machine::cpu;
-use super::machine::kernel::{self, Descriptor};
+use super::machine::kernel::{self, Sockets};
 use super::thread::Wait;
 use crate::protocol::{
     Command, Ending, FRAME_HEADER, MILLISECOND, Report, decode_frame, encode_frame,
@@ -29,8 +29,8 @@ pub(super) struct Control {
     used_files: Vec<Report>,
     /// The time up to which timers fire without the controller.
     timers_until: i64,
-    /// The socket that came with the last frame.
-    socket: Option<Descriptor>,
+    /// The sockets that came with the last frame.
+    sockets: Option<Sockets>,
 }
 
 impl Control {
@@ -73,9 +73,9 @@ impl Control {
         let mut frame = alloc::vec![0; FIRST_READ];
         let mut received = 0;
         while received < frame.len() {
-            let (count, socket) = kernel::receive(&mut frame[received..]);
+            let (count, sockets) = kernel::receive(&mut frame[received..]);
             received += count;
-            self.socket = self.socket.or(socket);
+            self.sockets = self.sockets.or(sockets);
 
             if let Some(length) = frame[..received].first_chunk() {
                 frame.resize(FRAME_HEADER + u32::from_le_bytes(*length) as usize, 0);
@@ -166,19 +166,16 @@ impl Node {
 
     /// Copies the real process. Only the original answers, and the copy waits for its own commands.
     fn copy(&mut self) {
-        let socket = self
-            .control
-            .socket
-            .take()
-            .expect("a socket comes with the command");
+        let sockets = self.control.sockets.take();
+        let sockets = sockets.expect("sockets come with the command");
         self.freeze_children();
 
         match kernel::fork(true) {
             Some(pid) => {
-                socket.close();
+                sockets.close();
                 self.control.send(Report::Copied { pid });
             }
-            None => socket.replace_control(),
+            None => sockets.replace_control(),
         }
     }
 

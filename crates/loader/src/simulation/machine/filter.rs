@@ -8,7 +8,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::LOADER;
-use super::kernel::{self, CONTROL, OPEN_FLAGS, address, call};
+use super::kernel::{self, COMMANDS, OPEN_FLAGS, REPORTS, address, call};
 use crate::simulation::linux::*;
 
 /// The maximum size of the memory that a server can write to, in bytes.
@@ -22,14 +22,15 @@ const ARGUMENTS: u32 = 16;
 
 /// The calls of the loader. Each call has the values that some of its arguments must have.
 const ALLOWED: &[(u64, &[(u32, u32)])] = &[
-    (SYS_WRITE, &[(0, CONTROL as u32)]),
-    (SYS_RECVMSG, &[(0, CONTROL as u32)]),
+    (SYS_WRITE, &[(0, REPORTS as u32)]),
+    (SYS_RECVMSG, &[(0, COMMANDS as u32)]),
     (SYS_RT_SIGRETURN, &[]),
     (SYS_MMAP, &[]),
     (SYS_MPROTECT, &[]),
     (SYS_MUNMAP, &[]),
     (SYS_MREMAP, &[]),
     (SYS_MADVISE, &[(2, MADV_DONTNEED)]),
+    (SYS_MADVISE, &[(2, MADV_HUGEPAGE)]),
     (SYS_OPEN, &[(1, OPEN_FLAGS)]),
     (SYS_PREAD64, &[]),
     (SYS_STAT, &[]),

@@ -6,8 +6,11 @@ use core::arch::asm;
 
 use crate::simulation::linux::*;
 
-/// The descriptor of the socket that leads to the controller.
-pub(crate) const CONTROL: u64 = 0;
+/// The descriptor of the socket on which commands arrive.
+pub(super) const COMMANDS: u64 = 0;
+
+/// The descriptor of the socket to which the loader writes its reports.
+pub(super) const REPORTS: u64 = 1;
 
 /// The flags with which the loader opens real files. With these flags, `open` changes nothing.
 pub(super) const OPEN_FLAGS: u32 = O_RDONLY | O_NONBLOCK | O_NOCTTY;
@@ -98,31 +101,54 @@ pub(crate) fn fork(is_sibling: bool) -> Option<i32> {
 pub(crate) fn send(mut bytes: &[u8]) {
     while !bytes.is_empty() {
         // SAFETY: the kernel reads only the slice.
-        match unsafe { call(SYS_WRITE, [CONTROL, address(bytes), bytes.len() as u64]) } {
+        match unsafe { call(SYS_WRITE, [REPORTS, address(bytes), bytes.len() as u64]) } {
             Ok(count) => bytes = &bytes[count as usize..],
             Err(_) => exit(),
         }
     }
 }
 
-/// Receives bytes from the controller. Returns their number, and a descriptor if one came with
-/// them. Ends the process if the controller is gone.
-pub(crate) fn receive(buffer: &mut [u8]) -> (usize, Option<Descriptor>) {
-    // These arrays have the layout of `iovec`, `cmsghdr` with one descriptor, and `msghdr`.
+/// Receives bytes from the controller. Returns their number, and the sockets that came with them.
+/// Ends the process if the controller is gone.
+pub(crate) fn receive(buffer: &mut [u8]) -> (usize, Option<Sockets>) {
+    // These arrays have the layout of `iovec`, `cmsghdr` with two descriptors, and `msghdr`.
     let part = [address(&raw mut *buffer), buffer.len() as u64];
     let mut control = [0_u32; 6];
     let mut message = [0, 0, address(&part), 1, address(&raw mut control), 24, 0];
 
     // SAFETY: the kernel writes only to the buffer and to the last two arrays.
-    match unsafe { call(SYS_RECVMSG, [CONTROL, address(&raw mut message)]) } {
+    match unsafe { call(SYS_RECVMSG, [COMMANDS, address(&raw mut message)]) } {
         Ok(0) | Err(_) => exit(),
         Ok(count) => {
-            let has_descriptor = message[5] > 0;
-            (
-                count as usize,
-                has_descriptor.then_some(Descriptor(control[4].into())),
-            )
+            let sockets = Sockets {
+                commands: Descriptor(control[4].into()),
+                reports: Descriptor(control[5].into()),
+            };
+            (count as usize, (message[5] > 0).then_some(sockets))
         }
+    }
+}
+
+/// The connection between the controller and a future copy of this process.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sockets {
+    commands: Descriptor,
+    reports: Descriptor,
+}
+
+impl Sockets {
+    pub(crate) fn close(self) {
+        self.commands.close();
+        self.reports.close();
+    }
+
+    /// Makes these sockets the connection to the controller.
+    pub(crate) fn replace_control(self) {
+        for (socket, number) in [(self.commands, COMMANDS), (self.reports, REPORTS)] {
+            // SAFETY: the call takes no pointers.
+            unsafe { call(SYS_DUP2, [socket.0, number]) }.expect("the descriptor is open");
+        }
+        self.close();
     }
 }
 
@@ -142,13 +168,6 @@ impl Descriptor {
     pub(crate) fn close(self) {
         // SAFETY: the call takes no pointers.
         unsafe { call(SYS_CLOSE, [self.0]) }.expect("the descriptor is open");
-    }
-
-    /// Makes this socket the connection to the controller.
-    pub(crate) fn replace_control(self) {
-        // SAFETY: the call takes no pointers.
-        unsafe { call(SYS_DUP2, [self.0, CONTROL]) }.expect("the descriptor is open");
-        self.close();
     }
 
     pub(crate) fn read(self, offset: u64, length: u64) -> Result<Vec<u8>, Errno> {

@@ -17,6 +17,9 @@ use crate::simulation::linux::*;
 /// The address below which new mappings are placed. `brk` uses the addresses above it.
 pub(crate) const TOP: u64 = 0x5010_0000_0000;
 
+/// The size of a huge page, in bytes.
+pub(crate) const HUGE_PAGE: u64 = 2 << 20;
+
 /// The lowest address that Linux lets a process map.
 const BOTTOM: u64 = 0x1_0000;
 
@@ -67,6 +70,18 @@ pub(crate) struct Region {
     pub backing: Backing,
     /// The position of the first byte in the file.
     pub offset: u64,
+}
+
+impl Region {
+    /// Returns whether the loader reads a new region of a real file instead of mapping the file.
+    ///
+    /// This pays for large programs. Each copy of the process would map their pages again, in
+    /// hundreds of page faults, but it inherits huge pages.
+    fn is_in_huge_pages(&self) -> bool {
+        let length = self.range.end - self.range.start;
+        (2 * HUGE_PAGE..=32 * HUGE_PAGE).contains(&length)
+            && self.protection & (PROT_READ | PROT_WRITE) == PROT_READ
+    }
 }
 
 /// The mappings of a process.
@@ -137,8 +152,8 @@ impl Memory {
         let Range { start, end } = region.range;
         let flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE;
         let (flags, fd, offset) = match file {
-            Some(file) => (flags, file.0, region.offset),
-            None => (flags | MAP_ANONYMOUS, u64::MAX, 0),
+            Some(file) if !region.is_in_huge_pages() => (flags, file.0, region.offset),
+            _ => (flags | MAP_ANONYMOUS, u64::MAX, 0),
         };
         let arguments = [
             start,
@@ -152,8 +167,24 @@ impl Memory {
         unsafe { call(SYS_MMAP, arguments) }?;
 
         self.take(start..end);
-        self.insert(region);
-        Ok(())
+        self.insert(region.clone());
+
+        match file {
+            Some(file) if region.is_in_huge_pages() => self.read_into_huge_pages(&region, file),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fills a new region with the bytes of its file.
+    fn read_into_huge_pages(&mut self, region: &Region, file: Descriptor) -> Result<(), Errno> {
+        let Range { start, end } = region.range;
+        self.prefer_huge_pages(&region.range);
+
+        protect(&region.range, PROT_READ | PROT_WRITE)?;
+        // SAFETY: the kernel writes only to the region, which belongs to the server.
+        let result = unsafe { call(SYS_PREAD64, [file.0, start, end - start, region.offset]) };
+        protect(&region.range, region.protection)?;
+        result.map(drop)
     }
 
     pub(crate) fn unmap(&mut self, range: Range<u64>) {
@@ -186,6 +217,13 @@ impl Memory {
         // SAFETY: the pages belong to the server.
         unsafe { call(SYS_MADVISE, [range.start, length, MADV_DONTNEED.into()]) }?;
         Ok(())
+    }
+
+    /// Asks the kernel for huge pages in a mapped range. The server sees no difference.
+    pub(crate) fn prefer_huge_pages(&self, range: &Range<u64>) {
+        let arguments = [range.start, range.end - range.start, MADV_HUGEPAGE.into()];
+        // SAFETY: the advice changes no bytes. It fails if the kernel has no huge pages.
+        let _ = unsafe { call(SYS_MADVISE, arguments) };
     }
 
     /// Removes a range from the list of regions, and returns the removed parts.
