@@ -132,8 +132,20 @@ impl Target for Server {
         &["Crash", "Restart"]
     }
 
-    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        vec![Kind::Duplicate]
+    fn unused_choices(&self, options: &Options) -> Vec<Kind> {
+        let mut unused = vec![Kind::Duplicate];
+
+        // `system` reports an error in the file.
+        if let Ok(ClusterFile { requests, .. }) = cluster_file(options) {
+            let writes = [requests.set, requests.add, requests.compare_and_set];
+            if writes.iter().all(Option::is_none) {
+                unused.push(Kind::Write);
+            }
+            if requests.get.is_none() {
+                unused.push(Kind::Read);
+            }
+        }
+        unused
     }
 
     fn optional_choices(&self, options: &Options) -> Vec<Kind> {

@@ -7,6 +7,27 @@ use std::rc::Rc;
 
 use crate::used_files::UsedFiles;
 
+const GENERAL_ADVICE: &str =
+    "If the server works although the call fails, add the text to `allow` in the cluster file";
+
+/// The advice for limits that `allow` does not remove, by a part of their text.
+const ADVICE: [(&str, &str); 3] = [
+    (
+        "memory that several processes share",
+        "A server must do its work in one process, with any number of threads. Servers with \
+         several processes, such as PostgreSQL, are not supported",
+    ),
+    (
+        "erl_child_setup",
+        "Erlang can start programs only until the cluster has formed. Avoid later calls of \
+         `os:cmd` and `open_port`, and turn off `os_mon`",
+    ),
+    (
+        "a server that moves to the background",
+        "Let the server stay in the foreground. A start script must end with `exec`",
+    ),
+];
+
 /// The problems of a run. All copies of the cluster share one value, so no problem is lost with its
 /// copy.
 #[derive(Clone, Debug, Default)]
@@ -50,11 +71,12 @@ impl Problems {
             }
         }
         if !calls.is_empty() {
+            let calls = calls.join(", ");
+            let specific = ADVICE.iter().find(|(limit, _)| calls.contains(limit));
             return Err(format!(
-                "a server does something that modelfuzz does not control: {}\n\
-                 help: this is a limit of modelfuzz, not a bug of the server. If the server works \
-                 although the call fails, add the text to `allow` in the cluster file",
-                calls.join(", ")
+                "a server does something that modelfuzz does not control: {calls}\n\
+                 help: this is a limit of modelfuzz, not a bug of the server. {}",
+                specific.map_or(GENERAL_ADVICE, |(_, advice)| advice)
             ));
         }
 

@@ -5,8 +5,8 @@ use super::{Node, Outcome, require};
 use crate::disk::WRITE_BACK_AGE;
 use crate::protocol::{SECOND, START};
 
-/// The time at which the simulated machine was booted.
-const BOOT: i64 = START - 1000 * SECOND;
+/// The time at which the machine of the first node was booted.
+const FIRST_BOOT: i64 = START - 1000 * SECOND;
 
 /// The number of reads in one run after which each read moves the clock.
 const FREE_READS: u32 = 100_000;
@@ -21,15 +21,19 @@ pub(super) struct Clock {
     pub now: i64,
     /// The difference between the wall clock and `now`.
     pub wall_offset: i64,
+    /// The time at which the monotonic clock was 0.
+    boot: i64,
     /// The number of reads since all threads last waited.
     pub reads: u32,
 }
 
 impl Clock {
-    pub(super) fn new(now: i64, wall_offset: i64) -> Clock {
+    pub(super) fn new(node: u8, now: i64, wall_offset: i64) -> Clock {
         Clock {
             now,
             wall_offset,
+            // Java seeds its random numbers with the monotonic clock, so the nodes must differ.
+            boot: FIRST_BOOT - i64::from(node) * SECOND,
             reads: 0,
         }
     }
@@ -49,7 +53,7 @@ impl Clock {
             CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_REALTIME_ALARM | CLOCK_TAI => {
                 self.wall_offset
             }
-            _ => -BOOT,
+            _ => -self.boot,
         }
     }
 }

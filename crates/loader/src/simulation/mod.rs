@@ -136,7 +136,7 @@ impl Node {
             index: launch.node,
             hosts: launch.hosts.clone(),
             control,
-            clock: Clock::new(launch.now, launch.wall_offset),
+            clock: Clock::new(launch.node, launch.now, launch.wall_offset),
             random: Random::new(launch.seed),
             digest: 0,
             calls: 0,

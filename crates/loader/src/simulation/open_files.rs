@@ -44,6 +44,8 @@ pub(super) enum Object {
     Pipe(Pipe),
     Event(Event),
     Timer(Timer),
+    /// The set of signals of a `signalfd`.
+    Signals(u64),
     Epoll(Epoll),
     Socket(Box<Socket>),
 }

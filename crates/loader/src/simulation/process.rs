@@ -4,6 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use super::calls::alarms::Alarm;
 use super::calls::signals::ProcessSignals;
 use super::machine::kernel::Descriptor;
 use super::machine::memory::Memory;
@@ -46,6 +47,7 @@ pub(super) struct Process {
     /// The limits that the server has set, by resource. They have no effect.
     pub limits: BTreeMap<u32, [u64; 2]>,
     pub signals: ProcessSignals,
+    pub alarm: Option<Alarm>,
 
     /// The real files that the real process has open, by their real path.
     pub real_files: BTreeMap<Vec<u8>, Descriptor>,
@@ -88,6 +90,7 @@ impl Default for Process {
             umask: 0o022,
             limits: BTreeMap::new(),
             signals: ProcessSignals::default(),
+            alarm: None,
             real_files: BTreeMap::new(),
             loaded: None,
         }

@@ -14,6 +14,10 @@ pub(super) const MAX_OPERATIONS: usize = 50_000;
 /// before other nodes continue.
 const MAX_LATENCY: i64 = 50 * MILLISECOND;
 
+/// The number of deliveries in a row that take no time in [`Cluster::operate`]. Each further
+/// delivery takes a millisecond, because some servers repeat a request until a timer fires.
+const INSTANT_DELIVERIES: i64 = 500;
+
 impl Node {
     /// Returns the time of the node, in nanoseconds since 1970.
     pub(crate) fn clock(&self) -> i64 {
@@ -68,6 +72,8 @@ impl Cluster {
     ) {
         // The clocks of the nodes can differ, so the time that has passed on each node counts.
         let starts: Vec<i64> = self.nodes.iter().map(|node| node.clock).collect();
+        let mut last_timer = 0;
+        let mut deliveries = 0;
 
         for _ in 0..MAX_OPERATIONS {
             if self.failure.is_some() || is_done(self) {
@@ -75,6 +81,15 @@ impl Cluster {
             }
             if let Some((from, to)) = self.network.oldest(|_, _| true) {
                 self.deliver(from, to, trace);
+
+                deliveries += 1;
+                if deliveries > INSTANT_DELIVERIES {
+                    let now = last_timer + (deliveries - INSTANT_DELIVERIES) * MILLISECOND;
+                    if now > duration {
+                        break;
+                    }
+                    self.fire_due_timers(&starts, now, trace);
+                }
                 continue;
             }
 
@@ -85,6 +100,7 @@ impl Cluster {
             if time > duration {
                 break;
             }
+            (last_timer, deliveries) = (time, 0);
 
             // The node may run alone until shortly after the next timer of another node.
             let until = match timers.get(1) {
@@ -98,6 +114,16 @@ impl Cluster {
         // The rest of the time passes without timers, also for nodes that are down.
         for (node, start) in self.nodes.iter_mut().zip(starts) {
             node.clock = node.clock.max(start + duration);
+        }
+    }
+
+    /// Lets each node run whose next timer is at most `now` after its time in `starts`.
+    fn fire_due_timers(&mut self, starts: &[i64], now: i64, trace: &mut Trace) {
+        for (time, id) in self.timers_since(starts) {
+            if time <= now {
+                let time = starts[id.index()] + now;
+                self.pass_time(id, time, time, trace);
+            }
         }
     }
 

@@ -1,10 +1,14 @@
-//! Tests the keys `files`, `setup`, `upgrade` and `client`.
+//! Tests the keys `files`, `requests`, `setup`, `upgrade` and `client`.
 
 use std::fs;
 
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_server::Server;
+
 use crate::python::{command, python};
 use crate::schedules::write_spec;
-use crate::{assert_contains, events, output};
+use crate::{Setup, assert_contains, events, output};
 
 #[test]
 fn files_can_be_folders_and_binary_files() {
@@ -158,4 +162,19 @@ fn lines_of_the_client_program_are_events() {
 
     let found = events(&mut *setup.start(), "read n1");
     assert_eq!(found[1], r#"Ask(i = "client", r = "read")"#);
+}
+
+#[test]
+fn choices_without_a_request_are_unused() {
+    let setup = Setup::new();
+
+    for (requests, expected) in [
+        ("{}", vec![Kind::Duplicate, Kind::Write, Kind::Read]),
+        ("{ add = 'a' }", vec![Kind::Duplicate, Kind::Read]),
+        ("{ set = 'a', get = 'b' }", vec![Kind::Duplicate]),
+    ] {
+        let cluster = format!("command = ['true']\nrequests = {requests}");
+        setup.write("cluster.toml", cluster);
+        assert_eq!(Server.unused_choices(&setup.options), expected);
+    }
 }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use modelfuzz_testkit::skip;
+use modelfuzz_testkit::{skip, skip_optional};
 
 use crate::python::python;
 use crate::{Setup, assert_contains, output, program};
@@ -137,7 +137,110 @@ fn a_late_command_of_erlang_is_an_error_that_names_the_limit() {
 
     let error = erlang(1, code).start_error();
     assert_contains(&error, "a child process that keeps running");
-    assert_contains(&error, "erl_child_setup");
+    assert_contains(&error, "Avoid later calls of `os:cmd`");
+}
+
+#[test]
+fn postgresql_gets_an_error_that_names_the_limit() {
+    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
+    let mut programs = versions.map(|version| version.unwrap().path().join("bin/initdb"));
+    let Some(initdb) = programs.find(|program| program.exists()) else {
+        return skip_optional("PostgreSQL is not installed");
+    };
+
+    let setup = Setup::new();
+    let postgres = initdb.with_file_name("postgres");
+    let cluster = format!("setup = [{initdb:?}, 'data']\ncommand = [{postgres:?}, '-D', 'data']");
+    setup.write("cluster.toml", cluster);
+
+    let error = setup.start_error();
+    assert_contains(&error, "control: \"memory that several processes share\"\n");
+    assert_contains(&error, "such as PostgreSQL, are not supported");
+}
+
+#[test]
+fn the_monotonic_clocks_of_the_nodes_differ() {
+    let code = "
+        import time
+        start = time.monotonic()
+
+        def read():
+            print(start)";
+
+    assert_eq!(
+        output(&mut *python(2, "", code).start(), "read n1\nread n2"),
+        ["n1: 1000.0", "n2: 1001.0"]
+    );
+}
+
+#[test]
+fn an_alarm_sends_signals_until_it_is_turned_off() {
+    let code = "
+        import signal, time
+
+        def ring(*_):
+            print(round(time.monotonic() - start, 1))
+
+        def read():
+            global start
+            start = time.monotonic()
+            signal.signal(signal.SIGALRM, ring)
+
+            signal.alarm(9)
+            print(signal.setitimer(signal.ITIMER_REAL, 0.3, 0.5))
+            time.sleep(1)
+            print(signal.alarm(0))";
+
+    assert_eq!(
+        output(&mut *python(1, "", code).start(), "read n1\ntick n1 8"),
+        ["n1: (9.0, 0.0)", "n1: 0.3", "n1: 0.8", "n1: 1"]
+    );
+}
+
+#[test]
+fn a_descriptor_receives_blocked_signals() {
+    let code = "
+        import ctypes, select, signal, struct
+
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])
+        mask = struct.pack('Q120x', 1 << signal.SIGCHLD - 1)
+        file = ctypes.CDLL(None).signalfd(-1, mask, 0)
+        epoll = select.epoll()
+        epoll.register(file, select.EPOLLIN | select.EPOLLET)
+
+        def read():
+            print(len(epoll.poll(0)))
+            child = os.fork() or os._exit(7)
+            epoll.poll()
+            number, pid, status = struct.unpack('I8xI24xI84x', os.read(file, 500))
+            print(number, pid == child, status)";
+
+    assert_eq!(
+        output(&mut *python(1, "", code).start(), "read n1\nread n1"),
+        ["n1: 0", "n1: 17 True 7", "n1: 0", "n1: 17 True 7"]
+    );
+}
+
+#[test]
+fn timers_fire_while_nodes_exchange_messages_without_a_break() {
+    let code = "
+        import time
+        own = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        own.bind((NODE, 5000))
+
+        @in_thread
+        def echo():
+            while True:
+                own.sendto(*own.recvfrom(100))
+
+        def write():
+            own.sendto(b'ball', ('n2', 5000))
+            time.sleep(0.3)
+            print('timer')";
+    // The first requests would start the messages too early.
+    let setup = python(2, "start = ['n1 write']", code);
+
+    assert_eq!(output(&mut *setup.start(), "tick n1 1"), ["n1: timer"]);
 }
 
 #[test]

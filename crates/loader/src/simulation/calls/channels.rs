@@ -255,7 +255,7 @@ impl Node {
         }
     }
 
-    fn update_timers(&mut self) {
+    pub(super) fn update_timers(&mut self) {
         let is_timer = |id: &FileId| matches!(self.files[*id].object, Object::Timer(_));
         let timers: Vec<FileId> = self
             .files
@@ -265,7 +265,7 @@ impl Node {
             .collect();
 
         let now = self.clock.now;
-        self.files.next_timer = None;
+        self.files.next_timer = self.update_alarms();
         for id in timers {
             let Object::Timer(timer) = &mut self.files[id].object else {
                 continue;

@@ -69,7 +69,7 @@ impl Node {
             Object::Pipe(_) | Object::Device(Device::Output) => S_IFIFO | 0o600,
             Object::Device(_) => S_IFCHR | 0o666,
             Object::Socket(_) => S_IFSOCK | 0o777,
-            Object::Event(_) | Object::Timer(_) | Object::Epoll(_) => 0o600,
+            Object::Event(_) | Object::Timer(_) | Object::Signals(_) | Object::Epoll(_) => 0o600,
         };
 
         let number = id.0 as u64 + 1;

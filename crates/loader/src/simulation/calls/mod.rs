@@ -1,5 +1,6 @@
 //! The system calls. Each function has the name and the arguments of the call that it carries out.
 
+pub(super) mod alarms;
 pub(super) mod channels;
 mod descriptors;
 pub(super) mod epoll;
@@ -10,6 +11,7 @@ mod metadata;
 mod names;
 mod poll;
 mod processes;
+mod signal_files;
 pub(super) mod signals;
 pub(super) mod sockets;
 mod system;

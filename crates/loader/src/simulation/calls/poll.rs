@@ -32,6 +32,7 @@ impl Node {
             Object::File(_) | Object::Device(_) => EPOLLIN | EPOLLOUT,
             Object::Pipe(_) => self.channel_events(id),
             Object::Event(_) | Object::Timer(_) => return self.channel_events(id),
+            Object::Signals(set) => self.next_signal(*set).map_or(0, |_| EPOLLIN),
             Object::Socket(socket) => socket.events(),
             Object::Epoll(epoll) => self.epoll_events(epoll),
         };

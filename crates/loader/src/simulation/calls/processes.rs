@@ -48,6 +48,7 @@ impl Node {
         let mut child = Process {
             parent: self.running,
             probe: None,
+            alarm: None,
             ..self.process().clone()
         };
         child.signals.forget_pending();
@@ -207,7 +208,7 @@ impl Node {
                 threads.filter_map(|thread| thread.waiting.map_or(Some(0), |(_, until)| until));
             process.state = State::Frozen {
                 since: self.files.changes(),
-                until: times.min(),
+                until: times.chain(process.alarm.map(|alarm| alarm.next)).min(),
             };
         }
 

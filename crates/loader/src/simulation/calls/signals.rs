@@ -16,7 +16,7 @@ use crate::simulation::{Node, Outcome, Stop, USER, require};
 const SIGNALS: u32 = 64;
 const DEFAULT_HANDLER: u64 = 0;
 const IGNORE: u64 = 1;
-const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
+pub(super) const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
 
 /// The signals that do not end a process by default. Stopping a process is not simulated.
 const HARMLESS: [u32; 8] = [
@@ -236,7 +236,7 @@ impl Node {
             State::Running => {
                 process.signals.pending.entry(signal).or_insert(info);
                 self.update_signals(pid);
-                self.files.announce_change();
+                self.announce_signal(signal);
             }
             State::Frozen { .. } if !process.signals.ignores(signal) => {
                 self.kill_frozen(pid, signal)
@@ -276,7 +276,7 @@ impl Node {
                 .pending
                 .insert(signal, Info::sent_by(self.running, signal, SI_TKILL));
             self.update_signals(pid);
-            self.files.announce_change();
+            self.announce_signal(signal);
         }
         Ok(0)
     }
@@ -392,12 +392,12 @@ impl Node {
     }
 
     /// Returns the next signal of a set for the current thread.
-    fn next_signal(&self, set: u64) -> Option<u32> {
+    pub(super) fn next_signal(&self, set: u64) -> Option<u32> {
         first_in(&self.thread().signals.pending, set)
             .or(first_in(&self.process().signals.pending, set))
     }
 
-    fn take_signal(&mut self, set: u64) -> Option<Info> {
+    pub(super) fn take_signal(&mut self, set: u64) -> Option<Info> {
         let signal = self.next_signal(set)?;
         let own = self.thread_mut().signals.pending.remove(&signal);
         let info = own.or_else(|| self.process_mut().signals.pending.remove(&signal));

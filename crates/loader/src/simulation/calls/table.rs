@@ -151,9 +151,9 @@ impl Node {
             SYS_TIMES => self.times(a),
             SYS_NANOSLEEP => self.clock_nanosleep(CLOCK_MONOTONIC, 0, a, b),
             SYS_CLOCK_NANOSLEEP => self.clock_nanosleep(a as u32, b as u32, c, d),
-            SYS_SETITIMER => self.setitimer(b, c),
-            SYS_GETITIMER => self.setitimer(0, b),
-            SYS_ALARM if a == 0 => Ok(0),
+            SYS_SETITIMER => self.setitimer(a as u32, b, c),
+            SYS_GETITIMER => self.getitimer(a as u32, b),
+            SYS_ALARM => Ok(self.alarm(a as u32)),
 
             // Threads
             SYS_FUTEX => self.futex(a, b as u32, c as u32, d, e, f as u32),
@@ -186,6 +186,7 @@ impl Node {
             SYS_PAUSE => self.rt_sigsuspend(0),
             SYS_RT_SIGRETURN => self.rt_sigreturn(),
             SYS_SIGALTSTACK => self.sigaltstack(a, b),
+            SYS_SIGNALFD4 => self.signalfd4(fd, b, d as u32),
             SYS_KILL => self.kill(fd, b as u32),
             SYS_TKILL => self.tkill(a as u32, b as u32),
             SYS_TGKILL => self.tkill(b as u32, c as u32),

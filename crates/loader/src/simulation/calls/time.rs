@@ -57,12 +57,4 @@ impl Node {
         }
         Err(Stop::Wait(Wait::Sleep, Some(until)))
     }
-
-    /// Accepts only calls that turn a timer off. Servers do this for timers that they never set.
-    pub(super) fn setitimer(&mut self, new: u64, old: u64) -> Outcome {
-        match self.memory().get_optional::<[i64; 4]>(new)? {
-            None | Some([_, _, 0, 0]) => self.answer(old, [0_i64; 4]),
-            Some(_) => Err(self.unsupported("setitimer", ENOSYS)),
-        }
-    }
 }

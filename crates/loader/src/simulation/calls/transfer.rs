@@ -66,6 +66,7 @@ impl Node {
             Object::Device(Device::Null | Device::Output) => Vec::new(),
             Object::Pipe(_) => self.read_pipe(id, length)?,
             Object::Event(_) | Object::Timer(_) => self.read_counter(id, length)?,
+            Object::Signals(set) => self.read_signals(id, set, length)?,
             Object::Socket(_) if length == 0 => Vec::new(),
             Object::Socket(_) => return self.recvfrom(fd, buffers, 0, 0, 0),
             Object::Epoll(_) => return Err(EINVAL.into()),
@@ -108,7 +109,7 @@ impl Node {
             Object::Pipe(_) => self.write_pipe(id, &bytes),
             Object::Event(_) => self.write_event(id, &bytes),
             Object::Socket(_) => self.send(id, bytes),
-            Object::Timer(_) | Object::Epoll(_) => Err(EINVAL.into()),
+            Object::Timer(_) | Object::Signals(_) | Object::Epoll(_) => Err(EINVAL.into()),
         }
     }
 

@@ -190,6 +190,7 @@ pub(crate) const SYS_FALLOCATE: u64 = 285;
 pub(crate) const SYS_TIMERFD_SETTIME: u64 = 286;
 pub(crate) const SYS_TIMERFD_GETTIME: u64 = 287;
 pub(crate) const SYS_ACCEPT4: u64 = 288;
+pub(crate) const SYS_SIGNALFD4: u64 = 289;
 pub(crate) const SYS_EVENTFD2: u64 = 290;
 pub(crate) const SYS_EPOLL_CREATE1: u64 = 291;
 pub(crate) const SYS_DUP3: u64 = 292;

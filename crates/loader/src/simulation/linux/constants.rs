@@ -140,6 +140,7 @@ pub(crate) const IPPROTO_IPV6: u32 = 41;
 
 pub(crate) const IPV6_V6ONLY: u32 = 26;
 
+pub(crate) const ITIMER_REAL: u32 = 0;
 pub(crate) const ITIMER_PROF: u32 = 2;
 
 pub(crate) const LOCK_SH: u32 = 1;
@@ -291,6 +292,7 @@ pub(crate) const SIGFPE: u32 = 8;
 pub(crate) const SIGKILL: u32 = 9;
 pub(crate) const SIGSEGV: u32 = 11;
 pub(crate) const SIGPIPE: u32 = 13;
+pub(crate) const SIGALRM: u32 = 14;
 pub(crate) const SIGCHLD: u32 = 17;
 pub(crate) const SIGCONT: u32 = 18;
 pub(crate) const SIGSTOP: u32 = 19;

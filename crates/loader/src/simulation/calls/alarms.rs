@@ -1,0 +1,100 @@
+//! The timer of `setitimer` and `alarm`, which sends SIGALRM to its process.
+
+use alloc::vec::Vec;
+
+use super::signals::Info;
+use crate::protocol::SECOND;
+use crate::simulation::clock::{from_timespec, to_timespec};
+use crate::simulation::linux::*;
+use crate::simulation::machine::cpu::Fault;
+use crate::simulation::process::State;
+use crate::simulation::{Node, Outcome, require};
+
+/// A timer that runs.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::simulation) struct Alarm {
+    /// The time of the next signal.
+    pub next: i64,
+    /// The time between two signals, or 0.
+    interval: i64,
+}
+
+/// Converts nanoseconds to `struct timeval`.
+fn to_timeval(time: i64) -> [i64; 2] {
+    let [seconds, nanoseconds] = to_timespec(time + 999);
+    [seconds, nanoseconds / 1000]
+}
+
+impl Node {
+    pub(super) fn setitimer(&mut self, kind: u32, new: u64, old: u64) -> Outcome {
+        let times = self.memory().get_optional::<[[i64; 2]; 2]>(new)?;
+        let [interval, rest] = times
+            .unwrap_or_default()
+            .map(|[seconds, micros]| from_timespec([seconds, micros.saturating_mul(1000)]));
+        let (interval, rest) = (interval?, rest?);
+        self.getitimer(kind, old)?;
+
+        if kind == ITIMER_REAL {
+            self.set_alarm(interval, rest);
+        } else if rest != 0 {
+            return Err(self.unsupported("setitimer for processor time", ENOSYS));
+        }
+        Ok(0)
+    }
+
+    pub(super) fn getitimer(&mut self, kind: u32, result: u64) -> Outcome {
+        require(kind <= ITIMER_PROF, EINVAL)?;
+        let times = match self.process().alarm {
+            Some(alarm) if kind == ITIMER_REAL => [alarm.interval, alarm.next - self.clock.now],
+            _ => [0, 0],
+        };
+        self.answer(result, times.map(to_timeval))
+    }
+
+    /// Returns the seconds that the earlier timer had left. They are 0 only if there was no timer.
+    pub(super) fn alarm(&mut self, seconds: u32) -> u64 {
+        let rest = self.process().alarm.map_or(0, |alarm| {
+            ((alarm.next - self.clock.now + SECOND / 2) / SECOND).max(1)
+        });
+
+        self.set_alarm(0, i64::from(seconds) * SECOND);
+        rest as u64
+    }
+
+    fn set_alarm(&mut self, interval: i64, rest: i64) {
+        let next = self.clock.now + rest;
+        self.process_mut().alarm = (rest != 0).then_some(Alarm { next, interval });
+        self.update_timers();
+    }
+
+    /// Sends the signals that are due. Returns the time of the next signal.
+    pub(super) fn update_alarms(&mut self) -> Option<i64> {
+        let now = self.clock.now;
+        let mut due = Vec::new();
+        let mut times = Vec::new();
+        for (&pid, process) in &mut self.processes {
+            if process.state != State::Running {
+                continue;
+            }
+
+            if let Some(Alarm { next, interval }) = process.alarm.take_if(|own| own.next <= now) {
+                due.push(pid);
+                process.alarm = (interval > 0).then(|| Alarm {
+                    next: now + interval - (now - next) % interval,
+                    interval,
+                });
+            }
+            times.extend(process.alarm.map(|alarm| alarm.next));
+        }
+
+        let info = Info::from(Fault {
+            signal: SIGALRM,
+            code: SI_KERNEL,
+            ..Fault::default()
+        });
+        for pid in due {
+            self.send_to_process(pid, info);
+        }
+        times.into_iter().min()
+    }
+}

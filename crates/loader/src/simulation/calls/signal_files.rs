@@ -1,0 +1,64 @@
+//! The descriptors of `signalfd`, from which a thread reads its pending signals.
+
+use alloc::vec::Vec;
+
+use super::signals::UNBLOCKABLE;
+use crate::simulation::linux::*;
+use crate::simulation::open_files::{FileId, Object};
+use crate::simulation::{Node, Outcome, require, require_flags};
+
+/// The size of `struct signalfd_siginfo`, in bytes.
+const RECORD_SIZE: usize = 128;
+
+impl Node {
+    pub(super) fn signalfd4(&mut self, fd: i32, set: u64, flags: u32) -> Outcome {
+        require_flags(flags, O_CLOEXEC | O_NONBLOCK)?;
+        let set = self.memory().get::<u64>(set)? & !UNBLOCKABLE;
+        if fd == -1 {
+            return self.add_file(Object::Signals(set), O_RDWR | flags);
+        }
+
+        let id = self.file(fd)?;
+        let Object::Signals(own) = &mut self.files[id].object else {
+            return Err(EINVAL.into());
+        };
+        *own = set;
+        self.files.notify(id, EPOLLIN);
+        Ok(fd as u64)
+    }
+
+    pub(super) fn read_signals(&mut self, id: FileId, set: u64, length: u64) -> Outcome<Vec<u8>> {
+        require(length >= RECORD_SIZE as u64, EINVAL)?;
+
+        let mut bytes = Vec::new();
+        while (bytes.len() + RECORD_SIZE) as u64 <= length
+            && let Some(info) = self.take_signal(set)
+        {
+            // `sender` has the ids of the process and of its user.
+            let [signal, code, sender, status, ..] = info.to_words();
+            let record = [signal, 0, code, sender, sender >> 32, 0, 0, 0, 0, 0, status];
+            bytes.extend(record.iter().flat_map(|&word| (word as u32).to_le_bytes()));
+            bytes.resize(bytes.len().next_multiple_of(RECORD_SIZE), 0);
+        }
+
+        if bytes.is_empty() {
+            return Err(self.wait_for_file(id, None));
+        }
+        Ok(bytes)
+    }
+
+    /// Wakes the threads that may wait for a new signal.
+    pub(super) fn announce_signal(&mut self, signal: u32) {
+        let mut readers = Vec::new();
+        for (id, file) in self.files.iter() {
+            if matches!(file.object, Object::Signals(set) if set >> (signal - 1) & 1 != 0) {
+                readers.push(id);
+            }
+        }
+
+        self.files.announce_change();
+        for id in readers {
+            self.files.notify(id, EPOLLIN);
+        }
+    }
+}
