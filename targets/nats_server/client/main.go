@@ -92,7 +92,7 @@ func connect(port string) nats.JetStreamContext {
 func handle(server nats.JetStreamContext, operation string, arguments []string) (string, error) {
 	switch operation {
 	case "create":
-		// With AllowDirect, each server answers reads from its own copy of the stream.
+		// With AllowDirect, followers also answer reads, from their own copy of the stream.
 		_, err := server.AddStream(&nats.StreamConfig{Name: stream, Replicas: 3, AllowDirect: true})
 		return "ok", err
 

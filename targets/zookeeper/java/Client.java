@@ -100,7 +100,7 @@ public final class Client {
                 null);
     }
 
-    /** Reads after a write. A server confirms a write only after it has applied all earlier ones. */
+    /** Reads after a write. A server confirms a write after it has applied all earlier writes. */
     private void readAfterFence(ZooKeeper session, String call, String path) {
         session.setData(
                 "/fence",
