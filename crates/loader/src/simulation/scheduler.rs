@@ -17,6 +17,9 @@ const MAX_NAP: i64 = MILLISECOND / 10;
 /// The maximum number of such sleeps in one run.
 const MAX_NAPS: u32 = 10;
 
+/// The maximum time that passes in one run for a Go program that [panics](Node::is_go_panicking).
+const MAX_PANIC_TIME: i64 = 10 * MILLISECOND;
+
 /// The number of system calls after which a thread that never waits lets the others run.
 const CALLS_PER_TURN: u32 = 10_000;
 
@@ -48,6 +51,7 @@ pub(super) struct Scheduler {
     only: Option<Pid>,
     calls_in_turn: u32,
     naps: u32,
+    panic_time: i64,
     idle_rounds: u32,
     /// The processor time of this run, in the units of [`cpu::ticks`].
     ticks: u32,
@@ -152,6 +156,14 @@ impl Node {
             self.scheduler.naps += 1;
             return self.advance_clock(until);
         }
+        if let Some(until) = until
+            && self.scheduler.panic_time < MAX_PANIC_TIME
+            && self.is_go_panicking()
+        {
+            self.scheduler.panic_time += until - now;
+            self.scheduler.late_runs = 0;
+            return self.advance_clock(until);
+        }
         if self.pass_time_for_spinning_threads(until) {
             return;
         }
@@ -160,12 +172,24 @@ impl Node {
         scheduler.late_runs = scheduler.late_runs.saturating_sub(1);
         scheduler.only = None;
         scheduler.naps = 0;
+        scheduler.panic_time = 0;
         scheduler.idle_rounds = 0;
         scheduler.ticks = 0;
         self.clock.reads = 0;
 
         self.check_children();
         self.wait_for_controller(until);
+    }
+
+    /// Returns whether the server looks like a Go program that is about to report a panic.
+    ///
+    /// Go handles SIGURG, and sleeps for exactly one millisecond several times before the report.
+    /// This time must pass at once, because the schedule may end or crash the node.
+    fn is_go_panicking(&self) -> bool {
+        let is_napping = |thread: &Thread| {
+            thread.waiting == Some((Wait::Sleep, Some(thread.call.start + MILLISECOND)))
+        };
+        self.threads.iter().any(is_napping) && self.process().signals.has_handler(SIGURG)
     }
 
     /// Lets the current thread run until it needs the loader, and handles the reason.

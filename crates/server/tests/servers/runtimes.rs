@@ -6,7 +6,7 @@ use std::process::Command;
 use modelfuzz_testkit::{skip, skip_optional};
 
 use crate::python::python;
-use crate::{Setup, assert_contains, output, program};
+use crate::{Setup, assert_contains, events, output, program};
 
 /// Returns whether a program runs with an argument. Skips the test otherwise.
 fn is_installed(name: &str, argument: &str) -> bool {
@@ -63,6 +63,21 @@ fn the_jvm_needs_no_settings() {
          file 7\n\
          child",
     );
+}
+
+#[test]
+fn a_panic_of_go_is_a_failure_of_the_choice_that_causes_it() {
+    if !is_installed("go", "version") {
+        return;
+    }
+    let setup = build("panics.go", &["go", "build", "panics.go"]);
+    let cluster = "nodes = 1\ncommand = ['{here}/panics']\ntimeout = 3600000";
+    setup.write("cluster.toml", cluster);
+    let mut system = setup.start();
+
+    events(&mut *system, "timeout n1");
+    let failure = system.check().unwrap_err().to_string();
+    assert_contains(&failure, "panic: the timer has fired");
 }
 
 #[test]
