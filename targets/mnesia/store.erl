@@ -17,7 +17,12 @@ main([Port]) ->
 load_modules() ->
     ok = application:load(mnesia),
     {ok, Modules} = application:get_key(mnesia, modules),
-    ok = code:ensure_modules_loaded([dets, dets_v9, dets_utils, disk_log, disk_log_1 | Modules]).
+    Storage = [dets, dets_server, dets_sup, dets_utils, dets_v9],
+    Logs = [disk_log, disk_log_1, disk_log_server, disk_log_sup],
+    Network = [dist_util, inet_hosts],
+    Text = [io, io_lib, io_lib_format, io_lib_pretty, string, unicode_util],
+    Others = [filelib, ordsets, timer],
+    ok = code:ensure_modules_loaded(Modules ++ Storage ++ Logs ++ Network ++ Text ++ Others).
 
 serve(Socket) ->
     {ok, Line} = gen_tcp:recv(Socket, 0),

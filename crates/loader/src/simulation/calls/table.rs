@@ -213,6 +213,9 @@ impl Node {
             | SYS_SETUID | SYS_SETGID | SYS_SETREUID | SYS_SETREGID | SYS_SETRESUID | SYS_SETRESGID
             | SYS_CAPSET => Ok(0),
 
+            // After `ENOSYS`, the compiler of Erlang would create a file, and each restart would
+            // begin there. After this error, it uses private memory.
+            SYS_MEMFD_CREATE if self.memory().string(a)? == b"vmem" => Err(EPERM.into()),
             // Programs expect that a kernel may lack these calls, and then use older calls.
             SYS_CLONE3 | SYS_STATX | SYS_RSEQ | SYS_OPENAT2 | SYS_PREADV2 | SYS_PWRITEV2
             | SYS_COPY_FILE_RANGE | SYS_MEMFD_CREATE | SYS_PIDFD_OPEN | SYS_IO_URING_SETUP
