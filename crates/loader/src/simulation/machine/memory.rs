@@ -76,10 +76,11 @@ impl Region {
     /// Returns whether the loader reads a new region of a real file instead of mapping the file.
     ///
     /// This pays for large programs. Each copy of the process would map their pages again, in
-    /// hundreds of page faults, but it inherits huge pages.
+    /// hundreds of page faults, but it inherits huge pages. The ends of a region have small pages,
+    /// which make each copy slower, so the region must be large.
     fn is_in_huge_pages(&self) -> bool {
         let length = self.range.end - self.range.start;
-        (2 * HUGE_PAGE..=32 * HUGE_PAGE).contains(&length)
+        (4 * HUGE_PAGE..=32 * HUGE_PAGE).contains(&length)
             && self.protection & (PROT_READ | PROT_WRITE) == PROT_READ
     }
 }
