@@ -77,7 +77,9 @@ pub enum Command {
     Start { launch: Box<Launch> },
     /// Continues after [`Report::Paused`] with another disk. The numbers of new connections start
     /// at `first_connection`. Copies with different values of `seed` get different random numbers.
+    /// For the monotonic clock and the timers of the server, no time passes until `now`.
     Resume {
+        now: i64,
         disk: Box<Disk>,
         first_connection: Connection,
         seed: u64,
@@ -177,6 +179,10 @@ pub enum Report {
     Prints { bytes: Vec<u8> },
     /// A probe describes the state of the server.
     Observes { text: Vec<u8> },
+    /// The server has received an error of its disk.
+    DiskFailed,
+    /// The program of the launch cannot be loaded.
+    CannotStart { message: String },
     /// The server has tried something that the loader does not simulate.
     Unsupported { what: String },
     /// The server reads or maps the real file with this path. A program is a file that the first
@@ -315,7 +321,7 @@ encode_struct!(Port {
 
 encode_enum!(Command {
     0 => Start { launch },
-    1 => Resume { disk, first_connection, seed },
+    1 => Resume { now, disk, first_connection, seed },
     2 => Time { now },
     3 => RunTimers { until },
     4 => WallClock { offset },
@@ -357,6 +363,8 @@ encode_enum!(Report {
     13 => Copied { pid },
     14 => Disk { disk },
     15 => Broken { reason },
+    16 => DiskFailed {},
+    17 => CannotStart { message },
     30 => Uses { path, is_program },
     31 => Image { image },
     32 => Memory { pages },

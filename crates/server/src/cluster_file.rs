@@ -61,6 +61,9 @@ pub(crate) struct ClusterFile {
     /// The day on which the wall clocks start.
     #[serde(default)]
     date: Option<Datetime>,
+    /// Whether each restart runs the whole start of the server, and not only its rest.
+    #[serde(default)]
+    pub restart_from_start: bool,
     /// Whether each system call adds a line to the output of its server.
     #[serde(default)]
     pub trace: bool,
@@ -202,6 +205,10 @@ impl ClusterFile {
             );
         }
 
+        if self.spec.is_none() && (self.log_format.is_some() || self.config.is_some()) {
+            return Err("`log_format` and `config` have no effect without `spec`: add a spec, or remove them".to_owned());
+        }
+
         for path in self.files.keys() {
             if path.starts_with('/') || path.split('/').any(|part| part == "..") {
                 return Err(format!(
@@ -234,6 +241,13 @@ impl ClusterFile {
             ));
         }
 
+        for node in self.commands.keys() {
+            if node.parse::<NodeId>().is_ok_and(|id| id.0 >= nodes) {
+                return Err(format!(
+                    "invalid key `commands.{node}`: the cluster has {nodes} nodes"
+                ));
+            }
+        }
         for request in self.form.iter().chain(&self.start) {
             let (id, _) = split_request(request)?;
             if id.0 >= nodes {
@@ -436,6 +450,9 @@ mod tests {
     fn errors_name_the_wrong_part() {
         let error = |text| parse(text).unwrap_err();
         assert!(error("command = []").contains("`command` is empty"));
+        assert!(error("command = ['x']\nlog_format = 'a'").contains("without `spec`"));
+        let fourth = parse("command = ['x']\ncommands.n4 = ['y']").unwrap();
+        assert!(fourth.node_count(3).unwrap_err().contains("`commands.n4`"));
         assert!(error("comand = ['x']").contains("unknown field `comand`"));
         assert!(
             error("command = ['x']\nchoices = ['crash']")

@@ -30,8 +30,8 @@ pub(crate) struct Faults {
     disk_is_full: bool,
     /// Whether a heal repairs the disk: it is full or slow, or the next write may fail.
     disk_needs_repair: bool,
-    /// Whether the disk has failed since the process started.
-    disk_has_failed: bool,
+    /// Whether the process has received an error of its disk.
+    pub disk_has_failed: bool,
     /// The crash that waits for an operation of the disk.
     planned_crash: Option<Crash>,
     /// Commands for the next run of the process.
@@ -64,7 +64,6 @@ impl Faults {
             DiskFault::Full => Command::FillDisk,
         });
         self.disk_is_full |= fault == DiskFault::Full;
-        self.disk_has_failed = true;
         self.disk_needs_repair = true;
     }
 

@@ -254,6 +254,7 @@ fn signal_name(signal: u32) -> &'static str {
         libc::SIGKILL => " (SIGKILL)",
         libc::SIGSEGV => " (SIGSEGV)",
         libc::SIGPIPE => " (SIGPIPE)",
+        libc::SIGALRM => " (SIGALRM)",
         libc::SIGTERM => " (SIGTERM)",
         _ => "",
     }

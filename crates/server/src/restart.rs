@@ -23,6 +23,8 @@ pub(crate) struct Restarts {
     /// The launches of each node with the disk of the formed cluster, by whether they upgrade.
     launches: BTreeMap<(NodeId, bool), Launch>,
     points: BTreeMap<Key, Point>,
+    /// Whether each restart runs the whole start of the server.
+    is_from_start: bool,
 }
 
 /// The kind of a restart.
@@ -48,11 +50,16 @@ enum Point {
 }
 
 impl Restarts {
-    pub(crate) fn new(loader: Loader, launches: BTreeMap<(NodeId, bool), Launch>) -> Restarts {
+    pub(crate) fn new(
+        loader: Loader,
+        launches: BTreeMap<(NodeId, bool), Launch>,
+        is_from_start: bool,
+    ) -> Restarts {
         Restarts {
             loader,
             launches,
             points: BTreeMap::new(),
+            is_from_start,
         }
     }
 
@@ -76,7 +83,7 @@ impl Restarts {
             node,
             is_upgraded,
             generation: count % GENERATIONS,
-            last_call: u64::MAX,
+            last_call: if self.is_from_start { 0 } else { u64::MAX },
         };
         loop {
             if !self.points.contains_key(&key) {

@@ -105,7 +105,7 @@ pub(crate) fn start(
     }
 
     // The files of the upgrade must be known from the start, so that a change of them is noticed.
-    let mut restarts = Restarts::new(loader, launches);
+    let mut restarts = Restarts::new(loader, launches, file.restart_from_start);
     if !file.upgrade.is_empty() {
         let disk = formed.disk(NodeId(0)).map_err(describe_lost_control)?;
         restarts
@@ -131,6 +131,7 @@ fn run_setup(loader: &Loader, mut launch: Launch, problems: &Problems) -> Result
         for report in reports {
             match report {
                 Report::Prints { bytes } => output.print(id, &bytes, &mut Trace::new()),
+                Report::CannotStart { message } => return Err(message),
                 Report::Unsupported { what } => problems.add_unsupported(what),
                 Report::Connects { connection, .. } => {
                     commands.push(Command::Refused { connection })

@@ -17,8 +17,10 @@ const READ_DURATION: i64 = 1000;
 /// The clocks of a node.
 #[derive(Debug)]
 pub(super) struct Clock {
-    /// The time of the protocol, which never jumps.
+    /// The time of the node, which never jumps.
     pub now: i64,
+    /// The time for which the server has paused. The time of the protocol is `now + lag`.
+    pub lag: i64,
     /// The difference between the wall clock and `now`.
     pub wall_offset: i64,
     /// The time at which the monotonic clock was 0.
@@ -31,6 +33,7 @@ impl Clock {
     pub(super) fn new(node: u8, now: i64, wall_offset: i64) -> Clock {
         Clock {
             now,
+            lag: 0,
             wall_offset,
             // Java seeds its random numbers with the monotonic clock, so the nodes must differ.
             boot: FIRST_BOOT - i64::from(node) * SECOND,

@@ -35,8 +35,8 @@ pub(super) struct Control {
 
 impl Control {
     pub(super) fn report(&mut self, report: Report) {
-        let is_repeated =
-            matches!(report, Report::Unsupported { .. }) && self.reports.contains(&report);
+        let is_repeated = matches!(report, Report::Unsupported { .. } | Report::DiskFailed)
+            && self.reports.contains(&report);
         if !is_repeated {
             self.reports.push(report);
         }
@@ -104,8 +104,8 @@ impl Node {
 
         self.control.timers_until = 0;
         self.hand_over(Report::Waits {
-            now: self.clock.now,
-            until,
+            now: self.clock.now + self.clock.lag,
+            until: until.map(|time| time + self.clock.lag),
             digest: self.digest,
             has_children: self.has_running_children(),
         });
@@ -115,7 +115,7 @@ impl Node {
     pub(super) fn end(&mut self, ending: Ending) -> ! {
         loop {
             self.hand_over(Report::Ended {
-                now: self.clock.now,
+                now: self.clock.now + self.clock.lag,
                 ending,
             });
         }
@@ -182,18 +182,20 @@ impl Node {
     fn carry_out(&mut self, command: Command) {
         match command {
             Command::Resume {
+                now,
                 disk,
                 first_connection,
                 seed,
             } => {
+                self.clock.lag = (now - self.clock.now).max(0);
                 self.random.mix(seed);
                 self.disk = *disk;
                 self.network.next_connection = first_connection;
             }
-            Command::Time { now } => self.advance_clock(now),
-            Command::RunTimers { until } => self.control.timers_until = until,
+            Command::Time { now } => self.advance_clock(now - self.clock.lag),
+            Command::RunTimers { until } => self.control.timers_until = until - self.clock.lag,
             Command::WallClock { offset } => {
-                self.clock.wall_offset = offset;
+                self.clock.wall_offset = offset + self.clock.lag;
                 self.recompute_timeouts(|wait| wait != Wait::Disk);
             }
 

@@ -3,8 +3,8 @@
 use super::linux::*;
 use super::process::Pid;
 use super::thread::Wait;
-use super::{Node, Outcome, Stop, require};
-use crate::protocol::Ending;
+use super::{Node, Outcome, Stop};
+use crate::protocol::{Ending, Report};
 
 /// The faults that wait for an operation.
 #[derive(Debug, Default)]
@@ -38,7 +38,20 @@ impl Node {
     /// Announces a write, a sync, or the creation of a file. These operations can also fail.
     pub(super) fn begin_disk_write(&mut self) -> Outcome<()> {
         self.begin_disk_operation()?;
-        require(!core::mem::take(&mut self.disk_faults.fails), EIO)
+        if core::mem::take(&mut self.disk_faults.fails) {
+            self.control.report(Report::DiskFailed);
+            return Err(EIO.into());
+        }
+        Ok(())
+    }
+
+    /// Fails if the disk is full.
+    pub(super) fn require_space(&mut self) -> Outcome<()> {
+        if self.disk_faults.is_full {
+            self.control.report(Report::DiskFailed);
+            return Err(ENOSPC.into());
+        }
+        Ok(())
     }
 
     /// Holds the current thread if the disk is slow. Other threads go on.
@@ -56,6 +69,7 @@ impl Node {
     }
 
     pub(super) fn update_disk_time(&mut self) {
-        self.disk.set_time(self.clock.now, self.clock.wall());
+        self.disk
+            .set_time(self.clock.now + self.clock.lag, self.clock.wall());
     }
 }

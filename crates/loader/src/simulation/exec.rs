@@ -12,7 +12,7 @@ use super::outside::Source;
 use super::paths::Place;
 use super::{Node, Outcome, Stop, USER, require, vdso};
 use crate::disk::PAGE;
-use crate::protocol::{Ending, Launch};
+use crate::protocol::{Ending, Launch, Report};
 
 /// The size of the stack of the first thread, in bytes.
 pub(super) const STACK_SIZE: u64 = 8 << 20;
@@ -30,7 +30,7 @@ struct Program {
 }
 
 impl Node {
-    /// Loads the server. If this fails, the server ends as it does in a shell.
+    /// Loads the server. If this fails, the controller learns the reason.
     pub(super) fn start(&mut self, launch: Launch) {
         self.disk = launch.disk;
         self.open_standard_streams();
@@ -55,8 +55,8 @@ impl Node {
                         ENOEXEC => "the file is neither an x86_64 program nor a script with `#!`",
                         _ => "the file cannot be loaded",
                     };
-                    let message = format!("error: could not start {}: {reason}\n", launch.program);
-                    self.control.print(message.as_bytes());
+                    let message = format!("could not start `{}`: {reason}", launch.program);
+                    self.control.report(Report::CannotStart { message });
                     self.end(Ending::Exit { code: 127 });
                 }
                 _ => return,

@@ -262,6 +262,8 @@ impl Cluster {
 
                 Report::Prints { bytes } => self.output.print(id, &bytes, trace),
                 Report::Observes { text } => self.output.observe(id, &text, trace),
+                Report::DiskFailed => node.faults.disk_has_failed = true,
+                Report::CannotStart { message } => self.problems.add_error(message),
                 Report::Unsupported { what } => self.problems.add_unsupported(what),
 
                 Report::Waits {
@@ -381,10 +383,12 @@ impl Cluster {
         // Later restarts use the same paused servers again, but must not repeat their numbers.
         let seed = u64::from(node.restarts / GENERATIONS);
         node.restarts += 1;
+        node.known_time = node.clock;
 
         // Packets for the connections of earlier processes may still be on their way.
         let commands = [
             Command::Resume {
+                now: node.clock,
                 disk: Box::new(Rc::unwrap_or_clone(disk)),
                 first_connection: u64::from(node.restarts) << 32,
                 seed,
@@ -392,7 +396,6 @@ impl Cluster {
             Command::WallClock {
                 offset: node.wall_offset,
             },
-            Command::Time { now: node.clock },
         ];
         self.handle(id, reports, trace);
         self.run(id, commands, trace);

@@ -2,7 +2,7 @@
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
-use modelfuzz_loader::protocol::{Command, MILLISECOND};
+use modelfuzz_loader::protocol::{Command, MILLISECOND, SECOND};
 
 use super::{Cluster, Node};
 
@@ -17,6 +17,10 @@ const MAX_LATENCY: i64 = 50 * MILLISECOND;
 /// The number of deliveries in a row that take no time in [`Cluster::operate`]. Each further
 /// delivery takes a millisecond, because some servers repeat a request until a timer fires.
 const INSTANT_DELIVERIES: i64 = 500;
+
+/// The maximum distance of a timer to which [`Cluster::pass_time`] moves a clock. Threads that want
+/// to sleep forever often name a time in a hundred years.
+const MAX_WAIT: i64 = 24 * 3600 * SECOND;
 
 impl Node {
     /// Returns the time of the node, in nanoseconds since 1970.
@@ -41,7 +45,8 @@ impl Cluster {
     /// If the node then has nothing to report, its timers up to `until` fire, too.
     pub(crate) fn pass_time(&mut self, id: NodeId, time: i64, until: i64, trace: &mut Trace) {
         let node = &mut self.nodes[id.index()];
-        node.clock = node.wakes_at().map_or(time, |timer| timer.max(time));
+        let timer = node.wakes_at().filter(|timer| timer - time <= MAX_WAIT);
+        node.clock = timer.map_or(time, |timer| timer.max(time));
 
         let command = (until > node.clock).then_some(Command::RunTimers { until });
         self.run(id, command, trace);

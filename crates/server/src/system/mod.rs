@@ -18,7 +18,7 @@ use crate::network::Host;
 use crate::problems::{Problems, describe_lost_control};
 use crate::processor::Affinity;
 use crate::start::{self, Start};
-use crate::trial::check_replies;
+use crate::trial::check_requests;
 
 mod choices;
 
@@ -66,9 +66,9 @@ impl Servers {
         let mut start = start?;
 
         let mut cluster = start.formed.copy().map_err(describe_lost_control)?;
-        let warning = check_replies(&file, &mut cluster);
+        let warnings = check_requests(&file, &mut cluster);
         problems.check(&file.allow)?;
-        if let Some(warning) = warning {
+        for warning in warnings? {
             // The reader of the output may have gone.
             let _ = writeln!(io::stderr(), "warning: {warning}");
         }

@@ -178,3 +178,32 @@ fn choices_without_a_request_are_unused() {
         assert_eq!(Server.unused_choices(&setup.options), expected);
     }
 }
+
+#[test]
+fn only_the_wall_clock_jumps_at_the_point_of_restart() {
+    let code = "
+        import time
+
+        wall, monotonic = time.time(), time.monotonic()
+        append('log', 'entry')
+        print(round(time.time() - wall), round(time.monotonic() - monotonic))";
+    let schedule = "tick n1 8\ncrash n1 keep\nrestart n1";
+
+    for (lines, expected) in [("", "n1: 4 0"), ("restart_from_start = true", "n1: 0 0")] {
+        let mut system = python(1, lines, code).start();
+        assert_eq!(output(&mut *system, schedule), [expected]);
+    }
+}
+
+#[test]
+fn a_timeout_does_not_wake_a_thread_that_sleeps_forever() {
+    let code = "
+        import time
+
+        in_thread(lambda: time.sleep(2**31))
+        start = time.time()
+        read = lambda: print(round(time.time() - start))";
+    let mut system = python(1, "settle = 0", code).start();
+
+    assert_eq!(output(&mut *system, "timeout n1\nread n1"), ["n1: 1"]);
+}

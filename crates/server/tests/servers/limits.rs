@@ -229,3 +229,53 @@ fn with_denied_call(call: libc::c_long, test: impl FnOnce() + Send) {
         });
     });
 }
+
+#[test]
+fn a_cluster_that_accepts_no_requests_is_an_error() {
+    let setup = python(2, "", "PORT = 9");
+
+    assert_contains(&setup.start_error(), "n1 accepts no requests");
+}
+
+#[test]
+fn an_upgrade_that_cannot_start_is_an_error_of_the_setup() {
+    let mut system = python(1, "upgrade = ['./missing']", "").start();
+
+    events(&mut *system, "crash n1 keep\nupgrade n1");
+    let error = system.setup_error().unwrap();
+    assert_contains(&error, "could not start `./missing`");
+}
+
+#[test]
+fn a_child_that_crashes_is_a_failure() {
+    let code = "
+        def write():
+            if os.fork() == 0:
+                os.abort()";
+    let mut system = python(1, "", code).start();
+
+    events(&mut *system, "write n1");
+    assert_eq!(system.setup_error(), None);
+    assert_contains(&system.check().unwrap_err().to_string(), "SIGABRT");
+}
+
+#[test]
+fn a_fault_of_the_disk_excuses_an_abort_only_if_the_server_has_seen_it() {
+    let code = "
+        read = os.abort
+
+        def write():
+            try:
+                append('log', 'entry')
+            except OSError:
+                pass";
+    let mut system = python(1, "", code).start();
+
+    for fault in ["fails", "full"] {
+        events(&mut *system, &format!("disk n1 {fault}\nread n1"));
+        assert_contains(&system.check().unwrap_err().to_string(), "SIGABRT");
+
+        events(&mut *system, &format!("disk n1 {fault}\nwrite n1\nread n1"));
+        assert_eq!(system.check(), Ok(()));
+    }
+}

@@ -208,7 +208,9 @@ impl Node {
         };
         let end = start + bytes.len() as u64;
         require(end <= MAX_SIZE, EFBIG)?;
-        require(end <= size || !self.disk_faults.is_full, ENOSPC)?;
+        if end > size {
+            self.require_space()?;
+        }
 
         self.save_mappings(inode);
         self.disk.change(Change::Write {
@@ -333,7 +335,7 @@ impl Node {
             return Ok(0);
         }
 
-        require(!self.disk_faults.is_full, ENOSPC)?;
+        self.require_space()?;
         if mode == 0 && range.end > self.disk.content(inode).size() {
             self.resize(inode, range.end)?;
         }

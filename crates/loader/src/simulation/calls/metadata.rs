@@ -121,7 +121,14 @@ impl Node {
 
     /// Describes an ext4 file system of 64 GiB that is half full.
     pub(super) fn statfs(&mut self, buffer: u64) -> Outcome {
-        let (blocks, free) = (1 << 24, if self.disk_faults.is_full { 0 } else { 1 << 23 });
+        let (blocks, free) = (
+            1 << 24,
+            if self.require_space().is_err() {
+                0
+            } else {
+                1 << 23
+            },
+        );
         let files = 1 << 22;
         self.answer(
             buffer,

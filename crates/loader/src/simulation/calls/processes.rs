@@ -88,13 +88,21 @@ impl Node {
         self.end_process(Ending::Exit { code })
     }
 
-    /// Ends the running process, and with the first process the whole node.
+    /// Ends the running process. The whole node ends with its first process, or if a child crashes.
     pub(in crate::simulation) fn end_process(&mut self, ending: Ending) -> ! {
         let (pid, first) = (self.running, self.first_process);
         if pid == first {
             if ending == (Ending::Exit { code: 0 }) && self.has_running_children() {
                 self.unsupported("a server that moves to the background", ENOSYS);
             }
+            self.end(ending);
+        }
+
+        // The parent may ignore the crash of a child, such as a background save.
+        if let Ending::Signal {
+            signal: SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGABRT,
+        } = ending
+        {
             self.end(ending);
         }
 

@@ -287,6 +287,7 @@ pub(crate) const SI_KERNEL: u32 = 0x80;
 pub(crate) const SIGQUIT: u32 = 3;
 pub(crate) const SIGILL: u32 = 4;
 pub(crate) const SIGTRAP: u32 = 5;
+pub(crate) const SIGABRT: u32 = 6;
 pub(crate) const SIGBUS: u32 = 7;
 pub(crate) const SIGFPE: u32 = 8;
 pub(crate) const SIGKILL: u32 = 9;
