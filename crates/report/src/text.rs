@@ -1,4 +1,5 @@
-//! An execution as text: each choice with its messages, its events and the changes of the spec state.
+//! An execution as text: each choice with its messages, its events and the changes of the spec
+//! state.
 
 use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_engine::model::INTERNAL_ACTION;

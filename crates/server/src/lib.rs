@@ -1,8 +1,8 @@
 //! Unmodified servers as a modelfuzz target. A cluster file names their programs.
 //!
 //! Each server runs under the loader of `modelfuzz-loader`, which simulates its clock, threads,
-//! network and disk. Only one process runs at a time, so a schedule decides everything that happens.
-//! The cluster is formed once, and each execution starts from copies of its processes.
+//! network and disk. Only one process runs at a time, so a schedule decides everything that
+//! happens. The cluster is formed once, and each execution starts from copies of its processes.
 //!
 //! This example sends a write to a cluster of Redis servers:
 //!

@@ -120,9 +120,13 @@ pub(crate) fn confine() {
     let filter = build_filter();
     let program = [filter.len() as u64, address(filter.as_slice())];
 
-    // SAFETY: the kernel only reads the limits and the filter. The loader owns no descriptor yet.
+    // SAFETY: the kernel only reads its arguments. The loader owns no descriptor yet.
     unsafe {
         call(SYS_CLOSE_RANGE, [3, u32::MAX.into()]).expect("modelfuzz needs Linux 5.9 or newer");
+
+        // Otherwise `top` would show the number of the descriptor from which the loader started.
+        let name = address(c"modelfuzz-node".as_ptr());
+        call(SYS_PRCTL, [PR_SET_NAME.into(), name]).expect("the name is valid");
 
         // The calls fail if the user has set a lower limit, which then stays.
         let _ = call(SYS_SETRLIMIT, [RLIMIT_CORE.into(), address(&[0_u64; 2])]);
