@@ -105,7 +105,7 @@ impl Node {
         }
     }
 
-    /// Reads a time of a clock of Linux, and converts it to the time of the protocol.
+    /// Reads a time of a clock of Linux, and converts it to the time of the node.
     pub(super) fn absolute_deadline(&self, clock: u32, timespec: u64) -> Outcome<Option<i64>> {
         match self.memory().get_optional(timespec)? {
             Some(time) => Ok(Some(from_timespec(time)? - self.clock.offset(clock))),
