@@ -36,7 +36,7 @@ pub struct LogArgs {
     /// Allow this number of steps without a line before each line
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = value_parser!(u16).range(..=100))]
     pub unlogged: u16,
-    /// Stop if more states of the spec match the log
+    /// Continue depth first if more states of the spec match the log
     #[arg(
         long,
         value_name = "N",
@@ -44,6 +44,9 @@ pub struct LogArgs {
         hide_short_help = true
     )]
     pub max_matching_states: usize,
+    /// Give the verdict "unknown" when a depth-first search has visited this number of states
+    #[arg(long, value_name = "N", default_value_t = Settings::default().search_limit)]
+    pub search_limit: usize,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,6 +94,7 @@ impl LogArgs {
         let settings = Settings {
             unlogged: self.unlogged.into(),
             max_matching_states: self.max_matching_states,
+            search_limit: self.search_limit,
         };
         Validator::new(spec, format, settings).map_err(invalid_spec)
     }

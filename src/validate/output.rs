@@ -24,6 +24,7 @@ pub(super) struct Results<'a> {
 struct Totals {
     accepted: usize,
     rejected: usize,
+    unknown: usize,
     invalid: usize,
 }
 
@@ -99,6 +100,7 @@ impl<'a> Results<'a> {
             match report.verdict {
                 Verdict::Accepted => totals.accepted += 1,
                 Verdict::Rejected(_) => totals.rejected += 1,
+                Verdict::Unknown(_) => totals.unknown += 1,
                 Verdict::Invalid(_) => totals.invalid += 1,
             }
         }
@@ -106,13 +108,15 @@ impl<'a> Results<'a> {
     }
 
     /// Returns the exit code. A log that could not be checked is more important than a rejected
-    /// one.
+    /// log, and a rejected log is more important than an unknown verdict.
     pub(super) fn exit(&self) -> Exit {
         let totals = self.totals();
         if totals.invalid > 0 {
             Exit::Usage
         } else if totals.rejected > 0 {
             Exit::Failure
+        } else if totals.unknown > 0 {
+            Exit::Unknown
         } else {
             Exit::Success
         }
@@ -124,13 +128,18 @@ impl<'a> Results<'a> {
             return match &report.verdict {
                 Verdict::Accepted => self.coverage(missing),
                 Verdict::Rejected(rejection) => rejection.to_string(),
+                Verdict::Unknown(limit) => format!("help: {}\n", limit.help),
                 Verdict::Invalid(_) => String::new(),
             };
         }
 
         let totals = self.totals();
+        let unknown = match totals.unknown {
+            0 => String::new(),
+            count => format!(" {count} unknown,"),
+        };
         let mut text = format!(
-            "{} logs: {} accepted, {} rejected, {} not checked\n",
+            "{} logs: {} accepted, {} rejected,{unknown} {} not checked\n",
             self.reports.len(),
             totals.accepted,
             totals.rejected,
@@ -193,8 +202,8 @@ impl<'a> Results<'a> {
             match &report.verdict {
                 Verdict::Accepted => {}
                 Verdict::Rejected(rejection) => add_rejection(rejection, &mut document),
-                Verdict::Invalid(error) => {
-                    document.heading(format!("{} was not checked", report.log));
+                Verdict::Unknown(error) | Verdict::Invalid(error) => {
+                    document.heading(format!("{} has no verdict", report.log));
                     document.blocks.push(Block::List(
                         error.to_string().lines().map(str::to_owned).collect(),
                     ));

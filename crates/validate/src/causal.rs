@@ -53,9 +53,9 @@ struct Search {
     /// The lines that send each message.
     sent: Map<String, Vec<Position>>,
     furthest: Option<Furthest>,
-    /// An error for a line that matched too many states, or for which the spec could not be
-    /// evaluated. The search left out the orders after it.
-    incomplete: Option<InputError>,
+    /// The verdict for a line that matched too many states, or for which the spec could not be
+    /// evaluated. The search left out the orders after this line.
+    incomplete: Option<Verdict>,
 }
 
 /// Checks several logs of one run.
@@ -80,7 +80,7 @@ pub(crate) fn check(
         furthest: None,
         incomplete: None,
     };
-    if !search.run(follower, progress)? {
+    if !search.run(follower, progress) {
         return search.reject(follower);
     }
 
@@ -128,11 +128,7 @@ impl Search {
     }
 
     /// Returns whether the spec allows an order of all lines.
-    fn run(
-        &mut self,
-        follower: &mut Follower<'_>,
-        progress: &mut dyn FnMut(u64),
-    ) -> Result<bool, InputError> {
+    fn run(&mut self, follower: &mut Follower<'_>, progress: &mut dyn FnMut(u64)) -> bool {
         let mut visited: Map<Vec<usize>, Set<State>> = Map::default();
         let mut situations = 0;
         let mut most_lines = 0;
@@ -164,7 +160,8 @@ impl Search {
 
             situations += states.len();
             if situations > MAX_SITUATIONS {
-                return Err(self.exhausted());
+                self.incomplete = Some(Verdict::Unknown(self.exhausted()));
+                return false;
             }
 
             let lines: usize = done.iter().sum();
@@ -176,11 +173,11 @@ impl Search {
             let next = self.frame(done, states, log);
             // A new frame has nothing to try only if all logs are at their end.
             if next.untried.is_empty() {
-                return Ok(true);
+                return true;
             }
             stack.push(next);
         }
-        Ok(false)
+        false
     }
 
     /// Creates a frame. The search prefers the lines that are first by time.
@@ -226,9 +223,12 @@ impl Search {
 
     /// Remembers why a line is not possible, if no other order got further.
     fn refuse(&mut self, stack: &[Frame], line: Position, refusal: Refusal) {
-        if refusal.failure.class.oracle == oracle::SPEC || oracle::is_ambiguous(&refusal.failure) {
-            let record = self.record(line);
-            self.incomplete = Some(spec_error(&record.log, Some(record.line), &refusal.failure));
+        let record = self.record(line);
+        let error = || spec_error(&record.log, Some(record.line), &refusal.failure);
+        if refusal.failure.class.oracle == oracle::SPEC {
+            self.incomplete = Some(Verdict::Invalid(error()));
+        } else if oracle::is_ambiguous(&refusal.failure) {
+            self.incomplete = Some(Verdict::Unknown(error()));
         }
 
         let frame = stack.last().expect("the line follows a frame");
@@ -272,8 +272,8 @@ impl Search {
     /// Describes the first line that is not possible after the most lines, and mentions the others.
     fn reject(mut self, follower: &mut Follower<'_>) -> Result<Verdict, InputError> {
         // One of the orders that the search left out may be correct.
-        if let Some(error) = self.incomplete {
-            return Err(error);
+        if let Some(verdict) = self.incomplete {
+            return Ok(verdict);
         }
 
         let furthest = self.furthest.take().expect("the search refused a line");

@@ -35,6 +35,7 @@
 //! ```
 
 mod causal;
+mod depth_first;
 mod entry;
 mod event_reader;
 mod fields;

@@ -32,6 +32,8 @@ pub enum Verdict {
     Accepted,
     /// The spec does not allow a line.
     Rejected(Box<Rejection>),
+    /// The search reached its limit. The log may be correct or wrong.
+    Unknown(InputError),
     /// The log cannot be read, or the spec cannot be evaluated.
     Invalid(InputError),
 }
@@ -95,6 +97,13 @@ impl LogReport {
                 let cause = shorten(&rejection.cause);
                 format!("rejected at {}:{}: {cause}", rejection.log, rejection.line)
             }
+            Verdict::Unknown(limit) => {
+                let message = shorten(limit.message.lines().next().unwrap_or_default());
+                match limit.line {
+                    Some(line) => format!("unknown at {}:{line}: {message}", limit.log),
+                    None => format!("unknown: {message}"),
+                }
+            }
             Verdict::Invalid(error) => {
                 let message = shorten(error.message.lines().next().unwrap_or_default());
                 match error.line {
@@ -118,20 +127,13 @@ impl LogReport {
     }
 
     /// Returns the result as JSON, with the fields of this type. `verdict` is `accepted`,
-    /// `rejected` or `invalid`.
+    /// `rejected`, `unknown` or `invalid`.
     pub fn to_json(&self) -> Json {
         let (verdict, rejection, error) = match &self.verdict {
             Verdict::Accepted => ("accepted", Json::Null, Json::Null),
             Verdict::Rejected(rejection) => ("rejected", rejection.to_json(), Json::Null),
-            Verdict::Invalid(error) => {
-                let error = json!({
-                    "log": error.log,
-                    "line": error.line,
-                    "message": error.message,
-                    "help": error.help,
-                });
-                ("invalid", Json::Null, error)
-            }
+            Verdict::Unknown(limit) => ("unknown", Json::Null, limit.to_json()),
+            Verdict::Invalid(error) => ("invalid", Json::Null, error.to_json()),
         };
 
         json!({
@@ -144,6 +146,12 @@ impl LogReport {
             "rejection": rejection,
             "error": error,
         })
+    }
+}
+
+impl InputError {
+    fn to_json(&self) -> Json {
+        json!({"log": self.log, "line": self.line, "message": self.message, "help": self.help})
     }
 }
 

@@ -10,12 +10,12 @@ use modelfuzz_engine::oracle::{self, Failure};
 use modelfuzz_tla::value::{Symbol, Value};
 use modelfuzz_tla::{Comparison, Evaluator, LoadError, Spec, State, shorten, state_changes};
 
-use crate::causal;
 use crate::entry::{Entry, Interpreter, Observed};
 use crate::format::LogFormat;
 use crate::lines::{InputError, Lines};
 use crate::report::{AcceptedLine, LogReport, Rejection, Verdict};
 use crate::source::{ByTime, LogReader, Record, Source};
+use crate::{causal, depth_first};
 
 /// The number of accepted lines that a report shows before a rejected line.
 pub(crate) const MAX_CONTEXT: usize = 10;
@@ -38,8 +38,11 @@ pub enum Order {
 pub struct Settings {
     /// The maximum number of steps that the system may take before each line without logging them.
     pub unlogged: usize,
-    /// The maximum number of states that may match the lines so far.
+    /// The maximum number of states that the check follows at the same time. If more states match,
+    /// the check continues depth first.
     pub max_matching_states: usize,
+    /// The maximum number of states that a depth-first search visits.
+    pub search_limit: usize,
 }
 
 impl Default for Settings {
@@ -47,6 +50,7 @@ impl Default for Settings {
         Settings {
             unlogged: 0,
             max_matching_states: 10_000,
+            search_limit: 5_000_000,
         }
     }
 }
@@ -187,7 +191,7 @@ impl Validator {
 pub(crate) struct Follower<'v> {
     pub model: &'v mut Model,
     interpreter: &'v Interpreter,
-    settings: &'v Settings,
+    pub settings: &'v Settings,
     variables: &'v [Symbol],
     /// The last accepted lines.
     pub recent: VecDeque<Step>,
@@ -215,6 +219,14 @@ impl Refusal {
             notes: Vec::new(),
         }
     }
+
+    fn with_differences(failure: Failure, closest: &[Comparison]) -> Refusal {
+        let mut refusal = Refusal::new(failure);
+        for difference in closest.iter().flat_map(Comparison::differences) {
+            refusal.notes.push(format!("\n    {difference}"));
+        }
+        refusal
+    }
 }
 
 impl Follower<'_> {
@@ -228,17 +240,20 @@ impl Follower<'_> {
         self.begin(&report.log)?;
 
         loop {
-            // The report needs the counts even if the line is wrong.
-            let next = source.next();
-            report.events = source.count().events;
-            report.ignored = source.count().ignored;
-            let Some(record) = next? else {
+            let Some(record) = read_next(source, report)? else {
                 return Ok(Verdict::Accepted);
             };
 
             let before = self.current_state();
+            let matching = self.model.frontier_len();
             if let Err(refusal) = self.step(&record) {
-                return self.reject(&record, refusal, &before);
+                if !oracle::is_ambiguous(&refusal.failure) {
+                    return self.reject(&record, refusal, &before);
+                }
+
+                // The step has added the states after unlogged steps to the end of the frontier.
+                let states = self.model.frontier().take(matching).collect();
+                return depth_first::check(self, states, record, source, report, progress);
             }
 
             self.accept(record, before, report);
@@ -272,46 +287,57 @@ impl Follower<'_> {
 
     /// Takes the step of a line.
     pub fn step(&mut self, record: &Record) -> Result<(), Refusal> {
-        let entry = &record.entry;
-
-        // If no state matches, the report shows the state with the fewest differences.
-        let mut closest: Vec<Comparison> = Vec::new();
-        let mut matches = |spec: &Spec, evaluator: &mut Evaluator, state: &State| {
-            let differences = compare_state(self.interpreter, entry, spec, evaluator, state);
-            if differences.is_empty() {
-                return true;
-            }
-            if closest.is_empty() || differences.len() < closest.len() {
-                closest = differences;
-            }
-            false
-        };
-
-        let event = entry.event.clone();
-        if let Err(failure) = self.model.step_to(event, &mut matches, &mut ()) {
-            let mut refusal = Refusal::new(failure);
-            for difference in closest.iter().flat_map(Comparison::differences) {
-                refusal.notes.push(format!("\n    {difference}"));
-            }
-            return Err(refusal);
-        }
+        let mut closest = Vec::new();
+        let result = self.model.step_to(
+            record.entry.event.clone(),
+            &mut matcher(self.interpreter, &record.entry, &mut closest),
+            &mut (),
+        );
+        result.map_err(|failure| Refusal::with_differences(failure, &closest))?;
 
         // A log can be long, so the model must forget old states from time to time.
         self.model.trim().map_err(Refusal::new)
     }
 
+    /// Returns the states after a line that follow from one state, without unlogged steps.
+    pub fn states_after(&mut self, state: &State, record: &Record) -> Result<Vec<State>, Failure> {
+        let entry = &record.entry;
+        let mut states = self.model.states_after(state, &entry.event)?;
+
+        let (spec, evaluator) = self.model.evaluator();
+        states.retain(|state| {
+            compare_state(self.interpreter, entry, spec, evaluator, state).is_empty()
+        });
+        Ok(states)
+    }
+
+    /// Returns the reason why none of `states` allows a line.
+    pub fn refusal(&mut self, states: &[State], record: &Record) -> Refusal {
+        let mut closest = Vec::new();
+        let failure = self.model.refusal(
+            states,
+            record.entry.event.clone(),
+            &mut matcher(self.interpreter, &record.entry, &mut closest),
+        );
+        Refusal::with_differences(failure, &closest)
+    }
+
     /// Counts an accepted line and keeps it as context for later lines.
     fn accept(&mut self, record: Record, before: State, report: &mut LogReport) {
         self.count(&record, report);
-
-        if self.recent.len() >= MAX_CONTEXT {
-            self.recent.pop_front();
-        }
-        self.recent.push_back(Step {
+        self.remember(Step {
             record,
             before,
             after: self.current_state(),
         });
+    }
+
+    /// Keeps a step as context for later lines.
+    pub fn remember(&mut self, step: Step) {
+        if self.recent.len() >= MAX_CONTEXT {
+            self.recent.pop_front();
+        }
+        self.recent.push_back(step);
     }
 
     /// Counts the action of a line, and the variables that were compared.
@@ -331,9 +357,9 @@ impl Follower<'_> {
         refusal: Refusal,
         before: &State,
     ) -> Result<Verdict, InputError> {
-        // An error of the spec or a limit of the check says nothing about the system.
+        // An error of the spec says nothing about the system.
         let failure = *refusal.failure;
-        if failure.class.oracle == oracle::SPEC || oracle::is_ambiguous(&failure) {
+        if failure.class.oracle == oracle::SPEC {
             return Err(spec_error(&record.log, Some(record.line), &failure));
         }
 
@@ -356,6 +382,37 @@ impl Follower<'_> {
             accepted: accepted.collect(),
             help: unlogged_help(self.settings.unlogged),
         })))
+    }
+}
+
+/// Reads the next event, and updates the numbers of lines in the report.
+pub(crate) fn read_next(
+    source: &mut dyn Source,
+    report: &mut LogReport,
+) -> Result<Option<Record>, InputError> {
+    // The report needs the counts even if the line is wrong.
+    let next = source.next();
+    report.events = source.count().events;
+    report.ignored = source.count().ignored;
+    next
+}
+
+/// Returns a function that decides whether a state has the values of a line. The function stores
+/// the differences of the most similar other state in `closest`.
+fn matcher(
+    interpreter: &Interpreter,
+    entry: &Entry,
+    closest: &mut Vec<Comparison>,
+) -> impl FnMut(&Spec, &mut Evaluator, &State) -> bool {
+    move |spec, evaluator, state| {
+        let differences = compare_state(interpreter, entry, spec, evaluator, state);
+        if differences.is_empty() {
+            return true;
+        }
+        if closest.is_empty() || differences.len() < closest.len() {
+            *closest = differences;
+        }
+        false
     }
 }
 

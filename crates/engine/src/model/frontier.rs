@@ -9,7 +9,7 @@ use crate::observer::Observer;
 use crate::oracle::{self, Failure};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
-use modelfuzz_tla::hash::Set;
+use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{ActionId, Spec};
 
@@ -25,9 +25,9 @@ pub struct CheckedState {
 #[derive(Debug, Default)]
 pub struct Frontier {
     states: Vec<CheckedState>,
-    /// The fingerprints of the states. They are only used if there are more than
+    /// The position of a state with each fingerprint. The map is only used if there are more than
     /// [`MAX_LINEAR_SEARCH`] states, because a short list is faster to search.
-    fingerprints: Set<u64>,
+    fingerprints: Map<u64, usize>,
 }
 
 const MAX_LINEAR_SEARCH: usize = 32;
@@ -46,15 +46,21 @@ impl Frontier {
     /// Returns whether a state is not in the set. The caller must then add the state.
     fn is_new(&mut self, evaluator: &FastEvaluator, state: StateRef) -> bool {
         if self.states.len() >= MAX_LINEAR_SEARCH {
-            // The set is filled on its first use, and again after `retain`.
+            // The map is filled on its first use, and again after `retain`.
             if self.fingerprints.is_empty() {
-                for checked in &self.states {
-                    self.fingerprints
-                        .insert(evaluator.state_fingerprint(checked.state));
+                for (position, checked) in self.states.iter().enumerate() {
+                    let fingerprint = evaluator.state_fingerprint(checked.state);
+                    self.fingerprints.insert(fingerprint, position);
                 }
             }
-            if self.fingerprints.insert(evaluator.state_fingerprint(state)) {
+
+            let fingerprint = evaluator.state_fingerprint(state);
+            let Some(&position) = self.fingerprints.get(&fingerprint) else {
+                self.fingerprints.insert(fingerprint, self.states.len());
                 return true;
+            };
+            if evaluator.is_same_state(self.states[position].state, state) {
+                return false;
             }
         }
 
@@ -145,8 +151,13 @@ impl Model {
         };
     }
 
+    /// Returns the maximum number of internal steps before each event.
+    pub fn max_internal_steps(&self) -> usize {
+        self.internal.bound.unwrap_or(0)
+    }
+
     /// Returns the action for internal steps.
-    fn internal_action(&self) -> Option<ActionId> {
+    pub(super) fn internal_action(&self) -> Option<ActionId> {
         self.internal.next.or_else(|| {
             self.mapping
                 .action_of(INTERNAL_ACTION)

@@ -17,6 +17,7 @@ mod frontier;
 mod invariant_checker;
 mod mapping;
 mod mark;
+mod single_steps;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -358,6 +359,11 @@ impl Model {
             .map(|checked| self.evaluator.export(checked.state))
     }
 
+    /// Returns the number of states that match the events so far.
+    pub fn frontier_len(&self) -> usize {
+        self.frontier.states().len()
+    }
+
     /// Returns the first state that matches the events so far.
     pub(crate) fn current_state(&self) -> Option<ModelState<'_>> {
         let first = self.frontier.states().first()?;
@@ -529,6 +535,25 @@ impl Model {
     /// Sets the treatment of states that violate an invariant.
     pub fn set_violations(&mut self, violations: Violations) {
         self.violations = violations;
+    }
+
+    /// Explains why an event is not possible in any of `states`, without internal steps.
+    ///
+    /// # Panics
+    ///
+    /// Panics if one of the states allows the event.
+    pub fn refusal(
+        &mut self,
+        states: &[State],
+        event: Event,
+        matches: &mut Matches<'_>,
+    ) -> Failure {
+        let internal = std::mem::take(&mut self.internal);
+        let result = self
+            .set_frontier(states)
+            .and_then(|()| self.step_to(event, matches, &mut ()));
+        self.internal = internal;
+        result.expect_err("no state allows the event")
     }
 
     /// Replaces the states that match the events so far. `states` come from [`Model::frontier`].

@@ -1,5 +1,6 @@
 //! Tests with the logs of a lock server, and of nodes that pass on a token.
 
+mod depth_first;
 mod hostile_input;
 mod order;
 mod reports;
@@ -443,5 +444,8 @@ fn an_incomplete_search_for_an_order_does_not_blame_the_logs() {
     };
 
     assert_eq!(check(3).verdict, Verdict::Accepted);
-    assert!(invalid(check(2)).message.contains("3 model states match"));
+    let Verdict::Unknown(limit) = check(2).verdict else {
+        panic!("the search was incomplete");
+    };
+    assert!(limit.message.contains("3 model states match"));
 }
