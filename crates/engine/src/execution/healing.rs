@@ -1,13 +1,80 @@
 //! Heals the cluster after a schedule, and checks the conditions that must then become true.
 
+use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 
 use super::{Execution, Observer};
+use crate::model::Model;
 use crate::oracle::{Class, Failure, HEALING};
 
 /// The maximum number of deliveries in a row. It stops nodes that answer each other for ever.
 const MAX_DELIVERIES: usize = 1000;
+
+/// The limit of the wait for the condition of a spec, unless the user sets one.
+const DEFAULT_CHOICES: usize = 2000;
+
+/// The same limit if each choice lets the whole cluster run for eight ticks. With the default tick
+/// of cluster files, the wait takes four minutes.
+const DEFAULT_TICK_CHOICES: usize = 60;
+
+/// A condition for a healed cluster that is still false.
+enum Unmet {
+    System(CheckError),
+    Spec,
+}
+
+impl Execution {
+    /// Returns the number of choices within which the cluster must heal, or `None` if there is no
+    /// condition for a healed cluster.
+    pub(super) fn healing_choices(&mut self) -> Option<usize> {
+        let of_system = self.system.healing_choices();
+        let Some(model) = self.model_with_condition() else {
+            return of_system;
+        };
+
+        let limit = model.healing_choices().or(of_system);
+        Some(limit.unwrap_or(if self.ticks_deliver_messages {
+            DEFAULT_TICK_CHOICES
+        } else {
+            DEFAULT_CHOICES
+        }))
+    }
+
+    /// Returns the model if its spec has a condition for a healed cluster.
+    ///
+    /// Like an invariant, the condition needs the oracle `conformance`. Without this oracle, the
+    /// model may have stopped at an earlier event.
+    fn model_with_condition(&mut self) -> Option<&mut Model> {
+        let is_checked = self.selection.has(Kind::Conformance);
+        self.model
+            .as_mut()
+            .filter(|model| is_checked && model.has_after_healing())
+    }
+
+    fn unmet_condition(&mut self) -> Result<Option<Unmet>, Failure> {
+        if let Err(error) = self.system.check_healed() {
+            return Ok(Some(Unmet::System(error)));
+        }
+        if let Some(model) = self.model_with_condition()
+            && !model.is_healed()?
+        {
+            return Ok(Some(Unmet::Spec));
+        }
+        Ok(None)
+    }
+
+    fn not_healed(&mut self, unmet: Unmet, how_long: &str) -> Failure {
+        match unmet {
+            Unmet::System(error) => system_not_healed(error.message(), how_long),
+            Unmet::Spec => {
+                let model = self.model.as_mut().expect("the model has the condition");
+                model.explain_unhealed(how_long)
+            }
+        }
+    }
+}
 
 /// Makes the choices that follow the schedule.
 pub(super) struct Repair<'a> {
@@ -23,10 +90,15 @@ impl Repair<'_> {
         // `heal` comes first, because it cancels each `crash-at`. Otherwise, a node could crash
         // again while it restarts.
         self.apply(Choice::Heal)?;
+        self.restart_all()?;
+        self.deliver_all()
+    }
+
+    fn restart_all(&mut self) -> Result<(), Failure> {
         for node in self.nodes() {
             self.apply(Choice::Restart { node })?;
         }
-        self.deliver_all()
+        Ok(())
     }
 
     pub fn nodes(&self) -> Vec<NodeRef> {
@@ -73,7 +145,7 @@ impl Repair<'_> {
         }
     }
 
-    /// Lets the cluster run without faults until the conditions of the system hold.
+    /// Lets the cluster run without faults until the conditions of the system and of the spec hold.
     ///
     /// # Errors
     ///
@@ -82,12 +154,16 @@ impl Repair<'_> {
     pub fn check_healing(&mut self, limit: usize) -> Result<(), Failure> {
         // A cluster cannot heal without restarts or timeouts, even if its schedules have none.
         let left_out = std::mem::take(&mut self.execution.left_out);
-        let result = self.heal_and_wait(limit);
+        let result = if self.execution.ticks_deliver_messages {
+            self.wait_with_ticks(limit)
+        } else {
+            self.wait_with_timers(limit)
+        };
         self.execution.left_out = left_out;
         result
     }
 
-    fn heal_and_wait(&mut self, limit: usize) -> Result<(), Failure> {
+    fn wait_with_timers(&mut self, limit: usize) -> Result<(), Failure> {
         self.heal()?;
 
         let end = self.index.saturating_add(limit);
@@ -96,16 +172,14 @@ impl Repair<'_> {
         // The nodes whose turn had no effect, since the last choice that had an effect.
         let mut idle = Vec::new();
 
-        while let Err(error) = self.execution.system.check_healed() {
+        while let Some(unmet) = self.execution.unmet_condition()? {
             if self.index >= end {
                 let how_long = format!("for {limit} choices");
-                return Err(not_healed(error.message(), &how_long));
+                return Err(self.execution.not_healed(unmet, &how_long));
             }
             if nodes.iter().all(|node| idle.contains(node)) {
-                return Err(not_healed(
-                    error.message(),
-                    "until they had nothing left to do",
-                ));
+                let how_long = "until they had nothing left to do";
+                return Err(self.execution.not_healed(unmet, how_long));
             }
 
             let (round, node) = turns.next().expect("the turns never end");
@@ -118,6 +192,34 @@ impl Repair<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Waits in a cluster whose ticks let all nodes run. A timeout would suspend the other nodes,
+    /// so it would be a new fault.
+    fn wait_with_ticks(&mut self, limit: usize) -> Result<(), Failure> {
+        self.apply(Choice::Heal)?;
+
+        let mut waited = 0;
+        loop {
+            // A server may end long after an error of its disk, so each round restarts nodes.
+            self.restart_all()?;
+
+            // The tick comes before the first check. Until the nodes have run, the state of the
+            // spec may still be the state from before the last faults.
+            self.apply(Choice::Tick {
+                node: NodeRef(0),
+                count: Choice::MAX_COUNT,
+            })?;
+            waited += 1;
+
+            let Some(unmet) = self.execution.unmet_condition()? else {
+                return Ok(());
+            };
+            if waited >= limit {
+                let how_long = format!("for {waited} choices of {} ticks", Choice::MAX_COUNT);
+                return Err(self.execution.not_healed(unmet, &how_long));
+            }
+        }
     }
 
     /// Lets time pass until the next timer fires. `node` gets a timeout if it has set no timer.
@@ -156,7 +258,7 @@ fn turns(nodes: &[NodeRef]) -> impl Iterator<Item = (usize, NodeRef)> {
 }
 
 /// Converts the message of a condition to a failure. The first line is the class.
-fn not_healed(message: &str, how_long: &str) -> Failure {
+fn system_not_healed(message: &str, how_long: &str) -> Failure {
     let (detail, explanation) = message.split_once('\n').unwrap_or((message, ""));
     let class = Class {
         oracle: HEALING,

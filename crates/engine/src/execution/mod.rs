@@ -118,6 +118,7 @@ pub struct Execution {
     trace: Trace,
     max_choices: usize,
     left_out: Vec<ChoiceKind>,
+    ticks_deliver_messages: bool,
     selection: Selection,
     oracles: Oracles,
     progress: Progress,
@@ -180,6 +181,7 @@ impl Execution {
             trace: Trace::new(),
             max_choices: options.choices,
             left_out: target.left_out_choices(options),
+            ticks_deliver_messages: target.ticks_deliver_messages(),
             selection: options.oracles,
             oracles,
             progress: Progress::default(),
@@ -298,10 +300,10 @@ impl Execution {
         }
     }
 
-    /// Ends an execution after `count` choices. Heals the cluster if the system has conditions for
-    /// a healed cluster, or if the options ask for progress.
+    /// Ends an execution after `count` choices. Heals the cluster if the system or the spec has
+    /// conditions for a healed cluster, or if the options ask for progress.
     pub(crate) fn end(&mut self, count: usize, observer: &mut dyn Observer) -> Result<(), Failure> {
-        let healing_choices = self.system.healing_choices();
+        let healing_choices = self.healing_choices();
         let needs_progress = self.selection.has(Kind::Progress);
         let mut repair = Repair {
             execution: self,

@@ -171,7 +171,8 @@ impl InvariantChecker {
     }
 }
 
-fn describe(spec: &Spec, evaluator: &FastEvaluator, state: StateRef) -> String {
+/// Returns the variables of a state with their values, one in each line.
+pub(super) fn describe(spec: &Spec, evaluator: &FastEvaluator, state: StateRef) -> String {
     let state = evaluator.export(state);
     let pairs = spec.variables().iter().zip(state.values());
     pairs

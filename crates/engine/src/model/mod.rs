@@ -11,6 +11,7 @@
 //! All states of an execution are in the memory of one [`FastEvaluator`], which the next execution
 //! reuses.
 
+mod after_healing;
 mod diagnostics;
 mod error;
 mod frontier;
@@ -32,10 +33,12 @@ use modelfuzz_tla::loader::Memory as Files;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{ActionId, EvalError, Evaluator, LoadError, Spec, State};
 
+use after_healing::AfterHealing;
 use frontier::{CheckedState, Frontier, InternalSteps};
 use invariant_checker::InvariantChecker;
 use mapping::{Converter, Mapped, Mapping};
 
+pub use after_healing::{AFTER_HEALING, HEALING_CHOICES};
 pub use diagnostics::Condition;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
@@ -73,6 +76,7 @@ pub struct Model {
     mapping: Mapping,
     converter: Converter,
     checker: InvariantChecker,
+    after_healing: Option<AfterHealing>,
     /// The states that match the events so far.
     frontier: Frontier,
     /// The states that also match the next event.
@@ -137,6 +141,8 @@ impl Model {
         let mapping = Mapping::new(&mut spec, ignored);
         let checker =
             InvariantChecker::new(&mut spec, options).map_err(|error| load_error(&spec, error))?;
+        let after_healing =
+            AfterHealing::new(&mut spec).map_err(|error| load_error(&spec, error))?;
         let internal = InternalSteps::new(&spec);
 
         let mut model = Model {
@@ -145,6 +151,7 @@ impl Model {
             mapping,
             converter: Converter::default(),
             checker,
+            after_healing,
             frontier: Frontier::default(),
             next: Frontier::default(),
             initial: Vec::new(),
@@ -183,8 +190,9 @@ impl Model {
 
         let mapped = self.mapping.iter().map(|(_, action)| action.id);
         let actions = mapped.chain(self.spec.next());
-        self.evaluator
-            .prepare(&self.spec, actions, self.checker.expressions());
+        let after_healing = self.after_healing.map(|predicate| predicate.expr);
+        let expressions = self.checker.expressions().chain(after_healing);
+        self.evaluator.prepare(&self.spec, actions, expressions);
         Ok(())
     }
 

@@ -1,7 +1,8 @@
 //! Failures that the model reports: events that the spec forbids, false invariants and errors of
 //! the spec.
 
-use super::{Class, Failure};
+use super::{Class, Failure, HEALING};
+use crate::model::{AFTER_HEALING, HEALING_CHOICES};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::source::{SourceMap, Span};
 use modelfuzz_tla::{EvalError, FailedCondition};
@@ -149,6 +150,27 @@ pub fn broken(name: &str, event: &str, state: &str) -> Failure {
     };
     let reason = format!("the invariant {name} is false after this step\n{state}");
     Failure::new(class, event.to_owned(), reason)
+}
+
+/// Reports that a conjunct of [`AFTER_HEALING`] has stayed false. `how_long` says how long the
+/// cluster has run, and `state` is the last model state, as text.
+pub(crate) fn unhealed(
+    condition: &FailedCondition,
+    how_long: &str,
+    state: &str,
+    sources: &SourceMap,
+) -> Failure {
+    let class = Class {
+        oracle: HEALING,
+        detail: one_line(&format!("{AFTER_HEALING} needs {}", condition.text)),
+    };
+    let reason = format!(
+        "after the schedule, all nodes ran without faults {how_long}, but this is still false\n\
+         {}{state}if the system needs more time, set {HEALING_CHOICES} in the spec to a higher \
+         number of choices",
+        describe(condition, sources)
+    );
+    Failure::new(class, "none: the end of the execution".to_owned(), reason)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ mod replication;
 pub use conformance::{
     INVARIANT, SPEC, ambiguous, broken, faulty, forbidden, is_ambiguous, unmapped, unmatched,
 };
-pub(crate) use conformance::{one_line, place};
+pub(crate) use conformance::{one_line, place, unhealed};
 pub use failure::{CHECK, CRASH, Class, Failure, HEALING, panicked, wrong};
 
 use modelfuzz_adapter::observation::Observation;

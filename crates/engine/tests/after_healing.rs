@@ -1,0 +1,246 @@
+//! Tests of the predicate `AfterHealing` of a spec.
+
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
+
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::schedule::{Choice, Kind};
+use modelfuzz_adapter::trace::{Event, Trace};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_engine::execution::{Execution, Observer};
+use modelfuzz_engine::oracle::Failure;
+
+const ACTIONS: &str = r"EXTENDS Naturals
+VARIABLES lag, guess
+Init == lag = 0 /\ guess \in 1..2
+Status(behind) == lag' = behind /\ UNCHANGED guess
+Next == Status(0)";
+
+/// A backup that falls behind with each write. It reports its lag only when time passes, and then
+/// catches up by one write, unless it has crashed before.
+#[derive(Clone, Default)]
+struct Backup {
+    definitions: &'static str,
+    is_server: bool,
+    lag: u32,
+    is_down: bool,
+    is_stuck: bool,
+    /// Whether the node has had an error of its disk, and will end in the next tick.
+    is_doomed: bool,
+}
+
+impl System for Backup {
+    fn nodes(&self) -> u8 {
+        1
+    }
+
+    fn reset(&mut self, _: &mut Trace) {}
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        match choice {
+            Choice::Restart { .. } if self.is_down => self.is_down = false,
+            _ if self.is_down => return Applied::Skipped,
+            Choice::Write { count, .. } => self.lag += u32::from(count),
+            Choice::Crash { .. } => (self.is_down, self.is_stuck) = (true, true),
+            Choice::Disk { .. } => self.is_doomed = true,
+            Choice::Tick { .. } | Choice::Timeout { .. } => {
+                self.is_down = std::mem::take(&mut self.is_doomed);
+                trace.push(Event::new("Status").with("behind", self.lag));
+                self.lag = self.lag.saturating_sub(u32::from(!self.is_stuck));
+            }
+            _ => return Applied::Skipped,
+        }
+        Applied::Done(choice)
+    }
+}
+
+impl Target for Backup {
+    fn name(&self) -> &'static str {
+        "backup"
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        let module = format!("---- MODULE M ----\n{ACTIONS}\n{}\n====", self.definitions);
+        let config = ("M.cfg", "INIT Init NEXT Next");
+        Ok(SpecFiles::new([("M.tla", &*module)], "M.tla", config))
+    }
+
+    fn ticks_deliver_messages(&self) -> bool {
+        self.is_server
+    }
+
+    fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(self.clone()))
+    }
+}
+
+/// The kinds of the choices that had an effect.
+#[derive(Default)]
+struct Kinds(Vec<Kind>);
+
+impl Observer for Kinds {
+    fn choice(&mut self, _: usize, choice: Choice, applied: &Applied) {
+        if *applied != Applied::Skipped {
+            self.0.push(choice.kind());
+        }
+    }
+}
+
+fn server(definitions: &'static str) -> Backup {
+    Backup {
+        definitions,
+        is_server: true,
+        ..Backup::default()
+    }
+}
+
+fn run_with(target: &Backup, options: &Options, schedule: &str) -> (Option<Failure>, Vec<Kind>) {
+    let schedule = schedule.replace("; ", "\n").parse().unwrap();
+    let mut kinds = Kinds::default();
+    let mut execution = Execution::new(target, options).unwrap();
+    (execution.run(&schedule, &mut kinds).err(), kinds.0)
+}
+
+fn run(target: &Backup, schedule: &str) -> (Option<Failure>, Vec<Kind>) {
+    run_with(target, &Options::default(), schedule)
+}
+
+fn cause(target: &Backup, schedule: &str) -> Option<String> {
+    let (failure, _) = run(target, schedule);
+    failure.map(|failure| failure.class.to_string())
+}
+
+const CAUGHT_UP: &str = "CaughtUp == lag = 0\nAfterHealing == guess > 0 /\\ CaughtUp";
+const STUCK: &str = "write n1 2; crash n1 keep";
+
+#[test]
+fn servers_get_only_ticks_until_the_predicate_holds() {
+    let (failure, kinds) = run(&server(CAUGHT_UP), "write n1 2");
+    assert_eq!(failure, None);
+    assert_eq!(kinds, [Kind::Write, Kind::Tick, Kind::Tick, Kind::Tick]);
+}
+
+#[test]
+fn the_failure_has_the_false_conjunct_and_the_state() {
+    // The predicate holds at the end of the schedule, but only because the state is stale.
+    let (failure, kinds) = run(&server(CAUGHT_UP), STUCK);
+
+    let expected = "\
+failure: healing: AfterHealing needs lag = 0
+  at choice 2 of the schedule
+  after the schedule, all nodes ran without faults for 60 choices of 8 ticks, but this is still false
+      lag = 0
+    at M.tla:7:13
+      lag = 2
+  in the closest of 2 possible model states
+      lag = 2
+      guess = 2
+  if the system needs more time, set HealingChoices in the spec to a higher number of choices
+";
+    assert_eq!(failure.unwrap().to_string(), expected);
+    assert_eq!(kinds.len(), 3 + 60);
+}
+
+#[test]
+fn other_systems_also_get_timeouts() {
+    let target = Backup {
+        is_server: false,
+        ..server(CAUGHT_UP)
+    };
+
+    let (failure, kinds) = run(&target, "write n1 4; tick n1");
+    assert!(failure.is_none() && kinds.contains(&Kind::Timeout));
+
+    let (failure, _) = run(&target, "write n1 2; tick n1; crash n1 keep");
+    assert!(failure.unwrap().reason.contains("for 2000 choices"));
+}
+
+#[test]
+fn a_server_that_ends_during_the_wait_restarts() {
+    assert_eq!(cause(&server(CAUGHT_UP), "write n1; disk n1 fails"), None);
+}
+
+#[test]
+fn the_spec_sets_the_limit() {
+    let target = server("AfterHealing == lag = 0\nHealingChoices == 3");
+    assert_eq!(cause(&target, "write n1 2"), None);
+    assert!(cause(&target, "write n1 3").is_some());
+}
+
+#[test]
+fn one_matching_state_is_enough() {
+    assert_eq!(cause(&server("AfterHealing == guess = 1"), ""), None);
+    assert_eq!(cause(&server("AfterHealing == guess = 2"), ""), None);
+    assert!(cause(&server("AfterHealing == guess = 3"), "").is_some());
+}
+
+#[test]
+fn internal_steps_may_follow_the_last_event() {
+    // The step before the only event leads to 3, and the step after it leads to 4.
+    let definitions = "InternalStep == guess' = guess + 1 /\\ UNCHANGED lag
+InternalSteps == 1
+HealingChoices == 1
+AfterHealing == guess = 4";
+    assert_eq!(cause(&server(definitions), ""), None);
+
+    // Two events allow three steps. The first check must not add a fourth.
+    let definitions = "InternalStep == guess' = guess + 1 /\\ UNCHANGED lag
+InternalSteps == 1
+HealingChoices == 2
+AfterHealing == guess = 6";
+    assert!(cause(&server(definitions), "").is_some());
+}
+
+#[test]
+fn each_form_of_a_false_predicate_has_a_cause() {
+    for (definitions, conjunct) in [
+        ("AfterHealing == FALSE", "FALSE"),
+        ("AfterHealing == \\A i \\in 1..2 : lag < i", "lag < i"),
+        ("AfterHealing == \\E i \\in {} : lag = i", "{}"),
+        ("AfterHealing == lag = 0 \\/ lag = 1", "lag = 0"),
+        (
+            "AfterHealing == IF lag > 0 THEN lag = 9 ELSE TRUE",
+            "lag = 9",
+        ),
+    ] {
+        let cause = cause(&server(definitions), STUCK).unwrap();
+        assert!(
+            cause.starts_with("healing: AfterHealing needs") && cause.contains(conjunct),
+            "{cause}"
+        );
+    }
+}
+
+#[test]
+fn the_cluster_does_not_heal_without_the_model_or_without_conformance() {
+    let no_model = Options {
+        model: false,
+        ..Options::default()
+    };
+    let no_conformance = Options {
+        oracles: "none".parse().unwrap(),
+        ..Options::default()
+    };
+
+    for options in [no_model, no_conformance] {
+        let (failure, kinds) = run_with(&server(CAUGHT_UP), &options, STUCK);
+        assert_eq!((failure, kinds.len()), (None, 2));
+    }
+}
+
+#[test]
+fn mistakes_in_the_predicate_are_errors_of_the_spec() {
+    for (definitions, name) in [
+        ("AfterHealing(i) == lag = i", "AfterHealing"),
+        ("AfterHealing == lag' = 0", "AfterHealing"),
+        ("AfterHealing == <>(lag = 0)", "AfterHealing"),
+        ("AfterHealing == TRUE\nHealingChoices == 0", "above 0"),
+        ("AfterHealing == TRUE\nHealingChoices == lag", "above 0"),
+    ] {
+        let error = Execution::new(&server(definitions), &Options::default()).err();
+        let error = error.unwrap().to_string();
+        assert!(error.contains(name), "{error}");
+    }
+
+    let cause = cause(&server("AfterHealing == lag"), "").unwrap();
+    assert!(cause.starts_with("spec: "), "{cause}");
+}
