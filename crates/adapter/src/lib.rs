@@ -94,6 +94,7 @@
 //! The fuzzer checks that each event is a step of the action with the same name: here,
 //! `Write(n2, 1)`.
 
+mod api;
 pub mod cluster;
 mod error;
 mod injected_bug;
@@ -108,6 +109,7 @@ mod spec_files;
 mod target;
 pub mod trace;
 
+pub use api::{Api, ApiSpec, Consistency};
 pub use error::{CheckError, TargetError};
 pub use owner::{Owner, OwnerScope};
 pub use scoped_target::ScopedTarget;

@@ -1,7 +1,7 @@
 //! Observations: events in terms of logs, leaders and clients, for the oracles that need no spec.
 
 use crate::node::NodeId;
-use crate::trace::{Event, Fields, OBSERVATION, Value};
+use crate::trace::{Event, Fields, OBSERVATION, Text, Value};
 
 /// Translates an event into observations and appends them to the list. Most events give none.
 ///
@@ -150,21 +150,48 @@ pub enum Observation {
         /// The result.
         seen: ReadResult,
     },
-    /// A client called an operation of a key-value store.
+    /// A client called an operation.
     Called {
-        /// The number of the call.
+        /// A number that no other call of the execution has.
         call: u64,
-        /// The number of the key.
-        key: u64,
-        /// The operation.
-        operation: StoreOperation,
+        /// The name of the operation.
+        operation: Text,
+        /// The node that got the call.
+        node: Option<NodeId>,
+        /// The client. By default, each node has one client.
+        client: Option<Value>,
+        /// The names and values of the arguments.
+        arguments: Vec<(Text, Value)>,
     },
-    /// A client received the result of a call.
+    /// A call succeeded.
     Returned {
         /// The number of the call.
         call: u64,
-        /// The result. A key without a value has the value 0.
-        result: u64,
+        /// The result, or `Nil` if the operation has no result.
+        result: Value,
+        /// The client, if it was not known at the time of the call.
+        client: Option<Value>,
+    },
+    /// A call failed and had no effect.
+    Failed {
+        /// The number of the call.
+        call: u64,
+        /// The error that the client got.
+        error: String,
+    },
+    /// A call has an unknown outcome. It may take effect at any later time, or never.
+    Unknown {
+        /// The number of the call.
+        call: u64,
+        /// The error that the client got.
+        error: String,
+    },
+    /// A client received the next item of a stream.
+    Streamed {
+        /// The number of the call that opened the stream.
+        call: u64,
+        /// The item.
+        item: Value,
     },
 }
 
@@ -178,11 +205,12 @@ impl ReadResult {
     }
 }
 
-/// Translates the events that libraries behind the C interface report as observations.
+/// Translates the events that a system reports as observations.
 ///
 /// The name of such an event is [`OBSERVATION`] followed by the name of a variant of
 /// [`Observation`], for example `observe Applied`. Its fields have the names of the variant's
-/// fields. A missing field counts as zero or empty.
+/// fields. A missing field counts as zero or empty. All other fields of `observe Called` are the
+/// arguments of the call.
 pub fn declared(event: &Event, observations: &mut Vec<Observation>) {
     if let Some(name) = event.name.strip_prefix(OBSERVATION) {
         observations.extend(parse_observation(name, &Fields(&event.fields)));
@@ -194,14 +222,12 @@ pub(crate) fn exists(name: &str) -> bool {
     parse_observation(name, &Fields(&[])).is_some()
 }
 
-/// Fails if the event is a call without a known operation. The call would count as `get`, so the
-/// oracle could blame a correct system.
+/// Fails if the event is a call without the name of an operation.
 pub(crate) fn check_operation(event: &Event) -> Result<(), String> {
     let is_call = event.name.strip_prefix(OBSERVATION) == Some("Called");
-    if is_call && parse_operation(&Fields(&event.fields)).is_none() {
+    if is_call && !matches!(event.field("operation"), Some(Value::Str(_))) {
         return Err(format!(
-            "unknown operation in {event}: expected the string \"get\", \"set\", \"add\" or \
-             \"compare_and_set\""
+            "no operation in {event}: expected a field `operation` with a string such as \"get\""
         ));
     }
     Ok(())
@@ -253,34 +279,56 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
             read: fields.number("read"),
             seen: parse_read_result(fields),
         },
-        "Called" => Observation::Called {
-            call: fields.number("call"),
-            key: fields.number("key"),
-            // `check_operation` has refused the unknown operations of libraries.
-            operation: parse_operation(fields).unwrap_or(StoreOperation::Get),
-        },
-        "Returned" => Observation::Returned {
-            call: fields.number("call"),
-            result: fields.number("result"),
-        },
-        _ => return None,
+        _ => return parse_call(name, fields),
     })
 }
 
-/// Reads the operation of a call. Returns `None` if the name is missing or unknown.
-fn parse_operation(fields: &Fields<'_>) -> Option<StoreOperation> {
-    let Some(Value::Str(name)) = fields.get("operation") else {
-        return None;
+/// Creates a variant that describes a call, or returns `None` if there is no such variant.
+fn parse_call(name: &str, fields: &Fields<'_>) -> Option<Observation> {
+    let call = fields.number("call");
+    let client = fields.get("client").cloned();
+    let value = |name| fields.get(name).cloned().unwrap_or(Value::constant("Nil"));
+    let text = |name| match fields.get(name) {
+        Some(Value::Str(text)) => text.clone(),
+        Some(other) => other.to_string().into(),
+        None => Text::Borrowed(""),
     };
 
-    let value = fields.number("value");
-    Some(match name.as_ref() {
-        "get" => StoreOperation::Get,
-        "set" => StoreOperation::Set(value),
-        "add" => StoreOperation::Add(value),
-        "compare_and_set" => StoreOperation::CompareAndSet {
-            expected: fields.number("expected"),
-            new: value,
+    Some(match name {
+        "Called" => {
+            let mut arguments = fields.0.to_vec();
+            arguments.retain(|(name, _)| !matches!(&**name, "call" | "operation" | "client"));
+
+            // A field `node` with another type is an ordinary argument.
+            let node = fields.get("node").and_then(Value::to_node);
+            if node.is_some() {
+                arguments.retain(|(name, _)| name != "node");
+            }
+
+            Observation::Called {
+                call,
+                operation: text("operation"),
+                node,
+                client,
+                arguments,
+            }
+        }
+        "Returned" => Observation::Returned {
+            call,
+            result: value("result"),
+            client,
+        },
+        "Failed" => Observation::Failed {
+            call,
+            error: text("error").into_owned(),
+        },
+        "Unknown" => Observation::Unknown {
+            call,
+            error: text("error").into_owned(),
+        },
+        "Streamed" => Observation::Streamed {
+            call,
+            item: value("item"),
         },
         _ => return None,
     })

@@ -8,7 +8,7 @@ use crate::node::NodeId;
 use crate::observation::Observe;
 use crate::schedule::{Choice, Kind, Schedule};
 use crate::trace::Trace;
-use crate::{CheckError, Options, Owner, SpecFiles, Target, TargetError};
+use crate::{Api, CheckError, Options, Owner, SpecFiles, Target, TargetError};
 
 /// A target that sets the [`Owner`] of the thread for each call. Adapters do not need this type.
 #[derive(Clone, Copy)]
@@ -48,6 +48,10 @@ impl Target for ScopedTarget<'_> {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         self.owner().run(|| self.target.spec(options))
+    }
+
+    fn api(&self, options: &Options) -> Result<Option<Api>, TargetError> {
+        self.owner().run(|| self.target.api(options))
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {

@@ -66,7 +66,25 @@ impl SpecFiles {
             )));
         }
 
-        let mut files = vec![read_file(root)?, read_file(config.unwrap_or(&default))?];
+        let module = read_file(root)?;
+        let config = read_file(config.unwrap_or(&default))?;
+        SpecFiles::with_neighbours(root, vec![module, config])
+    }
+
+    /// Reads the root module and the other modules in its folder. `config` is the text of the
+    /// configuration.
+    pub(crate) fn read_modules(root: &Path, config: &str) -> Result<SpecFiles, TargetError> {
+        let module = read_file(root)?;
+        let config_name = Path::new(&module.0).with_extension("cfg");
+        let config = (config_name.display().to_string(), config.to_owned());
+        SpecFiles::with_neighbours(root, vec![module, config])
+    }
+
+    /// Adds the other modules in the folder of `root` to the root module and the configuration.
+    fn with_neighbours(
+        root: &Path,
+        mut files: Vec<(String, String)>,
+    ) -> Result<SpecFiles, TargetError> {
         let root_name = files[0].0.clone();
         let config_name = files[1].0.clone();
 

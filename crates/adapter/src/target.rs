@@ -6,7 +6,7 @@ use crate::cluster::System;
 use crate::observation::Observe;
 use crate::oracle::Selection;
 use crate::schedule::{Kind, Schedule};
-use crate::{Owner, SpecFiles, TargetError};
+use crate::{Api, Owner, SpecFiles, TargetError};
 
 /// The default of [`Options::choices`].
 const DEFAULT_CHOICES: usize = 240;
@@ -129,6 +129,16 @@ pub trait Target {
     ///
     /// Fails if there is no spec for these options, for example for this number of nodes.
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError>;
+
+    /// Returns the spec of the operations that clients call. Executions then check the results of
+    /// all calls, which the system reports with events such as `observe Called`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the spec cannot be read.
+    fn api(&self, _: &Options) -> Result<Option<Api>, TargetError> {
+        Ok(None)
+    }
 
     /// Lists the names of events that have no action in the spec. The model ignores them.
     ///

@@ -48,6 +48,7 @@
 
 pub mod execution;
 pub mod features;
+pub mod history;
 pub mod minimize;
 pub mod model;
 pub mod observer;

@@ -2,7 +2,7 @@
 
 use super::healing::Repair;
 use crate::oracle::{Class, Failure};
-use modelfuzz_adapter::observation::{Observation, StoreOperation};
+use modelfuzz_adapter::observation::Observation;
 use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, NodeRef};
 
@@ -39,7 +39,7 @@ impl Progress {
             Observation::WriteDone { value } => self.succeeded |= self.requested.contains(value),
             Observation::Called {
                 call, operation, ..
-            } if self.repaired && *operation != StoreOperation::Get => {
+            } if self.repaired && operation != "get" => {
                 self.requested.push(*call);
             }
             Observation::Returned { call, .. } => self.succeeded |= self.requested.contains(call),

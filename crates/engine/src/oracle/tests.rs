@@ -1,7 +1,7 @@
 //! Tests of the oracles without a spec, with short histories of three nodes.
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, ReadResult, StoreOperation};
+use modelfuzz_adapter::observation::{Entry, ReadResult};
 
 use super::*;
 
@@ -210,10 +210,16 @@ fn a_wrong_result_is_found_after_more_than_64_operations() {
         let result = call.min(65);
         history.push(Observation::Called {
             call,
-            key: 1,
-            operation: StoreOperation::Add(1),
+            operation: "add".into(),
+            node: None,
+            client: None,
+            arguments: vec![("key".into(), 1.into()), ("value".into(), 1.into())],
         });
-        history.push(Observation::Returned { call, result });
+        history.push(Observation::Returned {
+            call,
+            result: result.into(),
+            client: None,
+        });
     }
 
     assert_fails("linearizability", &history, "add 1 = 65, from 131 to 132");

@@ -457,15 +457,12 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelled_operation_is_an_error() {
-        let names = parse_schema("observe Called operation\nname get\nname sett").unwrap();
-        let call = |name: u64| Reader::new(&[0, name << 8 | 4], &names).event();
+    fn an_operation_must_be_a_string() {
+        let names = parse_schema("observe Called operation\nname get").unwrap();
+        let call = |word: u64| Reader::new(&[0, word], &names).event();
 
-        assert!(call(1).is_ok());
-        let message = call(2).unwrap_err();
-        assert!(
-            message.starts_with("unknown operation") && message.contains("sett"),
-            "{message}"
-        );
+        assert!(call(1 << 8 | 4).is_ok());
+        let message = call(1 << 8).unwrap_err();
+        assert!(message.starts_with("no operation in"), "{message}");
     }
 }

@@ -10,7 +10,7 @@ mod search;
 
 use super::{Oracle, Violation};
 use key_value::KeyValueStore;
-use modelfuzz_adapter::observation::{Observation, ReadResult};
+use modelfuzz_adapter::observation::{Observation, ReadResult, StoreOperation};
 use search::{MAX_CONFIGURATIONS, Operation, Sequential, Verdict, search};
 
 /// A request of a client.
@@ -56,11 +56,27 @@ impl Oracle for Linearizability {
             }
             Observation::Called {
                 call,
-                key,
                 operation,
-            } => self.store.call(self.now, *call, *key, *operation),
-            Observation::Returned { call, result } => {
-                return self.store.finish(self.now, *call, *result);
+                arguments,
+                ..
+            } => {
+                let fields = modelfuzz_adapter::trace::Fields(arguments);
+                let value = fields.number("value");
+                let operation = match &**operation {
+                    "get" => StoreOperation::Get,
+                    "set" => StoreOperation::Set(value),
+                    "add" => StoreOperation::Add(value),
+                    "compare_and_set" => StoreOperation::CompareAndSet {
+                        expected: fields.number("expected"),
+                        new: value,
+                    },
+                    _ => return Ok(()),
+                };
+                self.store
+                    .call(self.now, *call, fields.number("key"), operation);
+            }
+            Observation::Returned { call, result, .. } => {
+                return self.store.finish(self.now, *call, result.to_uint());
             }
             _ => {}
         }
