@@ -100,6 +100,7 @@ mod error;
 mod injected_bug;
 pub mod node;
 pub mod observation;
+pub mod operation;
 pub mod oracle;
 mod owner;
 pub mod schedule;

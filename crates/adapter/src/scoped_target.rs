@@ -6,6 +6,7 @@ use std::path::Path;
 use crate::cluster::{Applied, Movement, Pending, System};
 use crate::node::NodeId;
 use crate::observation::Observe;
+use crate::operation::Operations;
 use crate::schedule::{Choice, Kind, Schedule};
 use crate::trace::Trace;
 use crate::{Api, CheckError, Options, Owner, SpecFiles, Target, TargetError};
@@ -56,6 +57,10 @@ impl Target for ScopedTarget<'_> {
 
     fn ignored_events(&self) -> &'static [&'static str] {
         self.owner().run(|| self.target.ignored_events())
+    }
+
+    fn operations(&self, options: &Options) -> Result<Operations, TargetError> {
+        self.owner().run(|| self.target.operations(options))
     }
 
     fn unused_choices(&self, options: &Options) -> Vec<Kind> {

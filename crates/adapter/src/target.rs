@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::cluster::System;
 use crate::observation::Observe;
+use crate::operation::Operations;
 use crate::oracle::Selection;
 use crate::schedule::{Kind, Schedule};
 use crate::{Api, Owner, SpecFiles, TargetError};
@@ -163,6 +164,20 @@ pub trait Target {
         Vec::new()
     }
 
+    /// Returns the operations that clients can call with [`Choice::Call`].
+    ///
+    /// Schedulers draw calls in the place of writes and reads. If the target has writes or reads,
+    /// too, half of them become calls.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the declaration of an operation is invalid.
+    ///
+    /// [`Choice::Call`]: crate::schedule::Choice::Call
+    fn operations(&self, _: &Options) -> Result<Operations, TargetError> {
+        Ok(Operations::default())
+    }
+
     /// Returns the function that translates events for the oracles that need no spec.
     ///
     /// Without this function, only the spec checks the target.
@@ -216,6 +231,11 @@ pub fn unused(target: &dyn Target, options: &Options) -> Vec<Kind> {
         if !drawn.contains(&kind) {
             kinds.push(kind);
         }
+    }
+
+    // The start of an execution reports an error in the operations.
+    if !target.operations(options).is_ok_and(|all| !all.is_empty()) {
+        kinds.push(Kind::Call);
     }
     kinds
 }

@@ -45,7 +45,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
     for (index, path) in present.iter().chain(&sources).enumerate() {
         progress.count(index as u64, || format!("{index} of {total} schedules"));
 
-        let schedule = read_schedule(target, path, settings.options.choices, console)?;
+        let schedule = read_schedule(target, path, &settings.options, console)?;
         let failure =
             runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}))?;
         if let Some(failure) = failure {

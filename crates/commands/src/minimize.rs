@@ -101,7 +101,7 @@ pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Conso
     let paths = files::files_in(&args.folder)?;
     let mut schedules = Vec::new();
     for path in &paths {
-        let schedule = files::read_schedule(target, path, settings.options.choices, console)?;
+        let schedule = files::read_schedule(target, path, &settings.options, console)?;
         schedules.push(schedule);
     }
 
@@ -246,7 +246,11 @@ impl Minimizer<'_> {
             choices.len()
         )?;
         for choice in choices {
-            writeln!(console.out, "    {choice}")?;
+            writeln!(
+                console.out,
+                "    {}",
+                self.runner.operations().show(*choice)
+            )?;
         }
 
         if let Some(folder) = out {

@@ -11,7 +11,8 @@ use modelfuzz_cli::{
 };
 use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_engine::scheduler::{
-    Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm, SystemScheduler, corpus,
+    Calls, Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm, SystemScheduler,
+    corpus,
 };
 use modelfuzz_engine::search::Statistics;
 use modelfuzz_engine::state_counter::StateCounter;
@@ -96,10 +97,11 @@ fn create_scheduler(
     name: &str,
 ) -> Result<Box<dyn Scheduler>, CommandError> {
     let optional = target.optional_choices(options);
+    let unused = unused(target, options);
+    let calls = Calls::new(files::operations(target, options)?, &unused);
     if name == DEFAULT_SCHEDULER {
-        return Ok(Box::new(
-            Random::with_macros(MACRO_PERCENT).with_optional(optional),
-        ));
+        let random = Random::with_macros(MACRO_PERCENT).with_optional(optional);
+        return Ok(calls.add_to_scheduler(Box::new(random)));
     }
 
     // A chooser looks at a running system, so it gets a system of its own.
@@ -107,9 +109,9 @@ fn create_scheduler(
         .system(options)
         .map_err(|error| CommandError::usage(error.to_string()))?;
     let chooser: Box<dyn Chooser> = match name {
-        "outages" => Box::new(Outages::new(&unused(target, options))),
-        "rounds" => Box::new(Rounds::new(system.nodes(), &unused(target, options))),
-        "swarm" => Box::new(Swarm::new(system.nodes(), &unused(target, options))),
+        "outages" => Box::new(Outages::new(&unused)),
+        "rounds" => Box::new(Rounds::new(system.nodes(), &unused)),
+        "swarm" => Box::new(Swarm::new(system.nodes(), &unused)),
         "novelty" => Box::new(NoveltyScheduler::new(optional)),
         _ => {
             return Err(CommandError::usage(format!(
@@ -118,6 +120,7 @@ fn create_scheduler(
             )));
         }
     };
+    let chooser = calls.add_to_chooser(chooser);
     Ok(Box::new(Watched(SystemScheduler::new(system, chooser))))
 }
 

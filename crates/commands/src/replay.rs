@@ -42,7 +42,10 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     let out = files::check_out(args.out.as_deref())?;
     let (text, exit) = match args.format {
         ReplayFormat::Schedule if input.schedule.0.is_empty() => (String::new(), Exit::Success),
-        ReplayFormat::Schedule => (format!("{}\n", input.schedule), Exit::Success),
+        ReplayFormat::Schedule => (
+            input.operations.show_schedule(&input.schedule) + "\n",
+            Exit::Success,
+        ),
         ReplayFormat::Script => (script(target, &input)?, Exit::Success),
         ReplayFormat::Events => print_events(target, &input, console)?,
         ReplayFormat::Text if args.output => {
@@ -119,7 +122,7 @@ fn print_steps(
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
     let mut runner = input.runner(target, console)?;
-    let mut recording = Recording::new(input.schedule.0.len());
+    let mut recording = Recording::new(input.schedule.0.len(), &input.operations);
     let mut first = ExecutionLog::default();
     let mut second = ExecutionLog::default();
     let failure = runner.run(&input.schedule, &mut (&mut recording, &mut first))?;
@@ -187,7 +190,7 @@ fn explain(
     input: &Input,
     runner: &mut Runner<'_>,
 ) -> Result<Explanation, CommandError> {
-    let mut recording = Recording::new(input.schedule.0.len());
+    let mut recording = Recording::new(input.schedule.0.len(), &input.operations);
     let failure = runner.run(&input.schedule, &mut recording)?;
 
     Ok(Explanation::new(

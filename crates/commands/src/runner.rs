@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, Owner, Target};
@@ -201,6 +202,11 @@ impl<'a> Runner<'a> {
     /// Returns the number of nodes of the system. It may differ from [`Options::nodes`].
     pub fn nodes(&self) -> u8 {
         self.execution.nodes()
+    }
+
+    /// Returns the operations of the target.
+    pub fn operations(&self) -> &Operations {
+        self.execution.operations()
     }
 
     /// Returns the system.

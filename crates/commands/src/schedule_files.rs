@@ -1,14 +1,16 @@
 //! Reads and writes schedules and the other files of commands. Existing files are never
 //! overwritten.
 
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use modelfuzz_adapter::Target;
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::schedule::{Kind, Schedule};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli as files;
 use modelfuzz_cli::{CommandError, Console, ExecutionArgs, printable, quoted_or};
 use modelfuzz_engine::scheduler::corpus::file_name;
@@ -31,6 +33,8 @@ pub(crate) struct Input {
     pub settings: Settings,
     /// The schedule.
     pub schedule: Schedule,
+    /// The operations that the calls of the schedule name.
+    pub operations: Operations,
     /// The whole file, if it has the text format.
     pub recorded: Option<ReproFile>,
     /// The text file beside an input of libFuzzer.
@@ -54,15 +58,16 @@ impl Input {
         let mut settings = Settings::from_args(target, args)?;
 
         let bytes = read_bytes(path)?;
-        let recorded = parse_text(target, path, &bytes)?;
-        if let Some(recorded) = &recorded {
-            let merged = add_recorded_options(target, args, &recorded.options)
+        if let Some(head) = parse_head(target, path, &bytes)? {
+            let merged = add_recorded_options(target, args, &head.options)
                 .and_then(|args| Settings::from_args(target, &args));
             settings = merged.map_err(|error| {
                 CommandError::usage(format!("in the line '# options' of {path}: {error}"))
             })?;
         }
 
+        let operations = operations(target, &settings.options)?;
+        let recorded = parse_text(path, &bytes, &operations)?;
         let schedule = to_schedule(
             path,
             &bytes,
@@ -75,7 +80,8 @@ impl Input {
             settings,
             schedule,
             recorded,
-            beside: text_beside(path, &bytes),
+            beside: text_beside(path, &bytes, &operations),
+            operations,
         })
     }
 
@@ -119,7 +125,7 @@ impl Input {
     }
 }
 
-/// Reads the first `choices` choices of a file. Prints a note if a part of the file has no effect.
+/// Reads the choices of a file that an execution runs. Prints a note if a part of the file has no effect.
 ///
 /// # Errors
 ///
@@ -127,33 +133,45 @@ impl Input {
 pub(crate) fn read_schedule(
     target: &dyn Target,
     path: &str,
-    choices: usize,
+    options: &Options,
     console: &mut Console<'_>,
 ) -> Result<Schedule, CommandError> {
     let bytes = read_bytes(path)?;
-    let recorded = parse_text(target, path, &bytes)?;
-    to_schedule(path, &bytes, recorded.as_ref(), choices, console)
+    parse_head(target, path, &bytes)?;
+
+    let recorded = parse_text(path, &bytes, &operations(target, options)?)?;
+    to_schedule(path, &bytes, recorded.as_ref(), options.choices, console)
 }
 
-/// Parses a file that has the text format. Returns `None` for an input of libFuzzer.
-fn parse_text(
+/// Returns the operations of a target, or an error in their declaration.
+pub(crate) fn operations(
+    target: &dyn Target,
+    options: &Options,
+) -> Result<Operations, CommandError> {
+    target
+        .operations(options)
+        .map_err(|error| CommandError::usage(error.to_string()))
+}
+
+fn not_a_schedule(path: &str, error: impl Display) -> CommandError {
+    CommandError::usage(format!("{path} is not a schedule: {error}"))
+}
+
+/// Parses the comments of a file that has them. Fails if the file belongs to another target.
+fn parse_head(
     target: &dyn Target,
     path: &str,
     bytes: &[u8],
 ) -> Result<Option<ReproFile>, CommandError> {
-    let invalid = |error: &dyn std::error::Error| {
-        CommandError::usage(format!("{path} is not a schedule: {error}"))
-    };
-    let recorded = if ReproFile::is_text(bytes) {
-        let text = std::str::from_utf8(bytes).map_err(|error| invalid(&error))?;
-        Some(ReproFile::parse(text).map_err(|error| invalid(&error))?)
-    } else {
-        parse_choices(bytes).map_err(|error| invalid(&error))?
-    };
+    let mut head = None;
+    if ReproFile::is_text(bytes) {
+        let text = std::str::from_utf8(bytes).map_err(|error| not_a_schedule(path, error))?;
+        head = Some(ReproFile::parse_comments(text).map_err(|error| not_a_schedule(path, error))?);
+    }
 
-    let recorded_target = match &recorded {
-        Some(recorded) => recorded.target.clone(),
-        None => text_beside(path, bytes).and_then(|beside| beside.target),
+    let recorded_target = match &head {
+        Some(head) => head.target.clone(),
+        None => text_beside(path, bytes, &Operations::default()).and_then(|beside| beside.target),
     };
     if let Some(name) = recorded_target
         && name != target.name()
@@ -166,16 +184,30 @@ fn parse_text(
         )));
     }
 
-    Ok(recorded)
+    Ok(head)
 }
 
-/// Parses choices without any comments, as `replay --format=schedule` prints them. Returns `None`
-/// if no line starts with the name of a choice: then the bytes are an input of libFuzzer.
-fn parse_choices(bytes: &[u8]) -> Result<Option<ReproFile>, TextError> {
+/// Parses a file that has the text format. Returns `None` for an input of libFuzzer.
+fn parse_text(
+    path: &str,
+    bytes: &[u8],
+    operations: &Operations,
+) -> Result<Option<ReproFile>, CommandError> {
     let Ok(text) = std::str::from_utf8(bytes) else {
         return Ok(None);
     };
 
+    if ReproFile::is_text(bytes) {
+        let file = ReproFile::parse(text, operations);
+        file.map(Some).map_err(|error| not_a_schedule(path, error))
+    } else {
+        parse_choices(text, operations).map_err(|error| not_a_schedule(path, error))
+    }
+}
+
+/// Parses choices without any comments, as `replay --format=schedule` prints them. Returns `None`
+/// if no line starts with the name of a choice: then the bytes are an input of libFuzzer.
+fn parse_choices(text: &str, operations: &Operations) -> Result<Option<ReproFile>, TextError> {
     let mut first_words = text
         .lines()
         .filter_map(|line| line.split_whitespace().next());
@@ -183,12 +215,14 @@ fn parse_choices(bytes: &[u8]) -> Result<Option<ReproFile>, TextError> {
         return Ok(None);
     }
 
-    Ok(Some(ReproFile::default().with_schedule(text.parse()?)))
+    Ok(Some(
+        ReproFile::default().with_schedule(operations.parse(text)?),
+    ))
 }
 
 /// Returns the text file beside an input of libFuzzer, if both have the same schedule.
-fn text_beside(path: &str, bytes: &[u8]) -> Option<ReproFile> {
-    let recorded = read_repro_file(&text_path(Path::new(path)))?;
+fn text_beside(path: &str, bytes: &[u8], operations: &Operations) -> Option<ReproFile> {
+    let recorded = read_repro_file(&text_path(Path::new(path)), operations)?;
     let choices = Schedule::from_bytes(bytes, usize::MAX).0;
 
     // The text lacks the choices beyond the limit of `--choices`. But an empty schedule is a prefix
@@ -203,9 +237,9 @@ fn text_beside(path: &str, bytes: &[u8]) -> Option<ReproFile> {
 
 /// Reads a file that the user has not named. Returns `None` if the file is missing or has another
 /// format.
-fn read_repro_file(path: &Path) -> Option<ReproFile> {
+fn read_repro_file(path: &Path, operations: &Operations) -> Option<ReproFile> {
     let bytes = read_bytes(path.to_str()?).ok()?;
-    ReproFile::parse(std::str::from_utf8(&bytes).ok()?).ok()
+    ReproFile::parse(std::str::from_utf8(&bytes).ok()?, operations).ok()
 }
 
 /// Returns the first `choices` choices of a file, and prints notes about the unused parts.
@@ -352,7 +386,9 @@ pub(crate) fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, 
 /// Returns an error if the file cannot be written or has other contents.
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let path = text_path(path);
-    if read_repro_file(&path).is_some_and(|existing| existing.schedule == file.schedule) {
+    if read_repro_file(&path, &file.operations)
+        .is_some_and(|existing| existing.schedule == file.schedule)
+    {
         return Ok(path);
     }
 

@@ -4,7 +4,7 @@
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Kind, Loss, NodeRef, Rng, Schedule};
+use modelfuzz_adapter::schedule::{Choice, Kind, Loss, NodeRef, Rng, Schedule, codec};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_adapter::{CheckError, Options, SpecFiles, Target, TargetError, unused};
 use modelfuzz_engine::execution::Execution;
@@ -268,7 +268,7 @@ fn each_scheduler_draws_exactly_the_optional_kinds_of_the_target() {
             assert!(
                 choices
                     .iter()
-                    .all(|choice| Choice::decode(choice.encode()) == *choice)
+                    .all(|choice| codec::decode(&codec::encode(&[*choice]), 1) == [*choice])
             );
         }
     }

@@ -297,6 +297,11 @@ pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
     driver.search.plan(&input.0, limit, seed)
 }
 
+/// Returns the number of bytes that each choice of a planned input needs.
+pub(crate) fn choice_width() -> usize {
+    driver().borrow().runner.operations().choice_width()
+}
+
 fn driver() -> &'static RefCell<Driver> {
     DRIVER
         .get()
@@ -361,7 +366,8 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
 
     let mut driver = driver().borrow_mut();
     if let Some(path) = &driver.debug_path {
-        write_as_text(path, &Schedule::from_bytes(input.bytes(), driver.choices));
+        let schedule = Schedule::from_bytes(input.bytes(), driver.choices);
+        write_as_text(path, &driver.runner.operations().show_schedule(&schedule));
         return ACCEPT;
     }
 
@@ -375,7 +381,7 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
     result
 }
 
-fn write_as_text(path: &Path, schedule: &Schedule) {
+fn write_as_text(path: &Path, schedule: &str) {
     if let Err(error) = std::fs::write(path, format!("{schedule}\n")) {
         print_message(format_args!(
             "modelfuzz: could not write {}: {error}\n",

@@ -125,7 +125,7 @@ impl CommandLine {
             folders: Folders::from_arguments(&flags, &artifacts),
             has_children: child_mode(&flags).is_some(),
             missing: missing_path(&flags, &artifacts),
-            arguments: to_c(&[program, default_flags(&settings, &flags), flags].concat())?,
+            arguments: to_c(&[program, default_flags(target, &settings, &flags), flags].concat())?,
             settings,
             log: args.log,
             jobs: args.jobs,
@@ -313,7 +313,7 @@ fn create_folder(folder: PathBuf) -> Result<PathBuf, CommandError> {
 ///   execution that stored spec states. Leaks are still reported at the end.
 /// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and
 ///   accepts no other.
-fn default_flags(settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
+fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
     let mut flags = vec![
         "-len_control=0".into(),
         "-entropic=0".into(),
@@ -322,7 +322,12 @@ fn default_flags(settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
     ];
 
     if !is_flag_on(rest, "minimize_crash") && !is_flag_on(rest, "minimize_crash_internal_step") {
-        let max_len = settings.options.choices.saturating_mul(CHOICE_BYTES);
+        // The start of the system reports an error in the operations.
+        let operations = target.operations(&settings.options).unwrap_or_default();
+        let max_len = settings
+            .options
+            .choices
+            .saturating_mul(operations.choice_width());
         flags.push(format!("-max_len={max_len}").into());
     }
     flags

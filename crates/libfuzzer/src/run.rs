@@ -6,7 +6,6 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::{Owner, ScopedTarget, Target};
 use modelfuzz_cli::{
     CommandError, Console, is_test_panic_requested, not_there, print_message, test_panic,
@@ -225,7 +224,8 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     driver::install(driver, line.folders.clone());
 
     if line.folders.is_some() {
-        let capacity = settings.options.choices.saturating_mul(CHOICE_BYTES);
+        let width = file.operations.choice_width();
+        let capacity = settings.options.choices.saturating_mul(width);
         input_recorder::install(line.artifacts.clone(), capacity, file.text());
     }
 

@@ -316,7 +316,9 @@ pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
         | Choice::Tear { node, .. }
         | Choice::Slow { node, .. }
         | Choice::Jump { node, .. }
-        | Choice::Upgrade { node } => Some(NodeId(node.0)),
+        | Choice::Upgrade { node }
+        | Choice::Client { node, .. }
+        | Choice::Call { node, .. } => Some(NodeId(node.0)),
         Choice::Deliver { .. }
         | Choice::Reorder { .. }
         | Choice::Drop { .. }

@@ -45,7 +45,7 @@ pub fn mermaid(explanation: &Explanation) -> String {
 fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
     let title = format!("{}. {}", step.number, step.title());
     match step.choice {
-        Some(choice @ (Choice::Write { .. } | Choice::Read { .. })) => {
+        Some(choice @ (Choice::Write { .. } | Choice::Read { .. } | Choice::Call { .. })) => {
             arrow(out, "client", choice, &title)
         }
         Some(
@@ -57,7 +57,8 @@ fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
             | Choice::Tear { .. }
             | Choice::Slow { .. }
             | Choice::Jump { .. }
-            | Choice::Upgrade { .. }),
+            | Choice::Upgrade { .. }
+            | Choice::Client { .. }),
         ) => arrow(out, "fuzzer", choice, &title),
         Some(
             Choice::Partition { .. }

@@ -62,11 +62,11 @@ pub fn ndjson(explanation: &Explanation) -> String {
 
 fn add_step(explanation: &Explanation, position: usize, step: &Step, lines: &mut Vec<Json>) {
     let number = step.number;
-    if let Some(choice) = step.choice {
+    if step.choice.is_some() {
         lines.push(json!({
             "kind": "choice",
             "step": number,
-            "choice": choice.to_string(),
+            "choice": step.text,
             "done": step.done,
             "cone": explanation.matters(position),
         }));

@@ -2,6 +2,7 @@
 
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::{Choice, LinkRef};
 use modelfuzz_adapter::trace::{Event, Fields, Value};
 use modelfuzz_cli::printable;
@@ -17,6 +18,8 @@ pub struct Step {
     /// The choice as the system applied it, or as the schedule has it if it had no effect. The
     /// start has no choice.
     pub choice: Option<Choice>,
+    /// The text of the choice, or `start`.
+    pub text: String,
     /// Whether the choice had an effect.
     pub done: bool,
     /// The movements of messages, in order.
@@ -52,6 +55,7 @@ pub struct SpecStep {
 #[derive(Debug)]
 pub struct Recording {
     choices: usize,
+    operations: Operations,
     pub(super) initial: Vec<State>,
     pub(super) steps: Vec<Step>,
     /// The step of a choice that the system has begun, but not completed.
@@ -61,16 +65,25 @@ pub struct Recording {
 }
 
 impl Recording {
-    /// Creates a recording for a schedule of `choices` choices.
+    /// Creates a recording for a schedule of `choices` choices, whose calls name `operations`.
     ///
     /// The execution may add choices of its own. They are recorded only if they have an effect.
-    pub fn new(choices: usize) -> Recording {
+    pub fn new(choices: usize, operations: &Operations) -> Recording {
         Recording {
             choices,
+            operations: operations.clone(),
             initial: Vec::new(),
             steps: vec![Step::new(0, None, true)],
             interrupted: None,
             rejected: None,
+        }
+    }
+
+    /// Creates the step of the choice at `index`.
+    fn step(&self, index: usize, choice: Choice, done: bool) -> Step {
+        Step {
+            text: self.operations.show(choice),
+            ..Step::new(index + 1, Some(choice), done)
         }
     }
 
@@ -86,6 +99,7 @@ impl Step {
         Step {
             number,
             choice,
+            text: choice.map_or("start".to_owned(), |choice| choice.to_string()),
             done,
             movements: Vec::new(),
             events: Vec::new(),
@@ -113,25 +127,25 @@ impl Step {
 
     /// Returns the choice as text, or `start`.
     pub fn title(&self) -> String {
-        match self.choice {
-            Some(choice) if self.done => choice.to_string(),
-            Some(choice) => format!("{choice} (no effect)"),
-            None => "start".to_owned(),
+        if self.done {
+            self.text.clone()
+        } else {
+            format!("{} (no effect)", self.text)
         }
     }
 }
 
 impl Observer for Recording {
     fn before_choice(&mut self, index: usize, choice: Choice) {
-        self.interrupted = Some(Step::new(index + 1, Some(choice), true));
+        self.interrupted = Some(self.step(index, choice, true));
     }
 
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
         self.interrupted = None;
         match applied {
-            Applied::Done(done) => self.steps.push(Step::new(index + 1, Some(*done), true)),
+            Applied::Done(done) => self.steps.push(self.step(index, *done, true)),
             Applied::Skipped if index < self.choices => {
-                self.steps.push(Step::new(index + 1, Some(choice), false))
+                self.steps.push(self.step(index, choice, false))
             }
             // The execution added this choice to heal the cluster. It is not part of the schedule.
             Applied::Skipped => {}

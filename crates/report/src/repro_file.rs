@@ -25,6 +25,7 @@
 
 use std::fmt;
 
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::{Options, SpecFiles, Target};
@@ -54,6 +55,8 @@ pub struct ReproFile {
     pub failure: Option<String>,
     /// The schedule.
     pub schedule: Schedule,
+    /// The operations that the calls of the schedule name.
+    pub operations: Operations,
     /// The number of nodes, as text.
     pub nodes: Option<String>,
     /// The result of [`System::dependencies`](modelfuzz_adapter::cluster::System::dependencies).
@@ -106,6 +109,8 @@ impl ReproFile {
             target: Some(target.name().to_owned()),
             schedule: schedule.clone(),
             nodes: Some(options.nodes.to_string()),
+            // Without operations, calls have numbers instead of names. The execution reports the error.
+            operations: target.operations(options).unwrap_or_default(),
             ..ReproFile::default()
         };
 
@@ -159,24 +164,34 @@ impl ReproFile {
         bytes.starts_with(MAGIC.as_bytes())
     }
 
-    /// Parses the text of a file.
+    /// Parses the text of a file, whose calls name `operations`.
     ///
     /// # Errors
     ///
     /// Returns an error if the schedule is invalid or the format is newer than this version.
-    pub fn parse(text: &str) -> Result<ReproFile, ReproFileError> {
+    pub fn parse(text: &str, operations: &Operations) -> Result<ReproFile, ReproFileError> {
+        let file = ReproFile::parse_comments(text)?;
+        Ok(ReproFile {
+            schedule: operations.parse(text).map_err(ReproFileError::Schedule)?,
+            operations: operations.clone(),
+            ..file
+        })
+    }
+
+    /// Parses everything except the schedule. The target and the options of the result decide which
+    /// operations the schedule can name.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the format is newer than this version.
+    pub fn parse_comments(text: &str) -> Result<ReproFile, ReproFileError> {
         let first = text.lines().next().unwrap_or("");
         let format = first.strip_prefix(MAGIC).unwrap_or("").trim();
         if format != FORMAT.to_string() {
             return Err(ReproFileError::Format(format.to_owned()));
         }
 
-        let schedule = text.parse().map_err(ReproFileError::Schedule)?;
-        let mut file = ReproFile {
-            schedule,
-            ..ReproFile::default()
-        };
-
+        let mut file = ReproFile::default();
         let mut step = RecordedStep::default();
         // Comments after the head are ordinary comments.
         let mut is_head = true;
@@ -293,7 +308,7 @@ impl ReproFile {
         }
 
         match self.schedule.0.get(number - 1) {
-            Some(choice) => format!("at choice {number} ({choice})"),
+            Some(choice) => format!("at choice {number} ({})", self.operations.show(*choice)),
             None => "after the schedule, when all nodes and links are repaired".to_owned(),
         }
     }
@@ -325,7 +340,7 @@ impl ReproFile {
         let mut steps = self.steps.iter();
         text.extend(steps.next().map(RecordedStep::text));
         for choice in &self.schedule.0 {
-            push_line!(text, "{choice}");
+            push_line!(text, "{}", self.operations.show(*choice));
             text.extend(steps.next().map(RecordedStep::text));
         }
 
@@ -460,6 +475,10 @@ mod tests {
             .with_execution(&log, Some(&failure))
     }
 
+    fn parse(text: &str) -> Result<ReproFile, ReproFileError> {
+        ReproFile::parse(text, &Operations::default())
+    }
+
     #[test]
     fn files_survive_a_round_trip() {
         let file = file(&["Add", "Add"]);
@@ -471,7 +490,7 @@ mod tests {
              # options --nodes=4\n\
              # spec 1:"
         ));
-        assert_eq!(ReproFile::parse(&text).unwrap(), file, "{text}");
+        assert_eq!(parse(&text).unwrap(), file, "{text}");
         assert!(
             ReproFile::is_text(text.as_bytes()) && !ReproFile::is_text(&file.schedule.to_bytes())
         );
@@ -486,7 +505,7 @@ mod tests {
                     # target practice: n1 is the target of all writes\n\
                     # options are few here\n\
                     write n1 1\n";
-        let file = ReproFile::parse(text).unwrap();
+        let file = parse(text).unwrap();
         assert_eq!(file.options, ["--nodes=4", "--speed=fast"]);
         assert_eq!(
             (file.target.as_deref(), file.schedule.0.len()),
@@ -527,7 +546,7 @@ mod tests {
 
     #[test]
     fn newer_formats_are_errors() {
-        let message = ReproFile::parse("# modelfuzz schedule, format 2\n")
+        let message = parse("# modelfuzz schedule, format 2\n")
             .unwrap_err()
             .to_string();
         assert!(
@@ -536,7 +555,7 @@ mod tests {
         );
 
         assert!(
-            ReproFile::parse("# modelfuzz schedule, format 1\nwrite n1 x\n")
+            parse("# modelfuzz schedule, format 1\nwrite n1 x\n")
                 .unwrap_err()
                 .to_string()
                 .contains("line 2")

@@ -108,7 +108,7 @@ impl Log {
     fn choice(&mut self, choice: Choice, step: &Step) {
         let text = format!("{}. {}", step.number, step.title());
         let cause = match choice {
-            Choice::Write { .. } | Choice::Read { .. } => Some(CLIENT),
+            Choice::Write { .. } | Choice::Read { .. } | Choice::Call { .. } => Some(CLIENT),
             Choice::Crash { .. }
             | Choice::Restart { .. }
             | Choice::Partition { .. }
@@ -120,7 +120,8 @@ impl Log {
             | Choice::Tear { .. }
             | Choice::Slow { .. }
             | Choice::Jump { .. }
-            | Choice::Upgrade { .. } => Some(FUZZER),
+            | Choice::Upgrade { .. }
+            | Choice::Client { .. } => Some(FUZZER),
             Choice::Deliver { .. }
             | Choice::Drop { .. }
             | Choice::Duplicate { .. }

@@ -423,7 +423,9 @@ impl<N: Node> Cluster<N> {
             | Choice::Tear { .. }
             | Choice::Slow { .. }
             | Choice::Jump { .. }
-            | Choice::Upgrade { .. } => None,
+            | Choice::Upgrade { .. }
+            | Choice::Client { .. }
+            | Choice::Call { .. } => None,
         }
     }
 

@@ -48,6 +48,34 @@ pub enum DiskFault {
     Full,
 }
 
+/// A fault of the connections between the clients and a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ClientFault {
+    /// Requests to the node wait until the next [`Choice::Heal`].
+    Requests,
+    /// Replies of the node wait until the next [`Choice::Heal`].
+    Replies,
+    /// The connections break. Requests and replies that wait are lost, and the delay ends.
+    Break,
+}
+
+/// The operands of a call: see [`operation`](crate::operation).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Call {
+    /// The number of the call. If it is 0 or already used, the call gets the first free number.
+    pub number: u8,
+    /// The position of the operation, modulo the number of operations.
+    pub operation: u8,
+    /// One byte for each argument that is not fresh: a position in a list, a node, or the number of
+    /// an earlier call.
+    pub arguments: [u8; Call::MAX_ARGUMENTS],
+}
+
+impl Call {
+    /// The maximum number of arguments that a schedule chooses for a call.
+    pub const MAX_ARGUMENTS: usize = 4;
+}
+
 /// One scheduling decision.
 ///
 /// Counts are between 1 and 8, so that a choice fits into two bytes: see [`codec`](super::codec).
@@ -127,8 +155,8 @@ pub enum Choice {
         /// The sides: bit `i mod 8` is the side of node `i`.
         sides: u8,
     },
-    /// Heals the partition, repairs disks, and cancels each [`Choice::CrashAt`] and
-    /// [`Choice::Slow`]. The choice is possible if it ends one of these faults.
+    /// Heals the partition, repairs disks, and cancels each [`Choice::CrashAt`], [`Choice::Slow`]
+    /// and delay of clients. The choice is possible if it ends one of these faults.
     Heal,
     /// Lets the disk of a node fail. Only unmodified servers support this.
     Disk {
@@ -189,6 +217,21 @@ pub enum Choice {
         /// The node, one of the first sixteen. It must have crashed.
         node: NodeRef,
     },
+    /// Delays or breaks the connections between the clients and a node. Only unmodified servers
+    /// support this.
+    Client {
+        /// The node, one of the first sixteen. It must be running.
+        node: NodeRef,
+        /// The fault.
+        fault: ClientFault,
+    },
+    /// Lets a client call one of the [operations](crate::Target::operations) of the target.
+    Call {
+        /// The node. It must be running and accept calls.
+        node: NodeRef,
+        /// The operation and its arguments.
+        call: Call,
+    },
 }
 
 impl Choice {
@@ -245,7 +288,9 @@ impl Choice {
             | Choice::Tear { node, .. }
             | Choice::Slow { node, .. }
             | Choice::Jump { node, .. }
-            | Choice::Upgrade { node } => Some(&mut node.0),
+            | Choice::Upgrade { node }
+            | Choice::Client { node, .. }
+            | Choice::Call { node, .. } => Some(&mut node.0),
             Choice::Partition { sides } => Some(sides),
             Choice::Heal => None,
         }
@@ -273,6 +318,8 @@ impl Choice {
             Choice::Slow { .. } => Kind::Slow,
             Choice::Jump { .. } => Kind::Jump,
             Choice::Upgrade { .. } => Kind::Upgrade,
+            Choice::Client { .. } => Kind::Client,
+            Choice::Call { .. } => Kind::Call,
         }
     }
 }
@@ -318,12 +365,16 @@ pub enum Kind {
     Jump,
     /// [`Choice::Upgrade`]
     Upgrade,
+    /// [`Choice::Client`]
+    Client,
+    /// [`Choice::Call`]
+    Call,
 }
 
 impl Kind {
     /// The kinds that schedulers draw only for targets that [ask for
     /// them](crate::Target::optional_choices).
-    pub const OPTIONAL: [Kind; 7] = [
+    pub const OPTIONAL: [Kind; 8] = [
         Kind::Disk,
         Kind::Late,
         Kind::CrashAt,
@@ -331,10 +382,11 @@ impl Kind {
         Kind::Slow,
         Kind::Jump,
         Kind::Upgrade,
+        Kind::Client,
     ];
 
     /// All kinds, in the order of their codes in the byte format.
-    pub const ALL: [Kind; 19] = [
+    pub const ALL: [Kind; 21] = [
         Kind::Deliver,
         Kind::Reorder,
         Kind::Drop,
@@ -354,12 +406,14 @@ impl Kind {
         Kind::Slow,
         Kind::Jump,
         Kind::Upgrade,
+        Kind::Client,
+        Kind::Call,
     ];
 
     /// Returns the number of slots, of 32, that decode to this kind. Random schedules contain the
     /// kind in this proportion.
     ///
-    /// Optional kinds have no slots of their own.
+    /// Optional kinds and calls have no slots of their own.
     pub const fn slots(self) -> u8 {
         match self {
             Kind::Deliver => 15,
@@ -372,7 +426,9 @@ impl Kind {
             | Kind::Tear
             | Kind::Slow
             | Kind::Jump
-            | Kind::Upgrade => 0,
+            | Kind::Upgrade
+            | Kind::Client
+            | Kind::Call => 0,
             _ => 1,
         }
     }
@@ -399,6 +455,8 @@ impl Kind {
             Kind::Slow => "slow",
             Kind::Jump => "jump",
             Kind::Upgrade => "upgrade",
+            Kind::Client => "client",
+            Kind::Call => "call",
         }
     }
 }

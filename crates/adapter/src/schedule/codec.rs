@@ -1,8 +1,8 @@
-//! The byte format of schedules, version 2.
+//! The byte format of schedules, version 3.
 //!
-//! Each choice has two bytes. The upper five bits of the first byte are a slot, which determines
-//! the kind. The lower three bits are a small number, and the second byte is the operand. Some
-//! kinds have several slots, so random bytes contain them more often:
+//! Each choice except a call has two bytes. The upper five bits of the first byte are a slot, which
+//! determines the kind. The lower three bits are a small number, and the second byte is the
+//! operand. Some kinds have several slots, so random bytes contain them more often:
 //!
 //! | slots | kind | lower three bits | operand |
 //! | --- | --- | --- | --- |
@@ -13,7 +13,10 @@
 //! | 18 to 21 | timeout | unused | node |
 //! | 22 | tick | count - 1 | node |
 //! | 23 to 25 | write | count - 1 | node |
-//! | 26 | read | unused | node |
+//! | 26 | read | 0 to 4 | node |
+//! | 26 | client | 5 | node in the lower four bits; bits 4 and 5: `requests` (0), `replies` (1) or `break` (2) |
+//! | 26 | call | 6 | node. Six bytes follow: the number, the operation and four arguments |
+//! | 26 | padding, which is no choice | 7 | unused |
 //! | 27 | crash | lowest bit: unsynced writes are lost (0) or kept (1) | node |
 //! | 28, 29 | restart | unused | node |
 //! | 30 | partition | unused | sides: one bit for each node |
@@ -27,8 +30,9 @@
 //! | 31 | jump | 6 | node in the lower four bits; size of the step - 1 in bits 4 to 6; bit 7: forwards (0) or back (1) |
 //! | 31 | upgrade | 7 | node in the lower four bits |
 //!
-//! In version 1, slot 31 with the numbers 3 to 7 meant `heal`. The encoder never wrote these bytes,
-//! so all schedules that it wrote keep their meaning.
+//! In version 1, slot 31 with the numbers 3 to 7 meant `heal`. Up to version 2, all of slot 26
+//! meant `read`. The encoder never wrote these bytes, so all schedules that it wrote keep their
+//! meaning.
 //!
 //! ```
 //! use modelfuzz_adapter::schedule::Choice;
@@ -42,18 +46,33 @@
 //! schedules, and found an injected bug after 0.21 instead of 0.49 million schedules (means of ten
 //! seeds). With fewer timeouts and writes, many deliveries find no message.
 //!
-//! Every byte string is a valid schedule. A single byte at the end is ignored. There is no header
-//! or checksum, because mutations would destroy it. Files that need the [`VERSION`] store it
+//! Every byte string is a valid schedule. An incomplete choice at the end is ignored. There is no
+//! header or checksum, because mutations would destroy it. Files that need the [`VERSION`] store it
 //! separately. Several byte strings can mean the same choices, and the encoder always returns the
 //! smallest.
 
-use super::choice::{Choice, DiskFault, Kind, LinkRef, Loss, NodeRef, Unsynced};
+use super::choice::{Call, Choice, ClientFault, DiskFault, Kind, LinkRef, Loss, NodeRef, Unsynced};
 
 /// The version of the format. It changes whenever a byte string decodes to other choices.
-pub const VERSION: u32 = 2;
+pub const VERSION: u32 = 3;
 
-/// The number of bytes of an encoded choice.
+/// The number of bytes of an encoded choice, except for a call.
 pub const CHOICE_BYTES: usize = 2;
+
+/// The number of bytes of an encoded call.
+pub const CALL_BYTES: usize = 8;
+
+/// The first bytes of the choices that share the slot of `read`.
+const CLIENT: u8 = 26 << 3 | 5;
+const CALL: u8 = 26 << 3 | 6;
+const PADDING: u8 = 26 << 3 | 7;
+
+/// The faults of `client`, in the order of their numbers.
+const CLIENT_FAULTS: [ClientFault; 3] = [
+    ClientFault::Requests,
+    ClientFault::Replies,
+    ClientFault::Break,
+];
 
 const SLOTS: usize = 32;
 
@@ -92,9 +111,12 @@ fn first_slot(kind: Kind) -> u8 {
 }
 
 impl Choice {
-    /// Decodes two bytes.
+    /// Decodes two bytes. The start of a call and padding become `read`, whose slot they share.
     pub fn decode(bytes: [u8; CHOICE_BYTES]) -> Choice {
         let [head, operand] = bytes;
+        if head == CLIENT {
+            return Choice::from_parts(Kind::Client, operand >> 4 & 3, operand);
+        }
         let kind = TABLE[usize::from(head >> 3)];
 
         // The optional kinds share the slot of `heal`, which has no use for its lower bits.
@@ -109,9 +131,26 @@ impl Choice {
         }
     }
 
-    /// Encodes the choice. A count that is too small or too large is limited to the valid range.
-    pub fn encode(self) -> [u8; CHOICE_BYTES] {
+    /// Encodes the choice, and fills the rest of the bytes with padding. A count that is too small
+    /// or too large is limited to the valid range.
+    ///
+    /// With padding, a call can later replace any other choice without moving the rest of an input.
+    pub fn encode_padded(self) -> [u8; CALL_BYTES] {
+        if let Choice::Call { node, call } = self {
+            let [a, b, c, d] = call.arguments;
+            return [CALL, node.0, call.number, call.operation, a, b, c, d];
+        }
+
+        let [head, operand] = self.encode_pair();
+        [head, operand, PADDING, 0, PADDING, 0, PADDING, 0]
+    }
+
+    /// Encodes a choice that is no call.
+    fn encode_pair(self) -> [u8; CHOICE_BYTES] {
         let (low, operand) = self.clamped().parts();
+        if self.kind() == Kind::Client {
+            return [CLIENT, (low << 4) | (operand & 15)];
+        }
 
         // The last eight numbers of `crash-at` use the code of `tear`.
         let (kind, low) = match self.kind() {
@@ -135,7 +174,7 @@ impl Choice {
     /// Creates a choice from its kind, a small number, and the operand.
     ///
     /// Most kinds read three bits of `low`. The higher bits select the loss of `crash-at` and the
-    /// direction of `jump`.
+    /// direction of `jump`. A call gets the first value of each argument.
     pub fn from_parts(kind: Kind, low: u8, operand: u8) -> Choice {
         let link = LinkRef(operand);
         let node = NodeRef(operand);
@@ -193,6 +232,17 @@ impl Choice {
                 },
             },
             Kind::Upgrade => Choice::Upgrade { node: first_node },
+            Kind::Client => Choice::Client {
+                node: first_node,
+                fault: CLIENT_FAULTS[usize::from(low) % CLIENT_FAULTS.len()],
+            },
+            Kind::Call => Choice::Call {
+                node,
+                call: Call {
+                    operation: low,
+                    ..Call::default()
+                },
+            },
         }
     }
 
@@ -210,6 +260,10 @@ impl Choice {
             Choice::CrashAt { count, loss, .. } => {
                 let number = LOSSES.iter().position(|known| *known == loss);
                 8 * number.expect("the list has all losses") as u8 + count - 1
+            }
+            Choice::Client { fault, .. } => {
+                let number = CLIENT_FAULTS.iter().position(|known| *known == fault);
+                number.expect("the list has all faults") as u8
             }
             Choice::Jump { step, .. } => 8 * u8::from(step < 0) + step.unsigned_abs() - 1,
             _ => self.count_mut().map_or(0, |count| count.saturating_sub(1)),
@@ -234,18 +288,48 @@ fn unsynced(low: u8) -> Unsynced {
 }
 
 /// Decodes at most `max_choices` choices.
-pub fn decode(bytes: &[u8], max_choices: usize) -> Vec<Choice> {
-    let (pairs, _odd) = bytes.as_chunks::<CHOICE_BYTES>();
-    pairs
-        .iter()
-        .take(max_choices)
-        .map(|pair| Choice::decode(*pair))
-        .collect()
+pub fn decode(mut bytes: &[u8], max_choices: usize) -> Vec<Choice> {
+    let mut choices = Vec::with_capacity(max_choices.min(bytes.len() / CHOICE_BYTES));
+    while choices.len() < max_choices {
+        bytes = match *bytes {
+            [CALL, node, number, operation, a, b, c, d, ref rest @ ..] => {
+                let call = Call {
+                    number,
+                    operation,
+                    arguments: [a, b, c, d],
+                };
+                choices.push(Choice::Call {
+                    node: NodeRef(node),
+                    call,
+                });
+                rest
+            }
+            [CALL, ..] | [_] | [] => break,
+            [PADDING, _, ref rest @ ..] => rest,
+            [head, operand, ref rest @ ..] => {
+                choices.push(Choice::decode([head, operand]));
+                rest
+            }
+        };
+    }
+    choices
 }
 
-/// Encodes choices.
+/// Encodes choices without padding.
 pub fn encode(choices: &[Choice]) -> Vec<u8> {
-    choices.iter().flat_map(|choice| choice.encode()).collect()
+    encode_with_width(choices, CHOICE_BYTES)
+}
+
+/// Encodes choices, each with at least `width` bytes. The width is [`CHOICE_BYTES`] or
+/// [`CALL_BYTES`].
+pub fn encode_with_width(choices: &[Choice], width: usize) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(choices.len() * width);
+    for choice in choices {
+        let is_call = choice.kind() == Kind::Call;
+        let length = if is_call { CALL_BYTES } else { width };
+        bytes.extend_from_slice(&choice.encode_padded()[..length]);
+    }
+    bytes
 }
 
 #[cfg(test)]
@@ -259,13 +343,13 @@ mod tests {
         for head in 0..=255 {
             for operand in 0..=255 {
                 let choice = Choice::decode([head, operand]);
-                let canonical = choice.encode();
+                let canonical = choice.encode_pair();
                 assert_eq!(Choice::decode(canonical), choice);
                 assert!(
                     canonical <= [head, operand],
                     "the encoder returns the smallest bytes: {choice:?}"
                 );
-                assert_eq!(Choice::decode(canonical).encode(), canonical);
+                assert_eq!(Choice::decode(canonical).encode_pair(), canonical);
             }
         }
     }
@@ -298,7 +382,9 @@ mod tests {
 
     #[test]
     fn the_meaning_of_bytes_never_changes() {
-        let cases: [([u8; 2], &str); 25] = [
+        let cases: [([u8; 2], &str); 27] = [
+            ([0xd5, 0x01], "client n2 requests"),
+            ([0xd5, 0x20], "client n1 break"),
             ([0x00, 0x00], "deliver n1->n1 1"),
             ([0x77, 0x12], "deliver n2->n3 8"),
             ([0x78, 0x21], "reorder n3->n2 1"),
@@ -332,15 +418,22 @@ mod tests {
     }
 
     #[test]
+    fn the_bytes_of_a_call_never_change() {
+        let bytes = [0xd7, 9, 0xd6, 1, 7, 2, 3, 4, 5, 6, 0xf8, 0, 0xd6, 1, 7];
+        let texts = Vec::from_iter(decode(&bytes, 9).iter().map(Choice::to_string));
+        assert_eq!(texts, ["call 7 n2 2 3 4 5 6", "heal"]);
+    }
+
+    #[test]
     fn invalid_counts_are_limited() {
         let link = LinkRef(0x12);
         assert_eq!(
-            Choice::Deliver { link, count: 0 }.encode(),
-            Choice::Deliver { link, count: 1 }.encode()
+            Choice::Deliver { link, count: 0 }.encode_pair(),
+            Choice::Deliver { link, count: 1 }.encode_pair()
         );
         assert_eq!(
-            Choice::Deliver { link, count: 200 }.encode(),
-            Choice::Deliver { link, count: 8 }.encode()
+            Choice::Deliver { link, count: 200 }.encode_pair(),
+            Choice::Deliver { link, count: 8 }.encode_pair()
         );
 
         let jump = |step| Choice::Jump {
@@ -348,7 +441,7 @@ mod tests {
             step,
         };
         for (step, limited) in [(0, 1), (i8::MAX, 8), (i8::MIN, -8)] {
-            assert_eq!(Choice::decode(jump(step).encode()), jump(limited));
+            assert_eq!(Choice::decode(jump(step).encode_pair()), jump(limited));
         }
     }
 
@@ -359,7 +452,14 @@ mod tests {
             max_choices in 0usize..120,
         ) {
             let choices = decode(&bytes, max_choices);
-            prop_assert_eq!(choices.len(), max_choices.min(bytes.len() / 2));
+            prop_assert!(choices.len() <= max_choices);
+            if !bytes.contains(&CALL) && !bytes.contains(&PADDING) {
+                prop_assert_eq!(choices.len(), max_choices.min(bytes.len() / 2));
+            }
+
+            let padded = encode_with_width(&choices, CALL_BYTES);
+            prop_assert_eq!(padded.len(), choices.len() * CALL_BYTES);
+            prop_assert_eq!(decode(&padded, usize::MAX), choices.clone());
 
             let canonical = encode(&choices);
             prop_assert_eq!(decode(&canonical, usize::MAX), choices.clone());

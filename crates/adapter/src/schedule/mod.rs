@@ -3,8 +3,10 @@
 //!
 //! [`codec`] defines the byte format, and [`text`] the text format.
 
+mod call_text;
 mod choice;
 pub mod codec;
+mod line;
 mod rng;
 pub mod text;
 
@@ -12,7 +14,7 @@ use std::fmt;
 
 use arbitrary::{Arbitrary, Unstructured};
 
-pub use choice::{Choice, DiskFault, Kind, LinkRef, Loss, NodeRef, Unsynced};
+pub use choice::{Call, Choice, ClientFault, DiskFault, Kind, LinkRef, Loss, NodeRef, Unsynced};
 pub use rng::Rng;
 
 /// The choices of one execution, in order. This is the input that the fuzzer mutates.

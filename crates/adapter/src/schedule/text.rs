@@ -22,6 +22,8 @@
 //! slow n1 2             let the next sync of n1 take 2 ticks
 //! jump n1 -2            set the wall clock of n1 back by 4 seconds; +3 sets it forward by 16
 //! upgrade n1            restart n1 with the other command of its cluster file
+//! client n1 requests    delay the requests of clients to n1 until `heal`; also `replies` or `break`
+//! call 7 n1 get key=a   let a client call the operation `get` on n1; 7 is the number of the call
 //! ```
 //!
 //! A missing count means 1. The parser ignores blank lines, extra spaces and comments, which start
@@ -43,8 +45,11 @@ use std::error::Error;
 use std::fmt;
 use std::str::FromStr;
 
-use super::{Choice, DiskFault, Kind, LinkRef, Loss, NodeRef, Schedule, Unsynced};
+use super::call_text::{Head, parse_call};
+use super::line::Line;
+use super::{Choice, ClientFault, DiskFault, Kind, LinkRef, Loss, NodeRef, Schedule, Unsynced};
 use crate::node::NodeId;
+use crate::operation::Operations;
 
 /// The error for a text that is not a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,6 +121,17 @@ impl fmt::Display for DiskFault {
     }
 }
 
+impl fmt::Display for ClientFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            ClientFault::Requests => "requests",
+            ClientFault::Replies => "replies",
+            ClientFault::Break => "break",
+        })
+    }
+}
+
+/// Prints the operands of a call as numbers. [`Operations::show`] prints their names.
 impl fmt::Display for Choice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind().word())?;
@@ -148,6 +164,12 @@ impl fmt::Display for Choice {
             Choice::Disk { node, fault } => write!(f, " {node} {fault}"),
             Choice::CrashAt { node, count, loss } => write!(f, " {node} {count} {loss}"),
             Choice::Jump { node, step } => write!(f, " {node} {step:+}"),
+            Choice::Client { node, fault } => write!(f, " {node} {fault}"),
+            Choice::Call { node, call } => {
+                let [a, b, c, d] = call.arguments;
+                let head = Head(call.number, *node);
+                write!(f, "{head} {} {a} {b} {c} {d}", call.operation)
+            }
         }
     }
 }
@@ -166,26 +188,30 @@ impl FromStr for Schedule {
     type Err = TextError;
 
     fn from_str(text: &str) -> Result<Schedule, TextError> {
-        let mut choices = Vec::new();
-        for (index, line) in text.lines().enumerate() {
-            let mut line = Line::new(index + 1, line);
-            if !line.peek().text.is_empty() {
-                choices.push(parse_choice(&mut line)?);
-            }
-        }
-        Ok(Schedule(choices))
+        parse_schedule(text, &Operations::default())
     }
+}
+
+pub(super) fn parse_schedule(text: &str, operations: &Operations) -> Result<Schedule, TextError> {
+    let mut choices = Vec::new();
+    for (index, line) in text.lines().enumerate() {
+        let mut line = Line::new(index + 1, line);
+        if !line.peek().text.is_empty() {
+            choices.push(parse_choice(&mut line, operations)?);
+        }
+    }
+    Ok(Schedule(choices))
 }
 
 impl FromStr for Choice {
     type Err = TextError;
 
     fn from_str(text: &str) -> Result<Choice, TextError> {
-        parse_choice(&mut Line::new(1, text))
+        parse_choice(&mut Line::new(1, text), &Operations::default())
     }
 }
 
-fn parse_choice(line: &mut Line<'_>) -> Result<Choice, TextError> {
+fn parse_choice(line: &mut Line<'_>, operations: &Operations) -> Result<Choice, TextError> {
     let choice = match parse_kind(line)? {
         Kind::Deliver => Choice::Deliver {
             link: parse_link(line)?,
@@ -255,6 +281,11 @@ fn parse_choice(line: &mut Line<'_>) -> Result<Choice, TextError> {
         Kind::Upgrade => Choice::Upgrade {
             node: parse_first_node(line)?,
         },
+        Kind::Client => Choice::Client {
+            node: parse_first_node(line)?,
+            fault: parse_client_fault(line)?,
+        },
+        Kind::Call => parse_call(line, operations)?,
     };
 
     let token = line.next();
@@ -284,7 +315,7 @@ fn parse_node_number(line: &mut Line<'_>, nodes: u16) -> Result<u8, TextError> {
     }
 }
 
-fn parse_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
+pub(super) fn parse_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
     parse_node_number(line, 256).map(NodeRef)
 }
 
@@ -359,6 +390,16 @@ fn parse_fault(line: &mut Line<'_>) -> Result<DiskFault, TextError> {
     }
 }
 
+fn parse_client_fault(line: &mut Line<'_>) -> Result<ClientFault, TextError> {
+    let token = line.next();
+    match token.text {
+        "requests" => Ok(ClientFault::Requests),
+        "replies" => Ok(ClientFault::Replies),
+        "break" => Ok(ClientFault::Break),
+        _ => Err(line.error(token, "`requests`, `replies` or `break`")),
+    }
+}
+
 /// Parses a set of nodes and returns one bit for each node.
 fn parse_sides(line: &mut Line<'_>) -> Result<u8, TextError> {
     line.expect("{")?;
@@ -375,119 +416,6 @@ fn parse_sides(line: &mut Line<'_>) -> Result<u8, TextError> {
             "}" => return Ok(sides),
             _ => return Err(line.error(token, "`,` or `}`")),
         }
-    }
-}
-
-/// A word of letters and digits, `->`, or one other character. At the end of a line, the token is
-/// empty.
-#[derive(Clone, Copy)]
-struct Token<'a> {
-    text: &'a str,
-    /// The column in characters, starting at 1.
-    column: usize,
-}
-
-/// The rest of a line, without its comment.
-#[derive(Clone)]
-struct Line<'a> {
-    number: usize,
-    rest: &'a str,
-    /// The column of the first character of `rest`.
-    column: usize,
-}
-
-impl<'a> Line<'a> {
-    fn new(number: usize, text: &'a str) -> Line<'a> {
-        let rest = text
-            .split_once('#')
-            .map_or(text, |(before, _comment)| before);
-        Line {
-            number,
-            rest,
-            column: 1,
-        }
-    }
-
-    /// Consumes the next token.
-    fn next(&mut self) -> Token<'a> {
-        self.next_of_length(token_length)
-    }
-
-    /// Consumes the next token. A word may contain hyphens, as in `crash-at`.
-    fn next_with_hyphens(&mut self) -> Token<'a> {
-        self.next_of_length(|text| {
-            let end = text.find(|character: char| !character.is_alphanumeric() && character != '-');
-            end.unwrap_or(text.len()).max(token_length(text))
-        })
-    }
-
-    fn next_of_length(&mut self, length: fn(&str) -> usize) -> Token<'a> {
-        let spaces = self.rest.len() - self.rest.trim_start().len();
-        self.advance(spaces);
-
-        let column = self.column;
-        let text = self.advance(length(self.rest));
-        Token { text, column }
-    }
-
-    fn peek(&self) -> Token<'a> {
-        self.clone().next()
-    }
-
-    /// Consumes and returns a number of bytes.
-    fn advance(&mut self, bytes: usize) -> &'a str {
-        let (consumed, rest) = self.rest.split_at(bytes);
-        self.column += consumed.chars().count();
-        self.rest = rest;
-        consumed
-    }
-
-    /// Consumes the next token if its text is `text`.
-    fn accept(&mut self, text: &str) -> bool {
-        let found = self.peek().text == text;
-        if found {
-            self.next();
-        }
-        found
-    }
-
-    fn expect(&mut self, text: &str) -> Result<(), TextError> {
-        let token = self.next();
-        if token.text == text {
-            Ok(())
-        } else {
-            Err(self.error(token, format!("`{text}`")))
-        }
-    }
-
-    fn error(&self, token: Token<'_>, expected: impl Into<String>) -> TextError {
-        let found = if token.text.is_empty() {
-            "the end of the line".into()
-        } else {
-            format!("`{}`", token.text)
-        };
-
-        TextError {
-            line: self.number,
-            column: token.column,
-            expected: expected.into(),
-            found,
-        }
-    }
-}
-
-/// Returns the length in bytes of the token at the start of a text.
-fn token_length(text: &str) -> usize {
-    let word = text
-        .find(|character: char| !character.is_alphanumeric())
-        .unwrap_or(text.len());
-
-    if word > 0 {
-        word
-    } else if text.starts_with("->") {
-        2
-    } else {
-        text.chars().next().map_or(0, char::len_utf8)
     }
 }
 

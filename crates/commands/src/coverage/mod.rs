@@ -106,7 +106,7 @@ impl Inputs {
         }
 
         let file = &self.files[number as usize];
-        files::read_schedule(target, file, self.settings.options.choices, console)
+        files::read_schedule(target, file, &self.settings.options, console)
     }
 }
 

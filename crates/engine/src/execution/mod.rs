@@ -15,6 +15,7 @@ use checkpoint::Checkpoint;
 use healing::Repair;
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::observation::{Observation, Observe};
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
@@ -119,6 +120,7 @@ pub struct Execution {
     max_choices: usize,
     left_out: Vec<ChoiceKind>,
     ticks_deliver_messages: bool,
+    operations: Operations,
     selection: Selection,
     oracles: Oracles,
     progress: Progress,
@@ -182,6 +184,7 @@ impl Execution {
             max_choices: options.choices,
             left_out: target.left_out_choices(options),
             ticks_deliver_messages: target.ticks_deliver_messages(),
+            operations: target.operations(options)?,
             selection: options.oracles,
             oracles,
             progress: Progress::default(),
@@ -233,6 +236,11 @@ impl Execution {
     /// Returns the number of nodes of the system. It may differ from [`Options::nodes`].
     pub fn nodes(&self) -> u8 {
         self.system.nodes()
+    }
+
+    /// Returns the operations of the target.
+    pub fn operations(&self) -> &Operations {
+        &self.operations
     }
 
     /// Returns a hash of the current state of the system, if the system provides one.

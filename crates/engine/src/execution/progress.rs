@@ -3,8 +3,9 @@
 use super::healing::Repair;
 use crate::oracle::{Class, Failure};
 use modelfuzz_adapter::observation::Observation;
+use modelfuzz_adapter::operation::{Operation, Range};
 use modelfuzz_adapter::oracle::Kind;
-use modelfuzz_adapter::schedule::{Choice, NodeRef};
+use modelfuzz_adapter::schedule::{Call, Choice, NodeRef};
 
 /// The number of rounds in which all timers fire before the system counts as stuck.
 ///
@@ -16,6 +17,15 @@ const TIMEOUT_ROUNDS: usize = 4;
 /// The number of rounds after these. Each has only ticks and no timeouts, because timeouts can
 /// start elections again and again.
 const TICK_ROUNDS: usize = 60;
+
+/// The names of the operations that count as reads.
+const READS: [&str; 2] = ["get", "read"];
+
+/// The maximum number of keys that each node reads. An execution has at most 255 calls.
+const MAX_KEYS: usize = 8;
+
+/// The number of calls of a write that come after reads of all keys.
+const MAX_ATTEMPTS_WITH_READS: usize = 4;
 
 /// Records whether a write succeeded that a client requested after the repair.
 #[derive(Debug, Default)]
@@ -39,7 +49,7 @@ impl Progress {
             Observation::WriteDone { value } => self.succeeded |= self.requested.contains(value),
             Observation::Called {
                 call, operation, ..
-            } if self.repaired && operation != "get" => {
+            } if self.repaired && !READS.contains(&operation.as_ref()) => {
                 self.requested.push(*call);
             }
             Observation::Returned { call, .. } => self.succeeded |= self.requested.contains(call),
@@ -124,7 +134,14 @@ impl Repair<'_> {
 
     /// Requests a write from a node. Returns whether any write succeeded since the repair.
     fn write_succeeds(&mut self, node: NodeRef) -> Result<bool, Failure> {
-        self.apply(Choice::Write { node, count: 1 })?;
+        if !self.apply(Choice::Write { node, count: 1 })? {
+            // The write would replace a value that the system has lost, so the first attempts begin
+            // with reads. More reads would use up the numbers of calls.
+            if self.execution.progress.requested.len() < MAX_ATTEMPTS_WITH_READS {
+                self.call_reads(node)?;
+            }
+            self.call_write(node)?;
+        }
         self.deliver_all()?;
         Ok(self.execution.progress.succeeded)
     }
@@ -134,7 +151,52 @@ impl Repair<'_> {
         for node in self.nodes() {
             self.apply(Choice::Read { node })?;
             self.deliver_all()?;
+            self.call_reads(node)?;
         }
         Ok(())
     }
+
+    /// Calls the first operation that has a fresh argument, or else the first operation that is no
+    /// read.
+    fn call_write(&mut self, node: NodeRef) -> Result<(), Failure> {
+        let operations = &self.execution.operations;
+        let has_fresh_argument = |operation: &Operation| {
+            operation.chosen_arguments().count() < operation.arguments.len()
+        };
+        let is_no_read = |operation: &Operation| !READS.contains(&operation.name.as_ref());
+
+        let found = operations.iter().position(has_fresh_argument);
+        if let Some(position) = found.or(operations.iter().position(is_no_read)) {
+            self.apply(call(node, position, 0))?;
+        }
+        Ok(())
+    }
+
+    /// Calls the read with each value of its first argument, which is usually the key.
+    fn call_reads(&mut self, node: NodeRef) -> Result<(), Failure> {
+        let operations = &self.execution.operations;
+        let Some(position) = READS.iter().find_map(|name| operations.position(name)) else {
+            return Ok(());
+        };
+        let keys = match operations[position].chosen_arguments().next() {
+            Some((_, Range::OneOf(values))) => values.len().min(MAX_KEYS),
+            _ => 1,
+        };
+
+        for key in 0..keys {
+            self.apply(call(node, position, key))?;
+            self.deliver_all()?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns a call of an operation. Its first argument has the value at the position `first`.
+fn call(node: NodeRef, operation: usize, first: usize) -> Choice {
+    let call = Call {
+        number: 0,
+        operation: operation as u8,
+        arguments: [first as u8, 0, 0, 0],
+    };
+    Choice::Call { node, call }
 }

@@ -102,7 +102,9 @@ impl Traffic {
             Choice::Late { node, .. }
             | Choice::Tear { node, .. }
             | Choice::Slow { node, .. }
-            | Choice::Upgrade { node } => (node, 0),
+            | Choice::Upgrade { node }
+            | Choice::Client { node, .. }
+            | Choice::Call { node, .. } => (node, 0),
             _ => return,
         };
 

@@ -89,7 +89,9 @@ fn ends(choice: Choice) -> Ends {
         | Choice::Tear { node, .. }
         | Choice::Slow { node, .. }
         | Choice::Jump { node, .. }
-        | Choice::Upgrade { node } => Ends::Node(NodeId(node.0)),
+        | Choice::Upgrade { node }
+        | Choice::Client { node, .. }
+        | Choice::Call { node, .. } => Ends::Node(NodeId(node.0)),
         Choice::Partition { .. } | Choice::Heal => Ends::None,
     }
 }

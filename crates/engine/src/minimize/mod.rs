@@ -20,7 +20,7 @@ mod simpler;
 pub use applied_choices::AppliedChoices;
 
 use crate::oracle::Class;
-use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_adapter::schedule::{Choice, Schedule, codec};
 use modelfuzz_tla::hash::{Set, stable128};
 use simpler::{plain_crashes, simpler, weight};
 
@@ -204,7 +204,7 @@ fn size(choices: &[Choice]) -> Size {
     Size {
         choices: choices.len(),
         weight: weights.sum(),
-        bytes: choices.iter().flat_map(|choice| choice.encode()).collect(),
+        bytes: codec::encode(choices),
     }
 }
 
@@ -447,7 +447,9 @@ fn swapped(mut choice: Choice, one: u8, other: u8) -> Choice {
         | Choice::Tear { node, .. }
         | Choice::Slow { node, .. }
         | Choice::Jump { node, .. }
-        | Choice::Upgrade { node } => node.0 = rename(node.0),
+        | Choice::Upgrade { node }
+        | Choice::Client { node, .. }
+        | Choice::Call { node, .. } => node.0 = rename(node.0),
         Choice::Partition { sides } => *sides = swapped_bits(*sides, one, other),
         Choice::Heal => {}
     }

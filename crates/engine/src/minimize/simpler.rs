@@ -18,7 +18,10 @@ pub(super) fn weight(choice: Choice) -> u8 {
         Choice::Duplicate { .. }
         | Choice::Partition { .. }
         | Choice::Disk { .. }
-        | Choice::Upgrade { .. } => 2,
+        | Choice::Upgrade { .. }
+        | Choice::Client { .. } => 2,
+        // A call with a number keeps its meaning when other calls are removed.
+        Choice::Call { call, .. } => 1 + u8::from(call.number == 0),
         Choice::Crash { .. }
         | Choice::Restart { .. }
         | Choice::Timeout { .. }
@@ -60,6 +63,14 @@ pub(super) fn simpler(choice: Choice) -> Vec<Choice> {
             }
         }
         Choice::Upgrade { node } => choices.push(Choice::Restart { node }),
+        Choice::Call { node, call } => {
+            for index in 0..call.arguments.len() {
+                let mut call = call;
+                if std::mem::take(&mut call.arguments[index]) != 0 {
+                    choices.push(Choice::Call { node, call });
+                }
+            }
+        }
         _ => {}
     }
 

@@ -4,6 +4,7 @@
 //! runs the system while it draws, so a [`Chooser`] can base each choice on the current state of
 //! the system. Both return ordinary schedules.
 
+mod calls;
 pub mod corpus;
 pub mod macros;
 mod novelty;
@@ -18,6 +19,7 @@ mod words;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+pub use calls::Calls;
 pub use novelty::NoveltyScheduler;
 pub use outages::Outages;
 pub use random::{Random, another, random_choice};
@@ -81,9 +83,18 @@ pub trait Chooser {
 }
 
 /// Lists the kinds of choice that are not `unused`. The list always has `heal`, so it is not empty.
+///
+/// If the target has calls, the list has writes and reads instead. [`Calls`] replaces them.
 fn supported_kinds(unused: &[Kind]) -> Vec<Kind> {
+    let has_calls = !unused.contains(&Kind::Call);
+
     let mut kinds = Kind::ALL.to_vec();
-    kinds.retain(|kind| *kind == Kind::Heal || !unused.contains(kind));
+    kinds.retain(|kind| match kind {
+        Kind::Heal => true,
+        Kind::Call => false,
+        Kind::Write | Kind::Read if has_calls => true,
+        _ => !unused.contains(kind),
+    });
     kinds
 }
 

@@ -173,7 +173,9 @@ impl NoveltyScheduler {
             | Choice::Tear { node, .. }
             | Choice::Slow { node, .. }
             | Choice::Jump { node, .. }
-            | Choice::Upgrade { node } => situation.node = self.last_event(resolve(node.0, nodes)),
+            | Choice::Upgrade { node }
+            | Choice::Client { node, .. }
+            | Choice::Call { node, .. } => situation.node = self.last_event(resolve(node.0, nodes)),
             Choice::Partition { .. } | Choice::Heal => {}
         }
         situation

@@ -74,7 +74,10 @@ impl Random {
 
 /// Draws a choice that every target supports. Kinds are as frequent as their [slots](Kind::slots).
 pub fn random_choice(rng: &mut Rng) -> Choice {
-    match Choice::decode([rng.byte(), rng.byte()]) {
+    let [head, operand] = [rng.byte(), rng.byte()];
+    match Choice::decode([head, operand]) {
+        // This kind shares the slot of `read`.
+        Choice::Client { .. } => Choice::from_parts(Kind::Read, 0, operand),
         // These kinds share the slot of `heal`.
         choice if Kind::OPTIONAL.contains(&choice.kind()) => Choice::Heal,
         choice => choice,
@@ -126,7 +129,7 @@ mod tests {
             })
         };
 
-        assert_eq!(drawn(Vec::new()), [0; 7]);
+        assert_eq!(drawn(Vec::new()), [0; 8]);
         let [disk, late, ..] = drawn(vec![Kind::Late]);
         assert!(disk == 0 && late > 100, "{disk} and {late}");
         assert!(

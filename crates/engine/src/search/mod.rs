@@ -40,7 +40,7 @@ use modelfuzz_adapter::{Options, Target, unused};
 use crate::execution::Execution;
 use crate::features::{CoverageSource, Extractor, Feature};
 use crate::oracle::Failure;
-use crate::scheduler::{Chooser, NoveltyScheduler, Outages, Rounds, Swarm, one_of};
+use crate::scheduler::{Calls, Chooser, NoveltyScheduler, Outages, Rounds, Swarm, one_of};
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
 
@@ -124,17 +124,20 @@ impl Search {
         let extractor = Extractor::new(coverage, execution.model(), nodes);
         let budget = Budget::new(coverage != CoverageSource::None, target.is_slow());
 
+        let calls = Calls::new(execution.operations().clone(), &unused);
+        let schedulers: [Box<dyn Chooser>; 3] = [
+            Box::new(Swarm::new(nodes, &unused)),
+            if target.ticks_deliver_messages() {
+                Box::new(Outages::new(&unused))
+            } else {
+                Box::new(Rounds::new(nodes, &unused))
+            },
+            Box::new(NoveltyScheduler::new(target.optional_choices(options))),
+        ];
+
         Search {
             feedback: Feedback::new(extractor, budget),
-            schedulers: [
-                Box::new(Swarm::new(nodes, &unused)),
-                if target.ticks_deliver_messages() {
-                    Box::new(Outages::new(&unused))
-                } else {
-                    Box::new(Rounds::new(nodes, &unused))
-                },
-                Box::new(NoveltyScheduler::new(target.optional_choices(options))),
-            ],
+            schedulers: schedulers.map(|chooser| calls.add_to_chooser(chooser)),
             max_choices: options.choices,
             prefix: Vec::new(),
             tails_left: 0,

@@ -111,7 +111,7 @@ fn write_input(prefix: &str, input: &[u8], description: &str) -> Result<String, 
         "modelfuzz: an earlier process was killed during an execution; the input may be the \
          cause: {path}\n"
     );
-    let Ok(recorded) = ReproFile::parse(description) else {
+    let Ok(recorded) = ReproFile::parse_comments(description) else {
         return Ok(message);
     };
     let recorded = recorded.with_schedule(Schedule::from_bytes(input, usize::MAX));

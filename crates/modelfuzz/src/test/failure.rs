@@ -127,7 +127,7 @@ pub fn report_stored(
 }
 
 fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, TestError> {
-    let mut recording = Recording::new(schedule.0.len());
+    let mut recording = Recording::new(schedule.0.len(), runner.execution().operations());
     let (failure, _) = runner.run(schedule, &mut recording)?;
 
     let nodes = runner.execution().nodes();

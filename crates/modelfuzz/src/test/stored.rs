@@ -82,7 +82,7 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
         );
     }
     let text = String::from_utf8_lossy(&bytes);
-    let file = ReproFile::parse(&text).map_err(|error| error.to_string())?;
+    let file = ReproFile::parse_comments(&text).map_err(|error| error.to_string())?;
 
     // The file of a fuzz run records its options. These three do not change the system.
     for option in &file.options {
@@ -97,10 +97,15 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
     }
 
     let mut options = target.defaults();
-    options.choices = options.choices.max(file.schedule.0.len());
     if let Some(nodes) = &file.nodes {
         let invalid = |_| format!("invalid value {nodes:?} for `# nodes`: expected a number");
         options.nodes = nodes.parse().map_err(invalid)?;
     }
-    Ok((file.schedule, options))
+
+    let operations = target
+        .operations(&options)
+        .map_err(|error| error.to_string())?;
+    let schedule = operations.parse(&text).map_err(|error| error.to_string())?;
+    options.choices = options.choices.max(schedule.0.len());
+    Ok((schedule, options))
 }

@@ -334,7 +334,9 @@ impl Diagram<'_> {
         push_line!(self.page, "<g class=\"{class}\"><title>{title}</title>");
 
         let source = step.choice.and_then(|choice| match choice {
-            Choice::Write { .. } | Choice::Read { .. } => Some((self.lanes.client(), "client")),
+            Choice::Write { .. } | Choice::Read { .. } | Choice::Call { .. } => {
+                Some((self.lanes.client(), "client"))
+            }
             Choice::Deliver { .. } | Choice::Timeout { .. } | Choice::Tick { .. } => None,
             Choice::Reorder { .. }
             | Choice::Drop { .. }
@@ -349,7 +351,8 @@ impl Diagram<'_> {
             | Choice::Tear { .. }
             | Choice::Slow { .. }
             | Choice::Jump { .. }
-            | Choice::Upgrade { .. } => Some((self.lanes.fuzzer(), "fuzzer")),
+            | Choice::Upgrade { .. }
+            | Choice::Client { .. } => Some((self.lanes.fuzzer(), "fuzzer")),
         });
         if let Some((x, class)) = source {
             if let Some(node) = step.choice.and_then(choice_node) {

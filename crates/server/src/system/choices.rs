@@ -20,7 +20,7 @@ impl Servers {
             Choice::Reorder { link, depth } => self.reorder(link, depth),
             Choice::Drop { link, .. } => self.drop_next(link, trace),
             // TCP delivers no data twice.
-            Choice::Duplicate { .. } => None,
+            Choice::Duplicate { .. } | Choice::Client { .. } | Choice::Call { .. } => None,
             Choice::Timeout { node } => self.time_out(node, trace),
             Choice::Tick { node, count } => self.tick(node, count, trace),
             Choice::Write { node, count } => self.write(node, count, trace),

@@ -1,0 +1,229 @@
+//! The text of calls, with the names of their operations and the values of their arguments.
+//!
+//! ```text
+//! call 7 n1 put key=key2           call number 7 sends `put` to n1
+//! call n2 compact revision=@7      the argument is a part of the result of call 7
+//! call 7 n1 0 1 0 0 0              the first line without names: the bytes of the choice
+//! ```
+
+use std::fmt;
+
+use super::line::Line;
+use super::text::{TextError, parse_node, parse_schedule};
+use super::{Call, Choice, NodeRef, Schedule};
+use crate::node::NodeId;
+use crate::operation::{Operation, Operations, Range};
+use crate::trace::Value;
+
+/// The text for the latest result of an operation.
+const LAST_RESULT: &str = "@last";
+
+impl Operations {
+    /// Returns the text of a choice. A call has the names of its operation and arguments.
+    pub fn show(&self, choice: Choice) -> String {
+        let Choice::Call { node, call } = choice else {
+            return choice.to_string();
+        };
+        let Some(position) = self.position_of(call) else {
+            return choice.to_string();
+        };
+
+        let operation = &self[position];
+        let mut text = format!("call{} {}", Head(call.number, node), operation.name);
+        for ((name, range), byte) in operation.chosen_arguments().zip(call.arguments) {
+            text += &format!(" {name}={}", show_argument(range, byte));
+        }
+        text
+    }
+
+    /// Returns the text of a schedule, with one choice per line.
+    pub fn show_schedule(&self, schedule: &Schedule) -> String {
+        Vec::from_iter(schedule.0.iter().map(|choice| self.show(*choice))).join("\n")
+    }
+
+    /// Parses a schedule whose calls name these operations.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a line is not a choice.
+    pub fn parse(&self, text: &str) -> Result<Schedule, TextError> {
+        parse_schedule(text, self)
+    }
+}
+
+/// The number and the node of a call. The number 0 is left out.
+pub(super) struct Head(pub u8, pub NodeRef);
+
+impl fmt::Display for Head {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Head(0, node) => write!(f, " {node}"),
+            Head(number, node) => write!(f, " {number} {node}"),
+        }
+    }
+}
+
+fn show_argument(range: &Range, byte: u8) -> String {
+    match range {
+        Range::OneOf(values) => show_value(&values[usize::from(byte) % values.len()]),
+        Range::Node => NodeId(byte).to_string(),
+        Range::Result { .. } if byte == 0 => LAST_RESULT.to_owned(),
+        Range::Result { .. } => format!("@{byte}"),
+        Range::Fresh => unreachable!("a schedule does not choose fresh values"),
+    }
+}
+
+/// Returns a value in TLA+ notation. A simple string needs no quotes.
+fn show_value(value: &Value) -> String {
+    match value {
+        Value::Str(text)
+            if text.starts_with(char::is_alphabetic)
+                && text.chars().all(|c| c.is_alphanumeric() || c == '_') =>
+        {
+            text.to_string()
+        }
+        // The rest of the line would be a comment.
+        _ => value.to_string().replace('#', r"\u{23}"),
+    }
+}
+
+/// Parses the rest of a line that starts with `call`.
+pub(super) fn parse_call(
+    line: &mut Line<'_>,
+    operations: &Operations,
+) -> Result<Choice, TextError> {
+    let is_number = |line: &Line<'_>| line.peek().text.starts_with(|c: char| c.is_ascii_digit());
+
+    let mut call = Call::default();
+    if is_number(line) {
+        call.number = parse_byte(line)?;
+    }
+    let node = parse_node(line)?;
+
+    if is_number(line) {
+        call.operation = parse_byte(line)?;
+        for argument in &mut call.arguments {
+            *argument = parse_byte(line)?;
+        }
+        return Ok(Choice::Call { node, call });
+    }
+
+    let token = line.next_name();
+    let Some(position) = operations.position(token.text) else {
+        if operations.is_empty() {
+            return Err(line.error(token, "an operation, but the target declares none"));
+        }
+        return Err(line.error(token, format!("one of {}", operations.names())));
+    };
+
+    call.operation = u8::try_from(position).expect("the operations were checked");
+    call.arguments = parse_arguments(line, &operations[position])?;
+    Ok(Choice::Call { node, call })
+}
+
+fn parse_byte(line: &mut Line<'_>) -> Result<u8, TextError> {
+    let token = line.next();
+    token
+        .text
+        .parse()
+        .map_err(|_| line.error(token, "a number from 0 to 255"))
+}
+
+/// Parses all arguments that a schedule chooses, in any order.
+fn parse_arguments(
+    line: &mut Line<'_>,
+    operation: &Operation,
+) -> Result<[u8; Call::MAX_ARGUMENTS], TextError> {
+    let mut bytes = [0; Call::MAX_ARGUMENTS];
+    let mut missing = Vec::from_iter(operation.chosen_arguments().enumerate());
+
+    while !missing.is_empty() {
+        let token = line.next_name();
+        let Some(found) = missing.iter().position(|(_, (name, _))| name == token.text) else {
+            let names = Vec::from_iter(missing.iter().map(|(_, (name, _))| format!("`{name}=`")));
+            return Err(line.error(token, names.join(" or ")));
+        };
+
+        let (index, (_, range)) = missing.remove(found);
+        line.expect("=")?;
+        bytes[index] = parse_argument(line, range)?;
+    }
+    Ok(bytes)
+}
+
+fn parse_argument(line: &mut Line<'_>, range: &Range) -> Result<u8, TextError> {
+    match range {
+        Range::OneOf(values) => {
+            let texts = Vec::from_iter(values.iter().map(show_value));
+            for (byte, text) in (0..=u8::MAX).zip(&texts) {
+                if line.accept_text(text) {
+                    return Ok(byte);
+                }
+            }
+
+            let token = line.next_name();
+            Err(line.error(token, format!("one of {}", texts.join(", "))))
+        }
+        Range::Node => Ok(parse_node(line)?.0),
+        Range::Result { .. } if line.accept_text(LAST_RESULT) => Ok(0),
+        Range::Result { .. } => {
+            line.expect("@")?;
+            parse_byte(line)
+        }
+        Range::Fresh => unreachable!("a schedule does not choose fresh values"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    fn operations() -> Operations {
+        let modes = ["", "a b", "a", "a_b", "#1", "7"].map(Value::str);
+        let modes = modes.into_iter().chain([Value::Int(7), Value::Int(-70)]);
+
+        Operations::new([
+            Operation::new("get_all"),
+            Operation::new("move")
+                .with("mode", Range::one_of(modes))
+                .with("value", Range::Fresh)
+                .with("to", Range::Node)
+                .with("from_revision", Range::result("get_all", "")),
+        ])
+        .unwrap()
+    }
+
+    proptest! {
+        #[test]
+        fn calls_print_and_parse_back(number: u8, node: u8, mode in 0..8_u8, to: u8, earlier: u8) {
+            let call = Call { number, operation: 1, arguments: [mode, to, earlier, 0] };
+            let schedule = Schedule(vec![Choice::Call { node: NodeRef(node), call }]);
+
+            for text in [operations().show_schedule(&schedule), schedule.to_string()] {
+                prop_assert_eq!(&operations().parse(&text).unwrap(), &schedule, "{}", text);
+            }
+        }
+    }
+
+    #[test]
+    fn errors_list_the_possible_words() {
+        let cases = [
+            ("call n1 put", "expected one of get_all, move, found `put`"),
+            ("call n1 move to=n2", "expected `mode=` or `from_revision=`"),
+            (
+                "call n1 move mode=b",
+                r#"expected one of "", "a b", a, a_b"#,
+            ),
+            ("call n1 get_all key=1", "expected the end of the line"),
+            ("call 256 n1 get_all", "expected a number from 0 to 255"),
+        ];
+        for (text, expected) in cases {
+            let error = operations().parse(text).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+
+        let error = "call n1 get".parse::<Schedule>().unwrap_err().to_string();
+        assert!(error.contains("the target declares none"), "{error}");
+    }
+}
