@@ -427,7 +427,7 @@ mod tests {
     #[test]
     fn errors_have_a_place_and_the_expected_text() {
         let kinds = "deliver, reorder, drop, duplicate, timeout, tick, write, read, crash, \
-                     restart, partition, heal, disk, late, crash-at, tear, slow, jump, upgrade";
+                     restart, partition, heal, disk, late, crash-at, tear, slow, jump, upgrade, client, call";
         let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");
         let cases = [
             ("delivr n1->n2", unknown.as_str()),
