@@ -98,6 +98,7 @@ mod api;
 pub mod cluster;
 mod error;
 mod injected_bug;
+mod left_out;
 pub mod node;
 pub mod observation;
 pub mod operation;
@@ -112,6 +113,7 @@ pub mod trace;
 
 pub use api::{Api, ApiSpec, Consistency};
 pub use error::{CheckError, TargetError};
+pub use left_out::{LeftOut, Variant};
 pub use owner::{Owner, OwnerScope};
 pub use scoped_target::ScopedTarget;
 pub use serialize::as_set;

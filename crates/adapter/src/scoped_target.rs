@@ -9,7 +9,7 @@ use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::schedule::{Choice, Kind, Schedule};
 use crate::trace::Trace;
-use crate::{Api, CheckError, Options, Owner, SpecFiles, Target, TargetError};
+use crate::{Api, CheckError, Options, Owner, SpecFiles, Target, TargetError, Variant};
 
 /// A target that sets the [`Owner`] of the thread for each call. Adapters do not need this type.
 #[derive(Clone, Copy)]
@@ -69,6 +69,14 @@ impl Target for ScopedTarget<'_> {
 
     fn left_out_choices(&self, options: &Options) -> Vec<Kind> {
         self.owner().run(|| self.target.left_out_choices(options))
+    }
+
+    fn left_out_variants(&self, options: &Options) -> Vec<Variant> {
+        self.owner().run(|| self.target.left_out_variants(options))
+    }
+
+    fn ignored_failures(&self, options: &Options) -> Vec<String> {
+        self.owner().run(|| self.target.ignored_failures(options))
     }
 
     fn optional_choices(&self, options: &Options) -> Vec<Kind> {

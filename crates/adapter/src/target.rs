@@ -7,7 +7,7 @@ use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::oracle::Selection;
 use crate::schedule::{Kind, Schedule};
-use crate::{Api, Owner, SpecFiles, TargetError};
+use crate::{Api, Owner, SpecFiles, TargetError, Variant};
 
 /// The default of [`Options::choices`].
 const DEFAULT_CHOICES: usize = 240;
@@ -156,6 +156,20 @@ pub trait Target {
     /// Lists the kinds of choice that executions skip because the spec does not describe them, for
     /// example crashes.
     fn left_out_choices(&self, _: &Options) -> Vec<Kind> {
+        Vec::new()
+    }
+
+    /// Lists the variants of choices that executions skip, for example each loss of power.
+    fn left_out_variants(&self, _: &Options) -> Vec<Variant> {
+        Vec::new()
+    }
+
+    /// Lists known failures, each as a part of its cause, such as `invariant: Durable`.
+    ///
+    /// Such a failure ends its execution, but the search goes on. `replay` still shows the failure.
+    /// An error of the setup or of the spec is never ignored. Neither is a system that hangs or
+    /// ends the process of modelfuzz.
+    fn ignored_failures(&self, _: &Options) -> Vec<String> {
         Vec::new()
     }
 

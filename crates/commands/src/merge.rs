@@ -49,6 +49,14 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
         let failure =
             runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}))?;
         if let Some(failure) = failure {
+            if search.count_if_ignored(&failure) {
+                writeln!(
+                    console.err,
+                    "{path} has an ignored failure, so it is left out"
+                )?;
+                continue;
+            }
+
             writeln!(
                 console.err,
                 "{path} fails, so it is left out: {}",

@@ -12,7 +12,7 @@ use modelfuzz_cli::{
     shell_command,
 };
 use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
-use modelfuzz_engine::oracle::Class;
+use modelfuzz_engine::oracle::{Class, IgnoredFailures};
 
 use super::Runner;
 use super::child_process::{ChildOutcome, ChildRunner};
@@ -59,6 +59,11 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
         writeln!(console.out, "{}\n", minimized.schedule)?;
     }
     writeln!(console.out, "failure: {}", minimized.class)?;
+    write!(
+        console.err,
+        "{}",
+        input.ignored_note(Some(&minimized.class))
+    )?;
     if !minimized.complete {
         writeln!(
             console.err,
@@ -126,6 +131,18 @@ pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Conso
             schedule,
             died: outcome.died,
         });
+    }
+
+    let ignored = IgnoredFailures::of(target, &settings.options);
+    let (known, groups): (Vec<_>, Vec<_>) = groups
+        .into_iter()
+        .partition(|(class, _)| ignored.entry(class).is_some());
+    for (class, group) in &known {
+        writeln!(
+            console.out,
+            "{class}\n  {} files; this failure is ignored\n",
+            group.len()
+        )?;
     }
 
     for (class, group) in &groups {

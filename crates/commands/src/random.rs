@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::{Options, Target, unused};
+use modelfuzz_adapter::{LeftOut, Options, Target, unused};
 use modelfuzz_cli::{
     CommandError, Console, Exit, Outcome, Progress, RandomArgs, ScheduleSource, shell_command,
 };
 use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_engine::scheduler::{
-    Calls, Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm, SystemScheduler,
-    corpus,
+    Allowed, Calls, Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm,
+    SystemScheduler, corpus,
 };
 use modelfuzz_engine::search::Statistics;
 use modelfuzz_engine::state_counter::StateCounter;
@@ -99,9 +99,11 @@ fn create_scheduler(
     let optional = target.optional_choices(options);
     let unused = unused(target, options);
     let calls = Calls::new(files::operations(target, options)?, &unused);
+    let left_out = LeftOut::of(target, options);
     if name == DEFAULT_SCHEDULER {
         let random = Random::with_macros(MACRO_PERCENT).with_optional(optional);
-        return Ok(calls.add_to_scheduler(Box::new(random)));
+        let scheduler = calls.add_to_scheduler(Box::new(random));
+        return Ok(Allowed::scheduler(scheduler, &left_out));
     }
 
     // A chooser looks at a running system, so it gets a system of its own.
@@ -120,7 +122,7 @@ fn create_scheduler(
             )));
         }
     };
-    let chooser = calls.add_to_chooser(chooser);
+    let chooser = Allowed::chooser(calls.add_to_chooser(chooser), &left_out);
     Ok(Box::new(Watched(SystemScheduler::new(system, chooser))))
 }
 
@@ -155,6 +157,7 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
 
     let mut runner = Runner::new(target, &settings.options)?;
     let mut states = StateCounter::default();
+    let mut totals = runner.new_totals();
     // Random schedules need no features, and computing them would take time.
     let logged = |executions| Statistics {
         executions,
@@ -176,7 +179,8 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
         let schedule = schedules.draw(number);
 
         // Only the first failure of each class is printed.
-        if let Some(failure) = runner.run(&schedule, &mut states)?
+        if let Some(failure) = runner.run_counted(&schedule, &mut totals, &mut states)?
+            && !totals.count_if_ignored(&failure)
             && failures.add(&failure, number)
         {
             progress.clear();
@@ -207,6 +211,10 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
         log.add(logged(done));
     }
 
+    write!(console.out, "{}", totals.text())?;
+    for warning in totals.warnings() {
+        writeln!(console.err, "warning: {warning}")?;
+    }
     for (class, (count, first)) in &failures.classes {
         writeln!(console.out, "{count} times, first in run {first}: {class}")?;
     }

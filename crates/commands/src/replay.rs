@@ -61,7 +61,22 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     };
 
     files::print_or_write(out, &text, console)?;
-    Ok(exit)
+    match args.format {
+        ReplayFormat::Schedule | ReplayFormat::Script => Ok(exit),
+        _ => confirm(&input, exit),
+    }
+}
+
+/// Turns a success into an error if some choices did not run. They might have caused a failure.
+fn confirm(input: &Input, exit: Exit) -> Outcome {
+    match &input.left_out {
+        Some(left_out) if exit == Exit::Success => Err(CommandError::usage(format!(
+            "there is no verdict for {}: {left_out}\n\
+             help: allow these choices again, or remove them from the schedule",
+            input.path
+        ))),
+        _ => Ok(exit),
+    }
 }
 
 fn script(target: &dyn Target, input: &Input) -> Result<String, CommandError> {
@@ -78,7 +93,12 @@ fn render(
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
     let explanation = explain(target, input, &mut input.runner(target, console)?)?;
+    write!(console.err, "{}", ignored_note(input, &explanation.failure))?;
     Ok((format(&explanation), exit(explanation.failure.as_ref())))
+}
+
+fn ignored_note(input: &Input, failure: &Option<Failure>) -> String {
+    input.ignored_note(failure.as_ref().map(|failure| &failure.class))
 }
 
 pub(super) fn exit(failure: Option<&Failure>) -> Exit {
@@ -103,6 +123,7 @@ fn print_events(
     if let Some(failure) = &failure {
         write!(console.err, "{failure}")?;
     }
+    write!(console.err, "{}", ignored_note(input, &failure))?;
 
     let events: String = log.events().map(|event| format!("{event}\n")).collect();
     let text = format!(
@@ -134,7 +155,7 @@ fn print_steps(
         recording,
         failure.clone(),
     );
-    let mut text = format(&explanation);
+    let mut text = format(&explanation) + &ignored_note(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
     let cause = |failure: &Failure| (failure.class.clone(), failure.choice);
@@ -233,5 +254,5 @@ fn write_trace_spec(
          To check it with TLC: cd {} && java -cp tla2tools.jar tlc2.TLC {TRACE_MODULE}",
         quoted(out)
     )?;
-    Ok(exit(explanation.failure.as_ref()))
+    confirm(input, exit(explanation.failure.as_ref()))
 }

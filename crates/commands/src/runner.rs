@@ -19,6 +19,7 @@ use modelfuzz_engine::minimize::{AppliedChoices, FailedRun};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::oracle::{Failure, panicked};
 use modelfuzz_engine::search::Search;
+use modelfuzz_engine::totals::Totals;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::value::Symbol;
 
@@ -107,6 +108,22 @@ impl<'a> Runner<'a> {
     pub fn new_search(&mut self, coverage: CoverageSource) -> Search {
         self.skips_views = coverage != CoverageSource::View;
         Search::new(self.target, &self.options, coverage, &mut self.execution)
+    }
+
+    /// Creates the totals for a run without a search.
+    pub(crate) fn new_totals(&self) -> Totals {
+        Totals::new(self.target, &self.options, &self.execution)
+    }
+
+    /// Runs a schedule like [`Runner::run`], and adds the execution to the totals.
+    pub(crate) fn run_counted(
+        &mut self,
+        schedule: &Schedule,
+        totals: &mut Totals,
+        observer: &mut dyn Observer,
+    ) -> Result<Option<Failure>, CommandError> {
+        totals.begin(0..schedule.0.len());
+        self.run(schedule, &mut (totals, observer))
     }
 
     /// Runs a schedule and returns its failure, if there is one.

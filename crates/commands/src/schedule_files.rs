@@ -10,9 +10,10 @@ use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{LeftOut, Options, Target};
 use modelfuzz_cli as files;
 use modelfuzz_cli::{CommandError, Console, ExecutionArgs, printable, quoted_or};
+use modelfuzz_engine::oracle::{Class, IgnoredFailures};
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_tla::shorten;
 
@@ -35,6 +36,9 @@ pub(crate) struct Input {
     pub schedule: Schedule,
     /// The operations that the calls of the schedule name.
     pub operations: Operations,
+    /// A description of the choices that do not run, if the target leaves some out.
+    pub left_out: Option<String>,
+    ignored: IgnoredFailures,
     /// The whole file, if it has the text format.
     pub recorded: Option<ReproFile>,
     /// The text file beside an input of libFuzzer.
@@ -77,6 +81,8 @@ impl Input {
         )?;
         Ok(Input {
             path: path.to_owned(),
+            left_out: LeftOut::of(target, &settings.options).describe_in(&schedule.0),
+            ignored: IgnoredFailures::of(target, &settings.options),
             settings,
             schedule,
             recorded,
@@ -86,7 +92,7 @@ impl Input {
     }
 
     /// Creates a runner for the schedule. Warns if the schedule was recorded with other programs or
-    /// on another processor.
+    /// on another processor, or if some of its choices do not run.
     ///
     /// # Errors
     ///
@@ -99,6 +105,9 @@ impl Input {
         let runner = Runner::new(target, &self.settings.options)
             .map_err(|error| self.with_options(error))?;
 
+        if let Some(left_out) = &self.left_out {
+            writeln!(console.err, "warning: {}: {left_out}", self.path)?;
+        }
         if let Some(then) = self.recorded.as_ref().or(self.beside.as_ref()) {
             let now = ReproFile::default().with_dependencies(&runner.system().dependencies());
             for change in then.changed_dependencies(&now) {
@@ -106,6 +115,16 @@ impl Input {
             }
         }
         Ok(runner)
+    }
+
+    /// Returns a line with a note if fuzz runs ignore the failure, and otherwise an empty text.
+    pub(crate) fn ignored_note(&self, class: Option<&Class>) -> String {
+        match class.and_then(|class| self.ignored.entry(class)) {
+            Some(entry) => {
+                format!("note: runs ignore this failure, because of the entry {entry:?}\n")
+            }
+            None => String::new(),
+        }
     }
 
     /// Adds the options from the file to an error that they may have caused.
@@ -140,7 +159,12 @@ pub(crate) fn read_schedule(
     parse_head(target, path, &bytes)?;
 
     let recorded = parse_text(path, &bytes, &operations(target, options)?)?;
-    to_schedule(path, &bytes, recorded.as_ref(), options.choices, console)
+    let schedule = to_schedule(path, &bytes, recorded.as_ref(), options.choices, console)?;
+
+    if let Some(left_out) = LeftOut::of(target, options).describe_in(&schedule.0) {
+        writeln!(console.err, "warning: {path}: {left_out}")?;
+    }
+    Ok(schedule)
 }
 
 /// Returns the operations of a target, or an error in their declaration.

@@ -56,6 +56,7 @@ pub mod oracle;
 pub mod scheduler;
 pub mod search;
 pub mod state_counter;
+pub mod totals;
 mod unknown_name;
 
 pub use unknown_name::UnknownName;

@@ -2,12 +2,17 @@
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
+use std::collections::BTreeMap;
+
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::schedule::{Choice, Kind};
 use modelfuzz_adapter::trace::{Event, Trace};
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use modelfuzz_engine::execution::{Execution, Observer};
+use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::search::Search;
+use modelfuzz_engine::totals::Totals;
 
 const ACTIONS: &str = r"EXTENDS Naturals
 VARIABLES lag, guess
@@ -33,7 +38,9 @@ impl System for Backup {
         1
     }
 
-    fn reset(&mut self, _: &mut Trace) {}
+    fn reset(&mut self, _: &mut Trace) {
+        (self.lag, self.is_down, self.is_stuck, self.is_doomed) = (0, false, false, false);
+    }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         match choice {
@@ -62,6 +69,10 @@ impl Target for Backup {
         let module = format!("---- MODULE M ----\n{ACTIONS}\n{}\n====", self.definitions);
         let config = ("M.cfg", "INIT Init NEXT Next");
         Ok(SpecFiles::new([("M.tla", &*module)], "M.tla", config))
+    }
+
+    fn ignored_failures(&self, _: &Options) -> Vec<String> {
+        vec!["needs lag = 0".to_owned()]
     }
 
     fn ticks_deliver_messages(&self) -> bool {
@@ -243,4 +254,54 @@ fn mistakes_in_the_predicate_are_errors_of_the_spec() {
 
     let cause = cause(&server("AfterHealing == lag"), "").unwrap();
     assert!(cause.starts_with("spec: "), "{cause}");
+}
+
+#[test]
+fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
+    let target = server(CAUGHT_UP);
+    let options = Options {
+        choices: 40,
+        ..Options::default()
+    };
+    let mut execution = Execution::new(&target, &options).unwrap();
+    let mut alone = Execution::new(&target, &options).unwrap();
+    let mut search = Search::new(&target, &options, CoverageSource::View, &mut execution);
+
+    let mut tails = BTreeMap::<Vec<u8>, usize>::new();
+    for seed in 0..500 {
+        let mut plan = search.plan(&[], options.choices, seed);
+        let planned = plan.schedule().clone();
+        if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
+            assert!(search.count_if_ignored(&failure));
+        }
+
+        // The choices of a tail are `heal` until the execution makes them.
+        let mut prefix = planned.clone();
+        while prefix.0.pop_if(|last| *last == Choice::Heal).is_some() {}
+        if prefix != planned && alone.run(&prefix, &mut ()).is_err() {
+            *tails.entry(prefix.to_bytes()).or_default() += 1;
+        }
+    }
+
+    // Each prefix would otherwise get four tails in a row.
+    let total: usize = tails.values().sum();
+    assert!(
+        tails.len() > 10 && total < 2 * tails.len(),
+        "{total} of {}",
+        tails.len()
+    );
+}
+
+#[test]
+fn a_run_says_that_it_did_not_check_the_predicate() {
+    for (oracles, warnings) in [("none", 1), ("conformance", 0)] {
+        let target = server(CAUGHT_UP);
+        let options = Options {
+            oracles: oracles.parse().unwrap(),
+            ..Options::default()
+        };
+        let execution = Execution::new(&target, &options).unwrap();
+        let totals = Totals::new(&target, &options, &execution);
+        assert_eq!(totals.warnings().len(), warnings);
+    }
 }

@@ -25,7 +25,7 @@ use crate::engine::Input;
 use crate::flags::CommandLine;
 use crate::keep_going::{self, Causes};
 use crate::status::Status;
-use crate::{input_recorder, internal_error, report, shutdown, signals, timeout_watchdog};
+use crate::{input_recorder, internal_error, jobs, report, shutdown, signals, timeout_watchdog};
 
 /// The environment variable with a path to which the schedule is written as text, instead of
 /// executing it. `cargo fuzz fmt`, and `cargo fuzz run` and `tmin` after a crash, set this variable
@@ -57,6 +57,8 @@ pub(crate) struct Driver {
     choices: usize,
     debug_path: Option<PathBuf>,
     log: Option<Log>,
+    /// The file from which the parent of a job reads the totals.
+    totals_path: Option<PathBuf>,
     status: Status,
     /// The causes of failures, or `None` if the first failure ends the run.
     causes: Option<Causes>,
@@ -103,6 +105,11 @@ impl Driver {
             choices: settings.options.choices,
             debug_path: debug_path.map(PathBuf::from),
             log,
+            totals_path: line
+                .job_folder
+                .as_ref()
+                .and(line.log.as_deref())
+                .map(jobs::totals_path),
             status: Status::new(line.is_quiet()),
             causes: Causes::new(target, line),
             file,
@@ -121,7 +128,8 @@ impl Driver {
     /// Executes one input and sets the counters of its features. Returns the result for libFuzzer.
     fn test(&mut self, input: &mut Input) -> Result<libc::c_int, CommandError> {
         // `libfuzzer-sys` installs a panic hook that aborts, just before the first input.
-        if self.causes.is_some() && self.loaded.is_empty() {
+        let ignores_failures = !self.search.totals().ignored().entries().is_empty();
+        if (self.causes.is_some() || ignores_failures) && self.loaded.is_empty() {
             self.runner.install_panic_hook();
         }
 
@@ -134,7 +142,9 @@ impl Driver {
         }
 
         if let Some(failure) = self.execute(input, plan)? {
-            self.fail(failure, input)?;
+            if !self.search.count_if_ignored(&failure) {
+                self.fail(failure, input)?;
+            }
             return Ok(REJECT);
         }
 
@@ -239,9 +249,36 @@ impl Driver {
 
         let time = self.start.elapsed();
         if time >= self.next_folder_check {
-            self.next_folder_check = time + FOLDER_CHECK_INTERVAL;
             self.status.clear();
             check_folders();
+
+            // The user should not learn only after hours that no call succeeds.
+            if self.next_folder_check == FOLDER_CHECK_INTERVAL {
+                print_message(self.warnings());
+            }
+            self.next_folder_check = time + FOLDER_CHECK_INTERVAL;
+        }
+    }
+
+    fn warnings(&self) -> String {
+        let warnings = self.search.totals().warnings().into_iter();
+        warnings
+            .map(|warning| format!("modelfuzz: warning: {warning}\n"))
+            .collect()
+    }
+
+    /// Prints the totals. A job also writes them to a file for its parent.
+    fn report_totals(&mut self) {
+        let text = self.search.totals().text() + &self.warnings();
+        self.status.clear();
+        print_message(&text);
+
+        if let Some(path) = &self.totals_path
+            && !text.is_empty()
+            && let Err(error) = std::fs::write(path, text)
+        {
+            let path = path.display();
+            print_message(format_args!("modelfuzz: could not write {path}: {error}\n"));
         }
     }
 
@@ -265,6 +302,7 @@ impl Driver {
 
         // With `-fork` and `-merge`, only child processes execute inputs.
         if statistics.executions > 0 {
+            self.report_totals();
             self.status.finish(statistics);
         }
     }

@@ -144,8 +144,20 @@ fn watch(
         status.update(statistics(jobs), failures);
     }
 
+    status.clear();
+    for job in jobs.iter() {
+        // A job has no such file if it has nothing to report, or if it was killed.
+        if let Ok(totals) = fs::read_to_string(totals_path(&job.log)) {
+            write!(console.err, "job {}:\n{totals}", job.number)?;
+        }
+    }
     status.finish(statistics(jobs));
     Ok(())
+}
+
+/// Returns the file for the totals of the job that has this log.
+pub(crate) fn totals_path(log: &Path) -> PathBuf {
+    log.with_extension("totals")
 }
 
 /// A process that fuzzes.

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
-use modelfuzz_adapter::{Owner, ScopedTarget, Target};
+use modelfuzz_adapter::{LeftOut, Owner, ScopedTarget, Target};
 use modelfuzz_cli::{
     CommandError, Console, is_test_panic_requested, not_there, print_message, test_panic,
 };
@@ -238,17 +238,11 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
 }
 
 fn warn_about_left_out_choices(target: &dyn Target, settings: &Settings) {
-    let left_out: Vec<&str> = target
-        .left_out_choices(&settings.options)
-        .iter()
-        .map(|kind| kind.word())
-        .collect();
-
+    let left_out = LeftOut::of(target, &settings.options);
     if !left_out.is_empty() {
         print_message(format_args!(
             "modelfuzz: warning: the target leaves out these choices, so bugs that need them are \
-             not found: {}\n",
-            left_out.join(", ")
+             not found: {left_out}\n"
         ));
     }
 }

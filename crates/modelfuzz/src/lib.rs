@@ -76,8 +76,8 @@ pub use modelfuzz_adapter::node::NodeId;
 pub use modelfuzz_adapter::schedule::Kind;
 pub use modelfuzz_adapter::trace::{Event, Value};
 pub use modelfuzz_adapter::{
-    Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, Target, TargetError, as_set,
-    cluster, linked_library, observation, oracle, schedule, trace,
+    Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, Target, TargetError, Variant,
+    as_set, cluster, linked_library, observation, oracle, schedule, trace,
 };
 #[cfg(feature = "go")]
 pub use modelfuzz_go as go;

@@ -197,6 +197,17 @@ fn a_stored_schedule_keeps_its_nodes_and_all_its_choices() {
 }
 
 #[test]
+fn a_stored_schedule_does_not_pass_without_a_choice_that_is_left_out() {
+    let folder = tempdir().unwrap();
+    let text = "# modelfuzz schedule, format 1\nwrite n1 1\ncrash n1 lose\n";
+    fs::write(folder.path().join("found.txt"), text).unwrap();
+
+    let simulation = simulation(Bug::None).leave_out(&[Kind::Crash]);
+    let error = setup_error(run(&simulation, folder.path(), 0));
+    assert!(error.contains("(`crash n1 lose`) does not run"), "{error}");
+}
+
+#[test]
 fn a_cluster_that_does_not_recover_is_a_failure() {
     let text = error(&simulation(Bug::NoRetry).leave_out(&[Kind::Crash])).to_string();
 

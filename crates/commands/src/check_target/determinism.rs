@@ -6,6 +6,7 @@ use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{CheckTargetArgs, CommandError, Console, Exit, Outcome, shell_command};
 use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::totals::Totals;
 
 use super::{CheckResult, run_logged};
 use crate::child_process::check_for_own_bug;
@@ -135,12 +136,15 @@ pub(super) fn check_repetition(
     let mut failures = Vec::new();
 
     let mut runner = Runner::new(target, &settings.options)?;
+    let mut totals = runner.new_totals();
     for (run, schedule) in schedules.iter().enumerate() {
-        let (log, failure) = run_logged(&mut runner, schedule, counts)?;
+        let mut log = ExecutionLog::default();
+        let observer = &mut (&mut log, &mut *counts);
+        let failure = runner.run_counted(schedule, &mut totals, observer)?;
         let first = Observations::new(&log, failure.as_ref(), runner.digest());
         same.compare(run, &first, &Observations::record(&mut runner, schedule)?);
         observations.push(first);
-        failures.extend(failure);
+        failures.extend(failure.filter(|failure| !totals.count_if_ignored(failure)));
     }
     // Only one runner can exist at a time.
     drop(runner);
@@ -155,7 +159,24 @@ pub(super) fn check_repetition(
     }
 
     let executions = check_failures(target, settings, &failures, count);
-    Ok((vec![executions, same, new], observations))
+    let results = [
+        Some(executions),
+        check_totals(&totals),
+        Some(same),
+        Some(new),
+    ];
+    Ok((results.into_iter().flatten().collect(), observations))
+}
+
+/// Shows the calls and the ignored failures, if there are any. A warning of a run is only a note
+/// here, because a few random schedules may not reach the states in which an operation succeeds.
+fn check_totals(totals: &Totals) -> Option<CheckResult> {
+    let mut result = CheckResult::new("totals", "these executions had".to_owned());
+    result.table = totals.text();
+    result.notes = totals.warnings();
+
+    let is_empty = result.table.is_empty() && result.notes.is_empty();
+    (!is_empty).then_some(result)
 }
 
 /// Reports the executions that ended in a failure. The target may still be deterministic and fit

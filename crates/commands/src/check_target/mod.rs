@@ -28,6 +28,8 @@ struct CheckResult {
     problem: &'static str,
     /// A description of what was checked.
     checked: String,
+    /// Lines with measured numbers.
+    table: String,
     /// Problems, in one or more lines each.
     problems: Vec<String>,
     /// Remarks on what may be intended.
@@ -42,6 +44,7 @@ impl CheckResult {
             name,
             problem: "PROBLEM",
             checked,
+            table: String::new(),
             problems: Vec::new(),
             notes: Vec::new(),
             differs: false,
@@ -69,6 +72,9 @@ impl CheckResult {
             self.problem
         };
         writeln!(console.out, "{word:<8}{}: {}", self.name, self.checked)?;
+        for line in self.table.lines() {
+            writeln!(console.out, "        {line}")?;
+        }
 
         for (word, texts) in [("", &self.problems), ("note: ", &self.notes)] {
             for text in texts {

@@ -4,7 +4,7 @@ use modelfuzz_adapter::Target;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Schedule, Unsynced};
 use modelfuzz_cli::CommandError;
-use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::oracle::{Failure, IgnoredFailures};
 
 use super::{CheckResult, run_logged};
 use crate::{ExecutionLog, LoggedStep, Runner, Settings};
@@ -21,6 +21,7 @@ pub(super) fn check_restarts(
 ) -> Result<CheckResult, CommandError> {
     let mut runner = Runner::new(target, &settings.options)?;
     let mut result = CheckResult::new("restart", String::new());
+    let known = IgnoredFailures::of(target, &settings.options);
     let mut restarted = 0;
 
     for (run, schedule) in schedules.iter().enumerate() {
@@ -28,6 +29,13 @@ pub(super) fn check_restarts(
         let node = NodeId((run % usize::from(runner.nodes())) as u8);
         let (schedule, first) = with_restarts(schedule, settings.options.choices, node);
         let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
+        if failure
+            .as_ref()
+            .is_some_and(|failure| known.entry(&failure.class).is_some())
+        {
+            continue;
+        }
+
         let ignored = target.ignored_events();
         let Some(compared) = compare_restarts(&log, failure.as_ref(), first, node, ignored) else {
             continue;

@@ -1,8 +1,8 @@
 //! Checks that a system fits the description of its target, and its spec.
 
-use modelfuzz_adapter::Target;
 use modelfuzz_adapter::cluster::{EVENTS, NODES};
 use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{LeftOut, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::model::node_value;
@@ -22,15 +22,10 @@ pub(super) fn check_spec(
     let options = &settings.options;
     let mut choices = check_choices(&modelfuzz_adapter::unused(target, options), counts);
 
-    let left_out: Vec<&str> = target
-        .left_out_choices(options)
-        .iter()
-        .map(|kind| kind.word())
-        .collect();
+    let left_out = LeftOut::of(target, options);
     if !left_out.is_empty() {
         choices.notes.push(format!(
-            "left out, so bugs that need them are not found: {}",
-            left_out.join(", ")
+            "left out, so bugs that need them are not found: {left_out}"
         ));
     }
 

@@ -7,6 +7,7 @@ mod minimize;
 mod random;
 mod replay;
 mod servers;
+mod totals;
 
 use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 

@@ -17,9 +17,9 @@ use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::oracle::{Kind, Selection};
-use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Schedule};
+use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Owner, Target, TargetError};
+use modelfuzz_adapter::{LeftOut, Options, Owner, Target, TargetError};
 use modelfuzz_tla::LoadError;
 use progress::Progress;
 
@@ -118,7 +118,7 @@ pub struct Execution {
     model_stopped: bool,
     trace: Trace,
     max_choices: usize,
-    left_out: Vec<ChoiceKind>,
+    left_out: LeftOut,
     ticks_deliver_messages: bool,
     operations: Operations,
     selection: Selection,
@@ -182,7 +182,7 @@ impl Execution {
             model_stopped: false,
             trace: Trace::new(),
             max_choices: options.choices,
-            left_out: target.left_out_choices(options),
+            left_out: LeftOut::of(target, options),
             ticks_deliver_messages: target.ticks_deliver_messages(),
             operations: target.operations(options)?,
             selection: options.oracles,
@@ -353,9 +353,9 @@ impl Execution {
         Ok(applied != Applied::Skipped)
     }
 
-    /// Applies a choice, unless the target leaves out choices of its kind.
+    /// Applies a choice, unless the target leaves the choice out.
     pub(crate) fn apply_unchecked(&mut self, choice: Choice) -> Applied {
-        if self.left_out.contains(&choice.kind()) {
+        if self.left_out.contains(choice) {
             return Applied::Skipped;
         }
         self.system.apply(choice, &mut self.trace)

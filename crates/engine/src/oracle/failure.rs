@@ -35,7 +35,7 @@ pub struct Failure {
 }
 
 /// Marks an error of the setup, in the place of the name of an oracle.
-const SETUP: &str = "setup";
+pub(super) const SETUP: &str = "setup";
 
 impl Failure {
     /// Converts a message of [`modelfuzz_adapter::cluster::System::setup_error`].

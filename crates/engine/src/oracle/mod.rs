@@ -6,6 +6,7 @@
 
 mod conformance;
 mod failure;
+mod ignored;
 mod linearizability;
 mod replication;
 
@@ -14,6 +15,7 @@ pub use conformance::{
 };
 pub(crate) use conformance::{one_line, place, unhealed};
 pub use failure::{CHECK, CRASH, Class, Failure, HEALING, panicked, wrong};
+pub use ignored::IgnoredFailures;
 
 use modelfuzz_adapter::observation::Observation;
 use modelfuzz_adapter::oracle::{Kind, Selection};

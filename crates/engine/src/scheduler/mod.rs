@@ -4,6 +4,7 @@
 //! runs the system while it draws, so a [`Chooser`] can base each choice on the current state of
 //! the system. Both return ordinary schedules.
 
+mod allowed;
 mod calls;
 pub mod corpus;
 pub mod macros;
@@ -19,6 +20,7 @@ mod words;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+pub use allowed::Allowed;
 pub use calls::Calls;
 pub use novelty::NoveltyScheduler;
 pub use outages::Outages;

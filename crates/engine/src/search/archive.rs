@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::ops::Range;
 use std::rc::Rc;
 
 use modelfuzz_adapter::schedule::Choice;
@@ -32,6 +33,8 @@ pub struct Archive {
     /// The last known scores with the indices of their prefixes. Scores only rise, so they are
     /// updated on demand.
     queue: BinaryHeap<Reverse<(u64, u32)>>,
+    /// The index of the prefix that [`Archive::pick`] returned last.
+    picked: usize,
     common_hits: u32,
     is_counter_used: Vec<bool>,
     used_counters: usize,
@@ -87,6 +90,7 @@ impl Archive {
             records: Map::default(),
             prefixes: Vec::new(),
             queue: BinaryHeap::new(),
+            picked: 0,
             common_hits: MIN_COMMON_HITS,
             is_counter_used: vec![false; SIZE],
             used_counters: 0,
@@ -172,7 +176,8 @@ impl Archive {
 
         while let Some(Reverse((known, index))) = self.queue.pop() {
             if self.enqueue(index).is_some_and(|score| score <= known) {
-                let prefix = &mut self.prefixes[index as usize];
+                self.picked = index as usize;
+                let prefix = &mut self.prefixes[self.picked];
                 prefix.picks += 1;
 
                 let schedule = prefix
@@ -183,6 +188,20 @@ impl Archive {
             }
         }
         &[]
+    }
+
+    /// Returns the indices of the prefixes that the last execution has added.
+    pub fn new_prefixes(&self) -> Range<usize> {
+        self.current.first_prefix..self.prefixes.len()
+    }
+
+    /// Makes sure that [`Archive::pick`] never again returns its last result, or one of the
+    /// prefixes with the indices `longer`.
+    pub fn remove_picked(&mut self, longer: Range<usize>) {
+        // A prefix without features leaves the queue.
+        for index in longer.chain([self.picked]) {
+            self.prefixes[index].features.clear();
+        }
     }
 
     /// Completes the prefixes of the last execution, which may have ended with a panic.

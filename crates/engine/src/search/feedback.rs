@@ -12,6 +12,7 @@ use crate::features::Extractor;
 use crate::observer::Observer;
 use crate::oracle::Failure;
 use crate::scheduler::{Chooser, choose_effective};
+use crate::totals::Totals;
 
 /// The cost of starting a system, in choices and events.
 const START_COST: u32 = 10;
@@ -23,6 +24,8 @@ pub struct Feedback {
     pub budget: Budget,
     /// Whether schedules from a corpus report all their features.
     pub reports_all: bool,
+    /// Whether the current execution has passed the checks of its last choice.
+    pub has_run_all_choices: bool,
     extractor: Extractor,
     /// The number of choices and events in the prefix of the checkpoint.
     prefix_cost: u32,
@@ -35,6 +38,7 @@ pub struct Run<'a> {
     pub execution: &'a mut Execution,
     pub choices: &'a mut [Choice],
     pub tail: Option<Tail<'a>>,
+    pub totals: &'a mut Totals,
     pub record: &'a mut Recorder<'a>,
 }
 
@@ -52,6 +56,7 @@ impl Feedback {
             archive: Archive::new(),
             budget,
             reports_all: false,
+            has_run_all_choices: false,
             extractor,
             prefix_cost: 0,
             is_from_corpus: false,
@@ -68,6 +73,7 @@ impl Feedback {
         self.extractor.begin(is_complete);
 
         self.is_from_corpus = is_from_corpus;
+        self.has_run_all_choices = false;
         self.spend(Work::Model, START_COST);
     }
 
@@ -107,7 +113,12 @@ impl Feedback {
             self.spend(Work::Model, steps);
         }
 
-        run.execution.end(run.choices.len(), &mut ())
+        self.end(run)
+    }
+
+    fn end(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
+        self.has_run_all_choices = true;
+        run.execution.end(run.choices.len(), run.totals)
     }
 
     fn run_prefix(&mut self, run: &mut Run<'_>, length: usize) -> Result<(), Failure> {
@@ -134,7 +145,7 @@ impl Feedback {
             self.add_features(run, index + 1, cost);
         }
 
-        run.execution.end(run.choices.len(), &mut ())?;
+        self.end(run)?;
         self.archive.mark_stored();
         Ok(())
     }
@@ -185,12 +196,13 @@ impl Run<'_> {
         Ok(cost)
     }
 
-    /// Calls the execution with an observer that also informs the scheduler.
+    /// Calls the execution with an observer that also informs the scheduler and the totals.
     fn observed(
         &mut self,
         observer: &mut dyn Observer,
         call: impl FnOnce(&mut Execution, &mut dyn Observer) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
+        let observer = &mut (&mut *self.totals, observer);
         match &mut self.tail {
             Some(tail) => call(
                 self.execution,

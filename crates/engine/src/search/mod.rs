@@ -34,13 +34,16 @@ mod feedback;
 #[cfg(test)]
 mod tests;
 
+use std::ops::Range;
+
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
-use modelfuzz_adapter::{Options, Target, unused};
+use modelfuzz_adapter::{LeftOut, Options, Target, unused};
 
 use crate::execution::Execution;
 use crate::features::{CoverageSource, Extractor, Feature};
 use crate::oracle::Failure;
-use crate::scheduler::{Calls, Chooser, NoveltyScheduler, Outages, Rounds, Swarm, one_of};
+use crate::scheduler::{Allowed, Calls, Chooser, NoveltyScheduler, Outages, Rounds, Swarm, one_of};
+use crate::totals::Totals;
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
 
@@ -101,8 +104,29 @@ pub struct Search {
     /// The prefix of the archive that the next `tails_left` plans continue.
     prefix: Vec<Choice>,
     tails_left: usize,
+    prefix_check: PrefixCheck,
+    /// The number of choices that the last execution took from `prefix`.
+    used_prefix: usize,
+    totals: Totals,
     executions: u64,
     checked: u64,
+}
+
+/// The steps that find out whether the current prefix contains an ignored failure.
+///
+/// Some checks happen only at the end of an execution, such as those after healing. So the archive
+/// can have a prefix whose tails all fail.
+#[derive(Debug, PartialEq, Eq)]
+enum PrefixCheck {
+    /// No tail has ended with an ignored failure.
+    Unneeded,
+    /// The next plan runs the first `length` choices alone. The failed tail has added the prefixes
+    /// with the indices `longer` to the archive.
+    Due { length: usize, longer: Range<usize> },
+    /// The last plan is that plan.
+    Running { longer: Range<usize> },
+    /// The prefix alone has no ignored failure.
+    Passed,
 }
 
 impl Search {
@@ -135,12 +159,18 @@ impl Search {
             Box::new(NoveltyScheduler::new(target.optional_choices(options))),
         ];
 
+        let left_out = LeftOut::of(target, options);
+        let complete = |chooser| Allowed::chooser(calls.add_to_chooser(chooser), &left_out);
+
         Search {
             feedback: Feedback::new(extractor, budget),
-            schedulers: schedulers.map(|chooser| calls.add_to_chooser(chooser)),
+            schedulers: schedulers.map(complete),
             max_choices: options.choices,
             prefix: Vec::new(),
             tails_left: 0,
+            prefix_check: PrefixCheck::Unneeded,
+            used_prefix: 0,
+            totals: Totals::new(target, options, execution),
             executions: 0,
             checked: 0,
         }
@@ -151,6 +181,16 @@ impl Search {
     pub fn plan(&mut self, input: &[Choice], limit: usize, seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
         let limit = limit.min(self.max_choices).max(1);
+        if let Some(choices) = self.prefix_to_check(limit) {
+            return Plan {
+                decided: choices.len(),
+                schedule: Schedule(choices),
+                strategy: Strategy::Archive,
+                scheduler: 0,
+                rng,
+            };
+        }
+
         let tail = one_of(TAIL_LENGTHS, &mut rng);
 
         let strategy = if self.tails_left > 0 {
@@ -188,10 +228,24 @@ impl Search {
         }
     }
 
+    /// Advances the check of the current prefix. Returns the prefix if it must run alone now.
+    fn prefix_to_check(&mut self, limit: usize) -> Option<Vec<Choice>> {
+        match std::mem::replace(&mut self.prefix_check, PrefixCheck::Passed) {
+            PrefixCheck::Due { length, longer } if length <= limit => {
+                self.prefix_check = PrefixCheck::Running { longer };
+                return Some(self.prefix[..length].to_vec());
+            }
+            PrefixCheck::Unneeded => self.prefix_check = PrefixCheck::Unneeded,
+            _ => {}
+        }
+        None
+    }
+
     fn next_prefix(&mut self) -> &[Choice] {
         if self.tails_left == 0 {
             self.prefix = self.feedback.archive.pick().to_vec();
             self.tails_left = TAILS_PER_PREFIX;
+            self.prefix_check = PrefixCheck::Unneeded;
         }
 
         self.tails_left -= 1;
@@ -210,6 +264,10 @@ impl Search {
         record: &mut Recorder<'_>,
     ) -> Result<(), Failure> {
         self.begin(execution, false);
+        self.totals.begin(plan.decided..plan.schedule.0.len());
+        if plan.strategy == Strategy::Archive {
+            self.used_prefix = plan.decided;
+        }
 
         let chooser = &mut *self.schedulers[plan.scheduler];
         chooser.begin(plan.schedule.0.len() - plan.decided, &mut plan.rng);
@@ -222,6 +280,7 @@ impl Search {
                 chooser,
                 rng: &mut plan.rng,
             }),
+            totals: &mut self.totals,
             record,
         };
         match plan.strategy {
@@ -246,15 +305,55 @@ impl Search {
 
         let mut choices = schedule.0.clone();
         choices.truncate(self.max_choices);
+        self.totals.begin(0..choices.len());
         self.feedback.run(&mut Run {
             execution,
             choices: &mut choices,
             tail: None,
+            totals: &mut self.totals,
             record,
         })
     }
 
+    /// Returns whether the target [ignores](Target::ignored_failures) the failure of the last
+    /// schedule. Call this once after each failure, also after a panic of the system.
+    ///
+    /// A corpus should not keep the schedule. The search no longer continues prefixes that have the
+    /// failure by themselves.
+    pub fn count_if_ignored(&mut self, failure: &Failure) -> bool {
+        if !self.totals.count_if_ignored(failure) {
+            return false;
+        }
+
+        // After a failure in a choice, the archive has only the prefixes before this choice.
+        if self.used_prefix == 0 || !self.feedback.has_run_all_choices {
+            return true;
+        }
+
+        let archive = &mut self.feedback.archive;
+        match &self.prefix_check {
+            PrefixCheck::Unneeded => {
+                self.prefix_check = PrefixCheck::Due {
+                    length: self.used_prefix,
+                    longer: archive.new_prefixes(),
+                };
+            }
+            PrefixCheck::Running { longer } => {
+                archive.remove_picked(longer.clone());
+                self.tails_left = 0;
+            }
+            PrefixCheck::Due { .. } | PrefixCheck::Passed => {}
+        }
+        true
+    }
+
+    /// Returns the totals of all executions.
+    pub fn totals(&self) -> &Totals {
+        &self.totals
+    }
+
     fn begin(&mut self, execution: &Execution, is_from_corpus: bool) {
+        self.used_prefix = 0;
         self.executions += 1;
         self.checked += u64::from(execution.model().is_some());
         self.feedback.begin(self.executions, is_from_corpus);

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_engine::minimize::{self, FailedRun};
-use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::oracle::{Failure, IgnoredFailures};
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, html, text};
 
@@ -113,6 +113,10 @@ pub fn report_stored(
     let Some(failure) = &explanation.failure else {
         return Ok(None);
     };
+    let ignored = IgnoredFailures::of(runner.target, &runner.options);
+    if ignored.entry(&failure.class).is_some() {
+        return Ok(None);
+    }
 
     Ok(Some(TestError::Failure {
         cause: failure.class.to_string(),

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use modelfuzz_adapter::{Owner, ScopedTarget, Target};
+use modelfuzz_cli::print_message;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::search::Search;
 
@@ -74,7 +75,7 @@ enum Budget {
 }
 
 /// The work of a test that found no failure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Summary {
     /// The number of stored schedules that passed.
@@ -83,6 +84,12 @@ pub struct Summary {
     pub executions: u64,
     /// The number of distinct features that the new schedules reached.
     pub features: usize,
+    /// A table with the calls of each operation and their outcomes. The text is empty if the target
+    /// has neither calls nor ignored failures.
+    pub totals: String,
+    /// The reasons why the test has checked less than it seems. For example, an operation almost
+    /// never succeeds.
+    pub warnings: Vec<String>,
 }
 
 /// The reason why a test does not pass.
@@ -163,6 +170,11 @@ impl Test<'_> {
             Err(error) => panic!("{error}"),
         };
 
+        // `cargo test` hides the output of `eprintln!` in a test that passes.
+        for warning in &summary.warnings {
+            print_message(format_args!("modelfuzz: warning: {name}: {warning}\n"));
+        }
+        print!("{}", summary.totals);
         println!(
             "modelfuzz: {name} passed {} stored and {} new schedules, with {} features",
             summary.replayed, summary.executions, summary.features
@@ -207,17 +219,20 @@ impl Test<'_> {
 
         // Only one system exists at a time, because nodes may own resources such as files.
         let mut runner = Runner::new(&self.target, &self.target.defaults())?;
-        let search = self.search(&mut runner)?.statistics();
+        let search = self.search(&mut runner)?;
+        let statistics = search.statistics();
 
-        if replayed == 0 && search.executions == 0 {
+        if replayed == 0 && statistics.executions == 0 {
             return Err(TestError::setup(
                 "the test ran no schedule, because its budget is 0 and no schedule is stored",
             ));
         }
         Ok(Summary {
             replayed,
-            executions: search.executions,
-            features: search.features,
+            executions: statistics.executions,
+            features: statistics.features,
+            totals: search.totals().text(),
+            warnings: search.totals().warnings(),
         })
     }
 
@@ -247,7 +262,9 @@ impl Test<'_> {
                 failure = sanity.check(runner, plan.schedule())?;
             }
 
-            if let Some(failure) = failure {
+            if let Some(failure) = failure
+                && !search.count_if_ignored(&failure)
+            {
                 let found = failure::Found {
                     failure,
                     schedule: plan.schedule(),

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{LeftOut, Options, Target};
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_report::ReproFile;
 
@@ -43,6 +43,15 @@ pub fn replay_all(target: &dyn Target, folder: &Path) -> Result<usize, TestError
         let mut runner = Runner::new(target, &options)?;
         if let Some(failure) = failure::report_stored(&mut runner, &schedule, path)? {
             return Err(failure);
+        }
+
+        // The choices that did not run might still cause the failure.
+        if let Some(left_out) = LeftOut::of(target, &options).describe_in(&schedule.0) {
+            return Err(TestError::Setup(format!(
+                "could not replay {}: {left_out}\n\
+                 help: allow these choices again, or delete the file",
+                path.display()
+            )));
         }
     }
     Ok(paths.len())

@@ -1,0 +1,67 @@
+//! Known failures that a target ignores.
+
+use modelfuzz_adapter::{Options, Target};
+
+use super::failure::SETUP;
+use super::{Class, SPEC};
+
+/// The result of [`Target::ignored_failures`].
+#[derive(Clone, Debug, Default)]
+pub struct IgnoredFailures {
+    entries: Vec<String>,
+}
+
+impl IgnoredFailures {
+    /// Asks a target for the failures that it ignores.
+    pub fn of(target: &dyn Target, options: &Options) -> IgnoredFailures {
+        IgnoredFailures {
+            entries: target.ignored_failures(options),
+        }
+    }
+
+    /// Returns all entries.
+    pub fn entries(&self) -> &[String] {
+        &self.entries
+    }
+
+    /// Returns the first entry that ignores a failure.
+    pub fn entry(&self, class: &Class) -> Option<&str> {
+        Some(&self.entries[self.position(class)?])
+    }
+
+    /// Returns the position of [`IgnoredFailures::entry`].
+    pub(crate) fn position(&self, class: &Class) -> Option<usize> {
+        // After these errors, modelfuzz has no verdict about the system.
+        if [SETUP, SPEC].contains(&class.oracle) {
+            return None;
+        }
+
+        // Every cause contains the empty text, so an empty entry would hide all failures.
+        let cause = class.to_string();
+        self.entries
+            .iter()
+            .position(|entry| !entry.trim().is_empty() && cause.contains(entry))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_is_a_part_of_the_cause_but_never_hides_an_error() {
+        let ignored = IgnoredFailures {
+            entries: ["", " ", "check: lost", "stale"].map(String::from).into(),
+        };
+        let entry = |oracle, detail: &str| {
+            let detail = detail.to_owned();
+            ignored.entry(&Class { oracle, detail })
+        };
+
+        assert_eq!(entry("check", "lost write"), Some("check: lost"));
+        assert_eq!(entry("healing", "a stale read"), Some("stale"));
+        assert_eq!(entry("healing", "lost write"), None);
+        assert_eq!(entry(SETUP, "a stale file"), None);
+        assert_eq!(entry(SPEC, "no field stale"), None);
+    }
+}

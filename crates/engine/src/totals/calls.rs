@@ -1,0 +1,231 @@
+//! Counts the calls of each operation and their outcomes.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::operation::Operations;
+use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz_tla::hash::Map;
+
+use super::percent;
+
+/// An operation almost never succeeds if a smaller percentage of its calls succeeds.
+const RARE_PERCENT: u64 = 10;
+
+/// The number of calls from which rare successes are worth a warning.
+const MIN_CALLS: u64 = 20;
+
+/// The maximum number of different errors of an operation, and the maximum length of each. An
+/// error may contain a random name, so that each call has another error.
+const MAX_ERRORS: usize = 256;
+const MAX_ERROR_CHARS: usize = 80;
+
+/// The calls of all operations.
+#[derive(Debug)]
+pub(super) struct CallCounts {
+    /// The declared operations, and then the other operations in the order of their first calls.
+    operations: Vec<Counts>,
+    /// The position of the operation of each call that counts and has no outcome yet.
+    open: Map<u64, usize>,
+}
+
+/// The calls of one operation.
+#[derive(Debug, Default)]
+struct Counts {
+    name: String,
+    /// Whether schedulers draw the operation.
+    is_drawn: bool,
+    called: u64,
+    succeeded: u64,
+    failed: u64,
+    /// The number of calls with the event `Unknown`. Calls without any outcome are unknown, too.
+    reported_unknown: u64,
+    /// The count and the first example of each error. The key is the error without its digits.
+    errors: BTreeMap<String, (u64, String)>,
+}
+
+impl CallCounts {
+    pub fn new(declared: &Operations) -> CallCounts {
+        let operations = declared.iter().map(|operation| Counts {
+            name: operation.name.to_string(),
+            is_drawn: operation.weight > 0,
+            ..Counts::default()
+        });
+
+        CallCounts {
+            operations: operations.collect(),
+            open: Map::default(),
+        }
+    }
+
+    /// Starts an execution.
+    pub fn begin(&mut self) {
+        self.open.clear();
+    }
+
+    /// Counts an event `observe Called`.
+    pub fn add_call(&mut self, event: &Event) {
+        let Some(Value::Str(name) | Value::Constant(name)) = event.field("operation") else {
+            return;
+        };
+
+        let known = self.operations.iter().position(|known| known.name == *name);
+        let position = known.unwrap_or_else(|| {
+            self.operations.push(Counts {
+                name: name.to_string(),
+                ..Counts::default()
+            });
+            self.operations.len() - 1
+        });
+
+        self.operations[position].called += 1;
+        self.open.insert(number(event), position);
+    }
+
+    /// Counts the first outcome of a call. `name` is the name of an observation.
+    pub fn add_outcome(&mut self, name: &str, event: &Event) {
+        if !matches!(name, "Returned" | "Failed" | "Unknown") {
+            return;
+        }
+        let Some(position) = self.open.remove(&number(event)) else {
+            return;
+        };
+
+        let counts = &mut self.operations[position];
+        match name {
+            "Returned" => return counts.succeeded += 1,
+            "Failed" => counts.failed += 1,
+            _ => counts.reported_unknown += 1,
+        }
+        match event.field("error") {
+            Some(Value::Str(text)) => counts.add_error(text),
+            Some(value) => counts.add_error(&value.to_string()),
+            None => {}
+        }
+    }
+
+    /// Returns a table with a row for each operation, or an empty text if there is no operation.
+    pub fn text(&self) -> String {
+        if self.operations.is_empty() {
+            return String::new();
+        }
+
+        let mut all = Counts::default();
+        for counts in &self.operations {
+            all.called += counts.called;
+            all.succeeded += counts.succeeded;
+            all.failed += counts.failed;
+        }
+
+        let names = self.operations.iter().map(|counts| counts.name.len());
+        let width = names.fold("operation".len(), usize::max);
+        let mut text = format!(
+            "{:width$} {:>9} {:>15} {:>9} {:>9}  most frequent error\n",
+            "operation", "called", "succeeded", "failed", "unknown"
+        );
+        for counts in &self.operations {
+            text += &counts.row(width);
+        }
+
+        text + &format!(
+            "{} of {} calls succeeded ({}), {} failed, {} stayed unknown\n",
+            all.succeeded,
+            all.called,
+            percent(all.succeeded, all.called),
+            all.failed,
+            all.unknown()
+        )
+    }
+
+    /// Returns a warning for each operation that almost never succeeds.
+    pub fn rare_successes(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for counts in &self.operations {
+            if counts.called < MIN_CALLS || 100 * counts.succeeded >= RARE_PERCENT * counts.called {
+                continue;
+            }
+
+            let mut warning = format!(
+                "only {} of {} calls of `{}` succeeded, so the run says little about this \
+                 operation",
+                counts.succeeded,
+                counts.called,
+                one_line(&counts.name)
+            );
+            if let Some(error) = counts.most_frequent_error() {
+                warning += &format!("; its most frequent error is: {error}");
+            }
+            warnings.push(warning);
+        }
+        warnings
+    }
+
+    /// Returns a warning if schedulers draw operations that were never called.
+    pub fn never_called(&self) -> Option<String> {
+        let mut names = Vec::new();
+        for counts in &self.operations {
+            if counts.is_drawn && counts.called == 0 {
+                names.push(counts.name.as_str());
+            }
+        }
+
+        if names.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "these operations were never called: {}; a call needs a node that accepts it, and \
+             the results that its arguments use",
+            names.join(", ")
+        ))
+    }
+}
+
+impl Counts {
+    fn unknown(&self) -> u64 {
+        self.called - self.succeeded - self.failed
+    }
+
+    fn add_error(&mut self, error: &str) {
+        // `MOVED 3999 127.0.0.1:7001` and `MOVED 12 127.0.0.1:7002` are the same error.
+        let text = one_line(error);
+        let key = text.replace(|c: char| c.is_ascii_digit(), "");
+
+        if self.errors.len() < MAX_ERRORS || self.errors.contains_key(&key) {
+            self.errors.entry(key).or_insert((0, text)).0 += 1;
+        }
+    }
+
+    /// Returns the error with its count. A call without an outcome counts as `no reply`.
+    fn most_frequent_error(&self) -> Option<String> {
+        let no_reply = (self.unknown() - self.reported_unknown, "no reply");
+        let errors = self.errors.values().map(|(count, text)| (*count, &**text));
+
+        let (count, text) = errors.fold(no_reply, std::cmp::max);
+        (count > 0).then(|| format!("{text} ({count})"))
+    }
+
+    fn row(&self, width: usize) -> String {
+        let row = format!(
+            "{:width$} {:>9} {:>9} {:>5} {:>9} {:>9}  {}",
+            one_line(&self.name),
+            self.called,
+            self.succeeded,
+            percent(self.succeeded, self.called),
+            self.failed,
+            self.unknown(),
+            self.most_frequent_error().unwrap_or_default()
+        );
+        format!("{}\n", row.trim_end())
+    }
+}
+
+fn number(event: &Event) -> u64 {
+    Fields(&event.fields).number("call")
+}
+
+/// Shortens a text of the system, and removes the characters that a terminal would interpret.
+fn one_line(text: &str) -> String {
+    let characters = text.trim().chars().take(MAX_ERROR_CHARS);
+    characters
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .collect()
+}

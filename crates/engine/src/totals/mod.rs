@@ -1,0 +1,168 @@
+//! Totals over all executions of a run. They show whether a run without failures means something.
+//!
+//! For example, no check can fail if the system refuses every call, or if an ignored failure ends
+//! every execution early.
+
+mod calls;
+
+use std::ops::Range;
+
+use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::oracle::Kind;
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::{Event, OBSERVATION};
+use modelfuzz_adapter::{LeftOut, Options, Target};
+
+use crate::execution::Execution;
+use crate::model::{AFTER_HEALING, Model};
+use crate::observer::Observer;
+use crate::oracle::{Failure, IgnoredFailures};
+use calls::CallCounts;
+
+/// The number of executions from which a share or an absence is worth a warning.
+const MIN_EXECUTIONS: u64 = 10;
+
+/// An observer that counts calls, ignored failures and choices that did not run.
+#[derive(Debug)]
+pub struct Totals {
+    executions: u64,
+    calls: CallCounts,
+    ignored: IgnoredFailures,
+    /// The number of executions that each entry of `ignored` has ended.
+    ended: Vec<u64>,
+    left_out: LeftOut,
+    left_out_choices: u64,
+    /// Whether the spec has a condition after healing that the options turn off.
+    skips_after_healing: bool,
+    /// The indices of the choices that count in the current execution.
+    new_choices: Range<usize>,
+    /// Whether the current choice counts.
+    is_new: bool,
+}
+
+impl Totals {
+    /// Starts a run.
+    pub fn new(target: &dyn Target, options: &Options, execution: &Execution) -> Totals {
+        let ignored = IgnoredFailures::of(target, options);
+        let has_after_healing = execution.model().is_some_and(Model::has_after_healing);
+
+        Totals {
+            executions: 0,
+            calls: CallCounts::new(execution.operations()),
+            ended: vec![0; ignored.entries().len()],
+            ignored,
+            left_out: LeftOut::of(target, options),
+            left_out_choices: 0,
+            skips_after_healing: has_after_healing && !options.oracles.has(Kind::Conformance),
+            new_choices: 0..0,
+            is_new: false,
+        }
+    }
+
+    /// Starts an execution. Only the calls of `new_choices` count.
+    ///
+    /// The earlier choices are a prefix that another execution has counted. The later choices
+    /// belong to the healing, whose calls succeed more often than the calls of a schedule.
+    pub fn begin(&mut self, new_choices: Range<usize>) {
+        self.executions += 1;
+        self.calls.begin();
+        self.is_new = new_choices.start == 0;
+        self.new_choices = new_choices;
+    }
+
+    /// Returns whether the target ignores the failure that ended the current execution, and counts
+    /// the execution if so.
+    pub fn count_if_ignored(&mut self, failure: &Failure) -> bool {
+        let Some(position) = self.ignored.position(&failure.class) else {
+            return false;
+        };
+        self.ended[position] += 1;
+        true
+    }
+
+    /// Returns the failures that the target ignores.
+    pub fn ignored(&self) -> &IgnoredFailures {
+        &self.ignored
+    }
+
+    /// Returns the totals as lines. Most targets have neither calls nor ignored failures, and
+    /// their text is empty.
+    pub fn text(&self) -> String {
+        let mut text = self.calls.text();
+        for (entry, ended) in self.ignored.entries().iter().zip(&self.ended) {
+            text += &format!(
+                "the ignored failure {entry:?} ended {ended} of {} executions\n",
+                self.executions
+            );
+        }
+        text
+    }
+
+    /// Lists the reasons why the run has checked less than the user may think.
+    pub fn warnings(&self) -> Vec<String> {
+        let has_enough = self.executions >= MIN_EXECUTIONS;
+        let mut warnings = self.calls.rare_successes();
+        if has_enough {
+            warnings.extend(self.calls.never_called());
+        }
+
+        let ended: u64 = self.ended.iter().sum();
+        if has_enough && 2 * ended > self.executions {
+            warnings.push(format!(
+                "ignored failures ended {} of the executions, so they may hide other failures; \
+                 leave out the fault or the operation that causes them",
+                percent(ended, self.executions)
+            ));
+        }
+
+        let entries = self.ignored.entries();
+        if entries.iter().any(|entry| entry.trim().is_empty()) {
+            warnings.push(
+                "an ignored failure is an empty text, which ignores nothing; write a part of the \
+                 cause"
+                    .to_owned(),
+            );
+        }
+
+        if self.left_out_choices > 0 {
+            warnings.push(format!(
+                "stored schedules have choices that did not run ({} in all), because the target \
+                 leaves out {}",
+                self.left_out_choices, self.left_out
+            ));
+        }
+        if self.skips_after_healing {
+            warnings.push(format!(
+                "{AFTER_HEALING} was not checked; add `conformance` to --oracles"
+            ));
+        }
+        warnings
+    }
+}
+
+impl Observer for Totals {
+    #[inline]
+    fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
+        self.is_new = self.new_choices.contains(&index);
+        if self.is_new && *applied == Applied::Skipped && self.left_out.contains(choice) {
+            self.left_out_choices += 1;
+        }
+    }
+
+    #[inline]
+    fn event(&mut self, event: &Event) {
+        match event.name.strip_prefix(OBSERVATION) {
+            Some("Called") if self.is_new => self.calls.add_call(event),
+            Some(name) => self.calls.add_outcome(name, event),
+            None => {}
+        }
+    }
+}
+
+/// Returns a share such as `66 %`. The number is rounded down, so only all of `whole` is `100 %`.
+fn percent(part: u64, whole: u64) -> String {
+    match (100 * part).checked_div(whole) {
+        Some(percent) => format!("{percent} %"),
+        None => "-".to_owned(),
+    }
+}
