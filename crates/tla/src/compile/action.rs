@@ -32,6 +32,17 @@ impl<'t> Compiler<'t> {
     ///
     /// Fails if the operator cannot be evaluated for a step.
     pub fn action_entry(mut self, name: &Rc<str>, def: DefId, path: &'t Path) -> Result<ActionId> {
+        let (params, action) = self.action_with_parameters(name, def, path)?;
+        Ok(self.finish_action(name, self.definition(def).span, params, action))
+    }
+
+    /// Compiles an operator as an action. Also returns the slots for its arguments.
+    pub(super) fn action_with_parameters(
+        &mut self,
+        name: &Rc<str>,
+        def: DefId,
+        path: &'t Path,
+    ) -> Result<(Vec<SlotId>, ActionCode)> {
         let definition = self.definition(def);
         if definition.params.iter().any(|param| param.arity > 0) {
             let message = format!("`{name}` takes an operator, so it cannot be run as an action");
@@ -49,7 +60,7 @@ impl<'t> Compiler<'t> {
         let env = self.enter_instances(path, &Env::default(), &mut Vec::new());
         let action = self.def_action(def, env, args, definition.span)?;
         self.compile_pending()?;
-        Ok(self.finish_action(name, definition.span, params, action))
+        Ok((params, action))
     }
 
     /// Compiles the initial predicate or the next-state relation. Both generate the same number of
@@ -149,7 +160,7 @@ impl<'t> Compiler<'t> {
     /// Compiles an expression as a condition, which assigns nothing.
     pub(super) fn guard(&mut self, expr: &'t tree::Expr, env: &Env<'t>) -> Result<ActionCode> {
         let code = self.expr(expr, env)?;
-        Ok((Action::Guard(code.expr), code.info))
+        Ok(self.guard_of(code, expr.span))
     }
 
     /// Compiles an action according to its outermost operator.
@@ -525,7 +536,7 @@ impl<'t> Compiler<'t> {
             // Native operators and recursive functions assign nothing.
             _ => {
                 let code = self.def(id, env, &args, span)?;
-                Ok((Action::Guard(code.expr), code.info))
+                Ok(self.guard_of(code, span))
             }
         }
     }
@@ -613,7 +624,7 @@ impl<'t> Compiler<'t> {
             _ if args.is_empty() => self.guard(expr, env),
             _ => {
                 let code = self.call_bound(binding, args, expr.span)?;
-                Ok((Action::Guard(code.expr), code.info))
+                Ok(self.guard_of(code, expr.span))
             }
         }
     }

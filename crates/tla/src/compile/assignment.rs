@@ -39,6 +39,12 @@ impl<'t> Compiler<'t> {
             return self.guard(expr, env);
         };
 
+        // The output has its value before the action starts.
+        if self.is_output(var) {
+            return self.guard(expr, env);
+        }
+        self.changes_state = true;
+
         let value = self.expr(right, env)?;
         let info = Info::from_parts([&target.info, &value.info]);
         Ok((build(var, value.expr), info))
@@ -77,6 +83,8 @@ impl<'t> Compiler<'t> {
         if self.is_in_refinement() || !self.all_variables(arg, env, &mut vars) {
             return self.nested(span, |compiler| compiler.unchanged_parts(arg, env, span));
         }
+
+        vars.retain(|var| !self.is_output(*var));
 
         let mut info = Info::leaf();
         info.primed = true;

@@ -23,6 +23,7 @@ pub mod ir;
 mod names;
 mod next_actions;
 mod operators;
+mod output;
 mod property;
 mod replacement;
 mod root_syntax;
@@ -46,6 +47,7 @@ use ir::{Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId
 pub use alternatives::Relation;
 pub use formula::{Condition, Fairness, Formula};
 pub use next_actions::{Context, NextAction, Occurrence};
+pub use output::{Output, OutputAction};
 pub use property::Properties;
 
 /// The depth up to which calls are inlined. Deeper calls become units, which are compiled later.
@@ -109,6 +111,10 @@ pub struct Compiler<'t> {
     intermediate: Ids,
     /// The innermost `ENABLED` that is being compiled.
     enabled: Option<EnabledScope<'t>>,
+    /// The variable for the result of the action.
+    output: Option<Output>,
+    /// Whether the code so far assigns a variable other than the output, except by `UNCHANGED`.
+    changes_state: bool,
     /// The number of sites before the current entry point.
     first_site: usize,
     /// The units of definitions, by instance and by whether the call is primed.
@@ -171,6 +177,8 @@ impl<'t> Compiler<'t> {
             is_step_given: false,
             intermediate: Ids::default(),
             enabled: None,
+            output: None,
+            changes_state: false,
             first_site,
             units: Vec::new(),
             open_units: Vec::new(),

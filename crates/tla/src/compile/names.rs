@@ -129,6 +129,9 @@ impl<'t> Compiler<'t> {
         }
 
         if let Some(var) = self.settings.variables.get(&decl).copied() {
+            if self.is_output(var) && !self.primed {
+                return Err(self.unprimed_output(var, span));
+            }
             if self.composition.is_some() && !self.primed {
                 self.intermediate.insert(var);
             }

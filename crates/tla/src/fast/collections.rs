@@ -3,6 +3,7 @@
 
 use super::heap::{Heap, MAX_ENUMERATED};
 use super::word::{Word, tag};
+use crate::value::Symbol;
 
 /// Up to this many elements, a linear search is faster than a binary search.
 const MAX_LINEAR_SEARCH: usize = 8;
@@ -278,6 +279,10 @@ impl Heap {
 
     /// Returns `a \o b`.
     pub fn concat(&mut self, a: Word, b: Word, joined: &mut Vec<Word>) -> Option<Word> {
+        if a.tag() == tag::STRING && b.tag() == tag::STRING {
+            let text = [self.symbol(a).as_str(), self.symbol(b).as_str()].concat();
+            return Some(self.name(tag::STRING, &Symbol::new(&text)));
+        }
         if a.tag() != tag::SEQ || b.tag() != tag::SEQ {
             return None;
         }

@@ -20,6 +20,9 @@ pub const MAX_ENUMERATED: usize = 4_096;
 /// The maximum nesting depth of an imported value. Deeper values become foreign.
 const MAX_IMPORTED_DEPTH: usize = 59;
 
+/// The approximate number of bytes that a name needs in addition to its text.
+const NAME_OVERHEAD: usize = 128;
+
 /// A string or the name of a model value.
 struct Name {
     symbol: Symbol,
@@ -47,6 +50,8 @@ pub struct Heap {
     words: Vec<Word>,
     names: Vec<Name>,
     numbers: Map<Symbol, u32>,
+    /// The memory for names and shapes, in bytes.
+    name_bytes: usize,
     shapes: Vec<Fields>,
     foreign: Vec<Value>,
     /// The constant sets of the spec by their fingerprints. Functions with an equal domain share
@@ -100,6 +105,11 @@ impl Heap {
     /// Returns the number of words in the heap.
     pub fn len(&self) -> usize {
         self.words.len()
+    }
+
+    /// Estimates the memory of the heap, in bytes.
+    pub fn bytes(&self) -> usize {
+        self.words.len() * size_of::<Word>() + self.name_bytes
     }
 
     /// Forgets all values after the first `len` words. No word may refer to them any more.
@@ -339,6 +349,7 @@ impl Heap {
             model_type,
             rank: UNRANKED,
         });
+        self.name_bytes += NAME_OVERHEAD + symbol.as_str().len();
         self.numbers.insert(symbol.clone(), number);
         Word::name(tag, number)
     }
@@ -361,6 +372,7 @@ impl Heap {
             .iter()
             .map(|name| self.name(tag::STRING, name))
             .collect();
+        self.name_bytes += NAME_OVERHEAD + 3 * size_of::<Word>() * shape.len();
         self.shapes.push(Fields {
             shape: shape.clone(),
             names,

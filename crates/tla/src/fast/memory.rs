@@ -20,6 +20,11 @@ impl FastEvaluator {
         self.machine.heap.len()
     }
 
+    /// Estimates the size of the memory in bytes, including the strings, which survive a reset.
+    pub fn bytes(&self) -> usize {
+        self.machine.heap.bytes()
+    }
+
     /// Adds a state.
     pub fn import(&mut self, state: &State) -> StateRef {
         let words: Vec<Word> = state

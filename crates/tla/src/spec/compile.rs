@@ -7,7 +7,7 @@ use super::{ActionId, ExprId, Possible, Spec};
 use crate::ast::Ident;
 use crate::cfg::Config;
 use crate::compile::ir::Program;
-use crate::compile::{Compiler, Formula, Replacement};
+use crate::compile::{Compiler, Formula, Output, OutputAction, Replacement};
 use crate::diagnostic::Diagnostic;
 use crate::level::{Level, Levels};
 use crate::resolve::tree::{DefId, Entity, Path, Resolved};
@@ -193,6 +193,26 @@ impl Spec {
     ///
     /// Fails if the operator does not exist or is a temporal formula.
     pub fn action(&mut self, name: &str) -> Result<ActionId, Diagnostic> {
+        let (def, path) = self.find_action(name)?;
+        self.compiler().action_entry(&Rc::from(name), def, &path)
+    }
+
+    /// Compiles an operator as an action that has a result.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Spec::action`], and if the action reads the output without a prime.
+    pub fn action_with_output(
+        &mut self,
+        name: &str,
+        output: Output,
+    ) -> Result<OutputAction, Diagnostic> {
+        let (def, path) = self.find_action(name)?;
+        self.compiler()
+            .output_entry(&Rc::from(name), def, &path, output)
+    }
+
+    fn find_action(&self, name: &str) -> Result<(DefId, Path), Diagnostic> {
         let ident = nowhere(name);
         let (named, path) = find_def(&self.tree, &ident).map_err(without_place)?;
 
@@ -206,7 +226,7 @@ impl Spec {
 
         check_level(&self.levels, &ident, def, Level::Action, "an action")
             .map_err(without_place)?;
-        self.compiler().action_entry(&ident.name, def, &path)
+        Ok((def, path))
     }
 
     /// Compiles a state function without parameters.
