@@ -9,12 +9,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 pub use crate::observer::{ModelState, Observer, Visit};
 
+use crate::history::{Explanation, History};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::{Failure, Oracles, wrong};
 use checkpoint::Checkpoint;
 use healing::Repair;
 use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::observation::{Observation, Observe};
+use modelfuzz_adapter::observation::{Observation, Observe, declared};
 use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::{Choice, Schedule};
@@ -125,6 +126,8 @@ pub struct Execution {
     oracles: Oracles,
     progress: Progress,
     observe: Option<Observe>,
+    /// Whether calls are checked against an API spec.
+    has_api: bool,
     observations: Vec<Observation>,
     checkpoint: Option<Checkpoint>,
     /// The events so far, while a prefix runs.
@@ -159,11 +162,20 @@ impl Execution {
             None
         };
 
+        let mut oracles = Oracles::new(options.oracles);
+        let api = target
+            .api(options)?
+            .filter(|_| options.oracles != Selection::NONE);
+        if let Some(api) = &api {
+            oracles
+                .check_api(api)
+                .map_err(|error| SetUpError::Options(error.to_string()))?;
+        }
+
         // Observations cost time, so the execution makes them only if an oracle reads them.
-        let oracles = Oracles::new(options.oracles);
         let needs_observations = !oracles.is_empty() || options.oracles.has(Kind::Progress);
         let observe = if needs_observations {
-            target.observe()
+            target.observe().or(api.is_some().then_some(declared))
         } else {
             None
         };
@@ -189,6 +201,7 @@ impl Execution {
             oracles,
             progress: Progress::default(),
             observe,
+            has_api: api.is_some(),
             observations: Vec::new(),
             checkpoint: None,
             recorded: None,
@@ -267,6 +280,22 @@ impl Execution {
     /// Returns the system.
     pub fn system(&self) -> &dyn System {
         &*self.system
+    }
+
+    /// Returns the calls of the last execution, if an oracle checks them.
+    pub fn history(&self) -> Option<&History> {
+        self.oracles.history()
+    }
+
+    /// Returns the reason why the calls of the last execution were rejected.
+    pub fn explanation(&self) -> Option<&Explanation> {
+        self.oracles.explanation()
+    }
+
+    /// Returns the number of executions so far in which the search for an order of the calls
+    /// reached its limit. These executions may hide failures.
+    pub fn undecided_histories(&self) -> u64 {
+        self.oracles.undecided_histories()
     }
 
     /// Returns the first state of the spec that matches the events so far.
@@ -427,6 +456,11 @@ impl Execution {
 
         self.observations.clear();
         Owner::System.run(|| observe(event, &mut self.observations));
+
+        // The target's own function may not know the events of calls.
+        if self.has_api && self.observations.is_empty() {
+            declared(event, &mut self.observations);
+        }
 
         for observation in &self.observations {
             self.progress.observe(observation);

@@ -180,6 +180,14 @@ impl Call {
         event.fields.clone_from(&self.arguments);
         event.to_string()
     }
+
+    /// Describes the call with its outcome, or with the item that has this index.
+    pub fn describe(&self, item: Option<usize>) -> String {
+        match item {
+            Some(index) => format!("{} streamed {}", self.request(), self.items[index].value),
+            None => self.to_string(),
+        }
+    }
 }
 
 impl fmt::Display for Call {

@@ -1,9 +1,21 @@
 //! Explanations of rejected histories.
 
+use std::fmt;
+
 use modelfuzz_adapter::Consistency;
 use modelfuzz_adapter::trace::Value;
+use modelfuzz_tla::shorten;
 
-use super::Call;
+use super::{Call, Outcome};
+
+/// The number of steps of the longest order that the text shows.
+const SHOWN_STEPS: usize = 6;
+
+/// The number of blocked steps that the text shows.
+const SHOWN_BLOCKED: usize = 2;
+
+/// The number of values that the text shows for a condition.
+const SHOWN_VALUES: usize = 4;
 
 /// The names of the variables of a spec with their values, as TLA+ text. `result` is left out.
 pub type Variables = Vec<(String, String)>;
@@ -53,6 +65,8 @@ pub struct Blocked {
     pub action: String,
     /// The condition of the action that is false, or the invariant that the step makes false.
     pub condition: Condition,
+    /// Whether the condition is an invariant.
+    pub is_invariant: bool,
     /// Some results that the spec allows instead, as TLA+ text. The list is empty if the spec
     /// allows no result or does not list its results.
     pub allowed: Vec<String>,
@@ -67,4 +81,113 @@ pub struct Condition {
     pub place: String,
     /// Parts of the condition with their values, as TLA+ text.
     pub values: Vec<(String, String)>,
+}
+
+impl Explanation {
+    /// Returns the cause in one line. Equal bugs have equal causes, so the line has no values.
+    pub fn cause(&self) -> String {
+        let blocked = &self.blocked[0];
+        let operation = &self.calls[blocked.step.call].operation;
+
+        if blocked.is_invariant {
+            format!(
+                "{operation} makes the invariant {} false",
+                blocked.condition.text
+            )
+        } else if blocked.step.item.is_some() {
+            format!("an item of {operation} contradicts earlier results")
+        } else {
+            format!("the result of {operation} contradicts earlier results")
+        }
+    }
+
+    /// Returns a line with a step, its client and its times.
+    fn line(&self, step: Step) -> String {
+        let call = &self.calls[step.call];
+        let client = call
+            .client
+            .as_ref()
+            .map_or_else(String::new, |client| format!(", client {client}"));
+        let time = match (step.item, &call.outcome, call.returned) {
+            (Some(item), ..) => format!("time {}", call.items[item].time),
+            (None, Outcome::Success(_), Some(end)) => format!("time {} to {end}", call.called),
+            _ => format!("from time {}", call.called),
+        };
+
+        let text = shorten(&call.describe(step.item)).into_owned();
+        format!("call {}{client}, {time}: {text}", call.number)
+    }
+
+    fn write_order(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let hidden = self.order.len().saturating_sub(SHOWN_STEPS);
+        if self.order.is_empty() {
+            writeln!(f, "no step can be the first; the initial state is")?;
+        } else {
+            writeln!(f, "the longest order that works is")?;
+            if hidden > 0 {
+                writeln!(f, "  ... ({hidden} more)")?;
+            }
+            for ordered in &self.order[hidden..] {
+                writeln!(f, "  {}", self.line(ordered.step))?;
+            }
+            writeln!(f, "the state is then")?;
+        }
+
+        for (name, value) in self.order.last().map_or(&self.initial, |last| &last.state) {
+            writeln!(f, "  {name} = {value}")?;
+        }
+        Ok(())
+    }
+
+    fn write_blocked(&self, blocked: &Blocked, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Condition {
+            text,
+            place,
+            values,
+        } = &blocked.condition;
+
+        writeln!(f, "  {}", self.line(blocked.step))?;
+        if !blocked.allowed.is_empty() {
+            writeln!(f, "    the spec allows {}", blocked.allowed.join(" or "))?;
+        }
+        if blocked.is_invariant {
+            writeln!(
+                f,
+                "    {} makes the invariant {text} false, at {place}",
+                blocked.action
+            )?;
+        } else {
+            writeln!(f, "    {} needs {text}, at {place}", blocked.action)?;
+        }
+
+        // The allowed results say more than the parts of the condition.
+        if blocked.allowed.is_empty() {
+            for (part, value) in values.iter().take(SHOWN_VALUES) {
+                writeln!(f, "      {part} = {value}")?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Shows the end of the longest order and the first blocked steps, so that the text fits a screen.
+impl fmt::Display for Explanation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "no order of the calls")?;
+        if let Some((name, value)) = &self.key {
+            write!(f, " with {name} = {value}")?;
+        }
+        writeln!(f, " explains their results")?;
+
+        self.write_order(f)?;
+
+        writeln!(f, "but the spec forbids each step that could be next")?;
+        for blocked in self.blocked.iter().take(SHOWN_BLOCKED) {
+            self.write_blocked(blocked, f)?;
+        }
+        if self.blocked.len() > SHOWN_BLOCKED {
+            writeln!(f, "  ... ({} more)", self.blocked.len() - SHOWN_BLOCKED)?;
+        }
+        Ok(())
+    }
 }

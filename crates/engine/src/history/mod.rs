@@ -1,11 +1,54 @@
-//! Checks the calls of concurrent clients against an API spec.
+//! Checks the calls of concurrent clients against an API spec: a TLA+ spec with one action for each
+//! operation.
+//!
+//! In this example, a client reads an old value after a write has returned:
+//!
+//! ```
+//! use modelfuzz_adapter::trace::Event;
+//! use modelfuzz_adapter::{Api, ApiSpec};
+//! use modelfuzz_engine::history::{Checker, History, Verdict};
+//!
+//! let spec = r"---- MODULE Cell ----
+//! VARIABLES cell, result
+//! Init == cell = 0 /\ result = 0
+//! Write(value) == cell' = value
+//! Read == result' = cell /\ UNCHANGED cell
+//! ====";
+//! let mut checker = Checker::new(&Api::new(ApiSpec::module("Cell.tla", spec)))?;
+//!
+//! let history = History::from_events(&[
+//!     Event::new("observe Called").with("call", 1).with("operation", "write").with("value", 7),
+//!     Event::new("observe Returned").with("call", 1),
+//!     Event::new("observe Called").with("call", 2).with("operation", "read"),
+//!     Event::new("observe Returned").with("call", 2).with("result", 0),
+//! ]);
+//! let Verdict::Rejected(explanation) = checker.check(&history)? else { panic!() };
+//! assert_eq!(explanation.cause(), "the result of read contradicts earlier results");
+//! assert_eq!(explanation.blocked[0].allowed, ["7"]);
+//! # Ok::<(), modelfuzz_engine::history::ApiError>(())
+//! ```
 
+mod actions;
 mod calls;
+mod checker;
+mod diagnosis;
+mod error;
 mod explanation;
+mod load;
+mod monitor;
+pub(crate) mod search;
+pub mod shipped;
+mod spec_model;
+#[cfg(test)]
+mod tests;
 
 pub use calls::{Call, History, Item, Outcome};
+pub use checker::Checker;
+pub use error::ApiError;
 pub use explanation::{Blocked, Condition, Explanation, Ordered, Step, Variables};
 pub use modelfuzz_adapter::Consistency;
+pub(crate) use monitor::Monitor;
+pub use search::DEFAULT_LIMIT;
 
 /// The result of checking a history.
 #[derive(Clone, Debug, PartialEq, Eq)]

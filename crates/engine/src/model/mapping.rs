@@ -353,26 +353,33 @@ impl Converter {
 ///
 /// Fails if the configuration does not define a node or a constant that the value uses.
 pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, MappingError> {
+    convert_or(value, spec, Err)
+}
+
+/// Converts a value. `otherwise` handles the nodes and constants that the spec does not define.
+pub(crate) fn convert_or<E>(
+    value: &Value,
+    spec: &Spec,
+    otherwise: impl Fn(MappingError) -> Result<Tla, E> + Copy,
+) -> Result<Tla, E> {
+    let convert = |part: &Value| convert_or(part, spec, otherwise);
+
     Ok(match value {
         Value::Bool(bool) => Tla::Bool(*bool),
         Value::Int(number) => Tla::Int(*number),
         Value::Str(text) => Tla::Str(spec.symbol(text)),
-        Value::Node(node) => node_value(node.index(), spec)?,
-        Value::Constant(name) => lookup(name, spec)?,
-        Value::Seq(items) => Tla::seq(convert_all(items, spec)?),
-        Value::Set(items) => Tla::set(convert_all(items, spec)?),
+        Value::Node(node) => node_value(node.index(), spec).or_else(otherwise)?,
+        Value::Constant(name) => lookup(name, spec).or_else(otherwise)?,
+        Value::Seq(items) => Tla::seq(items.iter().map(convert).collect::<Result<Vec<_>, E>>()?),
+        Value::Set(items) => Tla::set(items.iter().map(convert).collect::<Result<Vec<_>, E>>()?),
         Value::Record(fields) => {
             let mut converted = Vec::new();
             for (name, value) in fields {
-                converted.push((spec.symbol(name), convert(value, spec)?));
+                converted.push((spec.symbol(name), convert(value)?));
             }
             Tla::record(converted)
         }
     })
-}
-
-fn convert_all(items: &[Value], spec: &Spec) -> Result<Vec<Tla>, MappingError> {
-    items.iter().map(|item| convert(item, spec)).collect()
 }
 
 /// The name of a sequence of all nodes. A mapping module defines it if the spec uses the names

@@ -42,6 +42,7 @@ pub use after_healing::{AFTER_HEALING, HEALING_CHOICES};
 pub use diagnostics::Condition;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
+pub(crate) use mapping::convert_or;
 pub use mapping::{NODE_SEQUENCE, convert, node_value};
 pub(crate) use mark::Mark;
 pub use view::MAX_SYMMETRIC_NODES;

@@ -17,10 +17,12 @@ pub(crate) use conformance::{one_line, place, unhealed};
 pub use failure::{CHECK, CRASH, Class, Failure, HEALING, panicked, wrong};
 pub use ignored::IgnoredFailures;
 
+use modelfuzz_adapter::Api;
 use modelfuzz_adapter::observation::Observation;
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::trace::Event;
 
+use crate::history::{ApiError, Explanation, History};
 use linearizability::Linearizability;
 use replication::{Agreement, Commit, Durability, Leaders, Quorum};
 
@@ -38,6 +40,14 @@ impl Violation {
     pub(super) fn new(name: &'static str, reason: String) -> Violation {
         Violation { name, reason }
     }
+
+    fn into_failure(self, oracle: Kind, event: &Event) -> Failure {
+        let class = Class {
+            oracle: oracle.name(),
+            detail: self.name.to_owned(),
+        };
+        Failure::new(class, event.to_string(), self.reason)
+    }
 }
 
 /// Checks the observations of one execution after the other.
@@ -53,6 +63,7 @@ pub(super) trait Oracle {
 #[expect(missing_debug_implementations, reason = "oracles have nothing to show")]
 pub struct Oracles {
     all: Vec<(Kind, Box<dyn Oracle>)>,
+    linearizability: Option<Linearizability>,
 }
 
 impl Oracles {
@@ -64,18 +75,53 @@ impl Oracles {
                 all.push((kind, oracle));
             }
         }
-        Oracles { all }
+
+        let is_selected = selection.has(Kind::Linearizability);
+        Oracles {
+            all,
+            linearizability: is_selected.then(Linearizability::default),
+        }
+    }
+
+    /// Also checks all calls against an API spec.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the spec has errors.
+    pub fn check_api(&mut self, api: &Api) -> Result<(), ApiError> {
+        self.linearizability = Some(Linearizability::with_api(api)?);
+        Ok(())
+    }
+
+    /// Returns the calls of the execution, if an oracle checks them.
+    pub fn history(&self) -> Option<&History> {
+        Some(&self.linearizability.as_ref()?.history)
+    }
+
+    /// Returns the reason why the calls of the execution were rejected.
+    pub fn explanation(&self) -> Option<&Explanation> {
+        self.linearizability.as_ref()?.explanation.as_deref()
+    }
+
+    /// Returns the number of executions in which the search for an order reached its limit.
+    pub fn undecided_histories(&self) -> u64 {
+        self.linearizability
+            .as_ref()
+            .map_or(0, |oracle| oracle.undecided)
     }
 
     /// Returns whether no oracle is selected.
     pub fn is_empty(&self) -> bool {
-        self.all.is_empty()
+        self.all.is_empty() && self.linearizability.is_none()
     }
 
     /// Starts an execution.
     pub fn begin(&mut self, nodes: u8) {
         for (_, oracle) in &mut self.all {
             oracle.begin(nodes);
+        }
+        if let Some(oracle) = &mut self.linearizability {
+            oracle.begin();
         }
     }
 
@@ -87,14 +133,14 @@ impl Oracles {
     pub fn observe(&mut self, observation: &Observation, event: &Event) -> Result<(), Failure> {
         for (kind, oracle) in &mut self.all {
             if let Err(violation) = oracle.observe(observation) {
-                let class = Class {
-                    oracle: kind.name(),
-                    detail: violation.name.to_owned(),
-                };
-                return Err(Failure::new(class, event.to_string(), violation.reason));
+                return Err(violation.into_failure(*kind, event));
             }
         }
-        Ok(())
+
+        match &mut self.linearizability {
+            Some(oracle) => oracle.observe(observation, event),
+            None => Ok(()),
+        }
     }
 }
 
@@ -107,7 +153,8 @@ fn create_oracle(kind: Kind) -> Option<Box<dyn Oracle>> {
         Kind::Commit => Box::new(Commit::default()),
         Kind::Leader => Box::new(Leaders::default()),
         Kind::Durability => Box::new(Durability::default()),
-        Kind::Linearizability => Box::new(Linearizability::default()),
+        // Reports need more from this oracle than its violations.
+        Kind::Linearizability => return None,
     })
 }
 

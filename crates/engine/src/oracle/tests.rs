@@ -222,7 +222,11 @@ fn a_wrong_result_is_found_after_more_than_64_operations() {
         });
     }
 
-    assert_fails("linearizability", &history, "add 1 = 65, from 131 to 132");
+    assert_fails(
+        "linearizability",
+        &history,
+        "call 66, time 131 to 132: add(key = 1, value = 1) returned 65",
+    );
 }
 
 #[test]

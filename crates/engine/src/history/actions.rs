@@ -1,0 +1,221 @@
+//! Finds the actions of operations, and the arguments of their parameters.
+
+use std::borrow::Cow;
+use std::rc::Rc;
+
+use modelfuzz_adapter::Api;
+use modelfuzz_adapter::trace::Value;
+use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::level::Level;
+use modelfuzz_tla::{ActionId, Definition, Output, Spec};
+
+use super::load::invalid;
+use super::{ApiError, Call};
+
+/// An action of an API spec, compiled for each use.
+#[derive(Debug)]
+pub(super) struct Action {
+    pub name: Rc<str>,
+    pub parameters: Vec<Rc<str>>,
+    /// The action for a success. Its last argument is the result.
+    pub with_result: ActionId,
+    /// The action for an unknown outcome.
+    pub without_result: ActionId,
+    /// The action as the spec has it, if it says anything about its result.
+    pub plain: Option<ActionId>,
+    /// Whether the new state depends on the result.
+    pub needs_result: bool,
+    /// Whether the action leaves every state unchanged.
+    pub is_read: bool,
+}
+
+/// The actions of one operation. The examples are for the operation `watch`.
+#[derive(Debug)]
+pub(super) struct Operation {
+    /// The action for a success: `Watch`.
+    pub success: Rc<Action>,
+    /// The action for an unknown outcome: `WatchUnknown`, or else `Watch`.
+    pub unknown: Rc<Action>,
+    /// The action for the items of a stream: `WatchItem`.
+    pub item: Option<Rc<Action>>,
+    /// The condition for the states before a success: `WatchLater`.
+    pub later: Option<Rc<Action>>,
+    /// Whether the operation is only sequentially consistent.
+    pub is_sequential: bool,
+}
+
+/// The actions of an API spec.
+#[derive(Debug)]
+pub(super) struct Actions {
+    api: Api,
+    /// All actions in the order of the spec. An error matters only if a call needs the action.
+    all: Vec<(Rc<str>, Result<Rc<Action>, String>)>,
+    /// The operations that were called so far.
+    operations: Map<String, Rc<Operation>>,
+}
+
+impl Actions {
+    /// Compiles all actions. `result` is the index of the variable for results.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the API names an action that does not exist.
+    pub fn new(spec: &mut Spec, api: &Api, result: usize) -> Result<Actions, ApiError> {
+        let mut all = Vec::new();
+        for definition in spec.definitions() {
+            if definition.level == Level::Action {
+                let name = definition.name.clone();
+                let action = Action::new(spec, definition, result).map(Rc::new);
+                all.push((name, action.map_err(|error| error.render(spec.sources()))));
+            }
+        }
+
+        let actions = Actions {
+            api: api.clone(),
+            all,
+            operations: Map::default(),
+        };
+        for operation in api.actions.keys() {
+            actions.of_success(operation)?;
+        }
+        Ok(actions)
+    }
+
+    /// Returns the code of all actions.
+    pub fn ids(&self) -> Vec<ActionId> {
+        let actions = self.all.iter().flat_map(|(_, action)| action);
+        actions
+            .flat_map(|action| [action.with_result, action.without_result])
+            .collect()
+    }
+
+    /// Returns the actions of a call, or `None` if its operation is not checked.
+    pub fn of(&mut self, call: &Call) -> Result<Option<Rc<Operation>>, ApiError> {
+        let name = &*call.operation;
+        if let Some(operation) = self.operations.get(name) {
+            return Ok(Some(operation.clone()));
+        }
+        if self.api.unchecked.contains(name) {
+            return Ok(None);
+        }
+
+        let operation = self.operation(name);
+        let operation = Rc::new(operation.map_err(|error| ApiError::at(call, error.to_string()))?);
+        self.operations.insert(name.to_owned(), operation.clone());
+        Ok(Some(operation))
+    }
+
+    fn operation(&self, name: &str) -> Result<Operation, ApiError> {
+        let success = self.of_success(name)?;
+        let related = |suffix| self.find(&success.related(suffix));
+
+        Ok(Operation {
+            unknown: related("Unknown")?.unwrap_or_else(|| success.clone()),
+            item: related("Item")?,
+            later: related("Later")?,
+            is_sequential: self.api.consistency == super::Consistency::Sequential
+                && !self.api.linearizable.contains(name),
+            success,
+        })
+    }
+
+    /// Returns the action for a success of an operation.
+    pub fn of_success(&self, operation: &str) -> Result<Rc<Action>, ApiError> {
+        let names = match self.api.actions.get(operation) {
+            Some(name) => vec![name.clone()],
+            None => vec![camel_case(operation), operation.to_owned()],
+        };
+        for name in &names {
+            if let Some(action) = self.find(name)? {
+                return Ok(action);
+            }
+        }
+
+        let known: Vec<&str> = self.all.iter().map(|(name, _)| &**name).collect();
+        Err(ApiError::new(format!(
+            "the API spec has no action `{}` for the operation `{operation}`\n\
+             note: its actions are {}\n\
+             help: define the action, choose another action for the operation, or declare the \
+             operation as unchecked",
+            names[0],
+            known.join(", ")
+        )))
+    }
+
+    fn find(&self, name: &str) -> Result<Option<Rc<Action>>, ApiError> {
+        match self.all.iter().find(|(known, _)| **known == *name) {
+            Some((_, Ok(action))) => Ok(Some(action.clone())),
+            Some((_, Err(diagnostic))) => Err(invalid(diagnostic)),
+            None => Ok(None),
+        }
+    }
+}
+
+impl Action {
+    fn new(spec: &mut Spec, definition: Definition, result: usize) -> Result<Action, Diagnostic> {
+        let name = definition.name;
+        let given = spec.action_with_output(&name, Output::Given(result))?;
+        let ignored = spec.action_with_output(&name, Output::Ignored(result))?;
+        let plain = given.reads_output.then(|| spec.action(&name)).transpose()?;
+
+        Ok(Action {
+            name,
+            parameters: definition.params,
+            with_result: given.id,
+            // If the state depends on the result, the action itself must say which results exist.
+            without_result: plain.filter(|_| ignored.reads_output).unwrap_or(ignored.id),
+            plain,
+            needs_result: ignored.reads_output,
+            is_read: !given.changes_state,
+        })
+    }
+
+    /// Returns the name of a related action, such as `WatchItem`.
+    pub fn related(&self, suffix: &str) -> String {
+        camel_case(&self.name) + suffix
+    }
+
+    /// Returns the values of the parameters for a call.
+    pub fn arguments(&self, call: &Call) -> Result<Vec<Value>, ApiError> {
+        let mut values = Vec::with_capacity(self.parameters.len() + 1);
+        for parameter in &self.parameters {
+            let Some(value) = argument(call, parameter) else {
+                return Err(ApiError::at(
+                    call,
+                    format!(
+                        "the action `{}` has the parameter `{parameter}`, but the call {} has no \
+                         such argument\nhelp: give the parameter the name of an argument, or remove \
+                         the parameter",
+                        self.name,
+                        modelfuzz_tla::shorten(&call.request())
+                    ),
+                ));
+            };
+            values.push(value.into_owned());
+        }
+        Ok(values)
+    }
+}
+
+/// Returns the value that a parameter gets from a call.
+pub(super) fn argument<'c>(call: &'c Call, parameter: &str) -> Option<Cow<'c, Value>> {
+    match (call.argument(parameter), parameter) {
+        (Some(value), _) => Some(Cow::Borrowed(value)),
+        (None, "call") => Some(Cow::Owned(call.number.into())),
+        (None, "client") => call.client.as_ref().map(Cow::Borrowed),
+        (None, "node") => call.node.map(|node| Cow::Owned(node.into())),
+        _ => None,
+    }
+}
+
+/// Converts `compare_and_set` or `compare-and-set` to `CompareAndSet`.
+fn camel_case(name: &str) -> String {
+    let mut converted = String::new();
+    for word in name.split(['_', '-']) {
+        let mut letters = word.chars();
+        converted.extend(letters.next().map(|first| first.to_ascii_uppercase()));
+        converted.extend(letters);
+    }
+    converted
+}

@@ -1,0 +1,333 @@
+//! The checker: converts calls to steps, searches for an order, and explains the result.
+
+use std::fmt;
+use std::rc::Rc;
+
+use modelfuzz_adapter::trace::Value;
+use modelfuzz_adapter::{Api, Consistency};
+use modelfuzz_tla::hash::Map;
+
+use super::actions::{Action, Actions, Operation, argument};
+use super::load::{Conventions, load};
+use super::search::{DEFAULT_LIMIT, Decision, Model, Order, Plan, Request, TimedStep, decide};
+use super::spec_model::SpecModel;
+use super::{ApiError, Call, Explanation, History, Ordered, Outcome, Step, Verdict};
+
+/// The memory of the model above which the next history starts with a new model, in bytes.
+const MAX_KEPT_BYTES: usize = 16 << 20;
+
+/// Checks histories against an API spec. The documentation of the [module](super) has an example.
+pub struct Checker {
+    actions: Actions,
+    pub(super) model: SpecModel,
+    consistency: Consistency,
+    limit: u64,
+}
+
+/// Calls that the checker orders together.
+pub(super) struct Group<'h> {
+    /// The calls, in the order in which they began.
+    pub calls: Vec<&'h Call>,
+    /// Whether the calls are those of one key.
+    pub has_key: bool,
+}
+
+/// The verdict for groups of calls.
+pub(super) enum Found {
+    /// All groups have an order. This is the order of one group, with the meaning of its indices.
+    Order(Order, Vec<Step>),
+    Rejected(Box<Explanation>),
+    Unknown,
+}
+
+impl Checker {
+    /// Loads the spec of an API.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of the spec that are visible without a history.
+    pub fn new(api: &Api) -> Result<Checker, ApiError> {
+        let mut spec = load(&api.spec)?;
+        let conventions = Conventions::new(&spec)?;
+        let actions = Actions::new(&mut spec, api, conventions.result)?;
+
+        Ok(Checker {
+            model: SpecModel::new(Rc::new(spec), Rc::new(conventions), actions.ids())?,
+            actions,
+            consistency: api.consistency,
+            limit: DEFAULT_LIMIT,
+        })
+    }
+
+    /// Limits the work for one history. A unit of work is about one step that the search tries.
+    ///
+    /// The search also ends if its tables need 256 MB for each [`DEFAULT_LIMIT`] units of the limit.
+    pub fn set_limit(&mut self, steps: u64) {
+        self.limit = steps;
+    }
+
+    /// Returns the parameters of the action of an operation, or `None` if it has no usable action.
+    pub fn parameters(&self, operation: &str) -> Option<Vec<String>> {
+        let action = self.actions.of_success(operation).ok()?;
+        Some(action.parameters.iter().map(ToString::to_string).collect())
+    }
+
+    /// Searches for an order of the calls that explains their results.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a call does not fit the spec. Also fails if the search finds no order and could not
+    /// evaluate the spec for some step.
+    pub fn check(&mut self, history: &History) -> Result<Verdict, ApiError> {
+        self.free_memory();
+
+        let mut calls: Vec<&Call> = history.calls.iter().collect();
+        calls.sort_by_key(|call| call.called);
+
+        let groups = self.group(&calls)?;
+        if groups.is_empty() {
+            return Ok(Verdict::Accepted);
+        }
+
+        Ok(match self.search(&groups)? {
+            Found::Order(..) => Verdict::Accepted,
+            Found::Rejected(explanation) => Verdict::Rejected(explanation),
+            Found::Unknown => Verdict::Unknown,
+        })
+    }
+
+    /// Forgets the states of earlier histories if they need much memory.
+    pub(super) fn free_memory(&mut self) {
+        if self.model.bytes() > MAX_KEPT_BYTES {
+            let (spec, conventions) = (self.model.spec.clone(), self.model.conventions.clone());
+            let model = SpecModel::new(spec, conventions, self.actions.ids());
+            self.model = model.expect("the initial states were computed before");
+        }
+    }
+
+    /// Returns the actions of a call, or `None` if the call is not checked.
+    pub(super) fn operation(&mut self, call: &Call) -> Result<Option<Rc<Operation>>, ApiError> {
+        self.actions.of(call)
+    }
+
+    /// Returns a hash of the key of a call, or `None` if the call may depend on all keys. If two
+    /// keys have the same hash, their calls are only checked together.
+    pub(super) fn key(&self, call: &Call, operation: &Operation) -> Option<u64> {
+        // Sequential consistency of each key does not imply that of the whole history.
+        if operation.is_sequential {
+            return None;
+        }
+
+        let name = self.model.conventions.independent.as_deref()?;
+        operation
+            .success
+            .parameters
+            .iter()
+            .find(|parameter| ***parameter == *name)?;
+        Some(self.model.convert(&*argument(call, name)?).fingerprint())
+    }
+
+    /// Returns a group for each key, or a single group if any call may depend on all keys.
+    fn group<'h>(&mut self, calls: &[&'h Call]) -> Result<Vec<Group<'h>>, ApiError> {
+        let mut checked = Vec::new();
+        for call in calls {
+            if let Some(operation) = self.operation(call)? {
+                checked.push((*call, self.key(call, &operation)));
+            }
+        }
+
+        let has_key = checked.iter().all(|(_, key)| key.is_some());
+        let mut groups = Vec::new();
+        let mut indices = Map::default();
+        for (call, key) in checked {
+            let index = *indices
+                .entry(key.filter(|_| has_key))
+                .or_insert(groups.len());
+            if index == groups.len() {
+                groups.push(Group {
+                    calls: Vec::new(),
+                    has_key,
+                });
+            }
+            groups[index].calls.push(call);
+        }
+        Ok(groups)
+    }
+
+    /// Searches for an order of each group. There must be a group.
+    pub(super) fn search(&mut self, groups: &[Group<'_>]) -> Result<Found, ApiError> {
+        let (mut plans, mut meanings) = (Vec::new(), Vec::new());
+        for group in groups {
+            let (steps, meaning) = self.steps(&group.calls)?;
+            plans.push(Plan::new(steps));
+            meanings.push(meaning);
+        }
+
+        let (index, decision) = decide(&mut self.model, &plans, self.limit);
+        let (group, meaning) = (&groups[index], meanings.swap_remove(index));
+
+        match decision {
+            Decision::Accepted(order) => Ok(Found::Order(order, meaning)),
+            Decision::Unknown => Ok(Found::Unknown),
+            Decision::Rejected(order) => {
+                let explanation = self.explain(group, &plans[index], &meaning, &order);
+                Ok(Found::Rejected(Box::new(explanation)))
+            }
+            Decision::Error(error) => {
+                let step = meaning[error.step];
+                let call = group.calls[step.call];
+                let text = call.describe(step.item);
+                Err(self.model.error(call, &text, error.state, error.request))
+            }
+        }
+    }
+
+    /// Converts checked calls to steps. Also returns the call or item of each step.
+    fn steps(&mut self, calls: &[&Call]) -> Result<(Vec<TimedStep>, Vec<Step>), ApiError> {
+        let (mut steps, mut meaning) = (Vec::new(), Vec::new());
+        let mut clients: Map<&Value, usize> = Map::default();
+
+        for (index, call) in calls.iter().enumerate() {
+            // A stream that has items was opened, even if it failed later.
+            if matches!(call.outcome, Outcome::Failed(_)) && call.items.is_empty() {
+                continue;
+            }
+
+            let mut step = self.step_of_call(call)?;
+            if let (Consistency::Sequential, Some(client)) = (self.consistency, &call.client) {
+                let count = clients.len();
+                step.client = Some(*clients.entry(client).or_insert(count));
+            }
+            steps.push(step.clone());
+            meaning.push(Step {
+                call: index,
+                item: None,
+            });
+
+            for (position, item) in call.items.iter().enumerate() {
+                let action = self.item_action(call)?;
+                step = TimedStep {
+                    request: self.request(&action, call, Some(&item.value))?,
+                    returned: step.returned.max(Some(item.time)),
+                    is_item: true,
+                    is_read: action.is_read,
+                    later: None,
+                    ..step
+                };
+                steps.push(step.clone());
+                meaning.push(Step {
+                    call: index,
+                    item: Some(position),
+                });
+            }
+        }
+        Ok((steps, meaning))
+    }
+
+    /// Returns the step of a checked call, without its client.
+    pub(super) fn step_of_call(&mut self, call: &Call) -> Result<TimedStep, ApiError> {
+        let operation = self.operation(call)?.expect("the call is checked");
+        let (action, result, returned) = match &call.outcome {
+            Outcome::Success(result) => (
+                &operation.success,
+                Some(result),
+                call.returned.or(Some(u64::MAX)),
+            ),
+            _ => (&operation.unknown, None, None),
+        };
+
+        let mut later = None;
+        if let (Some(condition), Some(_)) = (&operation.later, result) {
+            later = Some(self.request(condition, call, result)?);
+        }
+
+        // A stream was opened before its first item.
+        let first_item = call.items.first().map(|item| item.time);
+        let returned = returned.into_iter().chain(first_item).min();
+
+        Ok(TimedStep {
+            request: self.request(action, call, result)?,
+            called: call.called,
+            returned: returned.map(|time| time.max(call.called)),
+            client: None,
+            is_sequential: operation.is_sequential,
+            is_item: false,
+            is_read: action.is_read,
+            later,
+        })
+    }
+
+    /// Returns the action for the items of a checked call.
+    pub(super) fn item_action(&mut self, call: &Call) -> Result<Rc<Action>, ApiError> {
+        let operation = self.operation(call)?.expect("the call is checked");
+        operation.item.clone().ok_or_else(|| {
+            let message = format!(
+                "the API spec has no action `{}` for the items of the operation `{}`\n\
+                 help: define the action; `result'` is the item",
+                operation.success.related("Item"),
+                call.operation
+            );
+            ApiError::at(call, message)
+        })
+    }
+
+    pub(super) fn request(
+        &mut self,
+        action: &Rc<Action>,
+        call: &Call,
+        result: Option<&Value>,
+    ) -> Result<Request, ApiError> {
+        Ok(self.model.request(action, action.arguments(call)?, result))
+    }
+
+    fn explain(
+        &mut self,
+        group: &Group<'_>,
+        plan: &Plan,
+        meaning: &[Step],
+        longest: &Order,
+    ) -> Explanation {
+        let model = &mut self.model;
+
+        let mut order = Vec::new();
+        for (step, state) in &longest.steps {
+            order.push(Ordered {
+                step: meaning[*step],
+                state: model.variables(model.state(*state)),
+            });
+        }
+
+        let mut blocked = Vec::new();
+        for step in &longest.ready {
+            let request = plan.request(*step);
+            blocked.push(model.blocked(meaning[*step], longest.last_state(), request));
+        }
+
+        let name = model
+            .conventions
+            .independent
+            .clone()
+            .filter(|_| group.has_key);
+        let key = name.and_then(|name| {
+            let value = argument(group.calls[0], &name)?.into_owned();
+            Some((name, value))
+        });
+
+        Explanation {
+            consistency: self.consistency,
+            key,
+            calls: group.calls.iter().copied().cloned().collect(),
+            initial: model.variables(model.state(longest.initial)),
+            order,
+            blocked,
+        }
+    }
+}
+
+impl fmt::Debug for Checker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Checker")
+            .field("limit", &self.limit)
+            .finish_non_exhaustive()
+    }
+}

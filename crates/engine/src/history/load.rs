@@ -1,0 +1,151 @@
+//! Loads an API spec, and reads the definitions that configure the checker.
+
+use modelfuzz_adapter::{ApiSpec, SpecFiles};
+use modelfuzz_tla::loader::Memory;
+use modelfuzz_tla::value::Value as Tla;
+use modelfuzz_tla::{LoadError, Spec};
+
+use super::{ApiError, shipped};
+
+/// The name of the variable for results.
+pub(super) const RESULT: &str = "result";
+
+/// The name of the constant for missing values.
+const NIL: &str = "Nil";
+
+/// The definitions of a spec that tell the checker how to use it.
+#[derive(Debug)]
+pub(super) struct Conventions {
+    /// The index of the variable `result`.
+    pub result: usize,
+    /// `Independent`: the parameter whose values name independent parts of the state.
+    pub independent: Option<String>,
+    /// `ResultFields`: the fields of results that the spec describes.
+    pub result_fields: Option<Vec<String>>,
+}
+
+/// Loads a spec. It may use the shipped specs.
+pub(super) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
+    let files = match spec {
+        ApiSpec::Files(files) => files.clone(),
+        ApiSpec::Shipped(name) if shipped::text(name).is_some() => {
+            let config = ("Shipped.cfg", "INIT Init CONSTANT Nil = Nil");
+            SpecFiles::new([], &format!("{name}.tla"), config)
+        }
+        ApiSpec::Shipped(name) => {
+            let names: Vec<&str> = shipped::names().collect();
+            return Err(ApiError::new(format!(
+                "unknown API spec `{name}`\nhelp: name a .tla file, or one of {}",
+                names.join(", ")
+            )));
+        }
+    };
+
+    // `Nil` becomes a model value unless the user gives it a value.
+    let loaded = match load_files(&files, "") {
+        Ok(spec) if !spec.has_name(NIL) || spec.constant(NIL).is_some() => Ok(spec),
+        Err(error)
+            if !error
+                .diagnostics
+                .iter()
+                .any(|error| error.message.contains("`Nil`")) =>
+        {
+            Err(error)
+        }
+        _ => load_files(&files, "\nCONSTANT Nil = Nil\n"),
+    };
+    let spec = loaded.map_err(|error| invalid(&error.render()))?;
+
+    // The user would trust a check that never runs, so statements such as PROPERTY are errors.
+    if let Some(error) = spec.checker_only_errors().first() {
+        return Err(invalid(&error.render(spec.sources())));
+    }
+    Ok(spec)
+}
+
+/// Loads files, with more text at the end of the configuration.
+fn load_files(files: &SpecFiles, more_config: &str) -> Result<Spec, LoadError> {
+    let mut all = files.files.clone();
+    for (name, text) in &mut all {
+        if *name == files.config {
+            text.push_str(more_config);
+        }
+    }
+
+    // The user's own modules hide the shipped specs with the same names.
+    for (name, text) in shipped::ALL {
+        let file = format!("{name}.tla");
+        if all.iter().all(|(own, _)| *own != file) {
+            all.push((file, text.to_owned()));
+        }
+    }
+    Spec::load(&Memory::new(all), &files.root, &files.config)
+}
+
+/// Reports rendered diagnostics.
+pub(super) fn invalid(diagnostics: &str) -> ApiError {
+    ApiError::new(format!("the API spec has an error\n{diagnostics}"))
+}
+
+impl Conventions {
+    pub fn new(spec: &Spec) -> Result<Conventions, ApiError> {
+        let Some(result) = spec
+            .variables()
+            .iter()
+            .position(|name| name.as_str() == RESULT)
+        else {
+            return Err(ApiError::new(
+                "the API spec has no variable `result`\nhelp: declare it, and let actions describe \
+                 their results, as in `result' = store[key]`",
+            ));
+        };
+
+        Ok(Conventions {
+            result,
+            independent: independent(spec)?,
+            result_fields: result_fields(spec)?,
+        })
+    }
+}
+
+fn independent(spec: &Spec) -> Result<Option<String>, ApiError> {
+    const NAME: &str = "Independent";
+
+    let name = match spec.constant(NAME) {
+        None if !spec.has_name(NAME) => return Ok(None),
+        Some(Tla::Bool(false)) => return Ok(None),
+        Some(Tla::Str(name)) => name.as_str().to_owned(),
+        _ => String::new(),
+    };
+
+    let definitions = spec.definitions();
+    let mut parameters = definitions.iter().flat_map(|definition| &definition.params);
+    if !parameters.any(|parameter| **parameter == name) {
+        return Err(ApiError::new(
+            "`Independent` is not the name of a parameter of an action\nhelp: write for example \
+             `Independent == \"key\"` for the action `Get(key)`",
+        ));
+    }
+    Ok(Some(name))
+}
+
+fn result_fields(spec: &Spec) -> Result<Option<Vec<String>>, ApiError> {
+    const NAME: &str = "ResultFields";
+
+    let text = |field: &Tla| match field {
+        Tla::Str(name) => Some(name.as_str().to_owned()),
+        _ => None,
+    };
+    let fields = match spec.constant(NAME) {
+        None if !spec.has_name(NAME) => return Ok(None),
+        Some(Tla::Set(fields)) => fields.iter().map(text).collect(),
+        _ => None,
+    };
+
+    fields.map(Some).ok_or_else(|| {
+        ApiError::new(
+            "`ResultFields` is not a set of strings\nhelp: write for example \
+             `ResultFields == {\"revision\", \"value\"}`",
+        )
+    })
+}

@@ -1,0 +1,167 @@
+//! Checks the history of an execution while it grows.
+//!
+//! The monitor keeps the end of an order that explains the history so far. Most new results fit at
+//! this end. The monitor searches for a new order only if they do not.
+
+use modelfuzz_adapter::observation::Observation;
+use modelfuzz_tla::hash::Map;
+
+use super::checker::{Found, Group};
+use super::search::{Model, Request, State};
+use super::{ApiError, Checker, History, Outcome, Verdict};
+
+/// The calls on one key, or all calls.
+#[derive(Debug, Default)]
+struct Part {
+    /// The indices of the calls in the history.
+    calls: Vec<usize>,
+    /// The state at the end of an order that explains the calls, if the monitor has such an order.
+    state: Option<State>,
+    /// The calls that are in this order, although their results were unknown.
+    assumed: Vec<usize>,
+    /// Whether a search has reached its limit. Later searches would be even longer.
+    is_undecided: bool,
+}
+
+/// Checks one execution after the other.
+#[derive(Debug)]
+pub(crate) struct Monitor {
+    checker: Checker,
+    /// The parts by the hashes of their keys. If the part `None` exists, it has all calls.
+    parts: Map<Option<u64>, Part>,
+    successors: Vec<State>,
+}
+
+impl Monitor {
+    pub fn new(checker: Checker) -> Monitor {
+        Monitor {
+            checker,
+            parts: Map::default(),
+            successors: Vec::new(),
+        }
+    }
+
+    /// Forgets the last execution.
+    pub fn begin(&mut self) {
+        self.parts.clear();
+        self.checker.free_memory();
+    }
+
+    /// Checks a history after `observation` has changed its call with this index. The verdict is
+    /// about the key of this call.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Checker::check`].
+    pub fn update(
+        &mut self,
+        history: &History,
+        index: usize,
+        observation: &Observation,
+    ) -> Result<Verdict, ApiError> {
+        let call = &history.calls[index];
+        let Some(operation) = self.checker.operation(call)? else {
+            return Ok(Verdict::Accepted);
+        };
+        let is_split = !self.parts.contains_key(&None);
+        let key = self.checker.key(call, &operation).filter(|_| is_split);
+
+        if let Observation::Called { .. } = observation {
+            self.add(key, index);
+            return Ok(Verdict::Accepted);
+        }
+
+        let part = &self.parts[&key];
+        if part.is_undecided {
+            return Ok(Verdict::Unknown);
+        }
+
+        let is_assumed = part.assumed.contains(&index);
+        let is_ordered = is_assumed || matches!(call.outcome, Outcome::Success(_));
+        let is_explained = match observation {
+            Observation::Returned { .. } if !is_assumed => {
+                let request = self.checker.step_of_call(call)?.request;
+                self.extend(key, request)
+            }
+            Observation::Streamed { item, .. } if is_ordered => {
+                let action = self.checker.item_action(call)?;
+                let request = self.checker.request(&action, call, Some(item))?;
+                self.extend(key, request)
+            }
+            Observation::Failed { .. } => !is_assumed && part.state.is_some(),
+            Observation::Unknown { .. } => true,
+            _ => false,
+        };
+
+        if is_explained {
+            return Ok(Verdict::Accepted);
+        }
+        self.search(history, key)
+    }
+
+    /// Adds a new call to its part.
+    fn add(&mut self, key: Option<u64>, index: usize) {
+        // From now on, the keys depend on each other.
+        if key.is_none() && !self.parts.is_empty() && !self.parts.contains_key(&None) {
+            let mut all = Part::default();
+            all.calls
+                .extend(self.parts.drain().flat_map(|(_, part)| part.calls));
+            all.calls.sort_unstable();
+            self.parts.insert(None, all);
+        }
+
+        let part = self.parts.entry(key).or_insert_with(|| Part {
+            state: Some(self.checker.model.initial()[0]),
+            ..Part::default()
+        });
+        part.calls.push(index);
+    }
+
+    /// Tries to append a step to the order of a part. Returns whether the spec allows that.
+    fn extend(&mut self, key: Option<u64>, request: Request) -> bool {
+        let part = self.parts.get_mut(&key).expect("each call has a part");
+
+        // If the evaluation fails, the search decides whether the error matters.
+        self.successors.clear();
+        if let Some(state) = part.state {
+            self.checker
+                .model
+                .successors(state, request, &mut self.successors);
+        }
+
+        part.state = self.successors.first().copied();
+        part.state.is_some()
+    }
+
+    /// Searches for a new order of a part.
+    fn search(&mut self, history: &History, key: Option<u64>) -> Result<Verdict, ApiError> {
+        let part = self.parts.get_mut(&key).expect("each call has a part");
+        let group = Group {
+            calls: part
+                .calls
+                .iter()
+                .map(|index| &history.calls[*index])
+                .collect(),
+            has_key: key.is_some(),
+        };
+
+        match self.checker.search(&[group])? {
+            Found::Rejected(explanation) => Ok(Verdict::Rejected(explanation)),
+            Found::Unknown => {
+                part.is_undecided = true;
+                Ok(Verdict::Unknown)
+            }
+            Found::Order(order, meaning) => {
+                part.state = Some(order.last_state());
+                part.assumed.clear();
+                for (step, _) in order.steps {
+                    let index = part.calls[meaning[step].call];
+                    if !matches!(history.calls[index].outcome, Outcome::Success(_)) {
+                        part.assumed.push(index);
+                    }
+                }
+                Ok(Verdict::Accepted)
+            }
+        }
+    }
+}

@@ -1,0 +1,17 @@
+--------------------------------- MODULE Queue ---------------------------------
+\* A first-in, first-out queue, which is empty at first.
+EXTENDS Sequences
+CONSTANT Nil
+VARIABLES queue, result
+
+Init == queue = <<>> /\ result = Nil
+
+Enqueue(value) == queue' = Append(queue, value)
+
+Dequeue ==
+    IF queue = <<>>
+    THEN result' = Nil /\ UNCHANGED queue
+    ELSE result' = Head(queue) /\ queue' = Tail(queue)
+
+Peek == result' = (IF queue = <<>> THEN Nil ELSE Head(queue)) /\ UNCHANGED queue
+================================================================================

@@ -1,0 +1,26 @@
+---------------------------------- MODULE Set ----------------------------------
+\* A set, which is empty at first.
+EXTENDS FiniteSets, Sequences
+CONSTANT Nil
+VARIABLES elements, result
+
+\* Calls for different values are independent, unless a call reads the whole set.
+Independent == "value"
+
+Init == elements = {} /\ result = Nil
+
+Add(value) == elements' = elements \cup {value}
+
+Remove(value) == elements' = elements \ {value}
+
+Contains(value) == result' = (value \in elements) /\ UNCHANGED elements
+
+\* Returns a set.
+Read == result' = elements /\ UNCHANGED elements
+
+\* Returns a sequence in any order, such as an array of JSON.
+List ==
+    /\ {result'[index] : index \in DOMAIN result'} = elements
+    /\ Len(result') = Cardinality(elements)
+    /\ UNCHANGED elements
+================================================================================

@@ -1,0 +1,220 @@
+//! Tests the check of calls during executions.
+
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::oracle::Selection;
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::{Event, Trace};
+use modelfuzz_adapter::{Options, Target, TargetError};
+
+use super::*;
+use crate::execution::Execution;
+use crate::oracle::Failure;
+
+/// A target whose system reports the same events for each choice.
+#[derive(Clone)]
+struct Recorded {
+    api: Option<Api>,
+    events: Trace,
+    observe: Option<Observe>,
+}
+
+impl System for Recorded {
+    fn nodes(&self) -> u8 {
+        1
+    }
+
+    fn reset(&mut self, _: &mut Trace) {}
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        trace.extend(self.events.clone());
+        Applied::Done(choice)
+    }
+}
+
+impl Target for Recorded {
+    fn name(&self) -> &'static str {
+        "recorded"
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        unreachable!("the tests use no model")
+    }
+
+    fn api(&self, _: &Options) -> Result<Option<Api>, TargetError> {
+        Ok(self.api.clone())
+    }
+
+    fn observe(&self) -> Option<Observe> {
+        self.observe
+    }
+
+    fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(self.clone()))
+    }
+}
+
+impl Recorded {
+    fn new(api: Api, events: impl Into<Trace>) -> Recorded {
+        Recorded {
+            api: Some(api),
+            events: events.into(),
+            observe: None,
+        }
+    }
+
+    /// Runs two executions, because the second must not depend on the first.
+    fn run(&self, oracles: Selection) -> (Execution, Result<(), Failure>) {
+        let options = Options {
+            model: false,
+            oracles,
+            ..Options::default()
+        };
+        let mut execution = Execution::new(self, &options).unwrap();
+        let schedule = "write n1".parse().unwrap();
+
+        let first = execution.run(&schedule, &mut ());
+        assert_eq!(execution.run(&schedule, &mut ()), first);
+        (execution, first)
+    }
+
+    fn failure(&self) -> Failure {
+        self.run(Selection::default()).1.unwrap_err()
+    }
+}
+
+fn called(call: u32, operation: &'static str) -> Event {
+    Event::new("observe Called")
+        .with("call", call)
+        .with("operation", operation)
+        .with("value", call)
+}
+
+fn returned(call: u32, result: u32) -> Event {
+    Event::new("observe Returned")
+        .with("call", call)
+        .with("result", result)
+}
+
+fn wrong_read() -> Trace {
+    vec![
+        called(1, "write"),
+        returned(1, 0),
+        called(2, "read"),
+        returned(2, 9),
+    ]
+}
+
+#[test]
+fn an_api_is_checked_unless_all_oracles_are_off() {
+    let mut target = Recorded::new(shipped("Register"), wrong_read());
+
+    let (execution, result) = target.run(Selection::default());
+    let class = result.unwrap_err().class;
+    assert_eq!(
+        class.to_string(),
+        "linearizability: the result of read contradicts earlier results"
+    );
+    assert_eq!(execution.history().unwrap().calls.len(), 2);
+    assert_eq!(execution.explanation().unwrap().blocked[0].allowed, ["1"]);
+
+    assert_eq!(target.run(Selection::NONE).1, Ok(()));
+
+    target.observe = Some(|_, _| {});
+    assert_eq!(target.failure().class, class);
+}
+
+#[test]
+fn a_late_failure_can_make_a_history_wrong() {
+    let failed = Event::new("observe Failed")
+        .with("call", 1)
+        .with("error", "refused");
+    let events = [
+        called(1, "write"),
+        called(2, "read"),
+        returned(2, 1),
+        failed,
+    ];
+
+    let failure = Recorded::new(shipped("Register"), events).failure();
+    assert_eq!(
+        failure.class.detail,
+        "write failed, but other results show its effect"
+    );
+    assert!(
+        failure
+            .reason
+            .starts_with("write(value = 1) failed: refused")
+    );
+}
+
+#[test]
+fn a_result_can_name_the_client() {
+    let mut api = shipped("Register");
+    api.consistency = Consistency::Sequential;
+    let events = |reader: u32| {
+        let old = Event::new("observe Returned")
+            .with("call", 2)
+            .with("client", reader);
+        [
+            called(1, "write"),
+            returned(1, 0).with("client", 7),
+            called(2, "read"),
+            old,
+        ]
+    };
+
+    assert_eq!(
+        Recorded::new(api.clone(), events(8))
+            .run(Selection::default())
+            .1,
+        Ok(())
+    );
+    assert_eq!(
+        Recorded::new(api, events(7)).failure().class.oracle,
+        "sequential consistency"
+    );
+}
+
+#[test]
+fn an_operation_without_an_action_is_an_error_of_the_setup() {
+    let failure = Recorded::new(shipped("Register"), [called(1, "wirte")]).failure();
+    assert!(
+        failure.is_setup_error() && failure.reason.contains("`Wirte`"),
+        "{failure}"
+    );
+}
+
+#[test]
+fn without_an_api_missing_numbers_are_zero() {
+    let nothing = Event::new("observe Returned").with("call", 1);
+    let target = Recorded {
+        api: None,
+        events: vec![called(1, "get"), nothing, called(2, "add"), returned(2, 3)],
+        observe: Some(modelfuzz_adapter::observation::declared),
+    };
+
+    let failure = target
+        .run("linearizability".parse().unwrap())
+        .1
+        .unwrap_err();
+    assert_eq!(
+        failure.class.detail,
+        "the result of add contradicts earlier results"
+    );
+}
+
+#[test]
+fn executions_at_the_limit_are_counted() {
+    let mut events: Trace = (1..=24).map(|call| called(call, "add")).collect();
+    events.extend((1..=24).map(|call| returned(call, 0)));
+    events.extend([
+        called(25, "read"),
+        returned(25, 0),
+        called(26, "read"),
+        returned(26, 0),
+    ]);
+
+    let (execution, result) = Recorded::new(shipped("Counter"), events).run(Selection::default());
+    assert_eq!((result, execution.undecided_histories()), (Ok(()), 2));
+}
