@@ -39,6 +39,10 @@ pub const BROKEN: u8 = 15;
 /// The number with which a node names its end of a TCP connection.
 pub type Connection = u64;
 
+/// The connections that are the standard input and output of a [client](Launch::is_client).
+pub const STANDARD_INPUT: Connection = 1 << 61;
+pub const STANDARD_OUTPUT: Connection = STANDARD_INPUT + 1;
+
 /// Everything that the loader needs to start a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Launch {
@@ -61,6 +65,8 @@ pub struct Launch {
     pub wall_offset: i64,
     /// The number of the first connection that the server opens.
     pub first_connection: Connection,
+    /// Whether the program talks to the controller on its standard input and output.
+    pub is_client: bool,
     /// Whether each system call adds a line to the output.
     pub traces: bool,
     /// The seed of all random numbers.
@@ -308,6 +314,7 @@ encode_struct!(Launch {
     now,
     wall_offset,
     first_connection,
+    is_client,
     traces,
     seed,
     pause_before

@@ -3,16 +3,19 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
-use modelfuzz_adapter::SpecFiles;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{Api, ApiSpec, Consistency, SpecFiles};
 use modelfuzz_loader::protocol::{SECOND, START};
 use modelfuzz_validate::LogFormat;
 use serde::Deserialize;
 use toml::value::{Date, Datetime};
 
-use crate::client::Protocol;
+use crate::protocol::Protocol;
+use crate::workload::requests::Requests;
+use crate::workload::{Entries, Entry, Plans};
 
 /// The port of the first node. The other nodes have the following ports.
 const FIRST_PORT: u16 = 7001;
@@ -29,7 +32,8 @@ pub(crate) const HOME: &str = "/node";
 /// command = ["redis-server", "--port", "{port}"]
 /// protocol = "redis"
 /// form = ["n2 REPLICAOF 127.0.0.1 {port.n1}", "n3 REPLICAOF 127.0.0.1 {port.n1}"]
-/// [requests]
+/// api = "KeyValue"
+/// [operations]
 /// set = "SET {key} {value}"
 /// get = "GET {key}"
 /// ```
@@ -50,8 +54,8 @@ pub(crate) struct ClusterFile {
     /// A command that prepares the folder of each node once.
     #[serde(default)]
     pub setup: Vec<String>,
-    /// A program that sends the requests. It runs in the simulation and listens on `{port}`. It
-    /// receives lines `CALL PORT REQUEST`, and answers `CALL REPLY` in any order.
+    /// A program that sends the requests. It runs in the simulation, and exchanges lines of JSON
+    /// with modelfuzz on its standard input and output.
     #[serde(default)]
     pub client: Vec<String>,
     /// The first files and folders of each node: their paths, and the paths from which they are
@@ -79,13 +83,25 @@ pub(crate) struct ClusterFile {
     /// The protocol between clients and servers.
     #[serde(default)]
     pub protocol: Protocol,
-    /// The requests that form the cluster, in order: a node, a space, and the request.
+    /// Further headers for the requests of HTTP.
     #[serde(default)]
-    pub form: Vec<String>,
+    pub headers: BTreeMap<String, String>,
+    /// Whether the built-in clients follow redirects.
+    #[serde(default = "yes")]
+    pub redirects: bool,
+    /// A pattern for the replies which say that a request had no effect.
+    #[serde(default)]
+    pub failed: Option<String>,
+    /// A pattern for the replies that are errors although the protocol does not say so.
+    #[serde(default)]
+    pub unknown: Option<String>,
+    /// The requests that form the cluster, in order.
+    #[serde(default)]
+    pub form: Vec<Entry>,
     /// The requests with which each execution starts. The schedule decides what happens before the
     /// cluster answers them.
     #[serde(default)]
-    pub start: Vec<String>,
+    pub start: Vec<Entry>,
     /// The time that passes before the first execution starts, in milliseconds.
     #[serde(default = "settle")]
     pub settle: u32,
@@ -98,9 +114,24 @@ pub(crate) struct ClusterFile {
     /// The words for the optional choices that schedulers draw.
     #[serde(default)]
     pub choices: Vec<String>,
-    /// The requests of clients.
+    /// The requests for the choices `write` and `read`.
     #[serde(default)]
     pub requests: Requests,
+    /// The operations that clients call, by name.
+    #[serde(default)]
+    pub operations: Entries,
+    /// The ranges of the arguments of operations, by name.
+    #[serde(default)]
+    pub arguments: Entries,
+    /// The requests whose replies become events, by the name of the event.
+    #[serde(default)]
+    pub status: Entries,
+    /// The spec of the operations: a file, or the name of a spec that comes with modelfuzz.
+    #[serde(default)]
+    api: Option<String>,
+    /// The order of calls that the servers promise.
+    #[serde(default)]
+    consistency: Option<String>,
     /// The root module of the spec.
     #[serde(default)]
     pub spec: Option<PathBuf>,
@@ -117,21 +148,13 @@ pub(crate) struct ClusterFile {
     /// The folder of the file.
     #[serde(skip)]
     pub folder: PathBuf,
+    /// All requests of the file, after they were checked.
+    #[serde(skip)]
+    pub plans: Rc<Plans>,
 }
 
-/// The requests of clients. `{key}` and `{value}` are placeholders. Without `{key}`, the servers
-/// store a single value.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Requests {
-    /// Sets a value.
-    pub set: Option<String>,
-    /// Returns a value.
-    pub get: Option<String>,
-    /// Adds a number to a value, and returns the sum.
-    pub add: Option<String>,
-    /// Replaces the value `{expected}`. The reply is 1 if this was the value, otherwise 0.
-    pub compare_and_set: Option<String>,
+fn yes() -> bool {
+    true
 }
 
 fn settle() -> u32 {
@@ -156,7 +179,7 @@ impl ClusterFile {
         let shown = path.display();
         let unreadable = |error| format!("could not read {shown}: {error}");
         let text = fs::read_to_string(path).map_err(unreadable)?;
-        let mut file = ClusterFile::parse(&text).map_err(|error| format!("{shown}: {error}"))?;
+        let mut file = ClusterFile::parse(&shown.to_string(), &text)?;
 
         file.folder = path
             .with_file_name(".")
@@ -169,10 +192,15 @@ impl ClusterFile {
         clippy::disallowed_methods,
         reason = "a cluster file can name environment variables, such as a folder"
     )]
-    fn parse(text: &str) -> Result<ClusterFile, String> {
-        let text = fill_environment(text, |name| std::env::var(name).ok())?;
-        let file: ClusterFile = toml::from_str(&text).map_err(|error| error.to_string())?;
-        file.check()?;
+    fn parse(name: &str, text: &str) -> Result<ClusterFile, String> {
+        let in_file = |error: String| format!("{name}: {error}");
+        let text = fill_environment(text, |name| std::env::var(name).ok()).map_err(in_file)?;
+        let mut file: ClusterFile =
+            toml::from_str(&text).map_err(|error| in_file(error.to_string()))?;
+        file.check().map_err(in_file)?;
+        file.check_workload().map_err(in_file)?;
+
+        file.plans = Rc::new(Plans::read(&file, name, &text)?);
         Ok(file)
     }
 
@@ -225,11 +253,69 @@ impl ClusterFile {
                 ));
             }
         }
-
-        for request in self.form.iter().chain(&self.start) {
-            split_request(request)?;
-        }
         Ok(())
+    }
+
+    /// Checks the keys that describe clients and their results.
+    fn check_workload(&self) -> Result<(), String> {
+        let problem = if !self.operations.is_empty() && !self.requests.all().is_empty() {
+            "the file has both `requests` and `operations`: move the requests to `operations`"
+        } else if self.api.is_some() && self.operations.is_empty() {
+            "`api` has no effect without `operations`: add the table `operations`"
+        } else if self.consistency.is_some() && self.api.is_none() {
+            "`consistency` has no effect without `api`: add a spec, such as `api = \"KeyValue\"`"
+        } else if !self.headers.is_empty() && self.protocol != Protocol::Http {
+            "`headers` needs `protocol = \"http\"`"
+        } else if self.messages == Some(Protocol::Http) {
+            "invalid value `http` for `messages`: expected `redis`, `lines` or `frames`"
+        } else {
+            return self.consistency().map(|_| ());
+        };
+        Err(problem.to_owned())
+    }
+
+    fn consistency(&self) -> Result<Consistency, String> {
+        let Some(word) = &self.consistency else {
+            return Ok(Consistency::default());
+        };
+        word.parse()
+            .map_err(|error| format!("invalid value `{word}` for `consistency`: {error}"))
+    }
+
+    /// Reads the spec of the operations, if the cluster has one.
+    pub(crate) fn api(&self) -> Result<Option<Api>, String> {
+        let spec = match &self.api {
+            None => return Ok(None),
+            Some(path) if path.ends_with(".tla") => {
+                ApiSpec::read(&self.folder.join(path), None).map_err(|error| error.to_string())?
+            }
+            Some(name) => ApiSpec::shipped(name),
+        };
+
+        let mut api = Api::new(spec);
+        api.consistency = self.consistency()?;
+        for plan in &self.plans.calls {
+            let name = || plan.name.clone();
+            api.actions
+                .extend(plan.check.action.clone().map(|action| (name(), action)));
+            api.unchecked.extend(plan.check.is_off.then(name));
+            api.linearizable
+                .extend(plan.check.is_linearizable.then(name));
+        }
+        Ok(Some(api))
+    }
+
+    /// Returns a warning if nothing checks the results of operations, and the file does not say so.
+    pub(crate) fn unchecked_warning(&self) -> Option<String> {
+        let plan = self.plans.calls.iter().find(|plan| !plan.check.is_off)?;
+        self.api.is_none().then(|| {
+            format!(
+                "{}: nothing checks the results
+\
+                 help: add a spec such as `api = \"KeyValue\"`, or add `check = false` to the operation",
+                plan.place
+            )
+        })
     }
 
     /// Returns the number of nodes. Fails if a request names a node that does not exist.
@@ -248,23 +334,17 @@ impl ClusterFile {
                 ));
             }
         }
-        for request in self.form.iter().chain(&self.start) {
-            let (id, _) = split_request(request)?;
-            if id.0 >= nodes {
-                return Err(format!(
-                    "invalid request `{request}`: the cluster has {nodes} nodes"
-                ));
-            }
-        }
+        self.plans.check_nodes(nodes)?;
         Ok(nodes)
     }
 
     /// Lists the optional choices that schedulers draw.
     pub(crate) fn optional_choices(&self) -> Vec<Kind> {
-        Kind::OPTIONAL
-            .into_iter()
-            .filter(|kind| self.choices.iter().any(|word| word == kind.word()))
-            .collect()
+        let is_drawn = |kind: &Kind| {
+            self.choices.iter().any(|word| word == kind.word())
+                || (*kind == Kind::Client && !self.operations.is_empty())
+        };
+        Kind::OPTIONAL.into_iter().filter(is_drawn).collect()
     }
 
     /// Reads the spec, if the cluster has one.
@@ -358,17 +438,6 @@ pub(crate) fn here(levels: usize) -> String {
     }
 }
 
-/// Splits a request of `form` or `start` into the node and the text.
-pub(crate) fn split_request(request: &str) -> Result<(NodeId, &str), String> {
-    let Some((node, text)) = request.split_once(' ') else {
-        return Err(format!(
-            "invalid request `{request}`: expected a node and a request"
-        ));
-    };
-    let node = node.parse::<NodeId>().map_err(|error| error.to_string())?;
-    Ok((node, text))
-}
-
 /// Replaces each `{env.NAME}` by an environment variable of the user.
 ///
 /// # Errors
@@ -401,7 +470,7 @@ mod tests {
     use super::*;
 
     fn parse(text: &str) -> Result<ClusterFile, String> {
-        ClusterFile::parse(text)
+        ClusterFile::parse("c.toml", text)
     }
 
     #[test]
@@ -419,7 +488,7 @@ mod tests {
     #[test]
     fn the_date_sets_the_wall_clock() {
         for (date, seconds) in [("2024-02-29", 1_709_164_800), ("2028-12-31", 1_861_833_600)] {
-            let file = ClusterFile::parse(&format!("command = ['x']\ndate = {date}")).unwrap();
+            let file = parse(&format!("command = ['x']\ndate = {date}")).unwrap();
             assert_eq!(file.start_date(), seconds * SECOND);
         }
     }

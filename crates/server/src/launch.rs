@@ -67,6 +67,7 @@ pub(crate) fn describe(
         now: START,
         wall_offset: file.start_date() - START + CLOCK_SKEW * i64::from(id.0),
         first_connection: 1,
+        is_client: id.0 == nodes,
         traces: file.trace,
         seed: id.0.into(),
         pause_before: None,

@@ -36,6 +36,7 @@ mod debug;
 mod dependencies;
 mod faults;
 mod files;
+mod form;
 mod launch;
 mod message;
 mod network;
@@ -44,6 +45,7 @@ mod problems;
 mod process;
 mod processor;
 mod program;
+mod protocol;
 mod restart;
 mod runtimes;
 mod script;
@@ -51,14 +53,17 @@ mod start;
 mod system;
 mod trial;
 mod used_files;
+mod values;
+mod workload;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Observe, declared};
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{Options, Owner, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
@@ -128,6 +133,18 @@ impl Target for Server {
         ))
     }
 
+    fn api(&self, options: &Options) -> Result<Option<Api>, TargetError> {
+        Ok(cluster_file(options)?.api()?)
+    }
+
+    fn operations(&self, options: &Options) -> Result<Operations, TargetError> {
+        // Some commands only convert schedules, and need no cluster file.
+        if options.extra_or(CLUSTER, "").is_empty() {
+            return Ok(Operations::default());
+        }
+        Ok(cluster_file(options)?.plans.operations.clone())
+    }
+
     fn ignored_events(&self) -> &'static [&'static str] {
         &["Crash", "Restart"]
     }
@@ -137,8 +154,7 @@ impl Target for Server {
 
         // `system` reports an error in the file.
         if let Ok(ClusterFile { requests, .. }) = cluster_file(options) {
-            let writes = [requests.set, requests.add, requests.compare_and_set];
-            if writes.iter().all(Option::is_none) {
+            if requests.writes().is_empty() {
                 unused.push(Kind::Write);
             }
             if requests.get.is_none() {
@@ -200,5 +216,16 @@ fn event_reader(file: &ClusterFile) -> Result<Option<EventReader>, String> {
 
     let mut spec = Spec::load(&Memory::new(spec.files), &spec.root, &spec.config)
         .map_err(|error| error.render())?;
+
+    let definitions = spec.definitions();
+    for plan in &file.plans.status {
+        if !definitions.iter().any(|known| *known.name == plan.name) {
+            return Err(format!(
+                "{}: the spec has no action for this status request\n\
+                 help: define `{}(i, result)` in the spec",
+                plan.place, plan.name
+            ));
+        }
+    }
     Ok(Some(EventReader::new(&mut spec, file.log_format()?)))
 }

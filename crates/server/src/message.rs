@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use modelfuzz_adapter::trace::Value;
 
-use crate::client::Protocol;
 use crate::network::{End, Packet};
+use crate::protocol::{Protocol, Reader};
 
 /// The maximum length of a message in an event, in characters.
 const MAX_LENGTH: usize = 32;
@@ -22,7 +22,7 @@ pub(crate) enum Step {
 pub(crate) struct Splitter {
     protocol: Protocol,
     /// The incomplete messages, by the end of the connection that sent them.
-    rest: BTreeMap<(End, Step), Vec<u8>>,
+    rest: BTreeMap<(End, Step), Reader>,
 }
 
 impl Splitter {
@@ -36,12 +36,15 @@ impl Splitter {
     /// Adds bytes that were sent or delivered. Returns the messages that are complete now, each as
     /// one line.
     pub(crate) fn split(&mut self, step: Step, from: End, bytes: &[u8]) -> Vec<String> {
-        let rest = self.rest.entry((from, step)).or_default();
-        rest.extend(bytes);
+        let rest = self
+            .rest
+            .entry((from, step))
+            .or_insert_with(|| Reader::new(self.protocol));
+        rest.add(bytes);
 
         let mut lines = Vec::new();
-        while let Some(message) = self.protocol.take_reply(rest) {
-            lines.push(message.text().replace(char::is_control, " "));
+        while let Some(message) = rest.next(false) {
+            lines.push(message.text.replace(char::is_control, " "));
         }
         lines
     }

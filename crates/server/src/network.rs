@@ -1,5 +1,4 @@
-//! The network between server processes and clients: connections, and the bytes that are on their
-//! way.
+//! The network between processes: connections, and the bytes that are on their way.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -7,33 +6,16 @@ use std::net::SocketAddr;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_loader::protocol::{Connection, Port, node_of};
 
-/// A server process, or the clients of all executions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Host {
-    Node(NodeId),
-    Client,
-}
-
 /// One end of a connection: a host, and the number that it uses for the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct End {
-    pub host: Host,
+    pub host: NodeId,
     pub id: Connection,
 }
 
 impl End {
     pub(crate) fn node(node: NodeId, id: Connection) -> End {
-        End {
-            host: Host::Node(node),
-            id,
-        }
-    }
-
-    pub(crate) fn client(id: Connection) -> End {
-        End {
-            host: Host::Client,
-            id,
-        }
+        End { host: node, id }
     }
 }
 
@@ -59,7 +41,7 @@ pub(crate) enum Packet {
 /// The packets that one end of a connection sent, oldest first, with their numbers.
 #[derive(Clone, Debug)]
 struct Stream {
-    to: Host,
+    to: NodeId,
     packets: VecDeque<(u64, Packet)>,
 }
 
@@ -85,6 +67,8 @@ pub(crate) struct Network {
     preferred: Option<End>,
     /// The current partition: one bit for the side of each node.
     pub sides: Option<u8>,
+    /// The links from and to the client program whose packets wait.
+    pub delayed: BTreeSet<(NodeId, NodeId)>,
     /// The number of packets so far.
     packets: u64,
     /// The number of accepted connections so far.
@@ -108,6 +92,13 @@ impl Network {
         // There are only eight bits, so the ninth node is on the side of the first node.
         let side = |id: NodeId| (sides >> (id.0 % 8)) & 1;
         one.max(other).0 < self.servers && side(one) != side(other)
+    }
+
+    /// Returns whether packets between a server and the client program wait.
+    pub(crate) fn delays_client(&self, server: NodeId) -> bool {
+        self.delayed
+            .iter()
+            .any(|(from, to)| [*from, *to].contains(&server))
     }
 
     /// Records that a node listens on a port.
@@ -158,7 +149,7 @@ impl Network {
     }
 
     /// Puts a packet into the network, and returns its number.
-    pub(crate) fn send(&mut self, from: End, to: Host, packet: Packet) -> u64 {
+    pub(crate) fn send(&mut self, from: End, to: NodeId, packet: Packet) -> u64 {
         self.packets += 1;
         let stream = self.streams.entry(from).or_insert_with(|| Stream {
             to,
@@ -169,7 +160,7 @@ impl Network {
     }
 
     /// Returns the host to which an end sends its packets, unless the connection no longer exists.
-    pub(crate) fn destination(&self, from: End) -> Option<Host> {
+    pub(crate) fn destination(&self, from: End) -> Option<NodeId> {
         // A packet follows earlier ones, even if the connection is not established yet.
         match self.streams.get(&from) {
             Some(stream) => Some(stream.to),
@@ -185,7 +176,7 @@ impl Network {
     }
 
     /// Returns the numbers of the packets from one host to another, oldest first.
-    pub(crate) fn numbers(&self, from: Host, to: Host) -> Vec<u64> {
+    pub(crate) fn numbers(&self, from: NodeId, to: NodeId) -> Vec<u64> {
         let streams = self.streams_between(from, to);
         let mut numbers: Vec<u64> = streams
             .flat_map(|(_, stream)| stream.packets.iter().map(|(n, _)| *n))
@@ -196,13 +187,13 @@ impl Network {
 
     /// Returns the connections that hold packets from one host to another, the one with the oldest
     /// packet first.
-    fn ready(&self, from: Host, to: Host) -> Vec<End> {
+    fn ready(&self, from: NodeId, to: NodeId) -> Vec<End> {
         let mut streams: Vec<_> = self.streams_between(from, to).collect();
         streams.sort_unstable_by_key(|(_, stream)| stream.oldest());
         streams.into_iter().map(|(end, _)| *end).collect()
     }
 
-    fn streams_between(&self, from: Host, to: Host) -> impl Iterator<Item = (&End, &Stream)> {
+    fn streams_between(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = (&End, &Stream)> {
         // The map is sorted by host first, so this range contains all streams of the sender.
         let first = End { host: from, id: 0 };
         let last = End {
@@ -215,22 +206,22 @@ impl Network {
     }
 
     /// Returns whether packets from one host to another are on their way.
-    pub(crate) fn has_packets(&self, from: Host, to: Host) -> bool {
+    pub(crate) fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
         self.streams_between(from, to).next().is_some()
     }
 
     /// Returns the number of connections that hold packets from one host to another.
-    pub(crate) fn busy_connections(&self, from: Host, to: Host) -> usize {
+    pub(crate) fn busy_connections(&self, from: NodeId, to: NodeId) -> usize {
         self.streams_between(from, to).count()
     }
 
     /// Lets another connection deliver next: the one that is `depth` places behind the first.
-    pub(crate) fn prefer(&mut self, from: Host, to: Host, depth: usize) {
+    pub(crate) fn prefer(&mut self, from: NodeId, to: NodeId, depth: usize) {
         self.preferred = Some(self.ready(from, to)[depth]);
     }
 
     /// Returns the connection that delivers the next packet from one host to another.
-    pub(crate) fn next_end(&self, from: Host, to: Host) -> Option<End> {
+    pub(crate) fn next_end(&self, from: NodeId, to: NodeId) -> Option<End> {
         if let Some(end) = self.preferred
             && end.host == from
             && self.streams.get(&end).is_some_and(|stream| stream.to == to)
@@ -242,7 +233,7 @@ impl Network {
 
     /// Takes the next packet from one host to another out of the network. Returns the sending end,
     /// the number of the packet, and the packet.
-    pub(crate) fn take(&mut self, from: Host, to: Host) -> Option<(End, u64, Packet)> {
+    pub(crate) fn take(&mut self, from: NodeId, to: NodeId) -> Option<(End, u64, Packet)> {
         let end = self.next_end(from, to)?;
         self.preferred = None;
 
@@ -263,8 +254,9 @@ impl Network {
         let mut link = None;
         let mut oldest = u64::MAX;
         for (end, stream) in &self.streams {
-            if let (Host::Node(from), Host::Node(to)) = (end.host, stream.to)
-                && !self.is_cut(from, to)
+            let (from, to) = (end.host, stream.to);
+            if !self.is_cut(from, to)
+                && !self.delayed.contains(&(from, to))
                 && counts(from, to)
                 && stream.oldest() < oldest
             {
@@ -288,13 +280,27 @@ impl Network {
         lost
     }
 
+    /// Breaks all established connections between two hosts. Returns whether there was one.
+    pub(crate) fn cut_all(&mut self, one: NodeId, other: NodeId) -> bool {
+        let peers = self
+            .peers
+            .iter()
+            .filter(|(end, peer)| (end.host, peer.host) == (one, other));
+        let ends = Vec::from_iter(peers.map(|(end, _)| *end));
+
+        for end in &ends {
+            self.cut(*end);
+        }
+        !ends.is_empty()
+    }
+
     /// Loses all packets that a host has sent.
-    pub(crate) fn lose_packets(&mut self, host: Host) {
+    pub(crate) fn lose_packets(&mut self, host: NodeId) {
         self.streams.retain(|end, _| end.host != host);
     }
 
     /// Closes all connections of a host that crashed.
-    pub(crate) fn crash(&mut self, host: Host) {
+    pub(crate) fn crash(&mut self, host: NodeId) {
         // Nobody would complete or close a connection that the host has only begun to open.
         self.streams.retain(|end, stream| {
             let is_opening = matches!(stream.packets[0], (_, Packet::Connect { .. }));
@@ -317,8 +323,8 @@ impl Network {
 mod tests {
     use super::*;
 
-    const A: Host = Host::Node(NodeId(0));
-    const B: Host = Host::Node(NodeId(1));
+    const A: NodeId = NodeId(0);
+    const B: NodeId = NodeId(1);
 
     /// Two connections from the first node to the second.
     fn network() -> (Network, End, End) {

@@ -9,10 +9,10 @@ use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
 
 use crate::cause;
-use crate::client::Protocol;
 use crate::debug::Stack;
 use crate::message::{Splitter, Step};
-use crate::network::{End, Host};
+use crate::network::End;
+use crate::protocol::Protocol;
 
 /// The number of lines that a report shows before the cause.
 const LINES_BEFORE_CAUSE: usize = 4;
@@ -151,10 +151,11 @@ impl Output {
         bytes: &[u8],
         trace: &mut Trace,
     ) {
-        let (Some(splitter), Host::Node(sender)) = (&mut self.splitter, from.host) else {
+        let Some(splitter) = &mut self.splitter else {
             return;
         };
 
+        let sender = from.host;
         let (word, id) = match step {
             Step::Send => ("send", sender),
             Step::Deliver => ("deliver", receiver),

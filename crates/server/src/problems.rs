@@ -53,6 +53,11 @@ impl Problems {
         self.lists.borrow_mut().first_error.get_or_insert(message);
     }
 
+    /// Returns whether an error was recorded.
+    pub(crate) fn has_error(&self) -> bool {
+        self.lists.borrow().first_error.is_some()
+    }
+
     /// Records the error of a [`Process`](crate::process::Process).
     pub(crate) fn add_lost_control(&self, error: impl Display) {
         self.add_error(describe_lost_control(error));

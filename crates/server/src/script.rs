@@ -4,11 +4,16 @@ use std::collections::BTreeMap;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
+use modelfuzz_adapter::trace::{Text, Value};
 use serde_json::{Value as Json, json};
 
-use crate::client::{Call, Protocol, Workload};
-use crate::cluster_file::{ClusterFile, split_request};
+use crate::cluster_file::ClusterFile;
 use crate::files::{self, Content};
+use crate::protocol::Protocol;
+use crate::values;
+use crate::workload::Plan;
+use crate::workload::requests::{Turn, Turns};
+use crate::workload::template::Part;
 
 /// The script, with places for the cluster and the schedule.
 const TEMPLATE: &str = include_str!("script.py");
@@ -20,7 +25,7 @@ const TEMPLATE: &str = include_str!("script.py");
 /// Returns a message for the user if a file of the cluster cannot be read, or if the cluster has a
 /// client program.
 pub(crate) fn write(file: &ClusterFile, nodes: u8, schedule: &Schedule) -> Result<String, String> {
-    if !file.client.is_empty() {
+    if !file.client.is_empty() || !file.operations.is_empty() {
         return Err("scripts cannot run the `client` of a cluster file\n\
                     help: repeat the minimised schedule by hand"
             .to_owned());
@@ -32,12 +37,13 @@ pub(crate) fn write(file: &ClusterFile, nodes: u8, schedule: &Schedule) -> Resul
     }
 
     let mut form = Vec::new();
-    for request in file.form.iter().chain(&file.start) {
-        let (id, text) = split_request(request)?;
-        form.push(json!([id.to_string(), file.fill_names(text, id)]));
+    for step in file.plans.form.iter().chain(&file.plans.start) {
+        for id in step.receivers(nodes) {
+            form.push(json!([id.to_string(), request(file, &step.plan, id, &[])]));
+        }
     }
 
-    let mut workload = Workload::default();
+    let mut workload = Turns::default();
     let mut lines = Vec::new();
     for &choice in &schedule.0 {
         let steps = steps(file, nodes, choice, &mut workload);
@@ -84,9 +90,13 @@ fn describe_node(file: &ClusterFile, node: NodeId) -> Result<Json, String> {
 
 /// Returns the steps of the script for a choice. There are none if only modelfuzz can make the
 /// choice.
-fn steps(file: &ClusterFile, nodes: u8, choice: Choice, workload: &mut Workload) -> Vec<Json> {
+fn steps(file: &ClusterFile, nodes: u8, choice: Choice, workload: &mut Turns) -> Vec<Json> {
     let name = |node: NodeRef| NodeId(node.0 % nodes).to_string();
-    let ask = |node, call: Call| json!(["ask", name(node), call.text]);
+    let ask = |node: NodeRef, turn: Turn| {
+        let plan = file.plans.request(turn.operation);
+        let text = request(file, &plan, NodeId(node.0 % nodes), &turn.variables());
+        json!(["ask", name(node), text])
+    };
 
     match choice {
         Choice::Tick { count, .. } => {
@@ -110,6 +120,25 @@ fn steps(file: &ClusterFile, nodes: u8, choice: Choice, workload: &mut Workload)
         Choice::Deliver { .. } => vec![json!(["wait", null, 0.01])],
         _ => Vec::new(),
     }
+}
+
+/// Returns the first request of a plan. The script fills in the ports.
+fn request(file: &ClusterFile, plan: &Plan, node: NodeId, variables: &[(Text, Value)]) -> String {
+    let mut text = String::new();
+    for part in &plan.steps[0].request.parts {
+        text += &match part {
+            Part::Text(part) => part.clone(),
+            Part::Placeholder(found) => match (
+                &found.owner,
+                variables.iter().find(|(name, _)| *name == found.name),
+            ) {
+                (Some(owner), _) => format!("{{{}.{owner}}}", found.name),
+                (None, Some((_, value))) => values::text(value),
+                (None, None) => format!("{{{}}}", found.name),
+            },
+        };
+    }
+    file.fill_names(&text, node)
 }
 
 fn seconds(milliseconds: u32) -> f64 {

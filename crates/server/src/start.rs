@@ -5,24 +5,22 @@ use std::collections::BTreeMap;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::disk::Disk;
-use modelfuzz_loader::protocol::{Command, Ending, Launch, MILLISECOND, Report, SECOND, START};
+use modelfuzz_loader::protocol::{Command, Ending, Launch, Report, SECOND, START};
 use modelfuzz_validate::EventReader;
 
-use crate::client::Reply;
-use crate::cluster::{Cluster, Request};
-use crate::cluster_file::{ClusterFile, port, split_request};
+use crate::client::Clients;
+use crate::cluster::Cluster;
+use crate::cluster_file::ClusterFile;
 use crate::debug::Stack;
+use crate::form::form;
 use crate::output::Output;
 use crate::problems::{Problems, describe_lost_control};
 use crate::process::Loader;
 use crate::restart::Restarts;
 use crate::{files, launch};
 
-/// The maximum time that a step of the formation, or the command `setup`, may take.
+/// The maximum time that the command `setup` may take.
 const TIMEOUT: i64 = 60 * SECOND;
-
-/// The time before a request that has failed is sent to the client program again.
-const RETRY_DELAY: i64 = 500 * MILLISECOND;
 
 /// The state from which executions and restarted nodes are copied.
 #[derive(Debug)]
@@ -84,20 +82,27 @@ pub(crate) fn start(
     }
 
     let output = Output::new(nodes, reader, file.messages);
-    let mut formed = Cluster::new(nodes, file.protocol, output, problems.clone());
+    let clients = Clients::new(
+        file.plans.clone(),
+        nodes,
+        file.spec.is_some(),
+        problems.clone(),
+    );
+    let mut formed = Cluster::new(nodes, clients, output, problems.clone());
     let mut events = Trace::new();
     formed
         .start(&loader, first, &mut events)
         .map_err(describe_lost_control)?;
-    form(&mut formed, file, &mut events)?;
+    form(&mut formed, file, problems, &mut events)?;
 
     // The formation is not a part of an execution. Without a spec, its events only measure
     // coverage, and they are the same in each execution.
-    formed.runs = 0;
-    formed.output.forget();
     if !formed.output.has_events() {
         events.clear();
     }
+    formed.ask_status(&mut events);
+    formed.runs = 0;
+    formed.output.forget();
 
     for ((id, _), launch) in &mut launches {
         launch.disk = formed.disk(*id).map_err(describe_lost_control)?;
@@ -165,81 +170,4 @@ fn run_setup(loader: &Loader, mut launch: Launch, problems: &Problems) -> Result
         }
         reports = process.run(&commands).map_err(describe_lost_control)?;
     }
-}
-
-/// Sends the requests that form the cluster, and lets time pass.
-fn form(cluster: &mut Cluster, file: &ClusterFile, trace: &mut Trace) -> Result<(), String> {
-    for request in &file.form {
-        let (id, text) = split_request(request)?;
-        await_listener(cluster, id, trace)?;
-
-        let text = file.fill(text, id);
-        let mut reply = ask(cluster, id, &text, trace)?;
-
-        // A client program reports errors while the cluster has no leader yet.
-        let attempts = if file.client.is_empty() {
-            0
-        } else {
-            TIMEOUT / RETRY_DELAY
-        };
-        for _ in 0..attempts {
-            if !matches!(reply, Some(Reply::Error(_))) {
-                break;
-            }
-            cluster.operate(RETRY_DELAY, trace);
-            reply = ask(cluster, id, &text, trace)?;
-        }
-
-        let lines = cluster.output.last_lines(id);
-        match reply {
-            Some(Reply::Error(error)) => {
-                return Err(format!("the request `{request}` failed: {error}{lines}"));
-            }
-            None => {
-                return Err(format!(
-                    "there was no reply to the request `{request}`{lines}"
-                ));
-            }
-            Some(_) => {}
-        }
-    }
-
-    cluster.operate(i64::from(file.settle) * MILLISECOND, trace);
-    for request in &file.start {
-        await_listener(cluster, split_request(request)?.0, trace)?;
-    }
-    cluster.check_running()
-}
-
-/// Lets the cluster work until a server accepts requests.
-fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Result<(), String> {
-    cluster.operate_until(TIMEOUT, |cluster| cluster.accepts_clients(id), trace);
-    cluster.check_running()?;
-    if cluster.accepts_clients(id) {
-        return Ok(());
-    }
-
-    Err(format!(
-        "{id} accepts no requests within {} seconds\n\
-         help: the server must listen on `{{port}}`, which is {} for {id}. A client program must \
-         listen on its own `{{port}}`{}",
-        TIMEOUT / SECOND,
-        port(id),
-        cluster.output.last_lines(id)
-    ))
-}
-
-/// Sends a request, and lets the cluster work until the reply comes.
-fn ask(
-    cluster: &mut Cluster,
-    id: NodeId,
-    text: &str,
-    trace: &mut Trace,
-) -> Result<Option<Reply>, String> {
-    cluster.form_reply = None;
-    cluster.request(id, text, Request::Form, trace);
-    cluster.operate_until(TIMEOUT, |cluster| cluster.form_reply.is_some(), trace);
-
-    cluster.check_running()?;
-    Ok(cluster.form_reply.take())
 }

@@ -1,64 +1,76 @@
 //! Tries the requests of clients before the first execution.
 //!
-//! The checks ignore requests without a usable reply. So a wrong port or protocol would look like
-//! a cluster without bugs.
+//! The checks ignore calls without a result. So a wrong port or protocol would look like a cluster
+//! without bugs. And a wrong selector would return `Nil`, which would look like lost data.
 
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::{Operation, Range};
+use modelfuzz_adapter::schedule::Call;
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
 
-use crate::client::{Call, Workload};
-use crate::cluster::{Cluster, Request};
+use crate::client::Record;
+use crate::cluster::Cluster;
 use crate::cluster_file::{ClusterFile, port};
+use crate::problems::describe_lost_control;
+use crate::workload::{Plan, Plans};
 
 /// The number of writes that each node gets: one for each kind of request.
 const WRITES: usize = 3;
 
-/// The time that the cluster has to listen, and then for each kind of reply.
+/// The time that the cluster has to listen, and then for each group of calls.
 const TIMEOUT: i64 = 5 * SECOND;
 
-/// Sends writes and reads to all nodes of a cluster that works. Returns warnings for the user.
+/// The records of all plans, by their places.
+type Records = BTreeMap<String, Record>;
+
+/// Sends all requests to all nodes of a cluster that works. Returns warnings for the user.
 ///
 /// Clusters that begin with requests of their own may not work yet, so they are not checked.
 ///
 /// # Errors
 ///
-/// Returns a message for the user if no server accepts requests.
+/// Returns a message for the user if no server accepts requests, if no operation succeeds, or if a
+/// selector finds nothing.
 pub(crate) fn check_requests(
     file: &ClusterFile,
     cluster: &mut Cluster,
 ) -> Result<Vec<String>, String> {
-    let mut workload = Workload::default();
-    let (mut writes, mut reads) = (Vec::new(), Vec::new());
-    for _ in cluster.ids() {
-        writes.push(Vec::from_iter(
-            (0..WRITES).filter_map(|_| workload.write(&file.requests)),
-        ));
-        reads.push(Vec::from_iter(workload.read(&file.requests)));
-    }
-    if !file.start.is_empty() {
+    let plans = &*file.plans;
+    if !plans.start.is_empty() {
         return Ok(Vec::new());
     }
-    if writes[0].is_empty() && reads[0].is_empty() {
+    if plans.calls.is_empty() && plans.request_plans.is_empty() && plans.status.is_empty() {
         // Limits that only a copy reaches, such as a running child, still appear at the start.
         cluster.operate(TIMEOUT, &mut Trace::new());
         return Ok(Vec::new());
     }
 
     let mut warnings = check_ports(cluster)?;
-    for (kind, calls) in [("writes", writes), ("reads", reads)] {
-        warnings.extend(check_replies(cluster, kind, &calls));
-    }
+    cluster.clients.records = Some(Records::new());
+    try_status(cluster);
+    try_turns(plans, cluster);
+    let (records, failure) = try_operations(plans, cluster)?;
 
     // The failure explains all missing replies.
-    if let Some(failure) = cluster
-        .failure
-        .as_ref()
-        .and_then(|text| text.lines().next())
-    {
+    if let Some(failure) = failure.as_ref().and_then(|text| text.lines().next()) {
         return Ok(vec![format!(
             "the first requests already cause a failure: {failure}"
         )]);
     }
+
+    for plan in plans.calls.iter().chain(&plans.status) {
+        check_selectors(plan, &records)?;
+    }
+    for plan in &plans.status {
+        if let Some(problem) = describe_problem(plan, &records, cluster) {
+            return Err(problem);
+        }
+    }
+    warnings.extend(check_turns(plans, &records));
+    warnings.extend(check_operations(plans, &records, cluster)?);
     Ok(warnings)
 }
 
@@ -71,8 +83,7 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
     for id in cluster.ids().filter(|&id| !cluster.accepts_clients(id)) {
         warnings.push(format!(
             "{id} accepts no requests\n\
-             help: the server must listen on `{{port}}`, which is {} for {id}. A client program \
-             must listen on its own `{{port}}`",
+             help: the server must listen on `{{port}}`, which is {} for {id}",
             port(id)
         ));
     }
@@ -83,31 +94,194 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
     Ok(warnings)
 }
 
-/// Sends some calls to each node. Returns a warning if the checks cannot use any reply.
-fn check_replies(cluster: &mut Cluster, kind: &str, calls: &[Vec<Call>]) -> Option<String> {
-    if calls[0].is_empty() {
-        return None;
+/// Lets the cluster work until all requests have replies.
+fn wait(cluster: &mut Cluster) {
+    let trace = &mut Trace::new();
+    cluster.serve_clients(trace);
+    cluster.operate_until(TIMEOUT, |cluster| !cluster.clients.is_waiting(), trace);
+}
+
+fn listeners(cluster: &Cluster) -> Vec<NodeId> {
+    cluster
+        .ids()
+        .filter(|id| cluster.accepts_clients(*id))
+        .collect()
+}
+
+fn try_status(cluster: &mut Cluster) {
+    for id in listeners(cluster) {
+        cluster.clients.ask_status(id, &mut Trace::new());
+    }
+    wait(cluster);
+}
+
+/// Sends the writes and then the reads of the table `requests`.
+fn try_turns(plans: &Plans, cluster: &mut Cluster) {
+    if plans.request_plans.is_empty() {
+        return;
     }
 
-    let mut trace = Trace::new();
-    cluster.ignored_reply = None;
-    for (id, calls) in cluster.ids().zip(calls) {
-        for call in calls {
-            cluster.request(id, &call.text, Request::Call(call.number), &mut trace);
+    let trace = &mut Trace::new();
+    for id in listeners(cluster) {
+        for _ in 0..WRITES {
+            cluster.clients.write(id, trace);
+        }
+    }
+    wait(cluster);
+
+    for id in listeners(cluster) {
+        cluster.clients.read(id, trace);
+    }
+    cluster.operate(TIMEOUT, trace);
+}
+
+/// Calls each operation. Returns the records of all requests, and the first failure of a server.
+fn try_operations(
+    plans: &Plans,
+    cluster: &mut Cluster,
+) -> Result<(Records, Option<String>), String> {
+    // Other operations need data, and the results that they take as arguments.
+    let is_needed = |name: &str| {
+        let mut ranges = plans.operations.iter().flat_map(|other| &other.arguments);
+        ranges
+            .any(|(_, range)| matches!(range, Range::Result { operation, .. } if operation == name))
+    };
+    let writes = |operation: &Operation| {
+        operation
+            .arguments
+            .iter()
+            .any(|(_, range)| *range == Range::Fresh)
+    };
+
+    for (position, operation) in plans.operations.iter().enumerate() {
+        if writes(operation) && !plans.calls[position].check.is_off {
+            call_everywhere(cluster, position);
+        }
+    }
+    for (position, operation) in plans.operations.iter().enumerate() {
+        if is_needed(&operation.name) {
+            call_everywhere(cluster, position);
         }
     }
 
-    cluster.operate(TIMEOUT, &mut trace);
-    if trace.iter().any(|event| event.name == "observe Returned") {
-        return None;
+    // An operation such as a deletion or a failover must not disturb the next operation.
+    let mut failure = cluster.failure.clone();
+    for position in 0..plans.operations.len() {
+        if !cluster.can_copy() {
+            call_everywhere(cluster, position);
+            failure = failure.or(cluster.failure.clone());
+            continue;
+        }
+
+        let mut copy = cluster.copy().map_err(describe_lost_control)?;
+        call_everywhere(&mut copy, position);
+        cluster.clients.records = copy.clients.records.take();
+        failure = failure.or(copy.failure);
     }
 
-    let found = match &cluster.ignored_reply {
-        Some(reply) => format!("found `{reply}`"),
-        None => "there is none".to_owned(),
+    let records = cluster.clients.records.take();
+    Ok((records.expect("the trial keeps records"), failure))
+}
+
+/// Calls an operation twice on each node, with different arguments.
+fn call_everywhere(cluster: &mut Cluster, position: usize) {
+    for round in 0..2 {
+        for id in listeners(cluster) {
+            let call = Call {
+                number: 0,
+                operation: position as u8,
+                arguments: [id.0 + round; Call::MAX_ARGUMENTS],
+            };
+            cluster.clients.call(id, call, &mut Trace::new());
+        }
+        wait(cluster);
+    }
+}
+
+/// Fails if a part of a selector has found nothing in any reply.
+fn check_selectors(plan: &Plan, records: &Records) -> Result<(), String> {
+    let Some(record) = records.get(&plan.place) else {
+        return Ok(());
     };
-    Some(format!(
-        "the checks ignore all replies to {kind}: expected a number or `ok`, {found}\n\
-         help: check `protocol` and `requests` in the cluster file"
+    let Some((filter, _)) = record.hits.iter().find(|(_, has_hit)| !**has_hit) else {
+        return Ok(());
+    };
+
+    let reply = record.last_success.as_ref().or(record.last_error.as_ref());
+    Err(format!(
+        "{}: `{filter}` finds nothing in the replies of a healthy cluster, such as\n  {}\n\
+         help: correct the selector. If the part is often missing, append `| or null`",
+        plan.place,
+        reply.map_or("(none)", String::as_str)
     ))
+}
+
+/// Describes a plan that was tried, but never succeeded.
+fn describe_problem(plan: &Plan, records: &Records, cluster: &Cluster) -> Option<String> {
+    let record = records
+        .get(&plan.place)
+        .filter(|record| record.last_success.is_none())?;
+
+    let place = &plan.place;
+    Some(match &record.last_error {
+        Some(error) => format!(
+            "{place}: the request fails on all nodes of a healthy cluster: {error}\n\
+             help: check the request and `protocol`. If the cluster is not ready, let `form` wait for it"
+        ),
+        None => format!(
+            "{place}: no node of a healthy cluster answers the request within {} seconds\n{}",
+            TIMEOUT / SECOND,
+            cluster.advise_on_silence(NodeId(0))
+        ),
+    })
+}
+
+/// Returns a warning for each operation without a success. Fails if no operation has one.
+fn check_operations(
+    plans: &Plans,
+    records: &Records,
+    cluster: &Cluster,
+) -> Result<Vec<String>, String> {
+    let problems = plans
+        .calls
+        .iter()
+        .filter_map(|plan| describe_problem(plan, records, cluster));
+    let mut problems = Vec::from_iter(problems);
+
+    let mut records = plans
+        .calls
+        .iter()
+        .filter_map(|plan| records.get(&plan.place));
+    if !problems.is_empty() && records.all(|record| record.last_success.is_none()) {
+        return Err(format!(
+            "no operation succeeds\n{}",
+            problems.swap_remove(0)
+        ));
+    }
+    Ok(problems)
+}
+
+/// Returns a warning for writes and for reads if the checks cannot use any reply.
+fn check_turns(plans: &Plans, records: &Records) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (kind, are_reads) in [("writes", false), ("reads", true)] {
+        let plans = plans
+            .request_plans
+            .iter()
+            .filter(|plan| (plan.name == "get") == are_reads);
+        let records = Vec::from_iter(plans.filter_map(|plan| records.get(&plan.place)));
+        if records.is_empty() || records.iter().any(|record| record.last_success.is_some()) {
+            continue;
+        }
+
+        let found = match records.iter().find_map(|record| record.last_error.as_ref()) {
+            Some(reply) => format!("found `{reply}`"),
+            None => "there is none".to_owned(),
+        };
+        warnings.push(format!(
+            "the checks ignore all replies to {kind}: expected a number or `ok`, {found}\n\
+             help: check `protocol` and `requests` in the cluster file"
+        ));
+    }
+    warnings
 }

@@ -15,6 +15,7 @@ use super::calls::sockets::Socket;
 use super::linux::*;
 use super::outside::Device;
 use super::{Node, Outcome, Stop, require};
+use crate::protocol::{STANDARD_INPUT, STANDARD_OUTPUT};
 
 /// The number of descriptors that a process can have.
 pub(super) const MAX_DESCRIPTORS: i32 = 16_384;
@@ -240,13 +241,17 @@ impl Node {
         }
     }
 
-    pub(super) fn open_standard_streams(&mut self) {
-        for (device, flags) in [
-            (Device::Null, O_RDONLY),
-            (Device::Output, O_WRONLY),
-            (Device::Output, O_WRONLY),
-        ] {
-            self.add_file(Object::Device(device), flags)
+    pub(super) fn open_standard_streams(&mut self, is_client: bool) {
+        let [input, output] = if is_client {
+            [STANDARD_INPUT, STANDARD_OUTPUT].map(|connection| self.add_stream(connection))
+        } else {
+            [(Device::Null, O_RDONLY), (Device::Output, O_WRONLY)]
+                .map(|(device, flags)| self.files.add(Object::Device(device), flags))
+        };
+        let errors = self.files.add(Object::Device(Device::Output), O_WRONLY);
+
+        for file in [input, output, errors] {
+            self.add_descriptor(file, 0, false)
                 .expect("the table is empty");
         }
     }

@@ -31,7 +31,11 @@ impl Cluster {
 
         if Some(id) == self.client_program() {
             let message = self.describe_ending("the client program", id, ending);
-            self.problems.add_error(message);
+            self.problems.add_error(format!(
+                "{message}\n\
+                 help: this is no bug of the servers. The program in `client` must handle all errors \
+                 of its library, and wait for the next line of its standard input"
+            ));
         } else if self.failure.is_none() {
             self.failure = Some(self.describe_ending("a server", id, ending));
             if let Some(process) = self.stop(id, Crash::Keep) {
@@ -40,6 +44,21 @@ impl Cluster {
             return;
         }
         self.stop(id, Crash::Keep);
+    }
+
+    /// Returns the end of a message about a request to a server that has got no reply.
+    pub(crate) fn advise_on_silence(&self, server: NodeId) -> String {
+        match self.client_program() {
+            Some(program) => format!(
+                "help: the program in `client` must answer each line of its standard input with a \
+                 line such as {{\"id\": 1, \"result\": null}}, and then flush its standard output{}",
+                self.output.last_lines(program)
+            ),
+            None => format!(
+                "help: check the request and `protocol`{}",
+                self.output.last_lines(server)
+            ),
+        }
     }
 
     fn describe_ending(&mut self, subject: &str, id: NodeId, ending: Ending) -> String {

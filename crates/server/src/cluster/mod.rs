@@ -1,8 +1,8 @@
 //! One running copy of the cluster: its processes with their clocks and disks, the network and the
 //! clients.
 
+mod clients;
 mod failure;
-mod requests;
 mod time;
 mod traffic;
 
@@ -18,12 +18,10 @@ use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, Port, Report, START};
 
 use failure::Failed;
-use requests::Client;
-pub(crate) use requests::Request;
 
-use crate::client::{Protocol, Reply};
+use crate::client::Clients;
 use crate::faults::{Crash, Faults};
-use crate::network::{Host, Network};
+use crate::network::Network;
 use crate::output::Output;
 use crate::problems::Problems;
 use crate::process::{Loader, Process};
@@ -52,7 +50,8 @@ pub(crate) struct Node {
     disk: Option<Rc<Disk>>,
     restarts: u32,
     pub is_upgraded: bool,
-    client: Client,
+    /// Whether the process has run since the last status requests.
+    has_run: bool,
     listens: BTreeSet<Port>,
     pub faults: Faults,
 }
@@ -76,12 +75,8 @@ pub(crate) struct Cluster {
     /// The number of servers.
     size: u8,
     pub network: Network,
-    protocol: Protocol,
+    pub clients: Clients,
     problems: Problems,
-    /// The last reply to a request that forms the cluster.
-    pub form_reply: Option<Reply>,
-    /// The last reply to a client that was an error or had no usable result.
-    pub ignored_reply: Option<String>,
     /// The description of the first server that ended by itself.
     pub failure: Option<String>,
     /// The process of this server, which a dump needs.
@@ -97,16 +92,14 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// Creates a cluster of `size` servers, none of which has started yet.
-    pub(crate) fn new(size: u8, protocol: Protocol, output: Output, problems: Problems) -> Cluster {
+    pub(crate) fn new(size: u8, clients: Clients, output: Output, problems: Problems) -> Cluster {
         Cluster {
             nodes: Vec::new(),
             processes: Processes::default(),
             size,
             network: Network::new(size),
-            protocol,
+            clients,
             problems,
-            form_reply: None,
-            ignored_reply: None,
             failure: None,
             failed: None,
             hash: 0,
@@ -126,6 +119,7 @@ impl Cluster {
         for launch in &launches {
             self.nodes.push(Node {
                 clock: START,
+                has_run: true,
                 wall_offset: launch.wall_offset,
                 ..Node::default()
             });
@@ -212,6 +206,7 @@ impl Cluster {
         }
 
         let node = &mut self.nodes[id.index()];
+        node.has_run = true;
         let mut commands = node.faults.take_commands();
         if node.known_time < node.clock {
             commands.push(Command::Time { now: node.clock });
@@ -244,9 +239,11 @@ impl Cluster {
                 Report::Listens { port } => {
                     node.listens.insert(port);
                     self.network.listen(id, port);
+                    self.update_client_address(id);
                 }
                 Report::StopsListening { port } => {
                     node.listens.remove(&port);
+                    self.update_client_address(id);
                 }
                 Report::Connects {
                     connection,
@@ -256,8 +253,8 @@ impl Cluster {
                 Report::Sends { connection, bytes } => {
                     self.handle_bytes(id, connection, bytes, trace)
                 }
-                Report::Finishes { connection } => self.handle_end(id, connection, false),
-                Report::Closes { connection } => self.handle_end(id, connection, true),
+                Report::Finishes { connection } => self.handle_end(id, connection, false, trace),
+                Report::Closes { connection } => self.handle_end(id, connection, true, trace),
                 Report::Datagram { from, to, bytes } => self.handle_datagram(id, from, to, bytes),
 
                 Report::Prints { bytes } => self.output.print(id, &bytes, trace),
@@ -325,7 +322,7 @@ impl Cluster {
     pub(crate) fn crash(&mut self, id: NodeId, crash: Crash, trace: &mut Trace) {
         // A loss of power also takes the packets that the node has sent.
         if crash != Crash::Keep {
-            self.network.lose_packets(Host::Node(id));
+            self.network.lose_packets(id);
         }
 
         self.output.finish_line(id);
@@ -360,8 +357,8 @@ impl Cluster {
         node.listens.clear();
         node.faults.end_process();
 
-        self.lose_client(id);
-        self.network.crash(Host::Node(id));
+        self.clients.lose_node(id);
+        self.network.crash(id);
         process
     }
 

@@ -84,6 +84,9 @@ impl Cluster {
             if self.failure.is_some() || is_done(self) {
                 return;
             }
+            if self.send_request(trace) {
+                continue;
+            }
             if let Some((from, to)) = self.network.oldest(|_, _| true) {
                 self.deliver(from, to, trace);
 

@@ -9,7 +9,7 @@ use modelfuzz_loader::protocol::{Command, Connection};
 
 use super::Cluster;
 use crate::message::{self, Step};
-use crate::network::{End, Host, Packet};
+use crate::network::{End, Packet};
 
 impl Cluster {
     /// Returns whether a socket of a node receives connections or datagrams for an address.
@@ -75,54 +75,51 @@ impl Cluster {
         bytes: Vec<u8>,
         trace: &mut Trace,
     ) {
+        if self.clients.has_connection(connection) {
+            return self.clients.receive(id, connection, bytes, trace);
+        }
+
         let from = End::node(id, connection);
-        match self.network.destination(from) {
-            Some(Host::Client) => self.reply(id, &bytes, trace),
-            Some(Host::Node(to)) => {
-                if self.are_servers(id, to) {
-                    self.output
-                        .add_messages(Step::Send, from, to, &bytes, trace);
-                }
-                self.send(from, to, Packet::Data(bytes));
+        if let Some(to) = self.network.destination(from) {
+            if self.are_servers(id, to) {
+                self.output
+                    .add_messages(Step::Send, from, to, &bytes, trace);
             }
-            None => {}
+            self.send(from, to, Packet::Data(bytes));
         }
     }
 
     /// Handles the end of the bytes of a node, which may have closed the whole connection.
-    pub(super) fn handle_end(&mut self, id: NodeId, connection: Connection, is_closed: bool) {
+    pub(super) fn handle_end(
+        &mut self,
+        id: NodeId,
+        connection: Connection,
+        is_closed: bool,
+        trace: &mut Trace,
+    ) {
+        if self.clients.has_connection(connection) {
+            return self.clients.receive_end(id, connection, trace);
+        }
+
         let from = End::node(id, connection);
-        match self.network.destination(from) {
-            Some(Host::Client) => {
-                // The client closes its end, too.
-                self.lose_client(id);
-                if !is_closed {
-                    self.nodes[id.index()]
-                        .answers
-                        .push(Command::Closed { connection });
-                }
-            }
-            Some(Host::Node(to)) => self.send(
-                from,
-                to,
-                if is_closed {
-                    Packet::Close
-                } else {
-                    Packet::Finish
-                },
-            ),
-            None => {}
+        if let Some(to) = self.network.destination(from) {
+            let packet = if is_closed {
+                Packet::Close
+            } else {
+                Packet::Finish
+            };
+            self.send(from, to, packet);
         }
     }
 
     fn send(&mut self, from: End, to: NodeId, packet: Packet) {
         let content = self.movements.as_ref().map(|_| message::describe(&packet));
-        let number = self.network.send(from, Host::Node(to), packet);
+        let number = self.network.send(from, to, packet);
 
-        if let (Some(content), Host::Node(sender)) = (content, from.host) {
+        if let Some(content) = content {
             self.record_movement(
                 number,
-                sender,
+                from.host,
                 to,
                 Moved::Sent {
                     content,
@@ -147,7 +144,7 @@ impl Cluster {
 
     /// Delivers the next packet from one node to another. The link must have a packet.
     pub(crate) fn deliver(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) {
-        let next = self.network.take(Host::Node(from), Host::Node(to));
+        let next = self.network.take(from, to);
         let (end, number, packet) = next.expect("the link has a packet");
 
         // Without a spec of the user, deliveries are the events that measure coverage.
@@ -234,7 +231,7 @@ impl Cluster {
     pub(crate) fn drop_next(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) {
         let end = self
             .network
-            .next_end(Host::Node(from), Host::Node(to))
+            .next_end(from, to)
             .expect("the link has packets");
 
         for (message, packet) in self.network.cut(end) {

@@ -2,15 +2,14 @@
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, DiskFault, LinkRef, NodeRef, Unsynced};
+use modelfuzz_adapter::schedule::{
+    Call, Choice, ClientFault, DiskFault, LinkRef, NodeRef, Unsynced,
+};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
 
 use super::Servers;
-use crate::client::Call;
-use crate::cluster::Request;
 use crate::faults::{Crash, Faults};
-use crate::network::Host;
 
 /// Each method applies a choice. It returns the resolved choice, or `None` if there is no effect.
 impl Servers {
@@ -20,11 +19,13 @@ impl Servers {
             Choice::Reorder { link, depth } => self.reorder(link, depth),
             Choice::Drop { link, .. } => self.drop_next(link, trace),
             // TCP delivers no data twice.
-            Choice::Duplicate { .. } | Choice::Client { .. } | Choice::Call { .. } => None,
+            Choice::Duplicate { .. } => None,
             Choice::Timeout { node } => self.time_out(node, trace),
             Choice::Tick { node, count } => self.tick(node, count, trace),
             Choice::Write { node, count } => self.write(node, count, trace),
             Choice::Read { node } => self.read(node, trace),
+            Choice::Call { node, call } => self.call(node, call, trace),
+            Choice::Client { node, fault } => self.disturb_clients(node, fault),
             Choice::Partition { sides } => self.partition(sides),
             Choice::Heal => self.heal(trace),
             Choice::Crash { node, unsynced } => {
@@ -102,15 +103,13 @@ impl Servers {
     /// Lets another connection or datagram between the same nodes deliver next.
     fn reorder(&mut self, link: LinkRef, depth: u8) -> Option<Choice> {
         let network = &self.cluster.network;
-        let connections = |from, to| network.busy_connections(Host::Node(from), Host::Node(to));
+        let connections = |from, to| network.busy_connections(from, to);
         let (from, to) = self.pick_link(link, |from, to| connections(from, to) > 1)?;
 
         // A depth that is too large wraps around, and never selects the first connection.
         let behind = connections(from, to) - 1;
         let depth = usize::from(depth.saturating_sub(1)) % behind + 1;
-        self.cluster
-            .network
-            .prefer(Host::Node(from), Host::Node(to), depth);
+        self.cluster.network.prefer(from, to, depth);
 
         Some(Choice::Reorder {
             link: LinkRef::between(from, to),
@@ -162,11 +161,11 @@ impl Servers {
         let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
 
         let mut written = 0;
-        while written < count && self.cluster.accepts_clients(id) {
-            let Some(call) = self.workload.write(&self.file.requests) else {
-                break;
-            };
-            self.call(id, &call, trace);
+        while written < count
+            && self.cluster.accepts_clients(id)
+            && self.cluster.clients.write(id, trace)
+        {
+            self.cluster.serve_clients(trace);
             written += 1;
         }
         if written == 0 {
@@ -181,17 +180,28 @@ impl Servers {
 
     fn read(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
-        let call = self.workload.read(&self.file.requests)?;
-        self.call(id, &call, trace);
-        Some(Choice::Read {
+        let node = NodeRef::to(id);
+        self.cluster
+            .clients
+            .read(id, trace)
+            .then_some(Choice::Read { node })
+    }
+
+    fn call(&mut self, node: NodeRef, call: Call, trace: &mut Trace) -> Option<Choice> {
+        let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
+
+        Some(Choice::Call {
             node: NodeRef::to(id),
+            call: self.cluster.clients.call(id, call, trace)?,
         })
     }
 
-    fn call(&mut self, id: NodeId, call: &Call, trace: &mut Trace) {
-        trace.push(call.event());
+    fn disturb_clients(&mut self, node: NodeRef, fault: ClientFault) -> Option<Choice> {
+        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+        let node = NodeRef::to(id);
         self.cluster
-            .request(id, &call.text, Request::Call(call.number), trace);
+            .add_client_fault(id, fault)
+            .then_some(Choice::Client { node, fault })
     }
 
     fn crash(&mut self, node: NodeRef, crash: Crash, trace: &mut Trace) -> Option<NodeRef> {
@@ -271,7 +281,8 @@ impl Servers {
     }
 
     fn heal(&mut self, trace: &mut Trace) -> Option<Choice> {
-        let mut has_effect = self.cluster.network.sides.take().is_some();
+        let mut has_effect =
+            self.cluster.network.sides.take().is_some() | self.cluster.heal_clients();
         for id in self.cluster.ids() {
             if self.faults(id).repair_disk() {
                 // A thread may wait in a slow sync.

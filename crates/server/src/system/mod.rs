@@ -10,11 +10,9 @@ use modelfuzz_adapter::trace::Trace;
 use modelfuzz_adapter::{CheckError, TargetError};
 use modelfuzz_validate::EventReader;
 
-use crate::client::Workload;
-use crate::cluster::{Cluster, Request};
-use crate::cluster_file::{ClusterFile, split_request};
+use crate::cluster::Cluster;
+use crate::cluster_file::ClusterFile;
 use crate::dependencies::Dependencies;
-use crate::network::Host;
 use crate::problems::{Problems, describe_lost_control};
 use crate::processor::Affinity;
 use crate::start::{self, Start};
@@ -37,9 +35,8 @@ pub(crate) struct Servers {
     file: ClusterFile,
     /// The cluster of the current execution.
     cluster: Cluster,
-    workload: Workload,
     /// An execution that no longer runs. Each tail runs in copies of its processes.
-    snapshot: Option<(Cluster, Workload)>,
+    snapshot: Option<Cluster>,
     start: Start,
     problems: Problems,
     dependencies: Dependencies,
@@ -68,7 +65,7 @@ impl Servers {
         let mut cluster = start.formed.copy().map_err(describe_lost_control)?;
         let warnings = check_requests(&file, &mut cluster);
         problems.check(&file.allow)?;
-        for warning in warnings? {
+        for warning in warnings?.into_iter().chain(file.unchecked_warning()) {
             // The reader of the output may have gone.
             let _ = writeln!(io::stderr(), "warning: {warning}");
         }
@@ -76,7 +73,6 @@ impl Servers {
         Ok(Servers {
             file,
             cluster,
-            workload: Workload::default(),
             snapshot: None,
             start,
             dependencies: Dependencies::new(&problems.used_files),
@@ -89,7 +85,7 @@ impl Servers {
     /// Returns whether a link can deliver: it has packets, and no partition cuts it.
     fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
         let network = &self.cluster.network;
-        network.has_packets(Host::Node(from), Host::Node(to)) && !network.is_cut(from, to)
+        network.has_packets(from, to) && !network.is_cut(from, to)
     }
 }
 
@@ -115,15 +111,15 @@ impl System for Servers {
             Err(error) => return self.problems.add_lost_control(error),
         }
         self.watch_messages(watches_messages);
-        self.workload = Workload::default();
 
         // The spec starts in its initial state, so it needs the events that formed the cluster.
         trace.extend(self.start.events.iter().cloned());
 
-        for request in &self.file.start {
-            let (id, text) = split_request(request).expect("the cluster file was checked");
-            self.cluster
-                .request(id, &self.file.fill(text, id), Request::Form, trace);
+        for step in &self.file.plans.start {
+            for id in step.receivers(self.cluster.size()) {
+                self.cluster.clients.form(&step.plan, id, trace);
+                self.cluster.serve_clients(trace);
+            }
         }
     }
 
@@ -132,7 +128,8 @@ impl System for Servers {
             return Applied::Skipped;
         };
 
-        self.cluster.serve_client_program(trace);
+        self.cluster.serve_clients(trace);
+        self.cluster.ask_status(trace);
         Applied::Done(done)
     }
 
@@ -160,7 +157,7 @@ impl System for Servers {
 
         match self.cluster.copy() {
             Ok(copy) => {
-                self.snapshot = Some((copy, self.workload.clone()));
+                self.snapshot = Some(copy);
                 true
             }
             Err(error) => {
@@ -171,11 +168,11 @@ impl System for Servers {
     }
 
     fn restore_snapshot(&mut self) {
-        let (cluster, workload) = self.snapshot.as_mut().expect("a snapshot was saved");
+        let cluster = self.snapshot.as_mut().expect("a snapshot was saved");
         self.cluster.end_processes();
 
         match cluster.copy() {
-            Ok(copy) => (self.cluster, self.workload) = (copy, workload.clone()),
+            Ok(copy) => self.cluster = copy,
             Err(error) => self.problems.add_lost_control(error),
         }
     }
@@ -186,7 +183,7 @@ impl System for Servers {
         for from in self.cluster.ids() {
             for to in self.cluster.ids() {
                 if from != to && self.has_packets(from, to) {
-                    let messages = network.numbers(Host::Node(from), Host::Node(to));
+                    let messages = network.numbers(from, to);
                     pending.push(Pending { from, to, messages });
                 }
             }

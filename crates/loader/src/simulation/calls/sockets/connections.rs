@@ -220,6 +220,16 @@ impl Node {
         self.network.connections.insert(connection, id);
     }
 
+    /// Creates a stream whose other end is the controller.
+    pub(in crate::simulation) fn add_stream(&mut self, connection: Connection) -> FileId {
+        let mut socket = Socket::new(AF_UNIX, SOCK_STREAM);
+        socket.state = State::Connected;
+
+        let id = self.add_socket(socket, 0);
+        self.join_remote(id, connection);
+        id
+    }
+
     /// Carries out [`Command::Accept`](crate::protocol::Command::Accept).
     pub(in crate::simulation) fn accept_connection(
         &mut self,

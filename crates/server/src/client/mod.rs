@@ -1,0 +1,406 @@
+//! The clients of a cluster. They send the requests of plans, and turn the replies into events.
+//!
+//! The clients run no process. The cluster gives them the bytes of the servers, and takes their
+//! commands with [`Clients::next_command`].
+
+mod connections;
+mod program;
+mod replies;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::rc::Rc;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::Workload;
+use modelfuzz_adapter::schedule::{Call, ClientFault};
+use modelfuzz_adapter::trace::{Text, Trace, Value};
+use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_OUTPUT};
+
+use crate::cluster_file::port;
+use crate::problems::Problems;
+use crate::protocol::{Protocol, Reader};
+use crate::workload::requests::{Turn, Turns};
+use crate::workload::template::Scope;
+use crate::workload::{Plan, Plans, Saved};
+use connections::{Connections, Incoming};
+pub(crate) use replies::{Outcome, Record};
+
+/// The number of a task within an execution.
+type TaskId = u64;
+
+/// The reason why a client sends requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Purpose {
+    /// The call of an operation, with its number.
+    Call(u64),
+    /// A `write` or `read`, with its number.
+    Turn(u64),
+    /// A step of `form` or `start`.
+    Form,
+    Status,
+}
+
+/// A plan that a client carries out.
+#[derive(Clone, Debug)]
+struct Task {
+    purpose: Purpose,
+    plan: Rc<Plan>,
+    /// The node of the call. A redirect changes it.
+    node: NodeId,
+    /// The arguments, and then the parts of replies that the steps have saved.
+    variables: Vec<(Text, Value)>,
+    /// The index of the current step, and its request.
+    step: usize,
+    request: String,
+    redirects: usize,
+    /// Whether the next reply belongs to the preface of a redirect.
+    awaits_preface: bool,
+    /// Whether the call has its result, and the further replies contain items.
+    is_streaming: bool,
+}
+
+/// All clients of one copy of the cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct Clients {
+    pub plans: Rc<Plans>,
+    pub saved: Rc<Saved>,
+    problems: Problems,
+    /// The address at which each server listens for clients.
+    addresses: Vec<Option<SocketAddr>>,
+    workload: Workload,
+    turns: Turns,
+    tasks: BTreeMap<TaskId, Task>,
+    last_task: TaskId,
+    connections: Connections,
+    program: Program,
+    /// The last result of each status request, by node and name.
+    statuses: BTreeMap<(NodeId, String), Value>,
+    /// Whether the cluster has a spec of the user, which has an action for each status request.
+    has_spec: bool,
+    /// The outcome of the last step of `form`.
+    pub form_outcome: Option<Outcome>,
+    /// The replies so far, by the place of their plan, if somebody wants to know them.
+    pub records: Option<BTreeMap<String, Record>>,
+}
+
+/// The exchange with the client program.
+#[derive(Clone, Debug)]
+struct Program {
+    output: Reader,
+    lines: usize,
+    /// The task of each line that the program has received, and whether the line has an outcome.
+    /// The `id` of a line is its position, starting at 1.
+    calls: Vec<(TaskId, bool)>,
+}
+
+impl Clients {
+    pub(crate) fn new(
+        plans: Rc<Plans>,
+        servers: u8,
+        has_spec: bool,
+        problems: Problems,
+    ) -> Clients {
+        Clients {
+            workload: Workload::new(plans.operations.clone()),
+            plans,
+            saved: Rc::default(),
+            problems,
+            addresses: vec![None; servers.into()],
+            turns: Turns::default(),
+            tasks: BTreeMap::new(),
+            last_task: 0,
+            connections: Connections::default(),
+            program: Program {
+                output: Reader::new(Protocol::Lines),
+                lines: 0,
+                calls: Vec::new(),
+            },
+            statuses: BTreeMap::new(),
+            has_spec,
+            form_outcome: None,
+            records: None,
+        }
+    }
+
+    fn servers(&self) -> u8 {
+        self.addresses.len() as u8
+    }
+
+    /// Records where a server listens for clients, if it does.
+    pub(crate) fn set_address(&mut self, node: NodeId, address: Option<SocketAddr>) {
+        if let Some(known) = self.addresses.get_mut(node.index()) {
+            *known = address;
+        }
+    }
+
+    /// Returns whether a request can reach a server.
+    pub(crate) fn can_reach(&self, node: NodeId) -> bool {
+        // A server may close its listener as soon as it has accepted a connection.
+        self.addresses[node.index()].is_some() || self.free_connection(node, 0).is_some()
+    }
+
+    /// Begins the call of an operation. Returns the resolved call, or `None` if it is not possible.
+    pub(crate) fn call(&mut self, node: NodeId, call: Call, trace: &mut Trace) -> Option<Call> {
+        let request = self.workload.begin(call, self.servers())?;
+        trace.push(request.event(node));
+
+        let plan = self.plans.calls[usize::from(request.call.operation)].clone();
+        self.begin(
+            Purpose::Call(request.number()),
+            plan,
+            node,
+            request.arguments,
+            trace,
+        );
+        Some(request.call)
+    }
+
+    /// Begins the next write of the table `requests`. Returns whether there is one.
+    pub(crate) fn write(&mut self, node: NodeId, trace: &mut Trace) -> bool {
+        let turn = self.turns.write(&self.plans.requests);
+        self.begin_turn(turn, node, trace)
+    }
+
+    /// Begins the next read of the table `requests`. Returns whether there is one.
+    pub(crate) fn read(&mut self, node: NodeId, trace: &mut Trace) -> bool {
+        let turn = self.turns.read(&self.plans.requests);
+        self.begin_turn(turn, node, trace)
+    }
+
+    fn begin_turn(&mut self, turn: Option<Turn>, node: NodeId, trace: &mut Trace) -> bool {
+        let Some(turn) = turn else {
+            return false;
+        };
+
+        trace.push(turn.event());
+        let plan = self.plans.request(turn.operation);
+        self.begin(
+            Purpose::Turn(turn.number),
+            plan,
+            node,
+            turn.variables(),
+            trace,
+        );
+        true
+    }
+
+    /// Begins a step of `form` or `start`. Its outcome will be in [`Clients::form_outcome`].
+    pub(crate) fn form(&mut self, plan: &Rc<Plan>, node: NodeId, trace: &mut Trace) {
+        self.form_outcome = None;
+        self.begin(Purpose::Form, plan.clone(), node, Vec::new(), trace);
+    }
+
+    /// Sends the status requests to a node, unless it has not answered the last ones. Returns
+    /// whether the node gets all of them.
+    pub(crate) fn ask_status(&mut self, node: NodeId, trace: &mut Trace) -> bool {
+        // A delayed reply would describe an old state.
+        if !self.can_reach(node) || self.connections.is_delayed(node) {
+            return false;
+        }
+
+        let mut asks_all = true;
+        for plan in &self.plans.clone().status {
+            let mut tasks = self.tasks.values();
+            if tasks.any(|task| task.node == node && Rc::ptr_eq(&task.plan, plan)) {
+                asks_all = false;
+            } else {
+                self.begin(Purpose::Status, plan.clone(), node, Vec::new(), trace);
+            }
+        }
+        asks_all
+    }
+
+    /// Returns whether a task still waits for its outcome.
+    pub(crate) fn is_waiting(&self) -> bool {
+        let has_lines = self
+            .program
+            .calls
+            .iter()
+            .any(|(_, has_outcome)| !has_outcome);
+        if self.plans.has_program {
+            has_lines
+        } else {
+            self.tasks.values().any(|task| !task.is_streaming)
+        }
+    }
+
+    fn begin(
+        &mut self,
+        purpose: Purpose,
+        plan: Rc<Plan>,
+        node: NodeId,
+        variables: Vec<(Text, Value)>,
+        trace: &mut Trace,
+    ) {
+        if let Some(records) = &mut self.records {
+            records.entry(plan.place.clone()).or_default();
+        }
+
+        self.last_task += 1;
+        let task = Task {
+            purpose,
+            plan,
+            node,
+            variables,
+            step: 0,
+            request: String::new(),
+            redirects: 0,
+            awaits_preface: false,
+            is_streaming: false,
+        };
+        self.tasks.insert(self.last_task, task);
+        self.send_step(self.last_task, trace);
+    }
+
+    /// Sends the request of the current step of a task.
+    fn send_step(&mut self, id: TaskId, trace: &mut Trace) {
+        let task = &self.tasks[&id];
+        let plan = task.plan.clone();
+        let Some(step) = plan.steps.get(task.step) else {
+            let (arguments, node) = (task.variables.clone(), task.node);
+            return self.send_to_program(id, &plan.name, &arguments, node);
+        };
+
+        let mut scope = Scope {
+            node: task.node,
+            variables: &task.variables,
+            saved: &self.saved,
+        };
+        if let Some(receiver) = &step.receiver {
+            scope.node = scope.find_node(receiver);
+        }
+        let node = scope.node;
+
+        let sent = step.request.fill(&scope).and_then(|request| {
+            if self.plans.has_program {
+                let (operation, arguments) = program::split_request(&request)?;
+                self.send_to_program(id, operation, &arguments, node);
+            } else {
+                self.task_mut(id).request = request;
+                self.send_to_server(id, node, None, trace);
+            }
+            Ok(())
+        });
+        if let Err(error) = sent {
+            self.problems.add_error(format!("{}: {error}", plan.place));
+        }
+    }
+
+    fn task_mut(&mut self, id: TaskId) -> &mut Task {
+        self.tasks.get_mut(&id).expect("the task is running")
+    }
+
+    fn send_to_program(
+        &mut self,
+        task: TaskId,
+        operation: &str,
+        arguments: &[(Text, Value)],
+        node: NodeId,
+    ) {
+        self.program.calls.push((task, false));
+        let line = program::call(self.program.calls.len() as u64, operation, arguments, node);
+
+        let deliver = Command::Deliver {
+            connection: STANDARD_INPUT,
+            bytes: line.into_bytes(),
+        };
+        self.connections
+            .push_command(NodeId(self.servers()), deliver);
+    }
+
+    /// Returns an open connection to a node that a task may use.
+    fn free_connection(&self, node: NodeId, task: TaskId) -> Option<Connection> {
+        // The four fixed requests wait for each other on one connection. Operations overlap.
+        let plans = &self.plans;
+        let shares =
+            plans.calls.is_empty() && plans.status.is_empty() && plans.protocol != Protocol::Http;
+        self.connections.find(node, task, shares)
+    }
+
+    /// Sends the current request of a task, perhaps after the preface of a redirect.
+    fn send_to_server(
+        &mut self,
+        id: TaskId,
+        node: NodeId,
+        preface: Option<&str>,
+        trace: &mut Trace,
+    ) {
+        let protocol = self.plans.protocol;
+        let connection = match (self.free_connection(node, id), self.addresses[node.index()]) {
+            (Some(connection), _) => connection,
+            (None, Some(address)) => self.connections.connect(node, address, protocol),
+            (None, None) => {
+                return self.fail(id, format!("{node} refuses the connection"), true, trace);
+            }
+        };
+
+        let task = self.tasks.get_mut(&id).expect("the task is running");
+        task.awaits_preface = preface.is_some();
+        // A request such as `MULTI` or `SUBSCRIBE` changes the meaning of later requests.
+        if task.plan.steps.len() > 1 || task.plan.stream.is_some() {
+            let open = self.connections.open.get_mut(&connection);
+            open.expect("the connection is open").owner = Some(id);
+        }
+
+        for request in preface.into_iter().chain([task.request.as_str()]) {
+            let bytes = protocol.request(request, port(node), &self.plans.headers);
+            self.connections.send(connection, id, bytes);
+        }
+    }
+
+    /// Returns whether the clients are the other end of a connection of a node.
+    pub(crate) fn has_connection(&self, connection: Connection) -> bool {
+        self.connections.has_opened(connection)
+            || [STANDARD_INPUT, STANDARD_OUTPUT].contains(&connection)
+    }
+
+    /// Handles bytes that a node has sent on a connection of the clients.
+    pub(crate) fn receive(
+        &mut self,
+        node: NodeId,
+        connection: Connection,
+        bytes: Vec<u8>,
+        trace: &mut Trace,
+    ) {
+        if self.connections.has_opened(connection) {
+            self.connections
+                .push_incoming(node, connection, Incoming::Bytes(bytes));
+            self.handle_incoming(trace);
+        } else {
+            self.handle_output_of_program(&bytes, trace);
+        }
+    }
+
+    /// Handles the end of the bytes of a node.
+    pub(crate) fn receive_end(&mut self, node: NodeId, connection: Connection, trace: &mut Trace) {
+        if self.connections.has_opened(connection) {
+            self.connections
+                .push_incoming(node, connection, Incoming::Finished);
+            self.handle_incoming(trace);
+        }
+    }
+
+    /// Breaks the connections to a server that has stopped.
+    pub(crate) fn lose_node(&mut self, node: NodeId) {
+        self.set_address(node, None);
+        self.statuses.retain(|(known, _), _| *known != node);
+        self.connections.break_all(node);
+    }
+
+    /// Delays or breaks the connections of the built-in clients. Returns whether this has an effect.
+    pub(crate) fn add_fault(&mut self, node: NodeId, fault: ClientFault) -> bool {
+        self.connections.add_fault(node, fault)
+    }
+
+    /// Ends all delays. Returns whether there was one.
+    pub(crate) fn heal(&mut self) -> bool {
+        self.connections.heal()
+    }
+
+    /// Handles everything that has arrived, and returns the next command for a node.
+    pub(crate) fn next_command(&mut self, trace: &mut Trace) -> Option<(NodeId, Command)> {
+        self.handle_incoming(trace);
+        self.connections.next_command()
+    }
+}

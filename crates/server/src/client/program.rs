@@ -1,0 +1,155 @@
+//! The lines of JSON that modelfuzz exchanges with a client program.
+//!
+//! ```text
+//! {"id":1,"operation":"put","arguments":{"key":"a","value":7},"node":"n2","port":7002}
+//! {"id":1,"result":{"revision":5}}
+//! ```
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Text, Value};
+use serde_json::{Value as Json, json};
+
+use crate::cluster_file::port;
+use crate::values;
+
+/// The advice after each message about a wrong line.
+const HELP: &str = "help: each line on the standard output must be JSON with the `id` of a call and \
+                    one of `result`, `failed`, `unknown` and `item`, such as \
+                    {\"id\": 1, \"result\": null}. Write everything else to the standard error";
+
+/// The number of characters of a wrong line that a message shows.
+const SHOWN_CHARACTERS: usize = 200;
+
+/// A line of the program.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Answer {
+    pub id: u64,
+    pub content: Content,
+    /// The session that made the call, if the program knows it better than modelfuzz.
+    pub client: Option<Value>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Content {
+    Result(Value),
+    Failed(String),
+    Unknown(String),
+    Item(Value),
+}
+
+/// Returns the line that asks the program for a call.
+pub(super) fn call(id: u64, operation: &str, arguments: &[(Text, Value)], node: NodeId) -> String {
+    let line = json!({
+        "id": id,
+        "operation": operation,
+        "arguments": values::to_json(&Value::Record(arguments.to_vec())),
+        "node": node.to_string(),
+        "port": port(node),
+    });
+    format!("{line}\n")
+}
+
+/// Splits a request such as `put key=a value=7` into the operation and its arguments.
+pub(super) fn split_request(text: &str) -> Result<(&str, Vec<(Text, Value)>), String> {
+    let mut words = text.split_whitespace();
+    let operation = words.next().unwrap_or_default();
+
+    let mut arguments = Vec::new();
+    for word in words {
+        let Some((name, value)) = word.split_once('=') else {
+            return Err(format!(
+                "invalid request `{text}` for the client program: expected an operation and \
+                 arguments with names, as in `put key=a value=7`"
+            ));
+        };
+        let value = values::parse_json(value).unwrap_or_else(|| value.to_owned().into());
+        arguments.push((name.to_owned().into(), value));
+    }
+    Ok((operation, arguments))
+}
+
+impl Answer {
+    /// Parses a line, or returns the reason why the line is wrong.
+    pub(super) fn parse(line: &str) -> Result<Answer, String> {
+        let Ok(Json::Object(mut fields)) = serde_json::from_str(line) else {
+            return Err("it is not an object of JSON".to_owned());
+        };
+        let id = fields.remove("id").and_then(|id| id.as_u64());
+        let id = id.ok_or("it has no number in the field `id`")?;
+        let client = fields.remove("client").map(values::from_json);
+
+        let names = Vec::from_iter(fields.keys().map(|name| format!("`{name}`")));
+        let mut fields = fields.into_iter();
+        let (Some((name, value)), None) = (fields.next(), fields.next()) else {
+            return Err(format!(
+                "it has {} fields besides `id`: {}",
+                names.len(),
+                names.join(", ")
+            ));
+        };
+
+        let value = values::from_json(value);
+        let content = match name.as_str() {
+            "result" => Content::Result(value),
+            "failed" => Content::Failed(values::text(&value)),
+            "unknown" => Content::Unknown(values::text(&value)),
+            "item" => Content::Item(value),
+            _ => return Err(format!("it has the unknown field `{name}`")),
+        };
+        Ok(Answer {
+            id,
+            content,
+            client,
+        })
+    }
+}
+
+/// Returns the message for a wrong line, whose number starts at 1.
+pub(super) fn describe_wrong_line(number: usize, line: &str, reason: &str) -> String {
+    let shown: String = line.chars().take(SHOWN_CHARACTERS).collect();
+    format!(
+        "line {number} of the client program is invalid: {reason}\n  {}\n{HELP}",
+        shown.replace(char::is_control, " ")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_has_an_id_and_exactly_one_content() {
+        let answer = Answer::parse(r#"{"id": 2, "result": null, "client": 9}"#).unwrap();
+        assert_eq!(
+            (answer.id, answer.content),
+            (2, Content::Result(values::NIL))
+        );
+        assert_eq!(answer.client, Some(Value::Int(9)));
+
+        let cases = [
+            ("connected", "not an object"),
+            (r#"{"id": "2", "result": 1}"#, "no number in the field `id`"),
+            (r#"{"id": 2}"#, "0 fields"),
+            (
+                r#"{"id": 2, "result": 1, "failed": ""}"#,
+                "`failed`, `result`",
+            ),
+            (r#"{"id": 2, "error": ""}"#, "unknown field `error`"),
+        ];
+        for (line, expected) in cases {
+            let error = Answer::parse(line).unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn the_arguments_of_a_request_have_names() {
+        let (operation, arguments) = split_request("put key=a value=7").unwrap();
+        assert_eq!(
+            call(1, operation, &arguments, NodeId(1)),
+            "{\"arguments\":{\"key\":\"a\",\"value\":7},\"id\":1,\"node\":\"n2\",\
+             \"operation\":\"put\",\"port\":7002}\n"
+        );
+        assert!(split_request("put a").is_err());
+    }
+}

@@ -1,0 +1,404 @@
+//! Decides what a reply means for its task: the next step, a redirect, an item or the outcome.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_loader::protocol::Connection;
+use regex_lite::Regex;
+
+use super::connections::Incoming;
+use super::program::{self, Answer, Content};
+use super::{Clients, Purpose, TaskId};
+use crate::cluster_file::port;
+use crate::protocol::{self, Redirect, Reply};
+use crate::values::{self, NIL};
+use crate::workload::requests::numeric_result;
+use crate::workload::selector::{Context, Selector, values_of_list};
+
+/// The maximum number of redirects of a call. Two servers can name each other for a while.
+const MAX_REDIRECTS: usize = 5;
+
+/// The maximum length of an error in an event, in characters.
+const MAX_ERROR_LENGTH: usize = 200;
+
+/// The end of a task.
+#[derive(Clone, Debug)]
+pub(crate) enum Outcome {
+    /// The last reply, and its selected part.
+    Success(Reply, Value),
+    /// An error after which the call certainly had no effect.
+    Failed(String),
+    /// Any other error.
+    Unknown(String),
+}
+
+/// The outcomes of all tasks of one plan.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Record {
+    /// The text of the last reply that was a result.
+    pub last_success: Option<String>,
+    pub last_error: Option<String>,
+    /// Whether each field or pattern of the selectors has found something, by its text.
+    pub hits: BTreeMap<String, bool>,
+}
+
+impl Clients {
+    /// Handles the replies and ends of connections that no fault delays.
+    pub(super) fn handle_incoming(&mut self, trace: &mut Trace) {
+        while let Some((connection, incoming)) = self.connections.next_incoming() {
+            let Some(open) = self.connections.open.get_mut(&connection) else {
+                continue;
+            };
+
+            match &incoming {
+                Incoming::Bytes(bytes) => open.reader.add(bytes),
+                Incoming::Finished => open.reader.finish(),
+                Incoming::Broken => {}
+            }
+            self.read_replies(connection, trace);
+
+            let open = self.connections.open.get(&connection);
+            let is_useless =
+                open.is_some_and(|open| open.waiting.is_empty() && !open.reader.is_reusable());
+            if is_useless || !matches!(incoming, Incoming::Bytes(_)) {
+                for id in self.connections.close(connection) {
+                    self.fail(id, "the connection was closed".to_owned(), false, trace);
+                }
+            }
+        }
+    }
+
+    fn read_replies(&mut self, connection: Connection, trace: &mut Trace) {
+        while let Some(open) = self.connections.open.get_mut(&connection) {
+            let id = open.waiting.front().copied();
+            let task = id.and_then(|id| self.tasks.get(&id));
+            let is_stream = task.is_some_and(|task| {
+                task.plan.stream.is_some()
+                    && task.step + 1 == task.plan.steps.len()
+                    && !task.awaits_preface
+            });
+
+            let Some(reply) = open.reader.next(is_stream) else {
+                return;
+            };
+            let Some(id) = id else {
+                return self.handle_extra_reply(connection, &reply);
+            };
+
+            // A stream keeps its place until the task ends and closes the connection.
+            if !is_stream {
+                open.waiting.pop_front();
+            }
+            if self.tasks.contains_key(&id) {
+                self.handle_reply(id, reply, None, trace);
+            }
+        }
+    }
+
+    /// Handles a reply without a request, such as a greeting or the second line of a long reply.
+    fn handle_extra_reply(&mut self, connection: Connection, reply: &Reply) {
+        // Servers of HTTP and Redis may send an error before they close an idle connection.
+        if reply.is_error || self.plans.calls.is_empty() {
+            return;
+        }
+
+        // Other such replies have probably counted for the wrong calls.
+        let node = self.connections.open[&connection].node;
+        self.problems.add_error(format!(
+            "{node} sends more replies than it gets requests: `{}`\n\
+             help: the built-in clients need exactly one reply for each request, and no greeting. \
+             Add `stream` to an operation with several replies, or use a `client` program",
+            shorten(&reply.text)
+        ));
+    }
+
+    /// Handles bytes from the standard output of the client program.
+    pub(super) fn handle_output_of_program(&mut self, bytes: &[u8], trace: &mut Trace) {
+        self.program.output.add(bytes);
+
+        while let Some(Reply { text: line, .. }) = self.program.output.next(false) {
+            self.program.lines += 1;
+            let number = self.program.lines;
+
+            let handled = Answer::parse(&line).and_then(|answer| self.handle_answer(answer, trace));
+            if let Err(reason) = handled {
+                self.problems
+                    .add_error(program::describe_wrong_line(number, &line, &reason));
+            }
+        }
+    }
+
+    fn handle_answer(&mut self, answer: Answer, trace: &mut Trace) -> Result<(), String> {
+        let index = usize::try_from(answer.id.wrapping_sub(1)).unwrap_or(usize::MAX);
+        let Some((id, has_outcome)) = self.program.calls.get_mut(index) else {
+            return Err(format!("no call has the id {}", answer.id));
+        };
+        let id = *id;
+
+        let is_item = matches!(answer.content, Content::Item(_));
+        if !is_item && std::mem::replace(has_outcome, true) {
+            return Err(format!(
+                "the call with the id {} has an outcome already",
+                answer.id
+            ));
+        }
+        // Nobody needs the items of a stream that `form` has opened, or the late status of a node
+        // that has crashed.
+        if !self.tasks.contains_key(&id) {
+            return Ok(());
+        }
+
+        match answer.content {
+            Content::Result(value) => {
+                self.handle_reply(id, Reply::new(value), answer.client, trace)
+            }
+            Content::Failed(error) => self.fail(id, error, true, trace),
+            Content::Unknown(error) => self.fail(id, error, false, trace),
+            Content::Item(item) => match self.tasks[&id].plan.clone().stream.as_ref() {
+                Some(_) => self.add_items(id, &Reply::new(item), trace),
+                None => self.add_item(id, item, trace),
+            },
+        }
+        Ok(())
+    }
+
+    fn handle_reply(&mut self, id: TaskId, reply: Reply, client: Option<Value>, trace: &mut Trace) {
+        let task = self.task_mut(id);
+        if std::mem::take(&mut task.awaits_preface) {
+            return;
+        }
+
+        let (plan, step, is_streaming) = (task.plan.clone(), task.step, task.is_streaming);
+        let matches = |pattern: &Option<Regex>| {
+            pattern
+                .as_ref()
+                .is_some_and(|pattern| pattern.is_match(&reply.text))
+        };
+        if !matches(&plan.succeeded) {
+            if let Some(redirect) = reply.redirect.as_ref().filter(|_| !is_streaming) {
+                return self.redirect(id, redirect, &reply.text, trace);
+            }
+            let is_definite = matches(&plan.failed);
+            if reply.is_error || is_definite || matches(&plan.unknown) {
+                return self.fail(id, reply.text, is_definite, trace);
+            }
+        }
+        if is_streaming {
+            return self.add_items(id, &reply, trace);
+        }
+
+        if step + 1 < plan.steps.len() {
+            if let Some((name, part)) = &plan.steps[step].save {
+                let value = self.select(id, part, &reply);
+                self.task_mut(id)
+                    .variables
+                    .push((name.clone().into(), value));
+            }
+            self.task_mut(id).step += 1;
+            return self.send_step(id, trace);
+        }
+
+        if plan.stream.is_some() && plan.starts_with_items {
+            self.finish(id, Outcome::Success(reply.clone(), NIL), client, trace);
+            self.add_items(id, &reply, trace);
+        } else {
+            let result = self.select(id, &plan.result, &reply);
+            self.finish(id, Outcome::Success(reply, result), client, trace);
+        }
+    }
+
+    /// Sends the request of a task to another server, or ends the task.
+    fn redirect(&mut self, id: TaskId, redirect: &Redirect, error: &str, trace: &mut Trace) {
+        let mut nodes = (0..self.servers()).map(NodeId);
+        let node = nodes.find(|node| port(*node) == redirect.port);
+        let follows = self.plans.follows_redirects;
+
+        // A later step belongs to the same server as the first step. `form` and status requests are
+        // meant for one server.
+        let task = self.task_mut(id);
+        let may_move = matches!(task.purpose, Purpose::Call(_) | Purpose::Turn(_))
+            && task.step == 0
+            && task.plan.steps[0].receiver.is_none()
+            && task.redirects < MAX_REDIRECTS;
+        let Some(node) = node.filter(|_| follows && may_move) else {
+            return self.fail(id, error.to_owned(), true, trace);
+        };
+
+        task.node = node;
+        task.redirects += 1;
+        task.request = protocol::redirected(&task.request, redirect);
+        self.connections.close_owned(id);
+        self.send_to_server(id, node, redirect.preface, trace);
+    }
+
+    fn select(&mut self, id: TaskId, selector: &Selector, reply: &Reply) -> Value {
+        let nodes = self.servers();
+        let task = &self.tasks[&id];
+
+        // A stream may have only messages without items for a long time.
+        let records = self.records.as_mut().filter(|_| !task.is_streaming);
+        let record = records.map(|records| records.entry(task.plan.place.clone()).or_default());
+        let mut context = Context {
+            saved: &self.saved,
+            nodes,
+            hits: record.map(|record| &mut record.hits),
+        };
+
+        // A program chooses the types itself.
+        let value = selector.select(reply, &mut context);
+        if self.plans.has_program {
+            value
+        } else {
+            values::with_numbers(value)
+        }
+    }
+
+    fn add_items(&mut self, id: TaskId, reply: &Reply, trace: &mut Trace) {
+        let Some(plan) = self.tasks.get(&id).map(|task| task.plan.clone()) else {
+            return;
+        };
+
+        let stream = plan
+            .stream
+            .as_ref()
+            .expect("only a stream has further replies");
+        for item in values_of_list(self.select(id, stream, reply)) {
+            self.add_item(id, item, trace);
+        }
+    }
+
+    fn add_item(&mut self, id: TaskId, item: Value, trace: &mut Trace) {
+        if let Purpose::Call(call) = self.tasks[&id].purpose {
+            trace.push(
+                Event::new("observe Streamed")
+                    .with("call", call)
+                    .with("item", item),
+            );
+        }
+    }
+
+    /// Ends a task with an error. `is_definite` says that the last request had no effect.
+    pub(super) fn fail(&mut self, id: TaskId, error: String, is_definite: bool, trace: &mut Trace) {
+        let Some(task) = self.tasks.get(&id) else {
+            return;
+        };
+
+        if task.is_streaming {
+            self.end_task(id);
+        } else if is_definite && task.step == 0 {
+            self.finish(id, Outcome::Failed(error), None, trace);
+        } else {
+            // An earlier step may have had an effect.
+            self.finish(id, Outcome::Unknown(error), None, trace);
+        }
+    }
+
+    /// Reports the outcome of a task.
+    fn finish(
+        &mut self,
+        id: TaskId,
+        mut outcome: Outcome,
+        client: Option<Value>,
+        trace: &mut Trace,
+    ) {
+        let task = &self.tasks[&id];
+        let (purpose, plan, node) = (task.purpose, task.plan.clone(), task.node);
+
+        if let (Purpose::Turn(_), Outcome::Success(reply, result)) = (purpose, &mut outcome) {
+            match numeric_result(&Reply::new(result.clone())) {
+                Some(number) => *result = number.into(),
+                None => outcome = Outcome::Unknown(reply.text.clone()),
+            }
+        }
+        self.record(&plan.place, &outcome);
+
+        // A program needs no declaration for a stream, and may go on after an unknown outcome.
+        let may_get_items = match (purpose, &outcome) {
+            (Purpose::Call(_), Outcome::Success(..)) => {
+                plan.stream.is_some() || self.plans.has_program
+            }
+            (Purpose::Call(_), Outcome::Unknown(_)) => self.plans.has_program,
+            _ => false,
+        };
+        if may_get_items {
+            self.task_mut(id).is_streaming = true;
+        } else {
+            self.end_task(id);
+        }
+
+        match (purpose, outcome) {
+            (Purpose::Form, outcome) => self.form_outcome = Some(outcome),
+            (Purpose::Status, Outcome::Success(_, result)) => {
+                self.add_status(node, &plan.name, result, trace)
+            }
+            (Purpose::Call(call) | Purpose::Turn(call), Outcome::Success(_, result)) => {
+                self.workload.succeed(call, &result);
+
+                let mut event = Event::new("observe Returned")
+                    .with("call", call)
+                    .with("result", result);
+                event
+                    .fields
+                    .extend(client.map(|client| ("client".into(), client)));
+                trace.push(event);
+            }
+            (Purpose::Call(call), Outcome::Failed(error)) => {
+                trace.push(error_event("observe Failed", call, &error))
+            }
+            (Purpose::Call(call), Outcome::Unknown(error)) => {
+                trace.push(error_event("observe Unknown", call, &error))
+            }
+            // A `write` with an error stays open, as if its reply were lost.
+            (Purpose::Turn(_) | Purpose::Status, _) => {}
+        }
+    }
+
+    fn record(&mut self, place: &str, outcome: &Outcome) {
+        if let Some(records) = &mut self.records {
+            let record = records.entry(place.to_owned()).or_default();
+            match outcome {
+                Outcome::Success(reply, _) => record.last_success = Some(shorten(&reply.text)),
+                Outcome::Failed(error) | Outcome::Unknown(error) => {
+                    record.last_error = Some(shorten(error))
+                }
+            }
+        }
+    }
+
+    fn end_task(&mut self, id: TaskId) {
+        self.tasks.remove(&id);
+        self.connections.close_owned(id);
+    }
+
+    /// Appends the event of a status request if the result has changed.
+    fn add_status(&mut self, node: NodeId, name: &str, result: Value, trace: &mut Trace) {
+        let before = self
+            .statuses
+            .insert((node, name.to_owned()), result.clone());
+        if before.as_ref() == Some(&result) {
+            return;
+        }
+
+        let event = if self.has_spec {
+            Event::new(name.to_owned()).with("i", node)
+        } else {
+            Event::new("Status")
+                .with("i", node)
+                .with("name", name.to_owned())
+        };
+        trace.push(event.with("result", result));
+    }
+}
+
+fn error_event(name: &'static str, call: u64, error: &str) -> Event {
+    Event::new(name)
+        .with("call", call)
+        .with("error", shorten(error))
+}
+
+/// Returns the start of a reply as one line.
+fn shorten(text: &str) -> String {
+    let start: String = text.chars().take(MAX_ERROR_LENGTH).collect();
+    start.replace(char::is_control, " ")
+}

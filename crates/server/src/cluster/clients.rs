@@ -1,0 +1,98 @@
+//! Connects the clients with the servers and with the client program.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::ClientFault;
+use modelfuzz_adapter::trace::Trace;
+
+use super::Cluster;
+use super::time::MAX_OPERATIONS;
+use crate::cluster_file::port;
+
+impl Cluster {
+    /// Tells the clients where a node listens now.
+    pub(super) fn update_client_address(&mut self, id: NodeId) {
+        let mut listens = self.nodes[id.index()].listens.iter();
+        let listener = listens.find(|own| !own.is_udp && own.address.port() == port(id));
+
+        let address = listener.map(|listener| match listener.address.ip() {
+            address if !address.is_unspecified() => address,
+            IpAddr::V6(_) if !listener.is_dual_stack => Ipv6Addr::LOCALHOST.into(),
+            _ => Ipv4Addr::LOCALHOST.into(),
+        });
+        let address = address.map(|address| SocketAddr::new(address, port(id)));
+        self.clients.set_address(id, address);
+    }
+
+    /// Returns whether a server accepts requests.
+    pub(crate) fn accepts_clients(&self, id: NodeId) -> bool {
+        self.is_up(id) && self.clients.can_reach(id)
+    }
+
+    /// Delivers the requests of the clients, and all packets from and to the client program. No
+    /// time passes.
+    pub(crate) fn serve_clients(&mut self, trace: &mut Trace) {
+        for _ in 0..MAX_OPERATIONS {
+            if self.send_request(trace) {
+                continue;
+            }
+
+            let Some((from, to)) = self.network.oldest(|from, to| !self.are_servers(from, to))
+            else {
+                return;
+            };
+            self.deliver(from, to, trace);
+        }
+    }
+
+    /// Passes the next command of the clients to its node. Returns whether there was one.
+    pub(super) fn send_request(&mut self, trace: &mut Trace) -> bool {
+        let Some((id, command)) = self.clients.next_command(trace) else {
+            return false;
+        };
+
+        self.run(id, [command], trace);
+        true
+    }
+
+    /// Sends the status requests to each server that has run since its last status.
+    pub(crate) fn ask_status(&mut self, trace: &mut Trace) {
+        if self.clients.plans.status.is_empty() || self.failure.is_some() {
+            return;
+        }
+
+        for id in self.ids() {
+            let may_ask =
+                self.nodes[id.index()].has_run && self.is_up(id) && !self.network.delays_client(id);
+            if may_ask {
+                let has_asked = self.clients.ask_status(id, trace);
+                self.serve_clients(trace);
+                self.nodes[id.index()].has_run = !has_asked;
+            }
+        }
+    }
+
+    /// Delays or breaks the connections of the clients to a server. Returns whether this has an
+    /// effect.
+    pub(crate) fn add_client_fault(&mut self, id: NodeId, fault: ClientFault) -> bool {
+        let Some(program) = self.client_program() else {
+            return self.clients.add_fault(id, fault);
+        };
+
+        match fault {
+            ClientFault::Requests => self.network.delayed.insert((program, id)),
+            ClientFault::Replies => self.network.delayed.insert((id, program)),
+            ClientFault::Break => {
+                self.network.cut_all(program, id)
+                    | self.network.delayed.remove(&(program, id))
+                    | self.network.delayed.remove(&(id, program))
+            }
+        }
+    }
+
+    /// Ends the delays of all clients. Returns whether there was one.
+    pub(crate) fn heal_clients(&mut self) -> bool {
+        self.clients.heal() | !std::mem::take(&mut self.network.delayed).is_empty()
+    }
+}

@@ -1,0 +1,139 @@
+//! Forms the cluster with the requests of the key `form`.
+
+use std::rc::Rc;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
+
+use crate::client::Outcome;
+use crate::cluster::Cluster;
+use crate::cluster_file::{ClusterFile, port};
+use crate::problems::Problems;
+use crate::values::NIL;
+use crate::workload::FormStep;
+
+/// The maximum time that a step of the formation may take.
+const TIMEOUT: i64 = 60 * SECOND;
+
+/// The time before a request is repeated.
+const RETRY_DELAY: i64 = 500 * MILLISECOND;
+
+/// Sends the requests that form the cluster, and lets time pass.
+///
+/// # Errors
+///
+/// Returns a message for the user if a request does not succeed in time, or if a server ends.
+pub(crate) fn form(
+    cluster: &mut Cluster,
+    file: &ClusterFile,
+    problems: &Problems,
+    trace: &mut Trace,
+) -> Result<(), String> {
+    for step in &file.plans.form {
+        for id in step.receivers(cluster.size()) {
+            await_listener(cluster, id, trace)?;
+            repeat(cluster, step, id, problems, trace)?;
+        }
+    }
+
+    cluster.operate(i64::from(file.settle) * MILLISECOND, trace);
+    for step in &file.plans.start {
+        for id in step.receivers(cluster.size()) {
+            await_listener(cluster, id, trace)?;
+        }
+    }
+    cluster.check_running()
+}
+
+/// Lets the cluster work until a server accepts requests.
+fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Result<(), String> {
+    cluster.operate_until(TIMEOUT, |cluster| cluster.accepts_clients(id), trace);
+    cluster.check_running()?;
+    if cluster.accepts_clients(id) {
+        return Ok(());
+    }
+
+    Err(format!(
+        "{id} accepts no requests within {} seconds\n\
+         help: the server must listen on `{{port}}`, which is {} for {id}{}",
+        TIMEOUT / SECOND,
+        port(id),
+        cluster.output.last_lines(id)
+    ))
+}
+
+/// Repeats a request until the node gives the expected reply. A new cluster refuses many requests,
+/// for example until it has a leader.
+fn repeat(
+    cluster: &mut Cluster,
+    step: &FormStep,
+    id: NodeId,
+    problems: &Problems,
+    trace: &mut Trace,
+) -> Result<(), String> {
+    let deadline = cluster.nodes[id.index()].clock() + TIMEOUT;
+    let (place, request) = (&step.plan.place, &step.plan.name);
+
+    loop {
+        cluster.clients.form(&step.plan, id, trace);
+        cluster.serve_clients(trace);
+        let is_done =
+            |cluster: &Cluster| cluster.clients.form_outcome.is_some() || problems.has_error();
+        cluster.operate_until(TIMEOUT, is_done, trace);
+        cluster.check_running()?;
+
+        let Some(outcome) = cluster.clients.form_outcome.take() else {
+            return Err(format!(
+                "{place}: there was no reply to the request `{request}` within {} seconds\n{}",
+                TIMEOUT / SECOND,
+                cluster.advise_on_silence(id)
+            ));
+        };
+        let Err(reason) = accept(cluster, step, id, outcome) else {
+            return Ok(());
+        };
+
+        if cluster.nodes[id.index()].clock() >= deadline {
+            return Err(format!(
+                "{place}: the request `{request}` failed on {id} for {} seconds: {reason}\n\
+                 help: correct the request, or add an earlier step that prepares it{}",
+                TIMEOUT / SECOND,
+                cluster.output.last_lines(id)
+            ));
+        }
+        cluster.operate(RETRY_DELAY, trace);
+    }
+}
+
+/// Saves the part of a reply if the step is done. Otherwise returns the reason.
+fn accept(
+    cluster: &mut Cluster,
+    step: &FormStep,
+    id: NodeId,
+    outcome: Outcome,
+) -> Result<(), String> {
+    let (text, part) = match outcome {
+        Outcome::Success(reply, part) => (reply.text, Ok(part)),
+        Outcome::Failed(error) | Outcome::Unknown(error) => (error.clone(), Err(error)),
+    };
+    let shown = modelfuzz_tla::shorten(text.trim()).replace('\r', "");
+
+    // The pattern may expect an error, such as `already exists`.
+    let part = match (&step.until, part) {
+        (Some(until), _) if !until.is_match(&text) => {
+            return Err(format!("the reply does not match `{until}`: {shown}"));
+        }
+        (Some(_), Err(_)) => NIL,
+        (None, Err(_)) => return Err(shown),
+        (_, Ok(part)) => part,
+    };
+
+    if let Some(name) = &step.save {
+        if part == NIL {
+            return Err(format!("the reply has no part for `{name}`: {shown}"));
+        }
+        Rc::make_mut(&mut cluster.clients.saved).insert(name, id, part);
+    }
+    Ok(())
+}

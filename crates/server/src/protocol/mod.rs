@@ -1,0 +1,241 @@
+//! The protocols that modelfuzz speaks. They say how a request is written and where a reply ends.
+
+mod http;
+mod resp;
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::trace::Value;
+use serde::Deserialize;
+
+use crate::values;
+
+/// A protocol between clients and servers, or between servers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Protocol {
+    /// The protocol of Redis. Requests are lines, as people type them.
+    #[default]
+    Redis,
+    /// Requests and replies are lines.
+    Lines,
+    /// Four bytes before each request and reply contain its length, the most significant byte
+    /// first.
+    Frames,
+    /// HTTP/1.1. A request is a method, a path and a body, such as `POST /put {"key": 1}`.
+    Http,
+}
+
+/// The reply to a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Reply {
+    /// The reply as text, for patterns and messages. A reply of HTTP starts with its status.
+    pub text: String,
+    /// The reply with its structure.
+    pub value: Value,
+    /// Whether the protocol says that the reply is an error.
+    pub is_error: bool,
+    /// The status of a reply of HTTP.
+    pub status: Option<u16>,
+    /// The server to which the client should send the request instead.
+    pub redirect: Option<Redirect>,
+}
+
+/// The instruction to repeat a request on another server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Redirect {
+    /// The port of the other server.
+    pub port: u16,
+    /// A request that must come first on the same connection.
+    pub preface: Option<&'static str>,
+    /// The new path of a request of HTTP.
+    pub path: Option<String>,
+}
+
+impl Reply {
+    /// Creates a reply that is no error.
+    pub(crate) fn new(value: Value) -> Reply {
+        Reply {
+            text: values::text(&value),
+            value,
+            is_error: false,
+            status: None,
+            redirect: None,
+        }
+    }
+
+    pub(crate) fn error(text: String) -> Reply {
+        Reply {
+            is_error: true,
+            ..Reply::new(text.into())
+        }
+    }
+
+    /// Creates the reply of a protocol that has no type for errors. An error starts with `err`.
+    fn from_text(text: String) -> Reply {
+        let start = text.get(..3);
+        if start.is_some_and(|start| start.eq_ignore_ascii_case("err")) {
+            Reply::error(text)
+        } else {
+            Reply::new(text.into())
+        }
+    }
+}
+
+impl Protocol {
+    /// Returns the bytes of a request to the server with this port.
+    pub(crate) fn request(
+        self,
+        text: &str,
+        port: u16,
+        headers: &BTreeMap<String, String>,
+    ) -> Vec<u8> {
+        match self {
+            Protocol::Redis | Protocol::Lines => format!("{text}\r\n").into_bytes(),
+            Protocol::Frames => {
+                let length = u32::try_from(text.len()).expect("a request is shorter than 4 GiB");
+                [&length.to_be_bytes(), text.as_bytes()].concat()
+            }
+            Protocol::Http => http::request(text, port, headers),
+        }
+    }
+
+    /// Fails if the text of a request cannot be correct, whatever its placeholders contain.
+    pub(crate) fn check_request(self, text: &str) -> Result<(), String> {
+        match self {
+            Protocol::Http => http::check_request(text),
+            // The server would send two replies, and the second one would count for a later call.
+            Protocol::Redis | Protocol::Lines if text.contains('\n') => Err(format!(
+                "the request {text:?} has several lines: write a list with one request for each line"
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Returns a request that follows a redirect.
+pub(crate) fn redirected(request: &str, redirect: &Redirect) -> String {
+    match &redirect.path {
+        Some(path) => http::with_path(request, path),
+        None => request.to_owned(),
+    }
+}
+
+/// Splits the bytes of one connection into replies.
+#[derive(Clone, Debug)]
+pub(crate) struct Reader {
+    protocol: Protocol,
+    received: Vec<u8>,
+    http: http::Reader,
+    is_finished: bool,
+}
+
+impl Reader {
+    pub(crate) fn new(protocol: Protocol) -> Reader {
+        Reader {
+            protocol,
+            received: Vec::new(),
+            http: http::Reader::default(),
+            is_finished: false,
+        }
+    }
+
+    pub(crate) fn add(&mut self, bytes: &[u8]) {
+        self.received.extend(bytes);
+    }
+
+    /// Says that the server has closed the connection. This can end a reply of HTTP.
+    pub(crate) fn finish(&mut self) {
+        self.is_finished = true;
+    }
+
+    /// Returns whether a further request can use the connection.
+    pub(crate) fn is_reusable(&self) -> bool {
+        !self.is_finished && !self.http.must_close
+    }
+
+    /// Removes the next complete reply. For a stream, each line of a body of HTTP is a reply.
+    pub(crate) fn next(&mut self, is_stream: bool) -> Option<Reply> {
+        let (reply, length) = match self.protocol {
+            Protocol::Redis => resp::reply(&self.received)?,
+            Protocol::Lines => {
+                let (line, length) = line(&self.received)?;
+                (Reply::from_text(line), length)
+            }
+            Protocol::Frames => frame(&self.received)?,
+            Protocol::Http => {
+                return self
+                    .http
+                    .next(&mut self.received, is_stream, self.is_finished);
+            }
+        };
+
+        self.received.drain(..length);
+        Some(reply)
+    }
+}
+
+/// Returns the first line without its end, and its length with the end.
+fn line(bytes: &[u8]) -> Option<(String, usize)> {
+    let end = bytes.iter().position(|byte| *byte == b'\n')?;
+
+    let line = String::from_utf8_lossy(&bytes[..end]);
+    Some((line.trim_end_matches('\r').to_owned(), end + 1))
+}
+
+/// Returns the first frame and its length. Binary data becomes hexadecimal digits.
+fn frame(bytes: &[u8]) -> Option<(Reply, usize)> {
+    let (length, rest) = bytes.split_first_chunk::<4>()?;
+    let length = u32::from_be_bytes(*length) as usize;
+    let content = rest.get(..length)?;
+
+    let text = match std::str::from_utf8(content) {
+        Ok(text) if !text.contains(|c: char| c.is_control() && c != '\n') => text.to_owned(),
+        _ => content.iter().map(|byte| format!("{byte:02x}")).collect(),
+    };
+    Some((Reply::from_text(text), length + 4))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the replies in some bytes. They must be the same if the bytes arrive one by one.
+    pub(super) fn replies(protocol: Protocol, bytes: &[u8], is_stream: bool) -> Vec<Reply> {
+        let read = |size: usize| {
+            let mut reader = Reader::new(protocol);
+            let mut replies = Vec::new();
+            for part in bytes.chunks(size) {
+                reader.add(part);
+                replies.extend(std::iter::from_fn(|| reader.next(is_stream)));
+            }
+            replies
+        };
+
+        assert_eq!(read(1), read(bytes.len()));
+        read(1)
+    }
+
+    pub(super) fn texts(protocol: Protocol, bytes: &[u8]) -> Vec<String> {
+        let replies = replies(protocol, bytes, false);
+        replies.into_iter().map(|reply| reply.text).collect()
+    }
+
+    #[test]
+    fn frames_start_with_their_length() {
+        let bytes = [
+            &Protocol::Frames.request("vote 3", 1, &BTreeMap::new())[..],
+            &[0, 0, 0, 2, 0, 255],
+            &[0, 0, 0, 9, b'x'],
+        ];
+        assert_eq!(texts(Protocol::Frames, &bytes.concat()), ["vote 3", "00ff"]);
+    }
+
+    #[test]
+    fn lines_are_replies_and_errors_start_with_err() {
+        assert_eq!(
+            replies(Protocol::Lines, b"ok\nError: full\r\nmo", false),
+            [Reply::new("ok".into()), Reply::error("Error: full".into())]
+        );
+    }
+}

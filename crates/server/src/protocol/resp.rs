@@ -1,0 +1,149 @@
+//! Parses RESP, the protocol of Redis, in versions 2 and 3.
+
+use modelfuzz_adapter::trace::Value;
+
+use super::{Redirect, Reply, line};
+use crate::values::NIL;
+
+/// The maximum number of arrays within each other. It protects the stack from broken servers.
+const MAX_DEPTH: usize = 64;
+
+/// Parses a reply or request. Returns it with its length, or `None` if it is incomplete.
+pub(super) fn reply(bytes: &[u8]) -> Option<(Reply, usize)> {
+    parse(bytes, 0)
+}
+
+fn parse(bytes: &[u8], depth: usize) -> Option<(Reply, usize)> {
+    let (head, start) = line(bytes)?;
+    // The first character is the type. Redis sends empty lines to keep a connection open.
+    let rest = head.get(1..).unwrap_or_default();
+    // The length of a missing value is -1.
+    let length = rest.parse::<u32>().ok().map(|length| length as usize);
+
+    let reply = match (bytes[0], length) {
+        (b'-', _) => Reply {
+            redirect: redirect(rest),
+            ..Reply::error(rest.to_owned())
+        },
+        (b'$' | b'*', None) | (b'_', _) => Reply {
+            text: "nothing".to_owned(),
+            ..Reply::new(NIL)
+        },
+        (b'#', _) => Reply::new(Value::Bool(rest == "t")),
+        (kind @ (b'$' | b'=' | b'!'), Some(length)) => return string(kind, bytes, start, length),
+        (b'*' | b'~' | b'>', Some(length)) if depth < MAX_DEPTH => {
+            return array(bytes, start, length, depth);
+        }
+        // A map becomes a list of keys and values, as in version 2.
+        (b'%', Some(length)) if depth < MAX_DEPTH => return array(bytes, start, 2 * length, depth),
+        // An inline command, such as `PING`, has no character for the type.
+        (first, _) if first.is_ascii_alphabetic() => Reply::new(head.into()),
+        _ => Reply::new(rest.to_owned().into()),
+    };
+    Some((reply, start))
+}
+
+/// Parses `length` bytes from `start` on.
+fn string(kind: u8, bytes: &[u8], start: usize, length: usize) -> Option<(Reply, usize)> {
+    let mut end = start + length;
+    let text = String::from_utf8_lossy(bytes.get(start..end)?).into_owned();
+
+    // No line ends after a snapshot that a server sends to its replicas.
+    if bytes.get(end..end + 2)? == b"\r\n" {
+        end += 2;
+    }
+
+    let reply = match kind {
+        b'!' => Reply::error(text),
+        // The first four characters name the format, such as `txt:`.
+        b'=' => Reply::new(text.get(4..).unwrap_or_default().to_owned().into()),
+        _ => Reply::new(text.into()),
+    };
+    Some((reply, end))
+}
+
+/// Parses `length` elements from `start` on.
+fn array(bytes: &[u8], start: usize, length: usize, depth: usize) -> Option<(Reply, usize)> {
+    let mut texts = Vec::new();
+    let mut items = Vec::new();
+    let mut end = start;
+    for _ in 0..length {
+        let (element, length) = parse(&bytes[end..], depth + 1)?;
+        end += length;
+
+        if !element.is_error && element.value != NIL {
+            texts.push(element.text);
+        }
+        items.push(element.value);
+    }
+
+    let reply = Reply {
+        text: texts.join(" "),
+        ..Reply::new(Value::Seq(items))
+    };
+    Some((reply, end))
+}
+
+/// Parses an error such as `MOVED 3999 127.0.0.1:7002`.
+fn redirect(error: &str) -> Option<Redirect> {
+    let preface = match error.split(' ').next()? {
+        "MOVED" | "REDIRECT" => None,
+        "ASK" => Some("ASKING"),
+        _ => return None,
+    };
+
+    Some(Redirect {
+        port: error.rsplit_once(':')?.1.parse().ok()?,
+        preface,
+        path: None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::protocol::Protocol;
+    use crate::protocol::tests::{replies, texts};
+
+    #[test]
+    fn replies_end_where_their_length_says() {
+        let bytes = b"+OK\r\n$4\r\n4\r\n1\r\n$-1\r\n-ERR no\r\n*3\r\n:7\r\n_\r\n*-1\r\n\
+                      %1\r\n=5\r\ntxt:a\r\n#t\r\n$18446744073709551615\r\n$5\r\nab";
+        let replies = replies(Protocol::Redis, bytes, false);
+
+        let values = Vec::from_iter(replies.iter().map(|reply| reply.value.to_string()));
+        let expected = [
+            r#""OK""#,
+            r#""4\r\n1""#,
+            "Nil",
+            r#""ERR no""#,
+            r#"<<"7", Nil, Nil>>"#,
+            r#"<<"a", TRUE>>"#,
+            "Nil",
+        ];
+        assert_eq!(values, expected);
+        assert_eq!(replies.iter().position(|reply| reply.is_error), Some(3));
+    }
+
+    #[test]
+    fn messages_between_servers_are_split() {
+        let bytes = b"PING\r\n$4\r\nDATA*2\r\n$3\r\nACK\r\n$2\r\n14\r\n+CONT";
+        assert_eq!(texts(Protocol::Redis, bytes), ["PING", "DATA", "ACK 14"]);
+    }
+
+    #[test]
+    fn redirects_name_a_port() {
+        let bytes = b"-MOVED 1 127.0.0.1:7002\r\n-ASK 1 :7003\r\n-ERR at x:7004\r\n";
+        let replies = replies(Protocol::Redis, bytes, false).into_iter();
+
+        let redirects = replies.map(|reply| reply.redirect.map(|to| (to.port, to.preface)));
+        assert_eq!(
+            Vec::from_iter(redirects),
+            [Some((7002, None)), Some((7003, Some("ASKING"))), None]
+        );
+    }
+
+    #[test]
+    fn deep_arrays_do_not_overflow_the_stack() {
+        assert!(super::reply(&b"*1\r\n".repeat(100_000)).is_some());
+    }
+}

@@ -1,0 +1,92 @@
+//! Converts between JSON, text and the values of events.
+
+use modelfuzz_adapter::trace::Value;
+use serde_json::Value as Json;
+
+/// The value of JSON's `null` and of everything that is missing.
+pub(crate) const NIL: Value = Value::constant("Nil");
+
+/// Converts JSON. TLA+ has only integers, so other numbers become strings.
+pub(crate) fn from_json(json: Json) -> Value {
+    match json {
+        Json::Null => NIL,
+        Json::Bool(truth) => Value::Bool(truth),
+        Json::Number(number) => number
+            .as_i64()
+            .map_or_else(|| number.to_string().into(), Value::Int),
+        Json::String(text) => text.into(),
+        Json::Array(items) => Value::Seq(items.into_iter().map(from_json).collect()),
+        Json::Object(fields) => {
+            let fields = fields.into_iter();
+            Value::Record(
+                fields
+                    .map(|(name, value)| (name.into(), from_json(value)))
+                    .collect(),
+            )
+        }
+    }
+}
+
+pub(crate) fn parse_json(text: &str) -> Option<Value> {
+    serde_json::from_str(text).ok().map(from_json)
+}
+
+/// Converts a value to JSON. A node becomes its name.
+pub(crate) fn to_json(value: &Value) -> Json {
+    match value {
+        _ if *value == NIL => Json::Null,
+        Value::Bool(truth) => (*truth).into(),
+        Value::Int(number) => (*number).into(),
+        Value::Str(text) | Value::Constant(text) => text.as_ref().into(),
+        Value::Node(node) => node.to_string().into(),
+        Value::Seq(items) | Value::Set(items) => items.iter().map(to_json).collect(),
+        Value::Record(fields) => {
+            let fields = fields.iter();
+            Json::Object(
+                fields
+                    .map(|(name, value)| (name.to_string(), to_json(value)))
+                    .collect(),
+            )
+        }
+    }
+}
+
+/// Returns a value as it stands in a request: a string without quotes, or else JSON.
+pub(crate) fn text(value: &Value) -> String {
+    match to_json(value) {
+        Json::String(text) => text,
+        other => other.to_string(),
+    }
+}
+
+/// Calls a function for each part of a value that has no parts itself.
+pub(crate) fn change_leaves(value: &mut Value, change: &mut dyn FnMut(&mut Value)) {
+    match value {
+        Value::Seq(items) | Value::Set(items) => {
+            for item in items {
+                change_leaves(item, change);
+            }
+        }
+        Value::Record(fields) => {
+            for (_, field) in fields {
+                change_leaves(field, change);
+            }
+        }
+        _ => change(value),
+    }
+}
+
+/// Replaces strings such as `"7"` by numbers. Text protocols return a number as a string, but a
+/// spec compares it with the number that a client wrote.
+pub(crate) fn with_numbers(mut value: Value) -> Value {
+    change_leaves(&mut value, &mut |leaf| {
+        // A string such as `007` would lose information.
+        if let Value::Str(text) = leaf
+            && let Ok(number) = text.parse::<i64>()
+            && number.to_string() == *text
+        {
+            *leaf = Value::Int(number);
+        }
+    });
+    value
+}

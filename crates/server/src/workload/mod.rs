@@ -1,0 +1,172 @@
+//! The requests that a cluster file describes: its operations, its status requests, and the steps
+//! that form the cluster.
+//!
+//! ```toml
+//! form = [{ send = "all CLUSTER MYID", save = "id" }]
+//!
+//! [arguments]
+//! master = "node"
+//!
+//! [operations]
+//! get = "GET {key}"
+//! replicate = { request = "CLUSTER REPLICATE {id.master}", check = false }
+//!
+//! [status]
+//! Epoch = { request = "CLUSTER INFO", result = '/cluster_current_epoch:(\d+)/' }
+//! ```
+//!
+//! [`reader`] checks these tables and converts each entry to a [`Plan`].
+
+mod reader;
+pub(crate) mod requests;
+mod saved;
+pub(crate) mod selector;
+mod selector_parser;
+mod tables;
+pub(crate) mod template;
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::Operations;
+use regex_lite::Regex;
+
+pub(crate) use saved::Saved;
+pub(crate) use tables::{Entries, Entry};
+
+use crate::protocol::Protocol;
+use requests::Requests;
+use selector::Selector;
+use template::Template;
+
+/// All requests of a cluster file.
+#[derive(Debug, Default)]
+pub(crate) struct Plans {
+    pub protocol: Protocol,
+    /// Further headers for the requests of HTTP.
+    pub headers: BTreeMap<String, String>,
+    pub follows_redirects: bool,
+    /// Whether a client program sends the requests.
+    pub has_program: bool,
+    /// The operations and their arguments, as schedules see them.
+    pub operations: Operations,
+    /// The plan of each operation, in the same order.
+    pub calls: Vec<Rc<Plan>>,
+    /// The table `requests`, and the plan for each of its entries.
+    pub requests: Requests,
+    pub request_plans: Vec<Rc<Plan>>,
+    pub status: Vec<Rc<Plan>>,
+    pub form: Vec<FormStep>,
+    pub start: Vec<FormStep>,
+}
+
+/// The requests that one call sends, and the meaning of their replies.
+#[derive(Debug, Default)]
+pub(crate) struct Plan {
+    /// The name of the operation or of the status request.
+    pub name: String,
+    /// The line and key in the cluster file, such as ``cluster.toml:7: `operations.get` ``.
+    pub place: String,
+    /// The requests, in order. Without requests, the client program gets the name and arguments.
+    pub steps: Vec<Step>,
+    /// The part of the last reply that is the result.
+    pub result: Selector,
+    /// The items in each further reply, if the call opens a stream.
+    pub stream: Option<Selector>,
+    /// Whether the first reply of a stream has items, instead of being the result.
+    pub starts_with_items: bool,
+    /// The replies that are results although they look like errors.
+    pub succeeded: Option<Regex>,
+    /// The replies which say that the call had no effect.
+    pub failed: Option<Regex>,
+    /// The replies that are errors although they look like results.
+    pub unknown: Option<Regex>,
+    pub check: Check,
+}
+
+/// The meaning of an operation for the API spec.
+#[derive(Debug, Default)]
+pub(crate) struct Check {
+    /// Whether the spec ignores the operation.
+    pub is_off: bool,
+    /// The action, if its name differs from the name of the operation.
+    pub action: Option<String>,
+    /// Whether the operation is linearizable although the consistency is sequential.
+    pub is_linearizable: bool,
+}
+
+/// One request of a plan.
+#[derive(Debug)]
+pub(crate) struct Step {
+    /// The node or the argument that says who gets the request. By default, this is the node of the
+    /// call.
+    pub receiver: Option<String>,
+    pub request: Template,
+    /// The name under which later requests can use a part of the reply, and this part.
+    pub save: Option<(String, Selector)>,
+}
+
+/// An entry of `form` or `start`.
+#[derive(Debug)]
+pub(crate) struct FormStep {
+    /// The nodes that get the request one after the other, or `None` for all nodes.
+    pub nodes: Option<Vec<NodeId>>,
+    /// A plan with one request. Its result is the part to save.
+    pub plan: Rc<Plan>,
+    /// The name under which later requests can use the result.
+    pub save: Option<String>,
+    /// The pattern that the reply must match. Until then, the request is repeated.
+    pub until: Option<Regex>,
+}
+
+impl FormStep {
+    /// Lists the nodes that get the request in a cluster of this size.
+    pub(crate) fn receivers(&self, size: u8) -> Vec<NodeId> {
+        let all = || (0..size).map(NodeId).collect();
+        self.nodes.clone().unwrap_or_else(all)
+    }
+}
+
+impl Plans {
+    /// Returns the plan for an entry of the table `requests`.
+    pub(crate) fn request(&self, name: &str) -> Rc<Plan> {
+        let mut plans = self.request_plans.iter();
+        let plan = plans.find(|plan| plan.name == name);
+        plan.expect("each request has a plan").clone()
+    }
+
+    /// Fails if a request names a node that a cluster of this size does not have.
+    pub(crate) fn check_nodes(&self, size: u8) -> Result<(), String> {
+        let form = self.form.iter().chain(&self.start);
+        let others = [&self.calls, &self.request_plans, &self.status]
+            .into_iter()
+            .flatten();
+
+        let mut named = Vec::new();
+        for step in form.clone() {
+            named.extend(step.receivers(size).into_iter().map(|id| (&step.plan, id)));
+        }
+        for plan in form.map(|step| &step.plan).chain(others) {
+            for step in &plan.steps {
+                let owners = step.request.placeholders().flat_map(|found| &found.owner);
+                for name in owners.chain(&step.receiver) {
+                    named.extend(name.parse::<NodeId>().map(|id| (plan, id)));
+                }
+            }
+        }
+
+        match named.into_iter().find(|(_, id)| id.0 >= size) {
+            Some((plan, id)) => Err(format!(
+                "{}: invalid node {id}: the cluster has {size} nodes",
+                plan.place
+            )),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Parses a regular expression, or returns a message for the user.
+fn parse_pattern(pattern: &str) -> Result<Regex, String> {
+    Regex::new(pattern).map_err(|error| format!("invalid pattern `{pattern}`: {error}"))
+}

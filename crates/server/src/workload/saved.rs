@@ -1,0 +1,62 @@
+//! The values that belong to a node: its port and name, and the parts of replies that `form` saved.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Value;
+
+use crate::cluster_file::{HOME, here, port};
+use crate::values;
+
+/// The names of the values that each node has from the start.
+pub(crate) const BUILT_IN: [&str; 5] = ["port", "node", "number", "folder", "here"];
+
+/// The values of all nodes, by name.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Saved(BTreeMap<String, BTreeMap<NodeId, Value>>);
+
+impl Saved {
+    pub(crate) fn insert(&mut self, name: &str, node: NodeId, value: Value) {
+        self.0
+            .entry(name.to_owned())
+            .or_default()
+            .insert(node, value);
+    }
+
+    /// Returns a value of a node, or a message for the user.
+    pub(crate) fn get(&self, name: &str, node: NodeId) -> Result<Value, String> {
+        Ok(match name {
+            "port" => port(node).into(),
+            "node" => node.into(),
+            "number" => (node.index() + 1).into(),
+            "folder" => HOME.into(),
+            "here" => here(0).into(),
+            _ => {
+                let value = self.0.get(name).and_then(|values| values.get(&node));
+                value.cloned().ok_or_else(|| {
+                    format!(
+                        "`form` has not saved `{name}` for {node}\n\
+                         help: send the request that saves `{name}` to this node, too"
+                    )
+                })?
+            }
+        })
+    }
+
+    /// Returns a value of a node. A value that only one node has returned counts for all nodes.
+    pub(crate) fn get_or_only(&self, name: &str, node: NodeId) -> Result<Value, String> {
+        match self.0.get(name).map(|values| Vec::from_iter(values.keys())) {
+            Some(owners) if owners.len() == 1 => self.get(name, *owners[0]),
+            _ => self.get(name, node),
+        }
+    }
+
+    /// Returns the one of `nodes` nodes whose value with this name has the same text as `value`.
+    pub(crate) fn find_node(&self, name: &str, value: &Value, nodes: u8) -> Option<NodeId> {
+        let text = values::text(value);
+        (0..nodes).map(NodeId).find(|node| {
+            self.get(name, *node)
+                .is_ok_and(|own| values::text(&own) == text)
+        })
+    }
+}
