@@ -359,10 +359,14 @@ impl ClusterFile {
             .map_err(|error| error.to_string())
     }
 
-    /// Reads the description of the output. Without one, each line with an event is a JSON object.
+    /// Reads the description of the output. Without one, each line with an event is a JSON object,
+    /// unless all events come from status requests.
     pub(crate) fn log_format(&self) -> Result<LogFormat, String> {
         let Some(path) = &self.log_format else {
-            return Ok(LogFormat::default());
+            if self.status.is_empty() || !self.probes.is_empty() || self.messages.is_some() {
+                return Ok(LogFormat::default());
+            }
+            return Ok(LogFormat::parse("ignore_lines = ['^']").expect("the format is valid"));
         };
 
         LogFormat::parse(&self.read_text(path)?)

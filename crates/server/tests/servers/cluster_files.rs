@@ -94,30 +94,31 @@ fn a_node_keeps_its_files_and_its_new_command_after_an_upgrade() {
 }
 
 /// A client that passes requests to `serve.py`. It refuses the first request `join`, and its reply
-/// to a read is the port.
+/// to a read is the number of these requests.
 const CLIENT: &str = "
-import socket, sys
+import json, socket, sys
 
-fuzzer, _ = socket.create_server(('127.0.0.1', int(sys.argv[1]))).accept()
 joins = 0
-for line in fuzzer.makefile():
-    call, port, request = line.split()
-    print('asks for', request)
+for line in sys.stdin:
+    call = json.loads(line)
+    request = call['operation']
+    print('asks for', request, file=sys.stderr)
     joins += request == 'join'
     try:
         if request == 'join' and joins == 1:
             raise OSError('not yet')
-        with socket.create_connection(('127.0.0.1', int(port))) as server:
+        with socket.create_connection(('127.0.0.1', call['port'])) as server:
             server.sendall(request.encode() + b'\\n')
             reply = server.recv(100).decode().strip()
+        answer = {'result': joins if request == 'read' else reply}
     except OSError as error:
-        reply = f'error: {error}'
-    fuzzer.sendall(f'{call} {joins if request == \"read\" else reply}\\n'.encode())
+        answer = {'unknown': str(error)}
+    print(json.dumps({'id': call['id'], **answer}), flush=True)
 ";
 
 #[test]
 fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
-    let lines = "client = ['python3', '-S', '{here}/client.py', '{port}']\nform = ['n2 join']";
+    let lines = "client = ['python3', '-S', '{here}/client.py']\nform = ['n2 join']";
     let code = "
         def join():
             append('log', 'joined,')
@@ -149,7 +150,7 @@ fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
 
 #[test]
 fn lines_of_the_client_program_are_events() {
-    let lines = "client = ['python3', '-S', '{here}/client.py', '{port}']
+    let lines = "client = ['python3', '-S', '{here}/client.py']
         spec = 'Steps.tla'
         log_format = 'log.toml'";
     let setup = python(2, lines, "read = print_files");

@@ -1,0 +1,16 @@
+------------------------------- MODULE Values -------------------------------
+(* The promise of Redis Cluster about reads and writes. Replication is asynchronous, so a failover can lose
+   confirmed writes, and a server without persistence loses all keys in a restart. But a read never returns a value
+   that nobody wrote to its key. *)
+CONSTANT Nil
+
+VARIABLES written, result
+
+Independent == "key"
+
+Init == written = {} /\ result = Nil
+
+Set(value) == written' = written \cup {value} /\ result' = "OK"
+
+Get == result' \in written \cup {Nil} /\ UNCHANGED written
+=============================================================================
