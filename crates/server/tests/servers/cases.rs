@@ -7,14 +7,38 @@ use modelfuzz_server::Server;
 use modelfuzz_testkit::{failure, skip};
 
 use crate::python::python;
+use crate::workloads::outcomes;
 use crate::{Setup, events, output};
 
 const REDIS: &str = "'redis-server', '--port', '{port}', '--bind', '127.0.0.1'";
 
+const SIX_MASTERS: &str = "nodes = 6
+    form = [
+        'n1 CLUSTER ADDSLOTSRANGE 0 5460', 'n2 CLUSTER ADDSLOTSRANGE 5461 10922',
+        'n3 CLUSTER ADDSLOTSRANGE 10923 16383', 'n2-n5 CLUSTER MEET 127.0.0.1 {port.n1}',
+        'n6 CLUSTER MEET 127.0.0.1 {port.n2}',";
+
+fn has_redis() -> bool {
+    Command::new("redis-server")
+        .arg("--version")
+        .output()
+        .is_ok()
+}
+
+/// Returns a cluster of Redis with six masters. `lines` ends the list `form`.
+fn sharded_redis(lines: &str) -> Setup {
+    let setup = Setup::new();
+    let options = "'--cluster-enabled', 'yes', '--cluster-node-timeout', '1000', '--save', ''";
+    setup.write(
+        "cluster.toml",
+        format!("command = [{REDIS}, {options}]\n{SIX_MASTERS}\n{lines}"),
+    );
+    setup
+}
+
 /// Runs a schedule with the default spec, and checks that it has no failure.
 fn assert_redis_passes(setup: &Setup, schedule: &str) {
-    let version = Command::new("redis-server").arg("--version").output();
-    if version.is_err() {
+    if !has_redis() {
         return skip("redis-server is not installed");
     }
 
@@ -68,4 +92,47 @@ fn form_waits_for_a_server_that_starts_slowly() {
     let mut system = python(3, "form = ['n1 hello']", code).start();
 
     assert_eq!(output(&mut *system, "read n1"), ["n1: [log=hello]"]);
+}
+
+#[test]
+fn writes_reach_the_owner_of_their_key_in_a_sharded_cluster() {
+    let mut setup = sharded_redis("]\nrequests = { set = 'SET {key} {value}', get = 'GET {key}' }");
+    setup.options.oracles = "conformance,progress".parse().unwrap();
+
+    assert_redis_passes(&setup, "tick n1");
+}
+
+#[test]
+fn form_waits_until_a_server_knows_its_master() {
+    let setup = sharded_redis(
+        "'n4,n5 CLUSTER REPLICATE 1000000000000000000000000000000000000000',
+        'n6 CLUSTER REPLICATE 2000000000000000000000000000000000000000']
+        files.'nodes.conf' = 'template'",
+    );
+    setup.write(
+        "template",
+        "{number}000000000000000000000000000000000000000 :0@0 myself,master - 0 0 {number} connected\n\
+         vars currentEpoch 6 lastVoteEpoch 0\n",
+    );
+
+    assert_redis_passes(&setup, "tick n1");
+}
+
+#[test]
+fn a_key_of_redis_cluster_survives_a_migration_and_a_failover() {
+    if !has_redis() {
+        return skip("redis-server is not installed");
+    }
+    let mut setup = Setup::new();
+    let file = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../targets/redis_cluster/cluster.toml"
+    );
+    setup.set_option("cluster", file);
+
+    let schedule = "call 7 n1 set key=key1\ncall 8 n1 migrate key=key1 to=n3\ntick n1\n\
+                    call 9 n6 failover mode=FORCE\ntick n1 4\ncrash n3 keep\ncall 10 n1 get key=key1";
+    let events = outcomes(&setup, &mut *setup.start(), schedule);
+    assert!(events.contains(&r#"Returned(call = 8, result = "OK")"#.to_owned()));
+    assert!(events.contains(&"Returned(call = 10, result = 7)".to_owned()));
 }

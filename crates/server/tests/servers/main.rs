@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
 mod cases;
+mod client_programs;
 mod cluster_files;
 mod debugging;
 mod differential;
@@ -18,6 +19,7 @@ mod python;
 mod runtimes;
 mod schedules;
 mod snapshots;
+mod workloads;
 
 use std::fs;
 use std::ops::{Deref, DerefMut};

@@ -1,0 +1,408 @@
+//! Tests the operations of cluster files with the built-in clients, `form` and status requests.
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_server::Server;
+use modelfuzz_testkit::failure;
+
+use crate::{Setup, assert_contains, program};
+
+/// Returns a cluster of two nodes that run `programs/store.py`. `lines` starts in line 6 of the
+/// cluster file.
+pub(crate) fn store(protocol: &str, lines: &str) -> Setup {
+    let setup = Setup::new();
+    setup.write("store.py", std::fs::read(program("store.py")).unwrap());
+
+    let cluster = format!(
+        "nodes = 2
+        command = ['python3', '-S', '{{here}}/store.py', '{{port}}', '{protocol}']
+        environment.PATH = '/usr/bin:/bin'
+        protocol = '{protocol}'
+        settle = 0
+        {lines}"
+    );
+    setup.write("cluster.toml", cluster);
+    setup
+}
+
+/// Applies a schedule. Returns its events, without those of calls, messages and crashes.
+pub(crate) fn outcomes(setup: &Setup, system: &mut dyn System, schedule: &str) -> Vec<String> {
+    let operations = Server.operations(&setup.options).unwrap();
+    let mut trace = Vec::new();
+    system.reset(&mut trace);
+    for choice in operations.parse(schedule).unwrap().0 {
+        system.apply(choice, &mut trace);
+    }
+
+    trace
+        .retain(|event| !["observe Called", "Deliver", "Crash", "Restart"].contains(&&*event.name));
+    let events = trace.iter().map(ToString::to_string);
+    events.map(|event| event.replace("observe ", "")).collect()
+}
+
+/// Checks the events of some schedules.
+#[track_caller]
+pub(crate) fn assert_outcomes(setup: &Setup, cases: &[(&str, &[&str])]) {
+    let mut system = setup.start();
+    for (schedule, expected) in cases {
+        let schedule = schedule.replace("; ", "\n");
+        assert_eq!(
+            outcomes(setup, &mut *system, &schedule),
+            *expected,
+            "{schedule}"
+        );
+        assert_eq!(system.setup_error(), None);
+    }
+}
+
+#[test]
+fn overlapping_calls_get_their_own_replies() {
+    let setup = store(
+        "lines",
+        "operations = { slow = 'sleep 0.1', fast = 'echo {value}' }",
+    );
+
+    let expected = [
+        "Returned(call = 2, result = 2)",
+        r#"Returned(call = 1, result = "slept 0.1")"#,
+    ];
+    assert_outcomes(
+        &setup,
+        &[("call n1 slow; call n1 fast; tick n1", &expected)],
+    );
+}
+
+#[test]
+fn patterns_decide_the_outcome() {
+    let lines = "failed = 'full'
+        unknown = 'busy'
+        arguments.word = ['full', 'busy', 'other']
+        [operations]
+        echo = 'GET /echo/{word}'
+        refuse = 'GET /refuse/{word}'
+        get = { request = 'GET /get/{key}', succeeded = '^404', result = 'status' }";
+
+    assert_outcomes(
+        &store("http", lines),
+        &[
+            (
+                "call n1 echo word=other",
+                &[r#"Returned(call = 1, result = "other")"#],
+            ),
+            (
+                "call n1 echo word=busy",
+                &[r#"Unknown(call = 1, error = "200 busy")"#],
+            ),
+            (
+                "call n1 refuse word=full",
+                &[r#"Failed(call = 1, error = "500 error: full")"#],
+            ),
+            (
+                "call n1 refuse word=other",
+                &[r#"Unknown(call = 1, error = "500 error: other")"#],
+            ),
+            (
+                "call n1 get key=key1",
+                &["Returned(call = 1, result = 404)"],
+            ),
+        ],
+    );
+}
+
+#[test]
+fn clients_follow_redirects_unless_the_file_forbids_it() {
+    let operations =
+        "operations.put = { request = 'GET /at/7002/put/a/b', result = '.port | nodes port' }";
+    assert_outcomes(
+        &store("http", operations),
+        &[
+            ("call n1 put", &["Returned(call = 1, result = n2)"]),
+            (
+                "crash n2 keep; call n1 put",
+                &[r#"Failed(call = 1, error = "n2 refuses the connection")"#],
+            ),
+        ],
+    );
+
+    let refused = r#"Failed(call = 1, error = "307 http://127.0.0.1:7002/put/a/b")"#;
+    let setup = store("http", &format!("redirects = false\n{operations}"));
+    assert_outcomes(&setup, &[("call n1 put", &[refused])]);
+}
+
+#[test]
+fn the_requests_of_one_call_share_a_connection_and_their_replies() {
+    let lines = "failed = 'full'
+        arguments.to = 'node'
+        [operations]
+        recall = 'recall'
+        steps = [
+            'remember {value}',
+            { send = '{to} put a b', save = 'other', part = 'json | .port' },
+            { send = 'recall', save = 'note' },
+            'echo {note} {other}',
+        ]
+        fails_late = ['put a b', 'refuse full', 'put b c']
+        size = 'size'";
+
+    assert_outcomes(
+        &store("lines", lines),
+        &[
+            (
+                "call 9 n1 steps to=n2; call n1 recall",
+                &[
+                    r#"Returned(call = 9, result = "9 7002")"#,
+                    r#"Returned(call = 1, result = "None")"#,
+                ],
+            ),
+            (
+                "call n1 fails_late; call n1 size",
+                &[
+                    r#"Unknown(call = 1, error = "error: full")"#,
+                    "Returned(call = 2, result = 1)",
+                ],
+            ),
+        ],
+    );
+}
+
+#[test]
+fn an_argument_can_be_a_part_of_an_earlier_result() {
+    let lines = "arguments.size = { result = 'put', part = '.size' }
+        operations.put = { request = 'put {value} x', result = 'json | {size: .size}' }
+        operations.echo = 'echo {size}'";
+    let setup = store("lines", lines);
+
+    let schedule = "call 7 n1 put\ncall 8 n1 put\ncall 9 n2 echo size=@7";
+    let events = outcomes(&setup, &mut *setup.start(), schedule);
+    assert_eq!(events[2], "Returned(call = 9, result = 1)");
+}
+
+#[test]
+fn a_stream_has_items_until_its_connection_ends() {
+    let expected = [
+        "Returned(call = 1, result = TRUE)",
+        r#"Streamed(call = 1, item = "a")"#,
+        r#"Streamed(call = 1, item = "end")"#,
+        "Returned(call = 2, result = 1)",
+    ];
+
+    for (protocol, watch, put) in [
+        ("lines", "watch", "put a b"),
+        ("http", "GET /watch", "GET /put/a/b"),
+    ] {
+        let lines = format!(
+            "[operations]
+            watch = {{ request = '{watch}', result = 'json | .created', stream = 'json | .events[].key' }}
+            put = {{ request = '{put}', result = 'json | .size' }}"
+        );
+        let schedule = "call n1 watch; call n1 put; crash n1 keep";
+        assert_outcomes(&store(protocol, &lines), &[(schedule, &expected)]);
+    }
+}
+
+/// Checks the choice `client` for a cluster with the operations `put` and `size`.
+pub(crate) fn assert_client_faults(setup: &Setup) {
+    let mut system = setup.start();
+    // Returns the names of the outcomes, and whether the server has received the write.
+    let mut run = |faults: &str| {
+        let schedule = format!("{faults}; heal; call n1 size").replace("; ", "\n");
+        let mut events = outcomes(setup, &mut *system, &schedule);
+        let size = events.pop().unwrap();
+
+        let names = events.iter().map(|event| event.split(',').next().unwrap());
+        (
+            Vec::from_iter(names).join(" "),
+            size.ends_with("result = 1)"),
+        )
+    };
+
+    for (fault, has_arrived) in [("requests", false), ("replies", true)] {
+        let delayed = format!("client n1 {fault}; call n1 put; tick n1; call n2 size");
+        let late = "Returned(call = 2 Returned(call = 1";
+        assert_eq!(run(&delayed), (late.to_owned(), true), "{fault}");
+
+        let broken = "Returned(call = 2 Unknown(call = 1";
+        let schedule = format!("{delayed}; client n1 break");
+        assert_eq!(run(&schedule), (broken.to_owned(), has_arrived), "{fault}");
+    }
+}
+
+#[test]
+fn schedules_delay_and_break_the_connections_of_clients() {
+    assert_client_faults(&store(
+        "lines",
+        "operations = { put = 'put a b', size = 'size' }",
+    ));
+}
+
+#[test]
+fn form_waits_for_replies_and_saves_them() {
+    let lines = r"form = [
+            'n1 after 2',
+            { send = 'n2 age', until = 'age 4' },
+            { send = 'all echo id=x{number}', save = 'id', part = '/=(.*)/' },
+            'n1-n2 put a {id.n2}',
+        ]
+        operations = { age = 'age', get = 'get a', own = { request = 'echo {id}', result = 'nodes id' } }";
+
+    let expected = [
+        r#"Returned(call = 1, result = "age 4")"#,
+        r#"Returned(call = 2, result = "x2")"#,
+        "Returned(call = 3, result = n1)",
+    ];
+    assert_outcomes(
+        &store("lines", lines),
+        &[("call n2 age; call n1 get; call n1 own", &expected)],
+    );
+}
+
+#[test]
+fn a_changed_status_is_an_event_of_the_spec() {
+    let lines = "spec = 'Sizes.tla'
+        operations.put = { request = 'put a b', result = 'json | .size' }
+        status.Size = 'size'";
+    let setup = store("lines", lines);
+    setup.write("Sizes.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2}");
+    setup.write(
+        "Sizes.tla",
+        r"---- MODULE Sizes ----
+        CONSTANT Node
+        VARIABLE size
+        Init == size = [i \in Node |-> 0]
+        Size(i, result) == size' = [size EXCEPT ![i] = result]
+        Next == \E i \in Node : Size(i, 0)
+        AfterHealing == \A i, j \in Node : size[i] = size[j]
+        ====",
+    );
+
+    let expected = [
+        "Size(i = n1, result = 0)",
+        "Size(i = n2, result = 0)",
+        "Returned(call = 1, result = 1)",
+        "Size(i = n2, result = 1)",
+        "Size(i = n1, result = 0)",
+    ];
+    assert_outcomes(
+        &setup,
+        &[("call n2 put; tick n1; crash n1 keep; restart n1", &expected)],
+    );
+
+    let operations = Server.operations(&setup.options).unwrap();
+    let run = |text| failure(&Server, &operations.parse(text).unwrap(), &setup.options);
+    assert_eq!(run("call n1 put\ncall n2 put"), None);
+    assert_contains(
+        &run("call n1 put").unwrap().to_string(),
+        "healing: AfterHealing needs",
+    );
+}
+
+#[test]
+fn the_api_spec_checks_the_results() {
+    let lines = "api = 'KeyValue'
+        [operations]
+        write = { request = 'put {key} {value}', action = 'Put' }
+        get = { request = 'get {key}', succeeded = 'missing', result = '/^[0-9]+/' }
+        size = { request = 'size', check = false }";
+    let setup = store("lines", lines);
+
+    let operations = Server.operations(&setup.options).unwrap();
+    let run = |read: &str| {
+        let text = format!("call n1 write key=key1\ncall n1 size\n{read}");
+        failure(&Server, &operations.parse(&text).unwrap(), &setup.options)
+    };
+    assert_eq!(run("call n1 get key=key1\ncall n1 get key=key2"), None);
+    assert_contains(
+        &run("call n2 get key=key1").unwrap().to_string(),
+        "linearizability",
+    );
+}
+
+#[test]
+fn a_wrong_entry_is_an_error_with_its_line() {
+    let cases = [
+        (
+            "operations.a = 'get {kye}'",
+            "`operations.a`: unknown placeholder `{kye}`: expected one of key,",
+        ),
+        (
+            "operations.a = { requst = 'x' }",
+            "`operations.a`: unknown field `requst`, expected one of",
+        ),
+        (
+            "operations.a = { request = 'x', result = 'kvs' }",
+            "`operations.a`: invalid selector `kvs`",
+        ),
+        (
+            "operations.a = { request = 'x', failed = '(' }",
+            "`operations.a`: invalid pattern `(`",
+        ),
+        (
+            "operations.a = { arguments = ['key'] }",
+            "`operations.a`: the operation has no `request`",
+        ),
+        (
+            "operations.a = 'x {port.key}'",
+            "`operations.a`: invalid placeholder `{port.key}`",
+        ),
+        (
+            "operations.a = 'x {port.n3}'",
+            "`operations.a`: invalid node n3: the cluster has 2 nodes",
+        ),
+        (
+            r#"operations.a = "x\ny""#,
+            "`operations.a`: the request \"x\\ny\" has several lines",
+        ),
+        (
+            "arguments.to = 'nodes'",
+            "`arguments.to`: invalid range \"nodes\": expected",
+        ),
+        ("form = ['n1 x {id}']", "`form`: unknown placeholder `{id}`"),
+        ("form = ['n1-n3 x']", "`form`: invalid node n3"),
+        (
+            "status.A = { request = 'x', result = 'nodes id' }",
+            "`status.A`: `nodes id` needs a step",
+        ),
+        // The remaining errors need the replies of the servers.
+        (
+            "form = ['n1 refuse no']",
+            "`form`: the request `n1 refuse no` failed on n1 for 60 seconds: error: no",
+        ),
+        (
+            "form = [{ send = 'n1 size', until = '1' }]",
+            "`form`: the request `n1 size` failed on n1 for 60 seconds: the reply does not match `1`: 0",
+        ),
+        (
+            "operations.a = 'refuse no'",
+            "`operations.a`: the request fails on all nodes of a healthy cluster: error: no",
+        ),
+        (
+            "operations.a = 'sleep 100'",
+            "`operations.a`: no node of a healthy cluster answers",
+        ),
+        (
+            "operations.a = { request = 'put a b', result = 'json | .sise' }",
+            "`operations.a`: `.sise` finds nothing",
+        ),
+        ("status.A = 'refuse no'", "`status.A`: the request fails"),
+    ];
+
+    for (line, expected) in cases {
+        let error = store("lines", line).start_error();
+        assert_contains(&error, &format!("cluster.toml:6: {expected}"));
+    }
+}
+
+#[test]
+fn a_reply_without_a_request_is_an_error() {
+    let setup = store(
+        "lines",
+        "operations = { watch = 'watch', put = 'put {value} b' }",
+    );
+    let mut system = setup.start();
+
+    outcomes(&setup, &mut *system, "call n1 watch\ncall n1 put");
+    assert_contains(
+        &system.setup_error().unwrap(),
+        "n1 sends more replies than it gets requests",
+    );
+}
