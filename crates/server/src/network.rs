@@ -280,18 +280,16 @@ impl Network {
         lost
     }
 
-    /// Breaks all established connections between two hosts. Returns whether there was one.
-    pub(crate) fn cut_all(&mut self, one: NodeId, other: NodeId) -> bool {
-        let peers = self
-            .peers
-            .iter()
-            .filter(|(end, peer)| (end.host, peer.host) == (one, other));
-        let ends = Vec::from_iter(peers.map(|(end, _)| *end));
-
-        for end in &ends {
-            self.cut(*end);
+    /// Lists the ends at one host of its connections to another host, also of those that the first
+    /// host is still opening.
+    pub(crate) fn ends_between(&self, one: NodeId, other: NodeId) -> BTreeSet<End> {
+        let mut ends = BTreeSet::from_iter(self.ready(one, other));
+        for (end, peer) in &self.peers {
+            if (end.host, peer.host) == (one, other) {
+                ends.insert(*end);
+            }
         }
-        !ends.is_empty()
+        ends
     }
 
     /// Loses all packets that a host has sent.

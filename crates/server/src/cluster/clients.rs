@@ -75,7 +75,12 @@ impl Cluster {
 
     /// Delays or breaks the connections of the clients to a server. Returns whether this has an
     /// effect.
-    pub(crate) fn add_client_fault(&mut self, id: NodeId, fault: ClientFault) -> bool {
+    pub(crate) fn add_client_fault(
+        &mut self,
+        id: NodeId,
+        fault: ClientFault,
+        trace: &mut Trace,
+    ) -> bool {
         let Some(program) = self.client_program() else {
             return self.clients.add_fault(id, fault);
         };
@@ -84,7 +89,12 @@ impl Cluster {
             ClientFault::Requests => self.network.delayed.insert((program, id)),
             ClientFault::Replies => self.network.delayed.insert((id, program)),
             ClientFault::Break => {
-                self.network.cut_all(program, id)
+                let ends = self.network.ends_between(program, id);
+                for end in &ends {
+                    self.cut(*end, id, trace);
+                }
+
+                !ends.is_empty()
                     | self.network.delayed.remove(&(program, id))
                     | self.network.delayed.remove(&(id, program))
             }

@@ -233,7 +233,12 @@ impl Cluster {
             .network
             .next_end(from, to)
             .expect("the link has packets");
+        self.cut(end, to, trace);
+    }
 
+    /// Breaks the connection from an end to a node.
+    pub(super) fn cut(&mut self, end: End, to: NodeId, trace: &mut Trace) {
+        let from = end.host;
         for (message, packet) in self.network.cut(end) {
             self.record_movement(message, from, to, Moved::Lost);
             if let Packet::Connect { .. } = packet {

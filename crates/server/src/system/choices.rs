@@ -25,7 +25,7 @@ impl Servers {
             Choice::Write { node, count } => self.write(node, count, trace),
             Choice::Read { node } => self.read(node, trace),
             Choice::Call { node, call } => self.call(node, call, trace),
-            Choice::Client { node, fault } => self.disturb_clients(node, fault),
+            Choice::Client { node, fault } => self.disturb_clients(node, fault, trace),
             Choice::Partition { sides } => self.partition(sides),
             Choice::Heal => self.heal(trace),
             Choice::Crash { node, unsynced } => {
@@ -196,11 +196,16 @@ impl Servers {
         })
     }
 
-    fn disturb_clients(&mut self, node: NodeRef, fault: ClientFault) -> Option<Choice> {
+    fn disturb_clients(
+        &mut self,
+        node: NodeRef,
+        fault: ClientFault,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
         let node = NodeRef::to(id);
         self.cluster
-            .add_client_fault(id, fault)
+            .add_client_fault(id, fault, trace)
             .then_some(Choice::Client { node, fault })
     }
 

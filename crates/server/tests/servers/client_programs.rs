@@ -108,7 +108,9 @@ fn a_program_that_misbehaves_is_an_error_and_no_failure() {
 #[test]
 fn a_program_that_does_not_flush_or_answer_is_an_error() {
     for client in [
-        CLIENT.replace(", flush=True", ""),
+        CLIENT
+            .replace("flush=True", "file=out")
+            .replace("def answer", "out = open(1, 'w')\ndef answer"),
         "import time\ntime.sleep(9999)".to_owned(),
     ] {
         let error = with_client("", &client).start_error();
