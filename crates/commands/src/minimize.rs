@@ -56,7 +56,8 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
 
     // Print the result first, so that it is not lost if the file cannot be written.
     if !minimized.schedule.0.is_empty() {
-        writeln!(console.out, "{}\n", minimized.schedule)?;
+        let text = input.operations.show_schedule(&minimized.schedule);
+        writeln!(console.out, "{text}\n")?;
     }
     writeln!(console.out, "failure: {}", minimized.class)?;
     write!(

@@ -79,6 +79,17 @@ impl Input {
             settings.options.choices,
             console,
         )?;
+
+        let beside = text_beside(path, &bytes, &operations);
+        if recorded.is_none() && beside.is_none() && head_beside_calls(path, &bytes).is_some() {
+            writeln!(
+                console.err,
+                "warning: the calls in {path} differ from those in its text file; if you have \
+                 changed the operations since then, use {}",
+                text_path(Path::new(path)).display()
+            )?;
+        }
+
         Ok(Input {
             path: path.to_owned(),
             left_out: LeftOut::of(target, &settings.options).describe_in(&schedule.0),
@@ -86,7 +97,7 @@ impl Input {
             settings,
             schedule,
             recorded,
-            beside: text_beside(path, &bytes, &operations),
+            beside,
             operations,
         })
     }
@@ -195,7 +206,9 @@ fn parse_head(
 
     let recorded_target = match &head {
         Some(head) => head.target.clone(),
-        None => text_beside(path, bytes, &Operations::default()).and_then(|beside| beside.target),
+        None => text_beside(path, bytes, &Operations::default())
+            .or_else(|| head_beside_calls(path, bytes))
+            .and_then(|beside| beside.target),
     };
     if let Some(name) = recorded_target
         && name != target.name()
@@ -261,6 +274,20 @@ fn text_beside(path: &str, bytes: &[u8], operations: &Operations) -> Option<Repr
 
 /// Reads a file that the user has not named. Returns `None` if the file is missing or has another
 /// format.
+/// Returns the comments of the text file beside an input of libFuzzer, if the input has calls.
+///
+/// The input names an operation by its position, and the text names it by its name. So the files
+/// may belong together although they differ for the current operations.
+fn head_beside_calls(path: &str, bytes: &[u8]) -> Option<ReproFile> {
+    let choices = Schedule::from_bytes(bytes, usize::MAX).0;
+    if !choices.iter().any(|choice| choice.kind() == Kind::Call) {
+        return None;
+    }
+
+    let text = read_bytes(text_path(Path::new(path)).to_str()?).ok()?;
+    ReproFile::parse_comments(std::str::from_utf8(&text).ok()?).ok()
+}
+
 fn read_repro_file(path: &Path, operations: &Operations) -> Option<ReproFile> {
     let bytes = read_bytes(path.to_str()?).ok()?;
     ReproFile::parse(std::str::from_utf8(&bytes).ok()?, operations).ok()

@@ -14,6 +14,7 @@ use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
 use std::time::Duration;
 
 use modelfuzz_cli::{BUG_NOTICE, CommandError, Console, Exit};
+use modelfuzz_commands::ReproFile;
 use modelfuzz_commands::log;
 use modelfuzz_engine::search::Statistics;
 
@@ -43,7 +44,8 @@ const SHOWN: [&str; 7] = [
 /// by number, that reports a failure.
 ///
 /// `prefix` is the start of the names of artifacts. The output and the log of each job go to a new
-/// folder beside them. With `--keep-going`, `causes` receives the failures of all jobs.
+/// folder beside them. With `--keep-going`, `causes` receives the failures of all jobs. `current`
+/// describes the run, for the text files of killed jobs.
 ///
 /// # Errors
 ///
@@ -53,6 +55,7 @@ pub(crate) fn run(
     arguments: &[OsString],
     count: u16,
     prefix: &str,
+    current: &ReproFile,
     causes: Option<Causes>,
     console: &mut Console<'_>,
 ) -> Result<ExitCode, CommandError> {
@@ -62,13 +65,13 @@ pub(crate) fn run(
         "running {count} jobs; the output of job 1 is in {}",
         folder.join("1.txt").display()
     )?;
-    print_recovered(prefix, console)?;
+    print_recovered(prefix, current, console)?;
 
     let mut jobs = Vec::new();
     for number in 1..=count {
         jobs.push(Job::start(binary, arguments, number, &folder)?);
     }
-    watch(&mut jobs, &folder, prefix, causes, console)?;
+    watch(&mut jobs, &folder, prefix, current, causes, console)?;
     let failure_code = keep_going::print_summary(false);
 
     let Some(status) = jobs.iter().find_map(Job::failure) else {
@@ -109,6 +112,7 @@ fn watch(
     jobs: &mut [Job],
     folder: &Path,
     prefix: &str,
+    current: &ReproFile,
     mut causes: Option<Causes>,
     console: &mut Console<'_>,
 ) -> Result<(), CommandError> {
@@ -128,7 +132,7 @@ fn watch(
                 has_setup_error |= exit.code() == Some(Exit::Usage as i32);
                 status.clear();
                 job.print_failure(exit, console)?;
-                print_recovered(prefix, console)?;
+                print_recovered(prefix, current, console)?;
             }
         }
 
@@ -278,8 +282,12 @@ fn unwritable(path: &Path, error: &io::Error) -> CommandError {
 }
 
 /// Writes the inputs of jobs that were killed, and prints where they are.
-fn print_recovered(prefix: &str, console: &mut Console<'_>) -> Result<(), CommandError> {
-    match recover(prefix) {
+fn print_recovered(
+    prefix: &str,
+    current: &ReproFile,
+    console: &mut Console<'_>,
+) -> Result<(), CommandError> {
+    match recover(prefix, current) {
         Ok(messages) => write!(console.err, "{}", messages.concat())?,
         // The other jobs continue.
         Err(error) => writeln!(console.err, "error: {error}")?,
@@ -348,6 +356,7 @@ mod tests {
             &arguments,
             2,
             &prefix,
+            &ReproFile::default(),
             None,
             &mut console,
         )

@@ -6,12 +6,13 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
+use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::{LeftOut, Owner, ScopedTarget, Target};
 use modelfuzz_cli::{
     CommandError, Console, is_test_panic_requested, not_there, print_message, test_panic,
 };
-use modelfuzz_commands::Settings;
 use modelfuzz_commands::log::Log;
+use modelfuzz_commands::{ReproFile, Settings};
 
 use crate::driver::{self, DEBUG_PATH_VARIABLE, Driver};
 use crate::flags::{CommandLine, OPTIONS_VARIABLE, Parsed};
@@ -124,6 +125,7 @@ fn run_jobs(
         &job_arguments,
         line.jobs,
         line.artifacts.prefix(),
+        &describe_run(target, &line.settings),
         Causes::new(target, line),
         console,
     )
@@ -207,7 +209,8 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     // Only a run that fuzzes has folders. Other runs have their inputs in files already.
     if let Some(folders) = &line.folders {
         folders.check()?;
-        for message in input_recorder::recover(line.artifacts.prefix())? {
+        let current = describe_run(target, settings);
+        for message in input_recorder::recover(line.artifacts.prefix(), &current)? {
             print_message(message);
         }
         warn_about_left_out_choices(target, settings);
@@ -235,6 +238,13 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     crate::sanitizer::install(line);
 
     Ok(())
+}
+
+/// Returns a text file with the target, the options and the operations of this run.
+fn describe_run(target: &dyn Target, settings: &Settings) -> ReproFile {
+    let mut file = ReproFile::new(target, &settings.options, &Schedule::default());
+    file.options = settings.to_args(target);
+    file
 }
 
 fn warn_about_left_out_choices(target: &dyn Target, settings: &Settings) {

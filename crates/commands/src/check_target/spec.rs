@@ -130,6 +130,7 @@ fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
         unused.len()
     );
     let mut result = CheckResult::new("choices", checked);
+    let has_calls = !unused.contains(&Kind::Call);
 
     for kind in Kind::ALL {
         let (done, skipped) = counts.choices(kind);
@@ -143,20 +144,12 @@ fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
                      use `Target::left_out_choices`"
                 ));
             }
-        } else if done == 0
-            && skipped > 0
-            && matches!(kind, Kind::Tick | Kind::Timeout | Kind::Read)
-        {
-            // Nodes have clocks, timeouts and reads only if their adapter asks for them.
-            result
-                .notes
-                .push(format!("{word}: had no effect in any of {skipped} cases"));
         } else if done == 0 && skipped > 0 {
-            result.problems.push(format!(
-                "{word}: had no effect in any of {skipped} cases; if the system does not support \
-                 it, add it to `Target::unused_choices`, or to the option --unused if the target \
-                 has one"
-            ));
+            let fact = format!("{word}: had no effect in any of {skipped} cases");
+            match advice_for_no_effect(kind, has_calls) {
+                Some(advice) => result.problems.push(format!("{fact}; {advice}")),
+                None => result.notes.push(fact),
+            }
         } else if done == 0 {
             result
                 .notes
@@ -164,6 +157,24 @@ fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
         }
     }
     result
+}
+
+/// Returns the remedy for a kind of choice that never has an effect, or `None` if this is usual.
+fn advice_for_no_effect(kind: Kind, has_calls: bool) -> Option<&'static str> {
+    match kind {
+        // Nodes have clocks, timeouts and reads only if their adapter asks for them.
+        Kind::Tick | Kind::Timeout | Kind::Read => None,
+        Kind::Write if has_calls => None,
+        Kind::Call => Some(
+            "the target declares operations, but no node accepts calls, or each operation needs \
+             the result of an earlier call",
+        ),
+        Kind::Client => Some("only the clients of unmodified servers have connections"),
+        _ => Some(
+            "if the system does not support it, add it to `Target::unused_choices`, or to the \
+             option --unused if the target has one",
+        ),
+    }
 }
 
 /// Compares the nodes in the configuration with the nodes of the cluster.

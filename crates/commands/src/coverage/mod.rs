@@ -59,6 +59,14 @@ struct Inputs {
 impl Inputs {
     fn new(target: &dyn Target, args: &CoverageArgs) -> Result<Inputs, CommandError> {
         let settings = Settings::from_args(target, &args.execution)?;
+        if !target.defaults().model {
+            return Err(CommandError::usage(format!(
+                "coverage is about the spec of the protocol, but the target {} has no such spec\n\
+                 help: `modelfuzz random {}` counts the calls of each operation",
+                target.name(),
+                target.name()
+            )));
+        }
         if !settings.options.model {
             return Err(CommandError::usage(
                 "the argument '--no-model' cannot be used here: coverage is about the spec",

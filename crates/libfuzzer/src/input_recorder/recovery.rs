@@ -36,10 +36,13 @@ pub(super) fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
 /// Writes the inputs of dead processes to files, and returns a message for each. The files of
 /// processes that still run are left alone.
 ///
+/// `current` describes this run. It provides the names of operations for processes that had the same
+/// target and options.
+///
 /// # Errors
 ///
 /// Returns an error if an input cannot be written. The recorder's file then stays for the next run.
-pub(crate) fn recover(prefix: &str) -> Result<Vec<String>, CommandError> {
+pub(crate) fn recover(prefix: &str, current: &ReproFile) -> Result<Vec<String>, CommandError> {
     let (folder, start) = location(prefix);
     // The folder is usually missing, because it is removed with its last file.
     let Ok(entries) = fs::read_dir(folder) else {
@@ -56,14 +59,18 @@ pub(crate) fn recover(prefix: &str) -> Result<Vec<String>, CommandError> {
 
     let mut messages = Vec::new();
     for path in paths {
-        messages.extend(recover_file(prefix, &path)?);
+        messages.extend(recover_file(prefix, &path, current)?);
     }
     Ok(messages)
 }
 
 /// Recovers the input in one file and removes the file. Returns a message if the input was in no
 /// other file.
-fn recover_file(prefix: &str, path: &Path) -> Result<Option<String>, CommandError> {
+fn recover_file(
+    prefix: &str,
+    path: &Path,
+    current: &ReproFile,
+) -> Result<Option<String>, CommandError> {
     // Another run may be recovering the same file. A living process holds the lock.
     let Ok(mut file) = File::open(path) else {
         return Ok(None);
@@ -85,7 +92,7 @@ fn recover_file(prefix: &str, path: &Path) -> Result<Option<String>, CommandErro
         && let Some(input) = &recorded.input
         && !is_kept(prefix, None, input)
     {
-        message = Some(write_input(prefix, input, &recorded.description)?);
+        message = Some(write_input(prefix, input, &recorded.description, current)?);
     }
 
     remove(path);
@@ -93,7 +100,12 @@ fn recover_file(prefix: &str, path: &Path) -> Result<Option<String>, CommandErro
 }
 
 /// Writes an input with its text file. Returns a message with the next commands.
-fn write_input(prefix: &str, input: &[u8], description: &str) -> Result<String, CommandError> {
+fn write_input(
+    prefix: &str,
+    input: &[u8],
+    description: &str,
+    current: &ReproFile,
+) -> Result<String, CommandError> {
     let path = format!("{prefix}killed-{}", input_name(input));
 
     // An existing file with this name has the same contents.
@@ -114,7 +126,10 @@ fn write_input(prefix: &str, input: &[u8], description: &str) -> Result<String, 
     let Ok(recorded) = ReproFile::parse_comments(description) else {
         return Ok(message);
     };
-    let recorded = recorded.with_schedule(Schedule::from_bytes(input, usize::MAX));
+    let mut recorded = recorded.with_schedule(Schedule::from_bytes(input, usize::MAX));
+    if (&recorded.target, &recorded.options) == (&current.target, &current.options) {
+        recorded.operations = current.operations.clone();
+    }
 
     // The folder may come from a stranger, so the commands must not repeat the recorded options.
     // They name the text file instead, whose options `replay` checks.

@@ -1,3 +1,4 @@
+use modelfuzz_commands::ReproFile;
 use tempfile::TempDir;
 
 use super::file::location;
@@ -93,7 +94,7 @@ fn only_the_inputs_of_dead_processes_are_recovered() {
     let living = execute(&prefix, [0xff, 0]);
     drop(execute(&prefix, [0xb8, 1]));
 
-    let messages = recover(&prefix).unwrap();
+    let messages = recover(&prefix, &ReproFile::default()).unwrap();
     assert_eq!(messages.len(), 1, "{messages:?}");
 
     let path = format!("{prefix}killed-{}", input_name(&[0xb8, 1]));
@@ -107,9 +108,12 @@ fn only_the_inputs_of_dead_processes_are_recovered() {
         "{messages:?}"
     );
 
-    assert!(recover(&prefix).unwrap().is_empty() && folder.path().join(FOLDER).exists());
+    assert!(
+        recover(&prefix, &ReproFile::default()).unwrap().is_empty()
+            && folder.path().join(FOLDER).exists()
+    );
     drop(living);
-    assert_eq!(recover(&prefix).unwrap().len(), 1);
+    assert_eq!(recover(&prefix, &ReproFile::default()).unwrap().len(), 1);
     assert!(!folder.path().join(FOLDER).exists());
 }
 
@@ -118,7 +122,10 @@ fn inputs_that_libfuzzer_wrote_are_not_written_again() {
     let (folder, prefix) = folder();
     drop(execute(&prefix, [0xff, 0]));
     fs::write(format!("{prefix}oom-{}", input_name(&[0xff, 0])), [0xff, 0]).unwrap();
-    assert!(recover(&prefix).unwrap().is_empty() && !folder.path().join(FOLDER).exists());
+    assert!(
+        recover(&prefix, &ReproFile::default()).unwrap().is_empty()
+            && !folder.path().join(FOLDER).exists()
+    );
 }
 
 #[test]
@@ -143,7 +150,9 @@ fn inputs_that_cannot_be_written_stay() {
     )
     .unwrap();
 
-    let message = recover(&long).unwrap_err().to_string();
+    let message = recover(&long, &ReproFile::default())
+        .unwrap_err()
+        .to_string();
     assert!(message.contains("stays in"), "{message}");
     assert_eq!(fs::read_dir(folder.path().join(FOLDER)).unwrap().count(), 1);
 }
