@@ -9,7 +9,10 @@ import (
 	"store/modelfuzz"
 )
 
-func init() { modelfuzz.Register(start) }
+func init() {
+	modelfuzz.Register(start)
+	modelfuzz.Declare("operation put key=one_of(a,b)")
+}
 
 func main() {}
 
@@ -18,6 +21,8 @@ type store struct {
 	id, nodes int
 	lock      sync.Mutex
 	data      map[string]uint64
+	// writes is the number of writes that the first node has accepted.
+	writes uint64
 }
 
 // write is a write of a client.
@@ -30,12 +35,13 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	return &store{id: c.ID, nodes: c.Nodes, data: map[string]uint64{}}
 }
 
-func (s *store) AcceptsRequests() bool { return s.id == 0 }
+func (s *store) AcceptsCalls() bool { return s.id == 0 }
 
-// Request handles a write of a client and sends it to the other nodes.
-func (s *store) Request(value uint64) {
-	w := write{[]string{"a", "b"}[value%2], value}
+// Handle handles a write of a client and sends it to the other nodes.
+func (s *store) Handle(call modelfuzz.Call) {
 	s.lock.Lock()
+	s.writes++
+	w := write{call.Text("key"), s.writes}
 	s.data[w.Key] = w.Number
 	s.lock.Unlock()
 	reportWrite(modelfuzz.ID(s.id), w.Key, int64(w.Number))
@@ -43,6 +49,7 @@ func (s *store) Request(value uint64) {
 	for other := 1; other < s.nodes; other++ {
 		modelfuzz.Send(other, modelfuzz.Message{Body: body, Content: modelfuzz.Encode(string(body))})
 	}
+	modelfuzz.Succeed(call.Number, w.Number)
 }
 
 // Receive handles each message in a goroutine, like a web server.

@@ -24,8 +24,9 @@
 extern "C" {
 #endif
 
-/* The version of this interface. modelfuzz rejects libraries with another version. */
-#define MF_ABI 1u
+/* The version of this interface. modelfuzz rejects libraries with a later version than its own.
+ * Version 2 added operations. */
+#define MF_ABI 2u
 
 /* ---- Input: modelfuzz to library ---- */
 
@@ -49,7 +50,10 @@ enum mf_kind {
     /* Crash: clear the memory. Unsynced writes are kept if `value` is 1, and lost if it is 0.
      * modelfuzz ignores the records of this step. */
     MF_CRASH = 7,
-    MF_RESTART = 8 /* restart from the disk */
+    MF_RESTART = 8, /* restart from the disk */
+    /* Handle a call of an operation that mf_schema declares. `value` is the number of the call, and
+     * `bytes` points to an mf_call. */
+    MF_CALL = 9
 };
 
 /* A step of one node. After a node has written, its next step is MF_SYNC or MF_CRASH. After a
@@ -61,12 +65,12 @@ typedef struct mf_step {
     uint8_t reserved;  /* 0 */
     uint32_t length;   /* MF_RECEIVE: the length of the message in bytes; otherwise 0 */
     uint64_t value;    /* see the kinds; otherwise 0 */
-    const void *bytes; /* MF_RECEIVE: the message, aligned to 8 bytes, valid only during mf_apply;
-                          otherwise NULL */
+    const void *bytes; /* MF_RECEIVE: the message, aligned to 8 bytes; MF_CALL: an mf_call;
+                          otherwise NULL. It is valid only during mf_apply. */
 } mf_step;
 
 /* The bits of mf_accepts: what a node accepts now. */
-enum mf_accept { MF_WRITES = 1, MF_READS = 2, MF_TICKS = 4 };
+enum mf_accept { MF_WRITES = 1, MF_READS = 2, MF_TICKS = 4, MF_CALLS = 8 };
 
 /* ---- Output: library to modelfuzz ---- */
 
@@ -86,7 +90,13 @@ enum mf_record {
      * creates the message only in MF_SYNC, it can send a number here and look it up later. */
     MF_SEND_SYNCED = 3,
     /* The node wrote to its disk. Nothing follows. */
-    MF_WROTE = 4
+    MF_WROTE = 4,
+    /* The outcomes of calls. Each record has the number of a call, then one value. Any node can
+     * report an outcome in any later step. A call without an outcome is unknown. */
+    MF_SUCCEEDED = 5, /* the value is the result; without a value, the result is Nil */
+    MF_FAILED = 6,    /* the call will never have an effect; the value is the error */
+    MF_GAVE_UP = 7,   /* the call may take effect at any time, or never; the value is the error */
+    MF_STREAMED = 8   /* the value is the next item of the stream that the call has opened */
 };
 
 /* A value starts with a tag. Bits 0-7 of the tag are the kind of the value, and the other bits are
@@ -99,8 +109,48 @@ enum mf_value {
     MF_STRING = 4,   /* the number is the name that contains the string */
     MF_SEQ = 5,      /* the number is the length of a sequence; the values follow */
     MF_SET = 6,      /* the number is the size of a set; the values follow */
-    MF_FIELDS = 7    /* the number is the size of a record; pairs of name and value follow */
+    MF_FIELDS = 7,   /* the number is the size of a record; pairs of name and value follow */
+    MF_TEXT = 8,     /* the number is the length of a string; its bytes follow, padded to words */
+    MF_NIL = 9       /* the constant Nil, which stands for a missing value */
 };
+
+/* ---- Calls of operations ---- */
+
+/* A call. The helpers below read it. */
+typedef struct mf_call {
+    const char *operation; /* the name of the operation */
+    /* Looks up an argument. `kind` is MF_BOOL, MF_INT, MF_NODE, MF_TEXT or MF_NIL. Writes a text to
+     * `text` and other values to `number`; for MF_NIL, `number` says whether the value is Nil. If
+     * the name or the kind is wrong, nothing is written, and modelfuzz stops with an error after
+     * the step. */
+    void (*argument)(const struct mf_call *call, const char *name, uint32_t kind, int64_t *number,
+                     const char **text);
+} mf_call;
+
+/* Returns whether a step is a call of this operation. */
+static inline int mf_is_call(const mf_step *step, const char *operation) {
+    return step->kind == MF_CALL &&
+           strcmp(((const mf_call *)step->bytes)->operation, operation) == 0;
+}
+
+/* Returns an argument of a step MF_CALL. `kind` is MF_BOOL, MF_INT or MF_NODE. With MF_NIL, the
+ * function returns whether the argument is Nil. */
+static inline int64_t mf_argument(const mf_step *step, const char *name, enum mf_value kind) {
+    const mf_call *call = (const mf_call *)step->bytes;
+    int64_t number = 0;
+    const char *text = "";
+    call->argument(call, name, kind, &number, &text);
+    return number;
+}
+
+/* Returns an argument of a step MF_CALL that is a string. It is valid only during mf_apply. */
+static inline const char *mf_text_argument(const mf_step *step, const char *name) {
+    const mf_call *call = (const mf_call *)step->bytes;
+    int64_t number = 0;
+    const char *text = "";
+    call->argument(call, name, MF_TEXT, &number, &text);
+    return text;
+}
 
 /* ---- Helpers for writing words (libraries do not have to use them) ---- */
 
@@ -119,6 +169,15 @@ static inline void mf_put(mf_words *w, uint64_t word) {
     }
 
     w->at[w->length++] = word;
+}
+
+/* Appends bytes, padded to whole words. */
+static inline void mf_put_bytes(mf_words *w, const void *bytes, size_t length) {
+    for (size_t at = 0; at < length; at += 8) {
+        uint64_t word = 0;
+        memcpy(&word, (const char *)bytes + at, length - at < 8 ? length - at : 8);
+        mf_put(w, word);
+    }
 }
 
 static inline void mf_clear(mf_words *w) {
@@ -181,6 +240,17 @@ static inline void mf_string(mf_words *w, uint32_t name) {
     mf_put(w, MF_STRING | (uint64_t)name << 8);
 }
 
+/* Writes a string that is not in the schema. */
+static inline void mf_text(mf_words *w, const char *text) {
+    size_t length = strlen(text);
+    mf_put(w, MF_TEXT | (uint64_t)length << 8);
+    mf_put_bytes(w, text, length);
+}
+
+static inline void mf_nil(mf_words *w) {
+    mf_put(w, MF_NIL);
+}
+
 static inline void mf_seq(mf_words *w, uint32_t items) {
     mf_put(w, MF_SEQ | (uint64_t)items << 8);
 }
@@ -201,20 +271,21 @@ static inline void mf_field(mf_words *w, uint32_t name) {
 static inline void mf_send(mf_words *w, enum mf_record kind, uint8_t from, uint8_t to,
                            const void *bytes, uint32_t length) {
     size_t begun = mf_begin(w, kind, from, to);
-    size_t words = ((size_t)length + 7) / 8;
     mf_put(w, length);
-
-    for (size_t i = 0; i < words; i++) {
-        uint64_t word = 0;
-        size_t left = length - 8 * i;
-        memcpy(&word, (const char *)bytes + 8 * i, left < 8 ? left : 8);
-        mf_put(w, word);
-    }
+    mf_put_bytes(w, bytes, length);
     mf_end(w, begun);
 }
 
 static inline void mf_wrote(mf_words *w, uint8_t node) {
     mf_begin(w, MF_WROTE, node, 0);
+}
+
+/* Starts the outcome of a call. `kind` is MF_SUCCEEDED, MF_FAILED, MF_GAVE_UP or MF_STREAMED. Write
+ * the value next, and call mf_end. */
+static inline size_t mf_outcome(mf_words *w, enum mf_record kind, uint8_t node, uint64_t call) {
+    size_t begun = mf_begin(w, kind, node, 0);
+    mf_put(w, call);
+    return begun;
 }
 
 /* A cluster. The library defines this type. */
@@ -234,6 +305,12 @@ uint32_t mf_abi(void);
  *   event NAME FIELD ...    an event with its fields
  *   name NAME               a constant, a string, or a field of a record
  *   observe NAME FIELD ...  an observation: an event for the checks that need no spec
+ *
+ * Further lines declare the operations that clients call, and the spec that checks their results.
+ * These lines have numbers, too. docs/c-and-go.md lists all of them.
+ *
+ *   operation put key=keys(2) value=fresh
+ *   api KeyValue
  *
  * The fields of observations are nodes and integers:
  *

@@ -65,6 +65,7 @@ var (
 const (
 	acceptsRequests = 1 << iota
 	acceptsReads
+	acceptsCalls
 )
 
 //go:wasmexport mf_buffer
@@ -73,6 +74,14 @@ func mfBuffer(length uint32) unsafe.Pointer {
 		buffer = make([]byte, max(4096, 2*length))
 	}
 	return address(buffer)
+}
+
+// mfDeclare passes the declaration to the host, as if it were a record for the disk.
+//
+//go:wasmexport mf_declare
+func mfDeclare() uint32 {
+	Write([]byte(declaration))
+	return 0
 }
 
 //go:wasmexport mf_start
@@ -96,7 +105,25 @@ func mfStart(node, nodes, restarted, length uint32) uint32 {
 
 	self, nodeCount = int(node), int(nodes)
 	running = starts(Cluster{self, nodeCount, options, disk, restarted != 0})
+	checkMethods()
 	return settle(1)
+}
+
+// checkMethods makes sure that no request is lost because a method has a wrong name or type.
+func checkMethods() {
+	_, isHandler := running.(Handler)
+	_, isWriter := running.(Writer)
+
+	switch declares := declaration != ""; {
+	case declares && !isHandler:
+		panic(mistake("declares operations, but %T lacks `Handle(modelfuzz.Call)` or "+
+			"`AcceptsCalls() bool`", running))
+	case !declares && isHandler:
+		panic(mistake("handles calls, but does not call modelfuzz.Declare in an init function"))
+	case !declares && !isWriter:
+		panic(mistake("declares no operations, and %T lacks `Request(uint64)` or "+
+			"`AcceptsRequests() bool`", running))
+	}
 }
 
 //go:wasmexport mf_receive
@@ -110,7 +137,24 @@ func mfReceive(from, length uint32) uint32 {
 //go:wasmexport mf_request
 func mfRequest(value uint64) uint32 {
 	reseedOrder(value)
-	running.Request(value)
+	if writer, ok := running.(Writer); ok {
+		writer.Request(value)
+	}
+	return settle(1)
+}
+
+//go:wasmexport mf_call
+func mfCall(number uint64, length uint32) uint32 {
+	reseedOrder(number)
+
+	in := input{buffer[:length]}
+	call := Call{Number: number, Operation: string(in.bytes())}
+	for len(in.left) > 0 {
+		next := argument{name: string(in.bytes()), kind: string(in.bytes()), text: string(in.bytes())}
+		call.arguments = append(call.arguments, next)
+	}
+
+	running.(Handler).Handle(call)
 	return settle(1)
 }
 
@@ -146,7 +190,10 @@ func settle(sleep time.Duration) (accepts uint32) {
 		observer.Settled()
 	}
 
-	if running.AcceptsRequests() {
+	if handler, ok := running.(Handler); ok && handler.AcceptsCalls() {
+		accepts |= acceptsCalls
+	}
+	if writer, ok := running.(Writer); ok && writer.AcceptsRequests() {
 		accepts |= acceptsRequests
 	}
 	if reader, ok := running.(Reader); ok && reader.AcceptsReads() {

@@ -31,9 +31,15 @@ type Cluster struct {
 // Node is a running node. modelfuzz calls one method at a time. The method should return soon.
 // Goroutines that it starts or wakes run until all of them wait for a message, a request or a
 // timer. Only then something else happens.
+//
+// A node must also be a [Handler] or a [Writer], so that it can receive the requests of clients.
 type Node interface {
 	// Receive handles a message from another node.
 	Receive(from int, message Message)
+}
+
+// Writer is a node that handles writes of clients.
+type Writer interface {
 	// Request handles a write of a client. The values of an execution are 1, 2, 3 and so on.
 	Request(value uint64)
 	// AcceptsRequests returns whether the node accepts requests now. Clients prefer nodes that do.

@@ -39,7 +39,8 @@ const (
 )
 
 // Encode encodes a value: a bool, an integer, a string, an [ID], a [Constant], a [Seq], a [Set], a
-// [Record] or a [Value] that was encoded before. It panics if the value has another type.
+// [Record] or a [Value] that was encoded before. nil becomes the constant Nil. Encode panics if the
+// value has another type.
 func Encode(value any) Value {
 	scratch = appendValue(scratch[:0], value)
 	return bytes.Clone(scratch)
@@ -47,6 +48,8 @@ func Encode(value any) Value {
 
 func appendValue(out []byte, value any) []byte {
 	switch v := value.(type) {
+	case nil:
+		return appendText(append(out, tagConstant), "Nil")
 	case Value:
 		return append(out, v...)
 	case bool:

@@ -14,13 +14,12 @@ const LINKED_SYSTEM: &str = r#"let library = modelfuzz::linked_library!()?;
         };
         Ok(Box::new(Foreign::new(options.nodes, settings)?))"#;
 
-/// The method that passes observations to the oracles. The C code declares them in its schema.
-const OBSERVE: &str = "
-    /// Passes the events that the schema declares with `observe` to the checks of `--oracles`.
-    fn observe(&self) -> Option<Observe> {
-        Some(declared)
-    }
-";
+/// The function at the end of `src/lib.rs`.
+const FUNCTIONS: &str = "\
+/// Returns the operations and the API spec that `mf_schema` declares.
+fn declaration() -> Result<Declaration, TargetError> {
+    Ok(modelfuzz::linked_library!()?.declaration().clone())
+}";
 
 /// The file with the events, which depends on the spec.
 pub const EVENTS_FILE: &str = "events.h";
@@ -28,10 +27,9 @@ pub const EVENTS_FILE: &str = "events.h";
 pub fn language(name: &str) -> Language {
     Language {
         build_dependencies: "\n[build-dependencies]\ncc = \"1\"\n",
-        imports: "use modelfuzz::cluster::System;\n\
-                  use modelfuzz::cluster::foreign::{Foreign, Settings};\n\
-                  use modelfuzz::observation::{Observe, declared};\n",
-        observe: OBSERVE,
+        imports: "\nuse modelfuzz::cluster::System;\n\
+                  use modelfuzz::cluster::foreign::{Foreign, Settings};\n",
+        functions: FUNCTIONS,
         system: LINKED_SYSTEM,
         has_runtime: false,
         file_rows: format!(

@@ -29,12 +29,12 @@ const IS_SLOW: &str = "
 pub struct Language {
     /// The end of the manifest.
     pub build_dependencies: &'static str,
-    /// The imports of `src/lib.rs`.
+    /// The imports of `src/lib.rs` that depend on the language.
     pub imports: &'static str,
-    /// The method `observe`, if the target has one.
-    pub observe: &'static str,
     /// The body of the method `system`.
     pub system: &'static str,
+    /// The functions after the target. One of them is `declaration`.
+    pub functions: &'static str,
     /// Whether the nodes have clocks, and connections that keep messages in order.
     pub has_runtime: bool,
     /// The rows of the README's table of files.
@@ -125,7 +125,7 @@ fn target(outline: &Outline, name: &str, language: &Language) -> String {
         ("unused_reason", unused_reason.to_owned()),
         ("imports", language.imports.to_owned()),
         ("is_slow", is_slow.to_owned()),
-        ("observe", language.observe.to_owned()),
+        ("functions", language.functions.to_owned()),
         ("system", language.system.to_owned()),
     ];
     fill(include_str!("templates/target.rs.txt"), &values)

@@ -7,7 +7,8 @@ use super::outline::Outline;
 use super::template::fill;
 
 /// The files of the Go package `modelfuzz`.
-const PACKAGE: [(&str, &str); 7] = [
+const PACKAGE: [(&str, &str); 8] = [
+    ("call.go", include_str!("../../sdk/go/call.go")),
     ("node.go", include_str!("../../sdk/go/node.go")),
     ("value.go", include_str!("../../sdk/go/value.go")),
     ("host.go", include_str!("../../sdk/go/host.go")),
@@ -54,19 +55,32 @@ const RESERVED: [&str; 26] = [
 ];
 
 /// The code in `src/lib.rs` that creates the system.
-const SYSTEM: &str = r#"// The first start compiles the program into this folder.
-        let folder = Path::new(env!("OUT_DIR"));
-        let wasm = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
-        // SAFETY: only this target writes to its `OUT_DIR`.
-        let program = unsafe { modelfuzz::go::Program::load(wasm, folder) }?;
-        modelfuzz::go::cluster(&program, options.nodes, &[])"#;
+const SYSTEM: &str = "modelfuzz::go::cluster(&program()?, options.nodes, &[])";
+
+/// The functions at the end of `src/lib.rs`.
+const FUNCTIONS: &str = r#"fn program() -> Result<Program, TargetError> {
+    // The first start compiles the program into this folder.
+    let folder = Path::new(env!("OUT_DIR"));
+    let wasm = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
+    // SAFETY: only this target writes to its `OUT_DIR`.
+    unsafe { Program::load(wasm, folder) }
+}
+
+/// Returns the operations and the API spec that the program passes to `modelfuzz.Declare`.
+fn declaration() -> Result<Declaration, TargetError> {
+    static DECLARATION: OnceLock<Result<Declaration, TargetError>> = OnceLock::new();
+    DECLARATION.get_or_init(|| program()?.declaration()).clone()
+}"#;
 
 /// The file with the events, which depends on the spec.
 pub const EVENTS_FILE: &str = "go/report.go";
 
 pub fn language() -> Language {
     Language {
-        imports: "use std::path::Path;\n\nuse modelfuzz::cluster::System;\n",
+        imports: "use std::sync::OnceLock;\n\n\
+                  use modelfuzz::cluster::System;\n\
+                  use modelfuzz::go::Program;\n",
+        functions: FUNCTIONS,
         system: SYSTEM,
         has_runtime: true,
         file_rows: "| `go/main.go` | the node program, where you call your code |\n\

@@ -22,11 +22,12 @@ const RESERVED: [&str; 15] = [
 
 /// Types that the generated files import or that Rust always imports.
 const TYPES: &str = "\
-    AsMut AsRef Boot Box Clone Cluster Context Copy Debug Default DoubleEndedIterator Drop Durable \
-    Eq Err Event ExactSizeIterator Execution Extend Fn FnMut FnOnce Foreign From FromIterator Hash \
-    Into IntoIterator Iterator Kind Node NodeId None Observe Ok Option Options Ord PartialEq \
-    PartialOrd Path Program Random Result Rng Scheduler Self Send Settings Sized Some SpecFiles \
-    String Sync System Target TargetError ToOwned ToString TryFrom TryInto Unpin Value Vec Write";
+    Api AsMut AsRef Boot Box Clone Cluster Context Copy Debug Declaration Default \
+    DoubleEndedIterator Drop Durable Eq Err Event ExactSizeIterator Execution Extend Fn FnMut \
+    FnOnce Foreign From FromIterator Hash Into IntoIterator Iterator Kind Node NodeId None Observe \
+    Ok OnceLock Operations Option Options Ord PartialEq PartialOrd Path Program Random Result Rng \
+    Scheduler Self Send Settings Sized Some SpecFiles String Sync System Target TargetError \
+    ToOwned ToString TryFrom TryInto Unpin Value Vec Write";
 
 /// The keywords of Rust that could be names in a spec.
 const KEYWORDS: &[&str] = &[

@@ -46,6 +46,12 @@ impl Api {
     }
 }
 
+impl From<ApiSpec> for Api {
+    fn from(spec: ApiSpec) -> Api {
+        Api::new(spec)
+    }
+}
+
 /// A spec that describes operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ApiSpec {

@@ -138,6 +138,10 @@ impl System for ScopedSystem {
         applied
     }
 
+    fn operations(&self) -> Option<Operations> {
+        self.owner.run(|| self.system.operations())
+    }
+
     fn check(&mut self) -> Result<(), CheckError> {
         self.owner.run(|| self.system.check())
     }

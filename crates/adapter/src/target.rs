@@ -181,7 +181,8 @@ pub trait Target {
     /// Returns the operations that clients can call with [`Choice::Call`].
     ///
     /// Schedulers draw calls in the place of writes and reads. If the target has writes or reads,
-    /// too, half of them become calls.
+    /// too, half of them become calls. A [`Cluster`](crate::cluster::Cluster) gets the same
+    /// operations with [`with_operations`](crate::cluster::Cluster::with_operations).
     ///
     /// # Errors
     ///

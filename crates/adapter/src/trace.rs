@@ -130,6 +130,9 @@ pub enum Value {
 }
 
 impl Value {
+    /// The constant `Nil`, which stands for a missing value.
+    pub const NIL: Value = Value::constant("Nil");
+
     /// Creates a constant from a name that is known at compile time.
     pub const fn constant(name: &'static str) -> Value {
         Value::Constant(Cow::Borrowed(name))
@@ -193,6 +196,20 @@ impl From<&'static str> for Value {
 impl From<String> for Value {
     fn from(text: String) -> Value {
         Value::Str(text.into())
+    }
+}
+
+/// Converts `()` to `Nil`.
+impl From<()> for Value {
+    fn from((): ()) -> Value {
+        Value::NIL
+    }
+}
+
+/// Converts `None` to `Nil`, and `Some(x)` to `x`.
+impl<T: Into<Value>> From<Option<T>> for Value {
+    fn from(option: Option<T>) -> Value {
+        option.map_or(Value::NIL, Into::into)
     }
 }
 

@@ -6,6 +6,9 @@
 
 use std::sync::Arc;
 
+use modelfuzz_adapter::TargetError;
+use modelfuzz_adapter::operation::{Declaration, Request};
+use modelfuzz_adapter::trace::Value;
 use wasmtime::{Global, Instance, Store, TypedFunc, Val, WasmParams};
 
 use crate::memory::{Changes, Image, Region};
@@ -24,6 +27,9 @@ struct Calls {
     read: TypedFunc<u64, u32>,
     tick: TypedFunc<(), u32>,
     timeout: TypedFunc<(), u32>,
+    /// Older versions of the package have no operations, and lack these two functions.
+    declare: Option<TypedFunc<(), u32>>,
+    call: Option<TypedFunc<(u64, u32), u32>>,
 }
 
 /// A call of a node.
@@ -38,6 +44,8 @@ pub(crate) enum Call<'a> {
     },
     /// A message arrives: its body and its content.
     Receive { from: u8, pieces: [&'a [u8]; 2] },
+    /// A client calls an operation.
+    Operation(&'a Request),
     /// A client sends a write.
     Request(u64),
     /// A client sends a read.
@@ -141,6 +149,22 @@ impl Machine {
         })
     }
 
+    /// Returns the operations and the API spec that the `init` functions have declared.
+    pub(crate) fn declaration(&mut self) -> Result<Declaration, TargetError> {
+        let Some(declare) = &self.calls.declare else {
+            return Ok(Declaration::default());
+        };
+
+        self.store.data_mut().begin();
+        declare.call(&mut self.store, ()).map_err(describe)?;
+        let Some(Record::Write(text)) = self.take_records().pop() else {
+            return Err("the program has no declaration: update the Go package `modelfuzz`".into());
+        };
+
+        Declaration::parse(&String::from_utf8_lossy(&text))
+            .map_err(|error| format!("modelfuzz.Declare: {error}").into())
+    }
+
     /// Calls the node and returns what it accepts. [`Machine::take_records`] returns what it did.
     ///
     /// # Errors
@@ -171,6 +195,12 @@ impl Machine {
                 self.calls
                     .receive
                     .call(&mut self.store, (from.into(), length))
+            }
+            Call::Operation(request) => {
+                let pieces = request_pieces(request);
+                let length = self.put(&Vec::from_iter(pieces.iter().map(String::as_bytes)))?;
+                let call = self.calls.call.as_ref().expect("the node accepts calls");
+                call.call(&mut self.store, (request.number(), length))
             }
             Call::Request(value) => self.calls.request.call(&mut self.store, value),
             Call::Read(number) => self.calls.read.call(&mut self.store, number),
@@ -312,6 +342,23 @@ impl Context {
     }
 }
 
+/// Returns the operation, and then the name, the kind and the text of each argument.
+/// `sdk/go/call.go` reads them.
+fn request_pieces(request: &Request) -> Vec<String> {
+    let mut pieces = vec![request.name().to_owned()];
+    for (name, value) in &request.arguments {
+        let (kind, text) = match value {
+            Value::Str(text) => ("Text", text.to_string()),
+            Value::Int(_) => ("Int", value.to_string()),
+            Value::Bool(_) => ("Bool", value.to_string()),
+            Value::Node(_) => ("Node", value.to_string()),
+            _ => ("", value.to_string()),
+        };
+        pieces.extend([name.to_string(), kind.to_owned(), text]);
+    }
+    pieces
+}
+
 fn describe(error: wasmtime::Error) -> String {
     error.root_cause().to_string()
 }
@@ -326,6 +373,8 @@ impl Calls {
             read: function(instance, store, "mf_read")?,
             tick: function(instance, store, "mf_tick")?,
             timeout: function(instance, store, "mf_timeout")?,
+            declare: function(instance, store, "mf_declare").ok(),
+            call: function(instance, store, "mf_call").ok(),
         })
     }
 }

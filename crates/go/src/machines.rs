@@ -7,7 +7,7 @@ use modelfuzz_adapter::cluster::{NODES, System};
 use modelfuzz_adapter::node::NodeId;
 
 use crate::machine::{Call, Machine, Snapshot};
-use crate::node::Disk;
+use crate::node::{Disk, find_mistake};
 use crate::program::Program;
 use crate::system::GoSystem;
 use crate::world::Record;
@@ -58,6 +58,7 @@ pub fn cluster(
     nodes: u8,
     options: &[(String, String)],
 ) -> Result<Box<dyn System>, TargetError> {
+    let operations = program.declaration()?.operations();
     let options: String = options
         .iter()
         .map(|(name, value)| format!("{name}={value}\n"))
@@ -85,18 +86,19 @@ pub fn cluster(
         options,
         slots: RefCell::new(slots.collect()),
     };
-    Ok(Box::new(GoSystem::new(nodes, machines)?))
+    Ok(Box::new(GoSystem::new(nodes, machines, operations)?))
 }
 
 /// Starts a new node, and saves its state.
 fn start(program: &Program, id: NodeId, nodes: u8, options: &str) -> Result<Started, String> {
     let mut machine = Machine::new(program, seed(id, 0))?;
-    let accepts = machine.call(Call::Start {
+    let started = machine.call(Call::Start {
         node: id.0,
         nodes,
         restarted: false,
         pieces: &[options.as_bytes()],
-    })?;
+    });
+    let accepts = started.map_err(|ended| find_mistake(&ended).unwrap_or(ended))?;
     let records = machine.take_records();
 
     machine.save()?;

@@ -6,6 +6,7 @@ use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::Owner;
 use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node, Restorable};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::{AdapterError, Request};
 use modelfuzz_adapter::schedule::Unsynced;
 use modelfuzz_adapter::trace::{Event, Value};
 
@@ -39,7 +40,7 @@ pub(crate) struct GoNode {
     id: NodeId,
     machines: Rc<Machines>,
     running: Running,
-    /// The result of the last call: see [`REQUESTS`] and [`READS`].
+    /// The result of the last call: see [`REQUESTS`], [`READS`] and [`CALLS`].
     accepts: u32,
     /// The number of calls.
     calls: usize,
@@ -55,7 +56,24 @@ const REQUESTS: u32 = 1;
 /// The bit for a node that accepts reads.
 const READS: u32 = 2;
 
+/// The bit for a node that accepts calls of operations.
+const CALLS: u32 = 4;
+
+/// Returns the message if a program has ended with a panic that the Go package `modelfuzz` raises
+/// for a mistake in the adapter.
+pub(crate) fn find_mistake(ended: &str) -> Option<String> {
+    let message = ended.lines().next()?.strip_prefix("panic: modelfuzz: ")?;
+    message
+        .starts_with("the adapter ")
+        .then(|| message.to_owned())
+}
+
 impl GoNode {
+    /// Returns the mistake in the adapter that has ended the program, if there is one.
+    pub(crate) fn mistake(&self) -> Option<String> {
+        find_mistake(self.ended.as_deref()?)
+    }
+
     /// Takes a machine and starts the program on it.
     fn boot(&mut self, boot: Boot, nodes: u8, cx: &mut Context<'_, GoNode>) -> Result<(), String> {
         match boot {
@@ -75,7 +93,7 @@ impl GoNode {
         Ok(())
     }
 
-    fn call(&mut self, call: Call<'_>, cx: &mut Context<'_, GoNode>) {
+    fn run(&mut self, call: Call<'_>, cx: &mut Context<'_, GoNode>) {
         let Some(machine) = self.running.machine() else {
             return;
         };
@@ -176,7 +194,7 @@ impl Node for GoNode {
     }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, GoNode>) {
-        self.call(
+        self.run(
             Call::Receive {
                 from: from.0,
                 pieces: [&message.body, &message.content],
@@ -186,11 +204,21 @@ impl Node for GoNode {
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, GoNode>) {
-        self.call(Call::Timeout, cx);
+        self.run(Call::Timeout, cx);
     }
 
     fn tick(&mut self, cx: &mut Context<'_, GoNode>) {
-        self.call(Call::Tick, cx);
+        self.run(Call::Tick, cx);
+    }
+
+    fn accepts_call(&self, _: &str) -> bool {
+        self.accepts & CALLS != 0
+    }
+
+    /// A goroutine may read an argument later, so [`GoNode::mistake`] reports the errors.
+    fn call(&mut self, request: Request, cx: &mut Context<'_, GoNode>) -> Result<(), AdapterError> {
+        self.run(Call::Operation(&request), cx);
+        Ok(())
     }
 
     fn accepts_write(&self) -> bool {
@@ -198,7 +226,7 @@ impl Node for GoNode {
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, GoNode>) {
-        self.call(Call::Request(value), cx);
+        self.run(Call::Request(value), cx);
     }
 
     fn accepts_read(&self) -> bool {
@@ -206,7 +234,7 @@ impl Node for GoNode {
     }
 
     fn read(&mut self, read: u64, cx: &mut Context<'_, GoNode>) {
-        self.call(Call::Read(read), cx);
+        self.run(Call::Read(read), cx);
     }
 
     fn synced(&mut self, cx: &mut Context<'_, GoNode>) {

@@ -5,8 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use modelfuzz_adapter::TargetError;
+use modelfuzz_adapter::operation::Declaration;
 use wasmtime::{Config, Engine, InstancePre, Linker, Module};
 
+use crate::machine::Machine;
 use crate::memory::Memories;
 use crate::world::{self, World};
 use crate::{cache, module};
@@ -57,6 +59,16 @@ impl Program {
             memories,
             globals,
         })
+    }
+
+    /// Runs the `init` functions of the program, and returns the operations and the API spec that
+    /// they pass to `modelfuzz.Declare`. This takes milliseconds, so keep the result.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if the program fails or the declaration is invalid.
+    pub fn declaration(&self) -> Result<Declaration, TargetError> {
+        Machine::new(self, 0)?.declaration()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use modelfuzz_adapter::cluster::{Applied, Cluster, Movement, Pending, Snapshot, System};
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_adapter::{CheckError, TargetError};
@@ -32,10 +33,14 @@ struct Saved {
 
 impl GoSystem {
     /// Creates a cluster of running nodes. Fails if [`Cluster::new`] fails.
-    pub(crate) fn new(nodes: u8, machines: Machines) -> Result<GoSystem, TargetError> {
+    pub(crate) fn new(
+        nodes: u8,
+        machines: Machines,
+        operations: Operations,
+    ) -> Result<GoSystem, TargetError> {
         let machines = Rc::new(machines);
         Ok(GoSystem {
-            cluster: Cluster::new(nodes, Rc::clone(&machines))?,
+            cluster: Cluster::new(nodes, Rc::clone(&machines))?.with_operations(operations),
             machines,
             choices: 0,
             saved: None,
@@ -83,6 +88,15 @@ impl System for GoSystem {
         self.cluster.restore(&saved.cluster);
         self.machines.set_crashes(&saved.crashes);
         self.choices = saved.choices;
+    }
+
+    fn operations(&self) -> Option<Operations> {
+        self.cluster.operations()
+    }
+
+    fn setup_error(&self) -> Option<String> {
+        let of_program = self.cluster.running().find_map(GoNode::mistake);
+        of_program.or_else(|| self.cluster.setup_error())
     }
 
     fn check(&mut self) -> Result<(), CheckError> {

@@ -46,9 +46,11 @@ fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
 
 /// Applies choices that must have an effect, and returns their events.
 fn apply(system: &mut dyn System, choices: &[&str]) -> Trace {
+    let operations = system.operations().unwrap();
+
     let mut trace = Vec::new();
     for choice in choices {
-        let applied = system.apply(choice.parse().unwrap(), &mut trace);
+        let applied = system.apply(operations.parse(choice).unwrap().0[0], &mut trace);
         assert_ne!(applied, Applied::Skipped, "{choice}");
     }
     trace
@@ -117,4 +119,64 @@ fn a_snapshot_keeps_the_size_of_its_memory() {
     system.restore_snapshot();
     apply(system, &["read n1"]);
     assert_eq!(system.check(), Ok(()));
+}
+
+const PUT: &str = "call 7 n1 put key=key2 to=n2 force=TRUE";
+
+#[test]
+fn a_program_receives_calls_and_reports_their_outcomes() {
+    let Some(system) = cluster("") else {
+        return;
+    };
+    let system = &mut *system.unwrap();
+    system.reset(&mut Vec::new());
+
+    let watch = "call n2 watch from=@7 until=@7";
+    let trace = apply(system, &[PUT, "call n1 refuse", watch, "timeout n2"]);
+
+    // The result of `put` waits for the disk, which is synced before the next call.
+    let expected = [
+        r#"Called(call = 7, operation = "put", node = n1, key = "key2", value = 7, to = n2, force = TRUE)"#,
+        r#"Returned(call = 7, result = [revision |-> -7, next |-> Nil, seen |-> <<"key2", n2, TRUE>>])"#,
+        r#"Called(call = 1, operation = "refuse", node = n1)"#,
+        r#"Failed(call = 1, error = "refused")"#,
+        r#"Called(call = 2, operation = "watch", node = n2, from = -7, until = Nil)"#,
+        r#"Streamed(call = 2, item = <<-7, TRUE>>)"#,
+        r#"Unknown(call = 2, error = "late")"#,
+    ];
+    assert_eq!(
+        Vec::from_iter(trace.iter().map(Event::to_string)),
+        expected.map(|event| format!("observe {event}"))
+    );
+}
+
+#[test]
+fn mistakes_in_the_adapter_are_errors_of_the_setup() {
+    let Some(system) = cluster("lacks Handle") else {
+        return;
+    };
+    let error = system.err().unwrap().to_string();
+    assert!(
+        error.starts_with("the adapter declares operations, but "),
+        "{error}"
+    );
+
+    for (test, expected) in [
+        (
+            "wrong type",
+            r#"`key` of `put` with Call.Int, but its value is "key2""#,
+        ),
+        (
+            "wrong name",
+            "`kye` of `put`, but the operation has only key, value, to, force",
+        ),
+    ] {
+        let system = &mut *cluster(test).unwrap().unwrap();
+        system.reset(&mut Vec::new());
+        assert_eq!(system.setup_error(), None);
+
+        apply(system, &[PUT]);
+        let expected = format!("the adapter reads the argument {expected}");
+        assert_eq!(system.setup_error(), Some(expected));
+    }
 }

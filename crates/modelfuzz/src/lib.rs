@@ -48,9 +48,10 @@
 //! ```
 //!
 //! 1. [`Node`] connects your code to the simulated cluster. Its [`Context`] sends messages, writes
-//!    to the disk, sets timers and reports events.
+//!    to the disk, sets timers, reports events and answers the calls of clients.
 //! 2. [`Simulation`] adds the checks: invariants in Rust, conditions that must hold after the
-//!    cluster has healed, and a TLA+ spec. A panic is always a failure.
+//!    cluster has healed, an [API spec](Simulation::api) for the results of calls, and a TLA+ spec
+//!    of the protocol. A panic is always a failure.
 //! 3. [`test()`] replays stored failures and searches for new failures. It minimises a new failure,
 //!    stores the schedule, and panics with an explanation.
 //! 4. [`fuzz_target!`] makes the same simulation a target of `cargo fuzz` and `modelfuzz run`.
@@ -73,11 +74,12 @@ mod test;
 
 pub use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, Timer, Verdict};
 pub use modelfuzz_adapter::node::NodeId;
+pub use modelfuzz_adapter::operation::{AdapterError, Operation, Range, Request};
 pub use modelfuzz_adapter::schedule::Kind;
 pub use modelfuzz_adapter::trace::{Event, Value};
 pub use modelfuzz_adapter::{
     Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, Target, TargetError, Variant,
-    as_set, cluster, linked_library, observation, oracle, schedule, trace,
+    as_set, cluster, linked_library, observation, operation, oracle, schedule, trace,
 };
 #[cfg(feature = "go")]
 pub use modelfuzz_go as go;

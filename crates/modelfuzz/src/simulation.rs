@@ -1,8 +1,10 @@
 //! A target that consists of nodes in Rust, with its checks.
 
 use modelfuzz_adapter::cluster::{Checks, Cluster, Node, System, Verdict};
+use modelfuzz_adapter::observation::{Observe, declared};
+use modelfuzz_adapter::operation::{Operation, Operations};
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Api, Options, SpecFiles, Target, TargetError};
 
 /// The events of the simulated network. Most specs never remove a message, so they need no action
 /// for these events.
@@ -27,6 +29,8 @@ pub struct Simulation<N: Node> {
     has_nodes: bool,
     node_options: N::Options,
     checks: Checks<N>,
+    operations: Vec<Operation>,
+    api: Option<Api>,
     spec: Option<SpecSource>,
     ignored_events: &'static [&'static str],
     left_out: Vec<Kind>,
@@ -54,6 +58,8 @@ impl<N: Node> Simulation<N> {
             has_nodes: false,
             node_options: options,
             checks: Checks::default(),
+            operations: Vec::new(),
+            api: None,
             spec: None,
             ignored_events: &NETWORK_EVENTS,
             left_out: Vec::new(),
@@ -79,6 +85,30 @@ impl<N: Node> Simulation<N> {
     /// Sets the maximum number of choices in a schedule. The default is 240.
     pub fn choices(mut self, choices: usize) -> Self {
         self.defaults.choices = choices;
+        self
+    }
+
+    /// Adds an operation that clients can call. [`Node::call`] receives the calls.
+    ///
+    /// ```ignore
+    /// simulation.operation(Operation::new("get").with("key", Range::keys(2)))
+    /// ```
+    pub fn operation(mut self, operation: Operation) -> Self {
+        self.operations.push(operation);
+        self
+    }
+
+    /// Checks the results of all calls against an API spec, which has one action for each
+    /// operation:
+    ///
+    /// ```ignore
+    /// simulation.api(ApiSpec::shipped("KeyValue"))
+    /// simulation.api(ApiSpec::module("Store.tla", include_str!("Store.tla")))
+    /// ```
+    ///
+    /// The calls must be linearizable. For other settings, pass an [`Api`].
+    pub fn api(mut self, api: impl Into<Api>) -> Self {
+        self.api = Some(api.into());
         self
     }
 
@@ -168,16 +198,32 @@ impl<N: Node<Options: Clone> + 'static> Target for Simulation<N> {
         }
     }
 
+    fn operations(&self, _: &Options) -> Result<Operations, TargetError> {
+        Operations::new(self.operations.clone())
+    }
+
+    fn api(&self, _: &Options) -> Result<Option<Api>, TargetError> {
+        Ok(self.api.clone())
+    }
+
+    /// Lets the oracle `progress` see the calls.
+    fn observe(&self) -> Option<Observe> {
+        (!self.operations.is_empty()).then_some(declared)
+    }
+
     fn ignored_events(&self) -> &'static [&'static str] {
         self.ignored_events
     }
 
     fn unused_choices(&self, _: &Options) -> Vec<Kind> {
+        let mut kinds = Vec::new();
         if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
-            vec![Kind::Duplicate, Kind::Reorder]
-        } else {
-            Vec::new()
+            kinds.extend([Kind::Duplicate, Kind::Reorder]);
         }
+        if !N::HAS_WRITES {
+            kinds.push(Kind::Write);
+        }
+        kinds
     }
 
     fn left_out_choices(&self, _: &Options) -> Vec<Kind> {
@@ -185,7 +231,9 @@ impl<N: Node<Options: Clone> + 'static> Target for Simulation<N> {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        let cluster = Cluster::<N>::new(options.nodes, self.node_options.clone())?;
-        Ok(Box::new(cluster.with_checks(self.checks.clone())))
+        let cluster = Cluster::<N>::new(options.nodes, self.node_options.clone())?
+            .with_operations(self.operations(options)?)
+            .with_checks(self.checks.clone());
+        Ok(Box::new(cluster))
     }
 }

@@ -27,8 +27,9 @@ use std::path::Path;
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::cluster::foreign::{Foreign, Library, Settings};
 use modelfuzz_adapter::observation::{Observe, declared};
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, Owner, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError};
 
 /// The target `shared_library`.
 #[derive(Clone, Copy, Debug, Default)]
@@ -88,13 +89,25 @@ impl Target for SharedLibrary {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let spec = required_file(options, "spec")?;
+        let spec = required_file(options, "spec").map_err(|error| {
+            error + "\nhelp: to run without a spec of the protocol, pass `--no-model`"
+        })?;
         let config = match value(options, "config") {
             "" => None,
             config => Some(Path::new(config)),
         };
 
         SpecFiles::read(spec, config)
+    }
+
+    fn operations(&self, options: &Options) -> Result<Operations, TargetError> {
+        Ok(open(options)?.declaration().operations())
+    }
+
+    fn api(&self, options: &Options) -> Result<Option<Api>, TargetError> {
+        // The path of a spec starts at the folder of the library.
+        let folder = required_file(options, "library")?.with_file_name("");
+        open(options)?.declaration().api(&folder)
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
@@ -111,9 +124,7 @@ impl Target for SharedLibrary {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        let path = required_file(options, "library")?;
-        let library = Library::open(path)
-            .map_err(|error| format!("--library={}: {error}", path.display()))?;
+        let library = open(options)?;
 
         let seed = value(options, "library-seed");
         let seed = seed.parse().map_err(|_| {
@@ -131,6 +142,11 @@ impl Target for SharedLibrary {
         };
         Ok(Box::new(Foreign::new(options.nodes, settings)?))
     }
+}
+
+fn open(options: &Options) -> Result<Library, String> {
+    let path = required_file(options, "library")?;
+    Library::open(path).map_err(|error| format!("--library={}: {error}", path.display()))
 }
 
 /// Returns the value of an option. An empty value means that the option is not set.

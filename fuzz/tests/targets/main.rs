@@ -15,6 +15,8 @@ mod failures;
 mod fuzzing;
 mod interrupted;
 mod keep_going;
+#[cfg(feature = "shared_library")]
+mod operations;
 mod runner;
 mod security;
 #[cfg(feature = "shared_library")]

@@ -1,18 +1,36 @@
-/* A system with one bug, which the macro BUG selects. Most bugs appear when a client writes. */
+/* A system with one bug, which the macro BUG selects. Most bugs appear when a client writes. The
+ * bugs from CALLS on have operations instead. */
+#include <signal.h>
+
 #include "modelfuzz.h"
 
 struct mf_system {
     mf_words out, told;
     int failed;
+    int64_t length; /* the number of calls of `push` */
 };
 
+static const char operations[] =
+    "name position\n"
+    "operation push value=fresh key=keys(2) to=node force=one_of(FALSE,TRUE)\n"
+    "operation drop position=result(push.position) next=result(push.next)\n"
+    "operation refuse\n"
+    "name next\n"
+    "name seen\n";
+
 uint32_t mf_abi(void) {
+    if (BUG == OLD)
+        return 1;
     return BUG == VERSION ? MF_ABI + 1 : MF_ABI;
 }
 
 const char *mf_schema(void) {
     if (BUG == NO_SCHEMA)
         return NULL;
+    if (BUG == DECLARATION)
+        return "operation get key=keys\n";
+    if (BUG >= CALLS)
+        return operations;
     return BUG == SCHEMA ? "event Write v\nevnt Read\n" : "event Write v\nname Nil\n";
 }
 
@@ -70,10 +88,55 @@ static int32_t trigger_bug(mf_system *s, uint64_t value) {
     return 0;
 }
 
+static void push(mf_system *s, const mf_step *step) {
+    size_t start = mf_outcome(&s->out, MF_SUCCEEDED, step->node, step->value);
+    mf_fields(&s->out, 3);
+    mf_field(&s->out, 0);
+    mf_int(&s->out, ++s->length);
+    mf_field(&s->out, 4);
+    mf_nil(&s->out);
+
+    mf_field(&s->out, 5);
+    mf_seq(&s->out, 4);
+    mf_int(&s->out, mf_argument(step, "value", BUG == WRONG_KIND ? MF_NODE : MF_INT));
+    mf_text(&s->out, mf_text_argument(step, BUG == WRONG_NAME ? "kye" : "key"));
+    mf_node(&s->out, (uint8_t)mf_argument(step, "to", MF_NODE));
+    mf_bool(&s->out, (int)mf_argument(step, "force", MF_BOOL));
+    mf_end(&s->out, start);
+}
+
+static void handle_call(mf_system *s, const mf_step *step) {
+    enum mf_record outcome = MF_FAILED;
+    if (mf_is_call(step, "push")) {
+        push(s, step);
+        return;
+    }
+
+    if (mf_is_call(step, "drop")) {
+        int64_t position = mf_argument(step, "position", MF_INT);
+        if (BUG == DROP_ABORTS && position == 2)
+            abort();
+        if (BUG == DROP_KILLS && position == 2)
+            raise(SIGKILL);
+
+        size_t item = mf_outcome(&s->out, MF_STREAMED, step->node, step->value);
+        mf_bool(&s->out, (int)mf_argument(step, "next", MF_NIL));
+        mf_end(&s->out, item);
+        outcome = MF_GAVE_UP;
+    }
+
+    size_t start = mf_outcome(&s->out, outcome, step->node, step->value);
+    mf_text(&s->out, "a long error");
+    mf_end(&s->out, start);
+}
+
 int32_t mf_apply(mf_system *s, const mf_step *steps, size_t count) {
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        if (steps[i].kind == MF_CALL)
+            handle_call(s, &steps[i]);
         if (steps[i].kind == MF_WRITE && trigger_bug(s, steps[i].value) != 0)
             return -1;
+    }
     return 0;
 }
 
@@ -88,6 +151,8 @@ const uint64_t *mf_take(mf_system *s, size_t *words) {
 
 uint32_t mf_accepts(mf_system *s, uint8_t node) {
     (void)s;
+    if (BUG >= CALLS)
+        return BUG == NO_CALLS ? 0 : MF_CALLS;
     return node == 0 ? MF_WRITES : 0;
 }
 
@@ -114,6 +179,7 @@ const char *mf_error(mf_system *s) {
 }
 
 void mf_reset(mf_system *s) {
+    s->length = 0;
     mf_clear(&s->out);
     mf_clear(&s->told);
 }

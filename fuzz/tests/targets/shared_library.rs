@@ -7,9 +7,10 @@ use crate::runner::{CRASH, DIFFERS, FAILURE, Folder, Output, SUCCESS, TIMEOUT, U
 
 /// The bugs of `shared_library.c`. Each one is a macro with its index as value.
 const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP APPLY JUNK CUT NAME \
-                    OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF DIGEST";
+                    OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF DIGEST OLD \
+                    DECLARATION CALLS WRONG_NAME WRONG_KIND DROP_ABORTS DROP_KILLS NO_CALLS";
 
-const SPEC: &str = "---- MODULE Any ----
+pub const SPEC: &str = "---- MODULE Any ----
 EXTENDS Naturals
 CONSTANTS n1, n2, n3
 VARIABLE n
@@ -19,10 +20,10 @@ Crash(i, kept) == UNCHANGED n
 Next == Write(n + 1)
 ====";
 
-const CONFIG: &str = "CONSTANTS n1 = n1 n2 = n2 n3 = n3\nINIT Init\nNEXT Next\n";
+pub const CONFIG: &str = "CONSTANTS n1 = n1 n2 = n2 n3 = n3\nINIT Init\nNEXT Next\n";
 
 /// Compiles a library into `libsystem.so` in a folder.
-fn compile(folder: &Folder, source: &str, macros: &[String]) {
+pub fn compile(folder: &Folder, source: &str, macros: &[String]) {
     let mut command = Command::new("cc");
     command.args([
         "-shared",
@@ -43,9 +44,8 @@ fn compile(folder: &Folder, source: &str, macros: &[String]) {
     Output::of(&mut command).with_code(0);
 }
 
-/// Runs a command on a library with a bug.
-#[track_caller]
-fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
+/// Creates a folder with a library that has a bug.
+pub fn library(bug: &str) -> Folder {
     let folder = Folder::new();
 
     let mut macros: Vec<String> = BUGS
@@ -55,6 +55,13 @@ fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
         .collect();
     macros.push(format!("-DBUG={bug}"));
     compile(&folder, "fuzz/tests/targets/shared_library.c", &macros);
+    folder
+}
+
+/// Runs a command on a library with a bug.
+#[track_caller]
+fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
+    let folder = library(bug);
     folder.write("Any.tla", SPEC);
     folder.write("Any.cfg", CONFIG);
 
@@ -104,17 +111,26 @@ fn libraries_that_cannot_be_used_are_rejected() {
     for (bug, message) in [
         (
             "VERSION",
-            "the library uses version 2 of sdk/c/modelfuzz.h, but this program uses version 1",
+            "the library uses version 3 of sdk/c/modelfuzz.h, but this program supports versions 1 to 2",
         ),
         ("NO_SCHEMA", "mf_schema returned NULL"),
         (
             "SCHEMA",
             "invalid line 2 of mf_schema `evnt Read`: expected `event NAME FIELD ...`",
         ),
+        (
+            "DECLARATION",
+            "mf_schema: invalid declaration `operation get key=keys`",
+        ),
         ("CREATE", "out of licences"),
     ] {
         run(bug, "random --runs=50", USAGE).1.reports(message);
     }
+}
+
+#[test]
+fn a_library_of_the_first_version_still_works() {
+    run("OLD", "random --runs=20", SUCCESS);
 }
 
 #[test]

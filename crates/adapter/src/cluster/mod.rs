@@ -17,9 +17,13 @@
 //! of [`Node::describe`]. Reordering messages, partitioning the network and healing it change only
 //! the order of later deliveries. They are not events.
 //!
+//! The cluster also reports each call of an [operation](crate::operation), as the observation
+//! `observe Called`. Nodes report the outcomes, for example with [`Context::succeed`].
+//!
 //! A message may wait until its sender's disk is synced ([`Context::send_after_sync`]). Before the
 //! network delivers, drops or copies such a message, it syncs the disk.
 
+mod calls;
 mod checks;
 mod clock;
 mod connections;

@@ -7,6 +7,7 @@ use super::clock::{Clock, Timer};
 use crate::CheckError;
 use crate::Owner;
 use crate::node::NodeId;
+use crate::operation::{AdapterError, Request};
 use crate::schedule::Unsynced;
 use crate::trace::{Event, Value};
 
@@ -118,15 +119,15 @@ impl<D: Durable> Disk<D> {
 }
 
 /// The environment of a node while it handles something. The node uses it to send messages, write
-/// to its disk, set timers and report events.
+/// to its disk, set timers, report events and answer clients.
 pub struct Context<'a, N: Node> {
     /// The node's disk.
     pub disk: &'a mut Disk<N::Durable>,
     pub(super) id: NodeId,
     pub(super) nodes: u8,
     pub(super) clock: &'a mut Clock<N>,
-    /// Whether the default of [`Node::timeout`] was called, so that the choice had no effect.
-    pub(super) ignores_timeouts: bool,
+    /// Whether the node has run the default of [`Node::timeout`] or [`Node::write`].
+    pub(super) lacks_method: bool,
     pub(super) sent: &'a mut Vec<(NodeId, N::Message, SendWhen)>,
     pub(super) trace: &'a mut Vec<Event>,
 }
@@ -238,8 +239,8 @@ pub enum Boot {
 /// The cluster syncs the disk as late as possible, so that a crash can lose as many writes as
 /// possible. It syncs before the node handles the next message, timeout, tick or request, and
 /// before it sends a message that waits for the disk. So [`Node::receive`], [`Node::timeout`],
-/// [`Node::tick`], [`Node::write`] and [`Node::read`] always start with a synced disk. If
-/// [`Node::synced`] writes again, the cluster syncs again, at most 16 times in a row.
+/// [`Node::tick`], [`Node::call`], [`Node::write`] and [`Node::read`] always start with a synced
+/// disk. If [`Node::synced`] writes again, the cluster syncs again, at most 16 times in a row.
 ///
 /// The documentation of the [crate](crate) has a complete example.
 pub trait Node: Sized {
@@ -253,6 +254,10 @@ pub trait Node: Sized {
     /// Whether the system has a clock that advances in ticks. If not, [`Node::tick`] is never
     /// called.
     const HAS_TICKS: bool = false;
+
+    /// Whether clients send writes to [`Node::write`]. Set it to `false` if they only
+    /// [call operations](Node::call).
+    const HAS_WRITES: bool = true;
 
     /// Whether links keep messages in order and never duplicate them. A link can still lose a
     /// message and deliver the next message.
@@ -292,7 +297,7 @@ pub trait Node: Sized {
     ///
     /// If the node has a timer from [`Context::set_timer`], the cluster fires that timer instead.
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
-        cx.ignores_timeouts = true;
+        cx.lacks_method = true;
     }
 
     /// Returns whether the node can handle a tick now.
@@ -305,16 +310,45 @@ pub trait Node: Sized {
         let _ = cx;
     }
 
+    /// Returns whether the node accepts calls of an operation now. If not, the client calls another
+    /// node.
+    fn accepts_call(&self, operation: &str) -> bool {
+        let _ = operation;
+        true
+    }
+
+    /// Handles a call of one of the [operations](crate::Target::operations) of the target.
+    ///
+    /// Report the outcome now or later, for example with [`Context::succeed`] or [`Context::fail`].
+    ///
+    /// The node accepted the call when the cluster selected it. Since then, its disk may have been
+    /// synced.
+    ///
+    /// # Errors
+    ///
+    /// Returns a mistake in the adapter, such as an error of [`Request::argument`]. The test or the
+    /// command then stops without a verdict.
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        let _ = cx;
+        Err(AdapterError(format!(
+            "{}\nhelp: implement `Node::call`",
+            request.unhandled()
+        )))
+    }
+
     /// Returns whether the node accepts writes of clients now.
     fn accepts_write(&self) -> bool {
-        true
+        Self::HAS_WRITES
     }
 
     /// Handles a write of a client. The values of an execution are 1, 2, 3 and so on.
     ///
     /// The node accepted writes when the cluster selected it. Since then, its disk may have been
     /// synced.
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>);
+    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+        let _ = value;
+        cx.lacks_method = true;
+    }
 
     /// Returns whether the node accepts reads of clients now.
     fn accepts_read(&self) -> bool {

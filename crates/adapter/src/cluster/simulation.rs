@@ -8,6 +8,7 @@ use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Node, SendWhen};
 use super::system::{Applied, Moved, Movement, Pending, System};
 use crate::node::NodeId;
+use crate::operation::{Operations, Workload};
 use crate::schedule::{Choice, LinkRef, NodeRef, Unsynced};
 use crate::trace::{Event, Trace, Value};
 use crate::{CheckError, Owner, TargetError};
@@ -18,6 +19,10 @@ pub const NODES: RangeInclusive<u8> = 1..=16;
 /// The maximum number of syncs in a row. Most systems need one or two. The limit prevents a hang if
 /// a node writes again after every sync.
 const MAX_SYNCS: usize = 16;
+
+/// The error for a node that accepts writes, but has only the default of [`Node::write`].
+const LACKS_WRITE: &str = "a client sends a write, but the adapter does not handle writes\n\
+    help: implement `Node::write`, or add `const HAS_WRITES: bool = false;` to your `Node`";
 
 /// Checks the number of nodes, for a system that does not work with all of [`NODES`].
 ///
@@ -71,6 +76,9 @@ pub struct Cluster<N: Node> {
     pub(super) writes: u64,
     /// The number of reads so far.
     pub(super) reads: u64,
+    pub(super) workload: Workload,
+    /// The first mistake of the adapter in this execution.
+    pub(super) mistake: Option<String>,
     /// The recorded movements of messages, if recording is enabled.
     pub(super) movements: Option<Vec<Movement>>,
 }
@@ -94,6 +102,8 @@ impl<N: Node> Cluster<N> {
             sent: Vec::new(),
             writes: 0,
             reads: 0,
+            workload: Workload::default(),
+            mistake: None,
             movements: None,
         };
         cluster.start_all(&mut Trace::new());
@@ -141,6 +151,8 @@ impl<N: Node> Cluster<N> {
         N::OWNER.run(|| self.clock = Clock::new());
         self.writes = 0;
         self.reads = 0;
+        self.workload.reset();
+        self.mistake = None;
         if let Some(movements) = &mut self.movements {
             movements.clear();
         }
@@ -168,7 +180,7 @@ impl<N: Node> Cluster<N> {
             id,
             nodes,
             clock: &mut self.clock,
-            ignores_timeouts: false,
+            lacks_method: false,
             sent: &mut self.sent,
             trace,
         };
@@ -193,7 +205,7 @@ impl<N: Node> Cluster<N> {
             id,
             nodes,
             clock: &mut self.clock,
-            ignores_timeouts: false,
+            lacks_method: false,
             sent: &mut self.sent,
             trace,
         };
@@ -279,7 +291,7 @@ impl<N: Node> Cluster<N> {
             id,
             nodes,
             clock: &mut self.clock,
-            ignores_timeouts: false,
+            lacks_method: false,
             sent: &mut self.sent,
             trace,
         };
@@ -340,10 +352,23 @@ impl<N: Node> System for Cluster<N> {
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         let _scope = Owner::Modelfuzz.enter();
 
-        match self.try_apply(choice, trace) {
-            Some(resolved) => Applied::Done(resolved),
-            None => Applied::Skipped,
+        let first_event = trace.len();
+        let Some(resolved) = self.try_apply(choice, trace) else {
+            return Applied::Skipped;
+        };
+
+        if !self.workload.operations().is_empty() {
+            self.record_outcomes(&trace[first_event..]);
         }
+        Applied::Done(resolved)
+    }
+
+    fn operations(&self) -> Option<Operations> {
+        Some(self.workload.operations().clone())
+    }
+
+    fn setup_error(&self) -> Option<String> {
+        self.mistake.clone()
     }
 
     fn pending(&self) -> Vec<Pending> {
@@ -412,6 +437,7 @@ impl<N: Node> Cluster<N> {
             Choice::Tick { node, count } => self.tick(node, count, trace),
             Choice::Write { node, count } => self.write(node, count, trace),
             Choice::Read { node } => self.read(node, trace),
+            Choice::Call { node, call } => self.call_operation(node, call, trace),
             Choice::Crash { node, unsynced } => self.crash_one(node, unsynced, trace),
             Choice::Restart { node } => self.restart(node, trace),
             Choice::Partition { sides } => self.partition(sides),
@@ -424,8 +450,7 @@ impl<N: Node> Cluster<N> {
             | Choice::Slow { .. }
             | Choice::Jump { .. }
             | Choice::Upgrade { .. }
-            | Choice::Client { .. }
-            | Choice::Call { .. } => None,
+            | Choice::Client { .. } => None,
         }
     }
 
@@ -538,7 +563,7 @@ impl<N: Node> Cluster<N> {
                     Some(handler) => handler(node, cx),
                     None => node.timeout(cx),
                 }
-                has_effect |= !cx.ignores_timeouts;
+                has_effect |= !cx.lacks_method;
             });
         }
 
@@ -572,11 +597,18 @@ impl<N: Node> Cluster<N> {
 
         // A node may stop accepting writes after any write.
         let mut written = 0;
+        let mut lacks_method = false;
         while written < count && self.fulfils(id, N::accepts_write) {
             self.writes += 1;
             let value = self.writes;
-            self.handle(id, trace, |node, cx| node.write(value, cx));
+            self.handle(id, trace, |node, cx| {
+                node.write(value, cx);
+                lacks_method = cx.lacks_method;
+            });
             written += 1;
+        }
+        if lacks_method {
+            self.mistake.get_or_insert(LACKS_WRITE.to_owned());
         }
 
         Some(Choice::Write {
@@ -643,7 +675,11 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Resolves an operand to a running node that fulfils the condition.
-    fn pick_node(&self, named: NodeRef, condition: impl Fn(&N) -> bool) -> Option<NodeId> {
+    pub(super) fn pick_node(
+        &self,
+        named: NodeRef,
+        condition: impl Fn(&N) -> bool,
+    ) -> Option<NodeId> {
         named.resolve(self.size(), |id| self.fulfils(id, &condition))
     }
 

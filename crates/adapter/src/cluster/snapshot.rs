@@ -5,6 +5,7 @@ use super::network::Network;
 use super::node::{Disk, Durable, Node};
 use super::simulation::Cluster;
 use super::system::Movement;
+use crate::operation::Workload;
 
 /// A node that can save its state and return to it.
 ///
@@ -31,6 +32,8 @@ pub struct Snapshot<N: Restorable> {
     clock: Clock<N>,
     writes: u64,
     reads: u64,
+    workload: Workload,
+    mistake: Option<String>,
     movements: Option<Vec<Movement>>,
 }
 
@@ -54,6 +57,8 @@ impl<N: Restorable> Cluster<N> {
             clock: self.clock.clone(),
             writes: self.writes,
             reads: self.reads,
+            workload: self.workload.clone(),
+            mistake: self.mistake.clone(),
             movements: self.movements.clone(),
         }
     }
@@ -78,6 +83,8 @@ impl<N: Restorable> Cluster<N> {
         self.clock = snapshot.clock.clone();
         self.writes = snapshot.writes;
         self.reads = snapshot.reads;
+        self.workload = snapshot.workload.clone();
+        self.mistake = snapshot.mistake.clone();
         self.movements = snapshot.movements.clone();
     }
 }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use crate::node::NodeId;
+use crate::operation::Operations;
 use crate::schedule::Choice;
 use crate::trace::{Trace, Value};
 use crate::{CheckError, TargetError};
@@ -87,6 +88,14 @@ pub trait System {
     /// [`Choice::clamped`]. Applying only the returned choices, in order, must have the same
     /// effect.
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied;
+
+    /// Returns the operations that the system can call, if it knows them.
+    ///
+    /// An execution does not start if they differ from
+    /// [`Target::operations`](crate::Target::operations), because its calls would be lost.
+    fn operations(&self) -> Option<Operations> {
+        None
+    }
 
     /// Checks the system's own invariants and assertions. It is called after every choice.
     ///

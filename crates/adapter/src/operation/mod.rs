@@ -16,11 +16,15 @@
 //! A schedule selects an operation and all of its arguments in one choice. So the minimiser can
 //! remove a call without changing the other calls.
 
+mod declaration;
+mod request;
 mod workload;
 
 use std::sync::Arc;
 
-pub use workload::{Request, Workload};
+pub use declaration::Declaration;
+pub use request::{AdapterError, Argument, Request};
+pub use workload::Workload;
 
 use crate::TargetError;
 use crate::schedule::Call;
@@ -39,7 +43,8 @@ pub enum Range {
     /// One of these values.
     OneOf(Vec<Value>),
     /// A positive number that no other argument of the execution has. So a read shows which write
-    /// it has seen. The first fresh argument of a call is the number of the call.
+    /// it has seen. The first fresh argument of a call is the number of the call. A later call may
+    /// have a smaller number.
     Fresh,
     /// One of the nodes.
     Node,

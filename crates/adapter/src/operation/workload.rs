@@ -2,41 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Operations, Range};
+use super::{Operations, Range, Request};
 use crate::node::NodeId;
 use crate::schedule::Call;
-use crate::trace::{Event, Fields, Text, Value};
+use crate::trace::{Event, Fields, Value};
 
 /// The distance between the fresh arguments of one call. It is greater than all numbers of calls.
 const FRESH_DISTANCE: i64 = 1000;
-
-/// A call with the values of its arguments.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Request {
-    /// The call as the schedule should store it. It names exactly the values that were selected.
-    pub call: Call,
-    /// The name of the operation.
-    pub operation: Text,
-    /// The names and values of the arguments.
-    pub arguments: Vec<(Text, Value)>,
-}
-
-impl Request {
-    /// Returns the number of the call, which no other call of the execution has.
-    pub fn number(&self) -> u64 {
-        self.call.number.into()
-    }
-
-    /// Returns the event with which a client sends the request to a node.
-    pub fn event(&self, node: NodeId) -> Event {
-        let mut event = Event::new("observe Called")
-            .with("call", self.number())
-            .with("operation", Value::Str(self.operation.clone()))
-            .with("node", node);
-        event.fields.extend(self.arguments.iter().cloned());
-        event
-    }
-}
 
 /// The calls of one execution.
 ///
@@ -120,10 +92,16 @@ impl Workload {
         })
     }
 
-    /// Records the result of a call, so that later calls can use it.
+    /// Returns whether a call of this execution has this number.
+    pub fn has_begun(&self, number: u64) -> bool {
+        u8::try_from(number).is_ok_and(|number| self.calls.contains_key(&number))
+    }
+
+    /// Records the first result of a call, so that later calls can use it.
     pub fn succeed(&mut self, number: u64, result: &Value) {
         if let Ok(number) = u8::try_from(number)
             && self.calls.contains_key(&number)
+            && !self.results.iter().any(|(known, _)| *known == number)
         {
             self.results.push((number, result.clone()));
         }

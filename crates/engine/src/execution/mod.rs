@@ -155,6 +155,9 @@ impl Execution {
             )));
         }
 
+        let operations = target.operations(options)?;
+        check_operations(&*system, &operations)?;
+
         let model = if options.model {
             let files = target.spec(options)?;
             Some(Model::load(&files, target.ignored_events(), options).map_err(SetUpError::Spec)?)
@@ -196,7 +199,7 @@ impl Execution {
             max_choices: options.choices,
             left_out: LeftOut::of(target, options),
             ticks_deliver_messages: target.ticks_deliver_messages(),
-            operations: target.operations(options)?,
+            operations,
             selection: options.oracles,
             oracles,
             progress: Progress::default(),
@@ -478,5 +481,19 @@ impl Execution {
         } else {
             Ok(())
         }
+    }
+}
+
+/// Checks that the system has the operations from which schedulers draw calls.
+fn check_operations(system: &dyn System, of_target: &Operations) -> Result<(), SetUpError> {
+    match system.operations() {
+        Some(of_system) if of_system != *of_target => Err(SetUpError::Options(format!(
+            "the target declares the operations [{}], but its system has the operations [{}]\n\
+             help: pass the result of `Target::operations` to `Cluster::with_operations`; for C or \
+             Go, return `declaration().operations()` in `Target::operations`",
+            of_target.names(),
+            of_system.names()
+        ))),
+        _ => Ok(()),
     }
 }

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,7 +13,14 @@ import (
 
 func main() {}
 
-func init() { modelfuzz.Register(start) }
+func init() {
+	modelfuzz.Register(start)
+	modelfuzz.Declare(`
+		operation put key=keys(2) value=fresh to=node force=one_of(FALSE,TRUE)
+		operation watch from=result(put.revision) until=result(put.next)
+		operation refuse
+		api KeyValue`)
+}
 
 type node struct {
 	test string
@@ -25,12 +33,39 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	if n.test == "sends to itself" {
 		modelfuzz.Send(c.ID, modelfuzz.Message{})
 	}
+	if n.test == "lacks Handle" {
+		return struct{ modelfuzz.Node }{n}
+	}
 	return n
 }
 
 func (*node) Receive(int, modelfuzz.Message) {}
 func (*node) AcceptsRequests() bool          { return true }
 func (*node) AcceptsReads() bool             { return true }
+func (*node) AcceptsCalls() bool             { return true }
+
+func (n *node) Handle(call modelfuzz.Call) {
+	switch {
+	case n.test == "wrong type":
+		call.Int("key")
+
+	case n.test == "wrong name":
+		go call.Text("kye")
+
+	case call.Operation == "put":
+		modelfuzz.Write(nil)
+		seen := modelfuzz.Seq{call.Text("key"), modelfuzz.ID(call.Node("to")), call.Bool("force")}
+		result := modelfuzz.Record{"revision", -call.Int("value"), "next", nil, "seen", seen}
+		modelfuzz.Succeed(call.Number, result)
+
+	case call.Operation == "watch":
+		modelfuzz.Stream(call.Number, modelfuzz.Seq{call.Int("from"), call.IsNil("until")})
+		time.AfterFunc(time.Millisecond, func() { modelfuzz.GiveUp(call.Number, errors.New("late")) })
+
+	default:
+		modelfuzz.Fail(call.Number, errors.New("refused"))
+	}
+}
 
 func (n *node) Request(uint64) {
 	switch n.test {

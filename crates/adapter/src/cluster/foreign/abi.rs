@@ -2,8 +2,8 @@
 
 use std::ffi::{c_char, c_void};
 
-/// The version of the interface that this program supports: `MF_ABI`.
-pub const ABI: u32 = 1;
+/// The newest version of the interface: `MF_ABI`. This program also supports all earlier versions.
+pub const ABI: u32 = 2;
 
 /// `mf_system`: a cluster inside the library.
 #[repr(C)]
@@ -48,6 +48,8 @@ pub enum StepKind {
     Crash = 7,
     /// Restart from the disk.
     Restart = 8,
+    /// Handle a call of an operation.
+    Call = 9,
 }
 
 /// `mf_step`: one step of one node.
@@ -64,10 +66,10 @@ pub struct Step {
     pub reserved: u8,
     /// The length of the message in bytes.
     pub length: u32,
-    /// The value of a write, the number of a read, or whether a crash keeps unsynced writes (0 or
-    /// 1).
+    /// The value of a write, the number of a read or a call, or whether a crash keeps unsynced
+    /// writes (0 or 1).
     pub value: u64,
-    /// The message, or null.
+    /// The message, the `mf_call` of a call, or null.
     pub bytes: *const c_void,
 }
 
@@ -81,6 +83,8 @@ pub enum Accepts {
     Reads = 2,
     /// Ticks.
     Ticks = 4,
+    /// Calls of operations.
+    Calls = 8,
 }
 
 /// The functions that a library exports.

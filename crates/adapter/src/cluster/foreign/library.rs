@@ -9,12 +9,14 @@ use std::rc::Rc;
 use super::abi::{ABI, Functions};
 use super::records::{self, Line, SchemaError};
 use crate::TargetError;
+use crate::operation::Declaration;
 
 /// A library that can create clusters.
 #[derive(Clone, Debug)]
 pub struct Library {
     pub(super) functions: Functions,
     pub(super) names: Rc<[Line]>,
+    declaration: Declaration,
 }
 
 /// The error for a library that cannot be used.
@@ -24,12 +26,14 @@ pub enum LibraryError {
     Load(libloading::Error),
     /// The library does not export a function that the header requires.
     Missing(PathBuf, &'static str),
-    /// The library was compiled with another version of the header.
+    /// The library was compiled with an unknown version of the header.
     Version(u32),
     /// `mf_schema` returned `NULL`.
     NoSchema,
     /// The schema has an invalid line.
     Schema(SchemaError),
+    /// The schema has an invalid declaration of an operation or of the API spec.
+    Declaration(TargetError),
 }
 
 impl fmt::Display for LibraryError {
@@ -43,14 +47,16 @@ impl fmt::Display for LibraryError {
             LibraryError::Version(found) => {
                 write!(
                     f,
-                    "the library uses version {found} of sdk/c/modelfuzz.h, but this program uses \
-                     version {ABI}: compile the library with the header of this program"
+                    "the library uses version {found} of sdk/c/modelfuzz.h, but this program \
+                     supports versions 1 to {ABI}: compile the library with the header of this \
+                     program"
                 )
             }
             LibraryError::NoSchema => {
                 f.write_str("mf_schema returned NULL: it must return the names of events")
             }
             LibraryError::Schema(error) => error.fmt(f),
+            LibraryError::Declaration(error) => write!(f, "mf_schema: {error}"),
         }
     }
 }
@@ -81,13 +87,10 @@ impl Library {
     ///
     /// # Errors
     ///
-    /// Fails if the library uses another version of the header, or if its schema is invalid.
+    /// Fails if the library uses an unknown version of the header, or if its schema is invalid.
     pub unsafe fn linked(functions: Functions) -> Result<Library, LibraryError> {
         // SAFETY: the caller guarantees it. The function has no arguments.
-        let version = unsafe { (functions.mf_abi)() };
-        if version != ABI {
-            return Err(LibraryError::Version(version));
-        }
+        check_version(unsafe { (functions.mf_abi)() })?;
 
         // SAFETY: the caller guarantees it. The text is always valid.
         let text = unsafe { (functions.mf_schema)() };
@@ -98,10 +101,21 @@ impl Library {
         // SAFETY: the text is not null, and the header requires a zero byte at its end.
         let text = unsafe { CStr::from_ptr(text) }.to_string_lossy();
         let names = records::parse_schema(&text).map_err(LibraryError::Schema)?;
+
+        let declared = Vec::from_iter(text.lines().filter(|line| records::is_declaration(line)));
+        let declaration =
+            Declaration::parse(&declared.join("\n")).map_err(LibraryError::Declaration)?;
+
         Ok(Library {
             functions,
             names: names.into(),
+            declaration,
         })
+    }
+
+    /// Returns the operations and the API spec that the schema declares.
+    pub fn declaration(&self) -> &Declaration {
+        &self.declaration
     }
 
     /// Loads a shared library. It is never unloaded.
@@ -127,10 +141,7 @@ impl Library {
         // SAFETY: every version of the header declares the function with this type.
         if let Ok(mf_abi) = unsafe { library.get::<unsafe extern "C" fn() -> u32>(b"mf_abi\0") } {
             // SAFETY: the function has no arguments.
-            let version = unsafe { mf_abi() };
-            if version != ABI {
-                return Err(LibraryError::Version(version));
-            }
+            check_version(unsafe { mf_abi() })?;
         }
 
         let functions =
@@ -138,6 +149,14 @@ impl Library {
         // SAFETY: a library that exports all functions of the header must follow its rules.
         unsafe { Library::linked(functions) }
     }
+}
+
+/// Accepts all versions up to [`ABI`], because each version has only added to the interface.
+fn check_version(version: u32) -> Result<(), LibraryError> {
+    if !(1..=ABI).contains(&version) {
+        return Err(LibraryError::Version(version));
+    }
+    Ok(())
 }
 
 /// Finds all functions. If one is missing, returns its name.

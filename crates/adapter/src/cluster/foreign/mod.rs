@@ -9,6 +9,7 @@
 //! a failure: [`System::check`] returns the error.
 
 mod abi;
+mod call;
 mod instance;
 mod library;
 mod node;
@@ -23,6 +24,7 @@ pub use library::{Library, LibraryError};
 pub use records::SchemaError;
 
 use super::{Applied, Cluster, Movement, NODES, Pending, System, check_nodes};
+use crate::operation::Operations;
 use crate::schedule::Choice;
 use crate::trace::Trace;
 use crate::{CheckError, TargetError};
@@ -59,6 +61,7 @@ impl Foreign {
         check_nodes(nodes, NODES)?;
 
         let options = option_lines(&settings.options)?;
+        let operations = settings.library.declaration().operations();
         let instance = Instance::new(Plan {
             library: settings.library,
             nodes,
@@ -67,7 +70,7 @@ impl Foreign {
         })?;
         let instance = Rc::new(RefCell::new(instance));
 
-        let cluster = Cluster::new(nodes, Rc::clone(&instance))?;
+        let cluster = Cluster::new(nodes, Rc::clone(&instance))?.with_operations(operations);
         Ok(Foreign { cluster, instance })
     }
 }
@@ -84,6 +87,14 @@ impl System for Foreign {
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         self.cluster.apply(choice, trace)
+    }
+
+    fn operations(&self) -> Option<Operations> {
+        self.cluster.operations()
+    }
+
+    fn setup_error(&self) -> Option<String> {
+        self.cluster.setup_error()
     }
 
     fn pending(&self) -> Vec<Pending> {

@@ -5,11 +5,13 @@ use std::ptr;
 use std::rc::Rc;
 
 use super::abi::{Accepts, Step, StepKind};
+use super::call::with_c_call;
 use super::instance::Instance;
 use super::records::Record;
 use crate::Owner;
 use crate::cluster::node::{Boot, Context, Durable, Node};
 use crate::node::NodeId;
+use crate::operation::{AdapterError, Request};
 use crate::schedule::Unsynced;
 use crate::trace::Value;
 
@@ -54,6 +56,10 @@ impl LibraryNode {
         instance.step(step, |record| match record {
             Record::Event(event) => cx.emit(event),
             Record::Wrote => cx.disk.write(()),
+            Record::Succeeded(call, result) => cx.succeed(call, result),
+            Record::Failed(call, error) => cx.fail(call, error),
+            Record::GaveUp(call, error) => cx.give_up(call, error),
+            Record::Streamed(call, item) => cx.stream(call, item),
             Record::Send {
                 to,
                 words,
@@ -128,6 +134,20 @@ impl Node for LibraryNode {
 
     fn accepts_tick(&self) -> bool {
         self.accepts(Accepts::Ticks)
+    }
+
+    fn accepts_call(&self, _: &str) -> bool {
+        self.accepts(Accepts::Calls)
+    }
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        with_c_call(&request, |bytes| {
+            let step = Step {
+                bytes,
+                ..step(StepKind::Call, self.id, request.number())
+            };
+            self.apply(&step, cx);
+        })
     }
 
     fn accepts_write(&self) -> bool {

@@ -1,5 +1,5 @@
-//! The records that a library writes: events, messages and writes to the disk, encoded as words of
-//! 64 bits.
+//! The records that a library writes: events, messages, writes to the disk and outcomes of calls,
+//! encoded as words of 64 bits.
 //!
 //! `sdk/c/modelfuzz.h` documents the format. Words refer to names by their line in the schema of
 //! the library.
@@ -8,6 +8,7 @@ use std::fmt;
 
 use crate::node::NodeId;
 use crate::observation;
+use crate::operation::Declaration;
 use crate::trace::{Event, OBSERVATION, Text, Value};
 
 /// The maximum depth of nested values. Values in specs have only a few levels.
@@ -18,6 +19,10 @@ const EVENT: u16 = 1;
 const SEND: u16 = 2;
 const SEND_AFTER_SYNC: u16 = 3;
 const WROTE: u16 = 4;
+const SUCCEEDED: u16 = 5;
+const FAILED: u16 = 6;
+const GAVE_UP: u16 = 7;
+const STREAMED: u16 = 8;
 
 /// The kind of a line in a schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +31,8 @@ pub(super) enum Declares {
     Event,
     /// An observation: an event for the oracles that need no spec.
     Observation,
-    /// A constant, a string, or a field of a record.
+    /// A constant, a string, or a field of a record. A line of a [`Declaration`] counts as a name,
+    /// so that all lines have numbers.
     Name,
 }
 
@@ -59,7 +65,10 @@ impl fmt::Display for SchemaError {
         if self.text.trim_start().starts_with(OBSERVATION) {
             return f.write_str("expected the name of an observation, such as `Applied`");
         }
-        f.write_str("expected `event NAME FIELD ...`, `observe NAME FIELD ...` or `name NAME`")
+        f.write_str(
+            "expected `event NAME FIELD ...`, `observe NAME FIELD ...`, `name NAME`, \
+             `operation NAME ARGUMENT=RANGE ...` or `api SPEC`",
+        )
     }
 }
 
@@ -81,6 +90,12 @@ pub(super) fn parse_schema(text: &str) -> Result<Vec<Line>, SchemaError> {
     Ok(lines)
 }
 
+/// Returns whether a line of a schema belongs to the [`Declaration`] of the library.
+pub(super) fn is_declaration(line: &str) -> bool {
+    let keyword = line.split_ascii_whitespace().next();
+    keyword.is_some_and(Declaration::is_keyword)
+}
+
 fn parse_line(line: &'static str) -> Option<Line> {
     let mut words = line.split_ascii_whitespace();
     let keyword = words.next()?;
@@ -92,6 +107,7 @@ fn parse_line(line: &'static str) -> Option<Line> {
         // No oracle would see a misspelled observation, so the run would miss failures.
         "observe" if observation::exists(name) => Declares::Observation,
         "name" if fields.is_empty() => Declares::Name,
+        _ if is_declaration(line) => Declares::Name,
         _ => return None,
     };
     if declares == Declares::Observation {
@@ -120,6 +136,14 @@ pub(super) enum Record<'a> {
     },
     /// The node wrote to its disk.
     Wrote,
+    /// The call with this number has a result.
+    Succeeded(u64, Value),
+    /// The call with this number has failed with an error.
+    Failed(u64, String),
+    /// The outcome of the call with this number is unknown because of an error.
+    GaveUp(u64, String),
+    /// The stream of the call with this number has a new item.
+    Streamed(u64, Value),
 }
 
 /// Decodes records.
@@ -159,6 +183,10 @@ impl<'a> Reader<'a> {
             SEND => inner.message(NodeId(to), false)?,
             SEND_AFTER_SYNC => inner.message(NodeId(to), true)?,
             WROTE => Record::Wrote,
+            SUCCEEDED => Record::Succeeded(inner.next()?, inner.result()?),
+            FAILED => Record::Failed(inner.next()?, inner.error()?),
+            GAVE_UP => Record::GaveUp(inner.next()?, inner.error()?),
+            STREAMED => Record::Streamed(inner.next()?, inner.value(0)?),
             kind => return Err(format!("unknown record kind {kind}")),
         };
 
@@ -218,6 +246,38 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Decodes the result of a call, which may be missing.
+    fn result(&mut self) -> Result<Value, String> {
+        if self.is_empty() {
+            return Ok(Value::NIL);
+        }
+        self.value(0)
+    }
+
+    fn error(&mut self) -> Result<String, String> {
+        Ok(match self.value(0)? {
+            Value::Str(text) => text.into_owned(),
+            other => other.to_string(),
+        })
+    }
+
+    /// Decodes a string of `length` bytes, which are padded to whole words.
+    fn text(&mut self, length: u64) -> Result<String, String> {
+        let left = self.words.len();
+        if length.div_ceil(8) > left as u64 {
+            return Err(format!(
+                "a text has {length} bytes, but only {left} words are left"
+            ));
+        }
+
+        let length = length as usize;
+        let (words, rest) = self.words.split_at(length.div_ceil(8));
+        self.words = rest;
+
+        let bytes = Vec::from_iter(words.iter().flat_map(|word| word.to_ne_bytes()));
+        Ok(String::from_utf8_lossy(&bytes[..length]).into_owned())
+    }
+
     /// Decodes the next value, which is nested in `depth` others.
     pub(super) fn value(&mut self, depth: usize) -> Result<Value, String> {
         if depth > MAX_DEPTH {
@@ -240,6 +300,8 @@ impl<'a> Reader<'a> {
             5 => Ok(Value::Seq(self.items(number, depth)?)),
             6 => Ok(Value::Set(self.items(number, depth)?)),
             7 => Ok(Value::Record(self.fields(number, depth)?)),
+            8 => Ok(self.text(number)?.into()),
+            9 => Ok(Value::NIL),
             kind => Err(format!("unknown value kind {kind}")),
         }
     }
@@ -303,6 +365,10 @@ fn describe(record: &Record<'_>) -> String {
         Record::Event(event) => format!("the event {}", event.name),
         Record::Send { .. } => "a message".to_owned(),
         Record::Wrote => "MF_WROTE".to_owned(),
+        Record::Succeeded(call, _) | Record::Failed(call, _) | Record::GaveUp(call, _) => {
+            format!("the outcome of call {call}")
+        }
+        Record::Streamed(call, _) => format!("an item of call {call}"),
     }
 }
 
@@ -360,6 +426,7 @@ mod tests {
                     synced,
                 } => format!("to {to}: {words:?} {length} {synced}"),
                 Record::Wrote => "wrote".to_owned(),
+                outcome => format!("{outcome:?}"),
             });
         }
         Ok(records)
@@ -412,7 +479,7 @@ mod tests {
 
     #[test]
     fn invalid_records_are_errors() {
-        let cases: [(&[u64], &str); 8] = [
+        let cases: [(&[u64], &str); 10] = [
             (&[9 << 32], "unknown record kind 9"),
             (
                 &[1 << 32 | 2, 0],
@@ -440,6 +507,14 @@ mod tests {
                  in field i of Timeout",
             ),
             (&[2 << 32 | 2, 99, 0], "a message of 99 bytes has 1 words"),
+            (
+                &[6 << 32 | 3, 1, 9 << 8 | 8, 0],
+                "a text has 9 bytes, but only 1 words are left",
+            ),
+            (
+                &[5 << 32 | 3, 7, 9, 9],
+                "1 unexpected words at the end of the outcome of call 7",
+            ),
         ];
 
         for (words, message) in cases {

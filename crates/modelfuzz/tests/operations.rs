@@ -1,0 +1,250 @@
+//! Calls of named operations in the simulated cluster: their order, their stored schedules, and
+//! mistakes in adapters.
+
+#![allow(clippy::unwrap_used, reason = "a failed test panics")]
+
+use std::fs;
+use std::path::Path;
+
+use modelfuzz::cluster::{Applied, Restorable, System};
+use modelfuzz::operation::Operations;
+use modelfuzz::{
+    AdapterError, Boot, Cluster, Context, Node, NodeId, Operation, Options, Range, Request,
+    Simulation, SpecFiles, Target, TargetError, TestError, Value,
+};
+use tempfile::tempdir;
+
+/// A list on each node. `push` returns the position of its value when the value is durable. `drop`
+/// needs a position, and panics for the second one. Only n3 accepts `watch`.
+#[derive(Clone)]
+struct List<const HAS_WRITES: bool = false> {
+    id: NodeId,
+    waiting: Option<u64>,
+    watchers: Vec<u64>,
+}
+
+impl<const HAS_WRITES: bool> Node for List<HAS_WRITES> {
+    type Message = ();
+    type Durable = Vec<u64>;
+    type Options = ();
+
+    const HAS_WRITES: bool = HAS_WRITES;
+
+    fn start(id: NodeId, _: u8, (): &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
+        List {
+            id,
+            waiting: None,
+            watchers: Vec::new(),
+        }
+    }
+
+    fn accepts_call(&self, operation: &str) -> bool {
+        operation != "watch" || self.id == NodeId(2)
+    }
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        match request.name() {
+            "push" => {
+                let value: u64 = request.argument("value")?;
+                cx.disk.write(value);
+                self.waiting = Some(request.number());
+
+                for watcher in &self.watchers {
+                    cx.stream(*watcher, value);
+                }
+            }
+            "drop" => assert_ne!(request.argument::<u64>("position")?, 2),
+            "watch" => self.watchers.push(request.number()),
+            "refuse" => cx.fail(request.number(), "refused"),
+            "confuse" => cx.succeed(request.number() + 1000, ()),
+            _ => return Err(request.unhandled()),
+        }
+        Ok(())
+    }
+
+    fn synced(&mut self, cx: &mut Context<'_, Self>) {
+        let position = cx.disk.contents().len();
+        cx.succeed(self.waiting.take().unwrap(), position);
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+
+    fn describe((): &()) -> Value {
+        Value::NIL
+    }
+}
+
+impl Restorable for List {
+    type Saved = List;
+
+    fn save(&mut self) -> List {
+        self.clone()
+    }
+
+    fn restore(saved: &List, (): &()) -> List {
+        saved.clone()
+    }
+}
+
+fn list_operations() -> [Operation; 3] {
+    [
+        Operation::new("push").with("value", Range::Fresh),
+        Operation::new("drop").with("position", Range::result("push", "")),
+        Operation::new("watch"),
+    ]
+}
+
+fn cluster() -> Cluster<List> {
+    let operations = Operations::new(list_operations()).unwrap();
+    Cluster::new(3, ()).unwrap().with_operations(operations)
+}
+
+/// Applies choices. Returns each choice that has had an effect, followed by its events.
+fn apply(cluster: &mut Cluster<List>, choices: &str) -> String {
+    let operations = cluster.operations().unwrap();
+
+    let mut text = String::new();
+    for choice in operations.parse(choices).unwrap().0 {
+        let mut trace = Vec::new();
+        if let Applied::Done(done) = cluster.apply(choice, &mut trace) {
+            text += &format!("{}\n", operations.show(done));
+        }
+        for event in trace {
+            text += &format!("  {event}\n");
+        }
+    }
+    text
+}
+
+#[test]
+fn the_disk_is_synced_before_a_call_and_a_crash_leaves_no_outcome() {
+    let choices = "call n1 watch
+                   call 7 n3 push
+                   call n3 drop position=@7  # The client has no result yet.
+                   call n3 push
+                   crash n3 keep
+                   call n3 watch             # No other node accepts it.
+                   call n3 drop position=@2";
+
+    let expected = r#"call 1 n3 watch
+  observe Called(call = 1, operation = "watch", node = n3)
+call 7 n3 push
+  observe Called(call = 7, operation = "push", node = n3, value = 7)
+  observe Streamed(call = 1, item = 7)
+call 2 n3 push
+  observe Returned(call = 7, result = 1)
+  observe Called(call = 2, operation = "push", node = n3, value = 2)
+  observe Streamed(call = 1, item = 2)
+crash n3 keep
+  Crash(i = n3, kept = TRUE)
+call 3 n1 drop position=@7
+  observe Called(call = 3, operation = "drop", node = n1, position = 1)
+"#;
+
+    let mut cluster = cluster();
+    for _ in 0..2 {
+        assert_eq!(apply(&mut cluster, choices), expected);
+        cluster.reset(&mut Vec::new());
+    }
+}
+
+#[test]
+fn a_snapshot_keeps_the_numbers_and_results_of_calls() {
+    let mut cluster = cluster();
+    apply(&mut cluster, "call n1 push\ntimeout n1");
+    let snapshot = cluster.save();
+
+    let tail = "call n1 drop position=@last\ncall n1 push\ntimeout n1";
+    let first = apply(&mut cluster, tail);
+    assert!(first.starts_with("call 2 n1 drop position=@1\n"), "{first}");
+
+    cluster.restore(&snapshot);
+    assert_eq!(apply(&mut cluster, tail), first);
+}
+
+fn simulation(operations: impl IntoIterator<Item = Operation>) -> Simulation<List> {
+    let simulation = Simulation::new("list").choices(40);
+    operations
+        .into_iter()
+        .fold(simulation, Simulation::operation)
+}
+
+fn error(target: &dyn Target, folder: &Path) -> TestError {
+    let test = modelfuzz::test(target).failures(folder);
+    test.try_run().unwrap_err()
+}
+
+#[test]
+fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
+    let folder = tempdir().unwrap();
+    let found = error(&simulation(list_operations()), folder.path()).to_string();
+    assert!(found.contains("its schedule to length 4:"), "{found}");
+
+    let path = folder.path().read_dir().unwrap().next().unwrap().unwrap();
+    let text = fs::read_to_string(path.path()).unwrap();
+    assert!(text.contains(" drop position=@"), "{text}");
+
+    let more = [Operation::new("refuse")]
+        .into_iter()
+        .chain(list_operations());
+    let stored = error(&simulation(more), folder.path()).to_string();
+    assert!(
+        stored.starts_with("a stored schedule of list fails"),
+        "{stored}"
+    );
+
+    let fewer = simulation([Operation::new("refuse")]);
+    let unknown = error(&fewer, folder.path()).to_string();
+    assert!(
+        unknown.contains("expected one of refuse, found `push`"),
+        "{unknown}"
+    );
+}
+
+/// A target that does not pass its operations to its cluster.
+struct Forgetful;
+
+impl Target for Forgetful {
+    fn name(&self) -> &'static str {
+        "forgetful"
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        Err("no spec".into())
+    }
+
+    fn operations(&self, _: &Options) -> Result<Operations, TargetError> {
+        Operations::new(list_operations())
+    }
+
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(Cluster::<List>::new(options.nodes, ())?))
+    }
+}
+
+#[test]
+fn mistakes_in_an_adapter_are_no_failures() {
+    let with = |name| simulation([Operation::new(name)]);
+    let with_writes = Simulation::<List<true>>::new("list");
+
+    let cases: [(&dyn Target, &str); 6] = [
+        (&with("push"), "reads the argument `value` of `push`, but"),
+        (&with("pop"), "declares the operation `pop`, but"),
+        (&with("confuse"), "no client has made call 1001"),
+        (&with("a b"), "`a b` is not a name"),
+        (&with_writes, "const HAS_WRITES: bool = false;"),
+        (
+            &Forgetful,
+            "[push, drop, watch], but its system has the operations []",
+        ),
+    ];
+    for (target, expected) in cases {
+        let folder = tempdir().unwrap();
+        let TestError::Setup(message) = error(target, folder.path()) else {
+            panic!("expected an error with `{expected}`, but found a failure");
+        };
+
+        assert!(message.contains(expected), "{message}");
+        assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+    }
+}

@@ -1,0 +1,294 @@
+//! Targets with named operations, from libFuzzer to each command. The systems are in C.
+
+use std::fs;
+
+use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE, repository};
+use crate::shared_library::{CONFIG, SPEC, compile, library};
+
+/// The options for the store of the guide, if its copies answer reads.
+const STALE: &str = "--options=reads=any --choices=60";
+
+/// Creates a folder with the store of the guide.
+fn store() -> Folder {
+    let folder = Folder::new();
+    compile(&folder, "docs/c/store.c", &[]);
+    folder
+}
+
+/// Replaces the store by a version in which a part of the source is different.
+fn change_store(folder: &Folder, old: &str, new: &str) {
+    let source = fs::read_to_string(repository("docs/c/store.c")).unwrap();
+    assert!(source.contains(old));
+
+    folder.write("store.c", source.replace(old, new));
+    compile(folder, folder.path().join("store.c").to_str().unwrap(), &[]);
+}
+
+#[track_caller]
+fn run(folder: &Folder, arguments: &str, code: i32) -> Output {
+    let arguments = format!("{arguments} --library=libsystem.so --no-model");
+    folder.run("shared_library", &arguments, code)
+}
+
+/// Fuzzes the store until it returns a stale value. Returns the name of the input.
+fn find_stale_read(folder: &Folder) -> String {
+    let output = run(folder, &format!("-runs=5000 -seed=1 {STALE}"), CRASH);
+    assert!(
+        output.failure().starts_with("linearizability: "),
+        "{output:#?}"
+    );
+    folder.schedule(".", "crash-")
+}
+
+/// Returns the lines of a text that are calls.
+fn calls(text: &str) -> Vec<&str> {
+    Vec::from_iter(text.lines().filter(|line| line.starts_with("call ")))
+}
+
+#[test]
+fn a_library_receives_calls_and_reports_their_outcomes() {
+    let folder = library("CALLS");
+    folder.write(
+        "schedule",
+        "call 7 n1 push key=key2 to=n2 force=TRUE\n\
+         call n3 drop position=@7 next=@7\n\
+         call n2 refuse\n",
+    );
+
+    let output = run(&folder, "replay schedule --format=events", SUCCESS);
+    for event in [
+        r#"Returned(call = 7, result = [position |-> 1, next |-> Nil, seen |-> <<7, "key2", n2, TRUE>>])"#,
+        r#"Called(call = 1, operation = "drop", node = n3, position = 1, next = Nil)"#,
+        r#"Streamed(call = 1, item = TRUE)"#,
+        r#"Unknown(call = 1, error = "a long error")"#,
+        r#"Failed(call = 2, error = "a long error")"#,
+    ] {
+        output.prints(event);
+    }
+}
+
+#[test]
+fn a_wrong_argument_is_an_error_and_no_failure() {
+    for (bug, message) in [
+        (
+            "WRONG_NAME",
+            "`kye` of `push`, but the operation has only value, key",
+        ),
+        (
+            "WRONG_KIND",
+            "`value` of `push` as a node, but its value is ",
+        ),
+    ] {
+        let folder = library(bug);
+        for command in ["random --runs=20", "-runs=100 -seed=1"] {
+            let expected = format!("error: the adapter reads the argument {message}");
+            run(&folder, command, USAGE).reports(&expected);
+        }
+        assert_eq!(folder.files("."), ["libsystem.so"]);
+    }
+}
+
+#[test]
+fn each_scheduler_finds_the_bug_and_no_false_failure() {
+    let folder = store();
+    for scheduler in ["random", "swarm", "rounds", "outages", "novelty"] {
+        let command = format!("random --scheduler={scheduler} --max-failures=1");
+        run(
+            &folder,
+            &format!("{command} --runs=20 --choices=60"),
+            SUCCESS,
+        );
+
+        let output = run(&folder, &format!("{command} --runs=200 {STALE}"), FAILURE);
+        assert!(output.failure().starts_with("linearizability: "));
+    }
+}
+
+#[test]
+fn all_formats_show_calls_by_name() {
+    let folder = store();
+    let file = find_stale_read(&folder);
+    assert!(folder.text(&format!("{file}.txt")).contains(" put key="));
+
+    for format in ["text", "html", "mermaid", "shiviz"] {
+        let command = format!("replay {file} --format={format} {STALE}");
+        run(&folder, &command, FAILURE).prints(" put key=");
+    }
+    run(
+        &folder,
+        &format!("replay {file} --format=schedule"),
+        SUCCESS,
+    )
+    .prints(" put key=");
+
+    let output = folder.canary(&format!("replay {file}"), USAGE);
+    output.reports("was recorded for the target shared_library");
+}
+
+#[test]
+fn minimize_and_triage_remove_calls_without_changing_the_others() {
+    let folder = store();
+    folder.create("found");
+    folder.write(
+        "found/long",
+        "call n1 put key=1\ncall n1 get key=1\ncall n2 put key=0\n\
+         call n1 put key=0\ncall n1 get key=0\ncall n1 put key=1\ncall n2 get key=0\n",
+    );
+
+    // The read of n1 syncs the disk, so that the write returns. A timeout has the same effect.
+    let output = run(&folder, &format!("triage found {STALE}"), FAILURE);
+    output.prints("    call 4 n1 put key=0\n");
+
+    let output = run(
+        &folder,
+        &format!("minimize found/long --out=small {STALE}"),
+        SUCCESS,
+    );
+    let small = calls(&output.stdout);
+    assert_eq!(small[0], "call 4 n1 put key=0");
+    assert_eq!(small.last(), Some(&"call 7 n2 get key=0"));
+    assert_eq!(calls(&folder.text("small.txt")), small);
+}
+
+#[test]
+fn a_crash_is_minimised_in_child_processes_and_by_libfuzzer() {
+    let folder = library("DROP_ABORTS");
+    run(&folder, "-runs=5000 -seed=1 --choices=20", CRASH);
+    let file = folder.schedule(".", "crash-");
+
+    let output = run(&folder, &format!("minimize {file}"), SUCCESS);
+    output.reports("each execution runs in a child process");
+    let small = calls(&output.stdout);
+    assert!(
+        small.len() == 3 && small[2].contains(" drop position=@"),
+        "{small:?}"
+    );
+
+    let flags = "-minimize_crash=1 -runs=300 -seed=1 -exact_artifact_path=tiny";
+    run(&folder, &format!("{flags} {file}"), SUCCESS);
+    assert_eq!(folder.size("tiny"), 3 * 8);
+    run(&folder, "tiny", CRASH);
+}
+
+#[test]
+fn a_text_file_survives_a_new_operation_before_the_others() {
+    let folder = store();
+    let file = find_stale_read(&folder);
+
+    let put = "\"operation put";
+    change_store(
+        &folder,
+        put,
+        &format!("\"operation delete key=one_of(0)\\n\" {put}"),
+    );
+    let output = run(&folder, &format!("replay {file}.txt {STALE}"), FAILURE);
+    assert!(!output.stderr.contains("warning"), "{output:#?}");
+
+    // The bytes name operations by their positions.
+    let output = run(
+        &folder,
+        &format!("replay {file} --format=schedule"),
+        SUCCESS,
+    );
+    output.reports(&format!(
+        "if you have changed the operations since then, use {file}.txt"
+    ));
+}
+
+#[test]
+fn a_corpus_with_calls_is_merged_and_loaded_again() {
+    let folder = store();
+    folder.create("corpus");
+    folder.create("by_libfuzzer");
+    let run = |arguments: &str| run(&folder, &format!("{arguments} --choices=60"), SUCCESS);
+    run("corpus -runs=200 -seed=1");
+
+    run("merge merged corpus");
+    run("-merge=1 by_libfuzzer corpus");
+    let features = |corpus| run(&format!("{corpus} -runs=0")).statistics().features;
+    assert!(features("corpus") > 100);
+    assert_eq!(features("merged"), features("corpus"));
+    assert_eq!(features("by_libfuzzer"), features("corpus"));
+}
+
+#[test]
+fn keep_going_stores_and_minimises_calls() {
+    let folder = store();
+    run(
+        &folder,
+        &format!("--keep-going -runs=100 -seed=1 {STALE}"),
+        CRASH,
+    );
+
+    let small = &folder.minimized(".")[0];
+    let text = folder.text(&format!("{small}.txt"));
+    assert!(calls(&text)[0].contains(" put key="), "{text}");
+    run(&folder, &format!("replay {small} {STALE}"), FAILURE);
+}
+
+#[test]
+fn the_input_of_a_killed_run_has_calls_by_name() {
+    let folder = library("DROP_KILLS");
+    let fuzz = "-runs=5000 -seed=1 --library=libsystem.so --no-model";
+    let run = |arguments: &str| Output::of(&mut folder.command("shared_library", arguments));
+
+    assert_eq!(run(fuzz).code, None);
+    run(fuzz).reports("an earlier process was killed");
+
+    // The calls that the execution has chosen are in the file, so it kills the process again.
+    let file = folder.schedule(".", "killed-") + ".txt";
+    assert!(folder.text(&file).contains(" drop position=@"));
+    let replay = format!("replay {file} --library=libsystem.so");
+    assert_eq!(run(&replay).code, None);
+}
+
+#[test]
+fn check_target_and_coverage_count_calls() {
+    let output = run(&store(), "check-target --runs=10", SUCCESS);
+    assert!(!output.stdout.contains("client:"), "{output:#?}");
+
+    let output = run(&library("NO_CALLS"), "check-target --runs=5", FAILURE);
+    output.prints("the target declares operations, but no node accepts calls");
+
+    let folder = library("CALLS");
+    folder.write("Any.tla", SPEC);
+    folder.write("Any.cfg", CONFIG);
+    let coverage = "coverage --runs=5 --library=libsystem.so --spec=Any.tla";
+    let output = folder.run("shared_library", coverage, SUCCESS);
+    output.prints("| call ");
+}
+
+#[test]
+fn the_progress_oracle_calls_operations() {
+    let folder = store();
+    let command = "random --runs=20 --choices=60 --oracles=progress --max-failures=1";
+    run(&folder, command, SUCCESS);
+
+    change_store(
+        &folder,
+        "step->node != PRIMARY",
+        "s->node[PRIMARY].disk.version > 1",
+    );
+    let output = run(&folder, command, FAILURE);
+    assert_eq!(output.failure(), "progress: no write succeeds");
+}
+
+#[test]
+fn a_library_can_name_a_file_as_its_api_spec() {
+    let folder = store();
+    change_store(&folder, "api KeyValue", "api Forgetful.tla");
+    run(&folder, "random --runs=20", USAGE).reports("Forgetful.tla");
+
+    folder.write(
+        "Forgetful.tla",
+        "---- MODULE Forgetful ----\n\
+         CONSTANT Nil\n\
+         VARIABLE result\n\
+         Init == result = Nil\n\
+         Put(key) == result' = Nil\n\
+         Get(key) == result' = Nil\n\
+         ====",
+    );
+    let output = run(&folder, "random --runs=20 --max-failures=1", FAILURE);
+    assert!(output.failure().starts_with("linearizability: "));
+}
