@@ -10,7 +10,9 @@ Independent == "key"
 
 Init == written = {} /\ result = Nil
 
-Set(value) == written' = written \cup {value} /\ result' = "OK"
+Set(key, value) == written' = written \cup {<<key, value>>} /\ result' = "OK"
 
-Get == result' \in written \cup {Nil} /\ UNCHANGED written
+Get(key) ==
+  /\ result' \in {Nil} \cup {pair[2] : pair \in {pair \in written : pair[1] = key}}
+  /\ UNCHANGED written
 =============================================================================

@@ -55,7 +55,7 @@ impl Splitter {
 pub(crate) fn describe(packet: &Packet) -> Value {
     match packet {
         Packet::Connect { .. } => Value::str("connect"),
-        Packet::Finish | Packet::Close => Value::str("close"),
+        Packet::Finish | Packet::Close | Packet::Reset(_) => Value::str("close"),
         Packet::Data(bytes) | Packet::Datagram { bytes, .. } => Value::Str(words(bytes).into()),
     }
 }

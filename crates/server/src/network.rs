@@ -34,8 +34,11 @@ pub(crate) enum Packet {
     },
     /// The sender will send no more bytes.
     Finish,
-    /// The sender closed the connection, or the connection broke.
+    /// The sender closed the connection.
     Close,
+    /// The connection broke. The network has forgotten it, so the packet has the number that the
+    /// receiver uses.
+    Reset(Connection),
 }
 
 /// The packets that one end of a connection sent, oldest first, with their numbers.
@@ -270,12 +273,17 @@ impl Network {
     /// Breaks a connection: its packets are lost, and both ends learn that it is closed. Returns
     /// the lost packets with their numbers.
     pub(crate) fn cut(&mut self, end: End) -> Vec<(u64, Packet)> {
+        let peer = self.peer(end);
+        self.remove(end);
+
         let mut lost = Vec::new();
-        for end in [Some(end), self.peer(end)].into_iter().flatten() {
-            if let Some(stream) = self.streams.remove(&end) {
+        for (from, to) in [(Some(end), peer), (peer, Some(end))] {
+            if let Some(stream) = from.and_then(|from| self.streams.remove(&from)) {
                 lost.extend(stream.packets);
             }
-            self.close(end);
+            if let (Some(from), Some(to)) = (from, to) {
+                self.send(from, to.host, Packet::Reset(to.id));
+            }
         }
         lost
     }
@@ -359,9 +367,10 @@ mod tests {
         let (mut network, first, _) = network();
         network.send(first, B, data("lost"));
 
+        let peer = network.peer(first).unwrap();
         assert_eq!(network.cut(first).len(), 1);
-        assert_eq!(network.take(A, B).unwrap().2, Packet::Close);
-        assert_eq!(network.take(B, A).unwrap().2, Packet::Close);
+        assert_eq!(network.take(A, B).unwrap().2, Packet::Reset(peer.id));
+        assert_eq!(network.take(B, A).unwrap().2, Packet::Reset(first.id));
     }
 
     #[test]

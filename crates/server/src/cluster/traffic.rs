@@ -191,6 +191,7 @@ impl Cluster {
                 self.network.remove(end);
                 Command::Closed { connection }
             }
+            (Packet::Reset(connection), _) => Command::Closed { connection },
             // The connection was closed while the packet was on its way.
             (_, None) => return,
         };

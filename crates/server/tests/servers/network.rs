@@ -143,3 +143,31 @@ fn create_certificate(setup: &Setup) {
         assert!(output.status.success(), "{output:?}");
     }
 }
+
+#[test]
+fn both_servers_learn_that_their_connection_has_broken() {
+    let code = "
+        def wait_for_end(connection):
+            print('ended with', connection.recv(100))
+
+        def write():
+            connection = socket.create_connection(('n2', 5000))
+            connection.sendall(b'lost')
+            in_thread(lambda: wait_for_end(connection))
+
+        listener = socket.create_server(('0.0.0.0', 5000))
+        in_thread(lambda: wait_for_end(listener.accept()[0]))";
+    let mut system = python(2, "", code).start();
+
+    for end in [
+        "deliver n1->n2\ndeliver n2->n1",
+        "deliver n2->n1\ndeliver n1->n2",
+    ] {
+        let mut lines = output(
+            &mut *system,
+            &format!("write n1\ndeliver n1->n2\ndrop n1->n2\n{end}"),
+        );
+        lines.sort();
+        assert_eq!(lines, ["n1: ended with b''", "n2: ended with b''"]);
+    }
+}
