@@ -191,6 +191,7 @@ fn the_examples_of_servers_are_complete() {
         ("redis", "cluster.toml", None),
         ("redisraft_server", "cluster.toml", Some("MCRedisRaft.tla")),
         ("redisraft_server", "joining.toml", None),
+        ("redis_cluster", "cluster.toml", None),
     ] {
         let home = Home::with_example(name);
         if let Some(model) = model {
@@ -222,7 +223,10 @@ fn an_example_overwrites_nothing() {
 #[test]
 fn an_unknown_example_lists_the_names() {
     let message = Home::new().run("new --example=paxos", 2);
-    assert_contains(&message, "sentinel, redis, redisraft_server, c_register");
+    assert_contains(
+        &message,
+        "sentinel, redis, redis_cluster, redisraft_server, c_register",
+    );
 }
 
 #[test]

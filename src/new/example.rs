@@ -16,6 +16,8 @@ pub enum Example {
     Sentinel,
     /// Redis with two replicas, without a spec
     Redis,
+    /// Redis Cluster with failovers, migrations and a spec of its API
+    RedisCluster,
     /// RedisRaft with a spec of Raft
     RedisraftServer,
     /// A replicated register in C, as a shared library
@@ -46,7 +48,19 @@ impl Example {
                     "MCSentinel.cfg",
                 ]
             )),
-            Example::Redis => Vec::from(files!("../../targets/redis", ["cluster.toml"])),
+            Example::Redis => Vec::from(files!(
+                "../../targets/redis",
+                ["cluster.toml", "workload.toml"]
+            )),
+            Example::RedisCluster => Vec::from(files!(
+                "../../targets/redis_cluster",
+                [
+                    "cluster.toml",
+                    "Values.tla",
+                    "RedisCluster.tla",
+                    "RedisCluster.cfg"
+                ]
+            )),
             Example::RedisraftServer => Vec::from(files!(
                 "../../targets/redisraft_server",
                 [
@@ -80,7 +94,9 @@ impl Example {
                 "Install the programs redis-server and redis-sentinel.",
                 &[RUN_CLUSTER],
             ),
-            Example::Redis => ("Install the program redis-server.", &[RUN_CLUSTER]),
+            Example::Redis | Example::RedisCluster => {
+                ("Install the program redis-server.", &[RUN_CLUSTER])
+            }
             Example::RedisraftServer => (
                 "Build Redis 7.2 and RedisRaft, and put redis-server and redisraft.so into a FOLDER.",
                 &["export REDIS_RAFT=FOLDER", RUN_CLUSTER],
