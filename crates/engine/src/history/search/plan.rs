@@ -61,7 +61,7 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// Computes the constraints.
+    /// Computes the constraints. The search tries earlier steps of the list first.
     pub fn new(steps: Vec<TimedStep>) -> Plan {
         let mut plan = Plan {
             queues: vec![Queue::default()],

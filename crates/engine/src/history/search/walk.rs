@@ -39,7 +39,7 @@ pub(super) struct Walk {
     pub work: u64,
     cache: Cache,
     frames: Vec<Frame>,
-    /// For each frame, the required steps that may come next, sorted by their returns.
+    /// For each frame, the required steps that may come next.
     ready: Vec<usize>,
     /// For each frame, the new configurations that wait for a visit, each with its step.
     children: Vec<(usize, Configuration)>,
@@ -96,9 +96,9 @@ impl Walk {
             self.work += 1;
 
             match self.frames.last() {
-                _ if self.errors >= MAX_ERRORS => return Some(self.rejection()),
+                _ if self.errors >= MAX_ERRORS => return Some(self.rejection(plan)),
                 Some(_) if self.required == plan.queues[0].steps.len() => {
-                    return Some(Decision::Accepted(self.take_longest()));
+                    return Some(Decision::Accepted(self.take_longest(plan)));
                 }
                 Some(frame) if self.children.len() > frame.children => {
                     let (step, configuration) = self.children.pop().expect("a child waits");
@@ -107,7 +107,7 @@ impl Walk {
                 Some(_) => self.expand(plan, model),
                 None => match model.initial().get(self.initial) {
                     Some(state) => self.start(plan, *state),
-                    None => return Some(self.rejection()),
+                    None => return Some(self.rejection(plan)),
                 },
             }
         }
@@ -115,15 +115,17 @@ impl Walk {
     }
 
     /// Ends a walk that found no order. After an error, an order may exist nevertheless.
-    fn rejection(&mut self) -> Decision {
+    fn rejection(&mut self, plan: &Plan) -> Decision {
         match self.first_error {
             Some(error) => Decision::Error(error),
-            None => Decision::Rejected(self.take_longest()),
+            None => Decision::Rejected(self.take_longest(plan)),
         }
     }
 
-    fn take_longest(&mut self) -> Order {
-        self.longest.take().expect("a model has an initial state").0
+    fn take_longest(&mut self, plan: &Plan) -> Order {
+        let (mut order, _) = self.longest.take().expect("a model has an initial state");
+        order.ready.sort_unstable_by_key(|step| plan.positions[*step][0]);
+        order
     }
 
     fn start(&mut self, plan: &Plan, state: State) {
@@ -153,8 +155,8 @@ impl Walk {
             }
         }
 
-        // In most correct histories, calls take effect in the order of their returns.
-        self.ready[ready..].sort_unstable_by_key(|step| plan.positions[*step][0]);
+        // Most calls take effect in the order in which they began.
+        self.ready[ready..].sort_unstable();
         self.work += (self.ready.len() - ready) as u64 / 8;
 
         self.frames.push(Frame {
