@@ -47,24 +47,6 @@ pub enum ReadResult {
     Log(Vec<u64>),
 }
 
-/// An operation on one key of a store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum StoreOperation {
-    /// Sets the value. The result does not matter.
-    Set(u64),
-    /// Returns the value.
-    Get,
-    /// Sets the value if it is the expected one. The result is 1 if the value was set, otherwise 0.
-    CompareAndSet {
-        /// The expected value.
-        expected: u64,
-        /// The new value.
-        new: u64,
-    },
-    /// Adds a number to the value. The result is the sum.
-    Add(u64),
-}
-
 /// Something that a system did, in terms that the oracles understand. Log indices start at 1.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Observation {

@@ -190,7 +190,7 @@ impl SpecModel {
         request: Request,
     ) -> Result<Option<(ExprId, StateRef)>, EvalError> {
         let application = &self.requests[request as usize];
-        let has_result = application.has_result();
+        let has_result = application.has_result() && application.action.plain.is_some();
         let (from, arguments) = (self.state(state), &application.arguments);
 
         self.found.clear();
@@ -222,7 +222,7 @@ impl SpecModel {
         has_result: bool,
     ) -> Result<Option<ExprId>, EvalError> {
         for (_, invariant) in self.spec.invariants() {
-            // After an unknown outcome, `result` has an arbitrary value.
+            // `result` is arbitrary if the outcome is unknown, or if the action accepts any result.
             let applies = has_result
                 || !self
                     .spec

@@ -124,7 +124,9 @@ impl Walk {
 
     fn take_longest(&mut self, plan: &Plan) -> Order {
         let (mut order, _) = self.longest.take().expect("a model has an initial state");
-        order.ready.sort_unstable_by_key(|step| plan.positions[*step][0]);
+        order
+            .ready
+            .sort_unstable_by_key(|step| plan.positions[*step][0]);
         order
     }
 

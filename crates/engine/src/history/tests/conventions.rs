@@ -45,14 +45,15 @@ fn an_unknown_outcome_may_have_each_result_that_the_action_lists() {
 }
 
 #[test]
-fn invariants_restrict_the_order_and_skip_unknown_results() {
+fn invariants_restrict_the_order_and_skip_arbitrary_results() {
     let body = format!(
         "{CELL}Add == cell' = cell + 1 /\\ result' = cell + 1
+         Reset == cell' = 0
          Small == cell <= 2
          Current == result = cell"
     );
     let api = configured(&body, "INIT Init INVARIANTS Small Current");
-    assert_accepts(&api, "add -> ?; add -> ?; add -> ?; read -> 2");
+    assert_accepts(&api, "add -> ?; add -> ?; add -> ?; read -> 2; reset -> 7");
 
     let cause = rejection(&api, "add -> 1; add -> 2; add -> 3").cause();
     assert_eq!(cause, "add makes the invariant Small false");

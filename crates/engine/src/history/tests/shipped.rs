@@ -212,3 +212,16 @@ fn watches_of_the_revision_store() {
     let cause = rejection(&api, &format!("{behind}; {put}")).cause();
     assert_eq!(cause, "an item of watch contradicts earlier results");
 }
+
+#[test]
+fn a_configuration_can_replace_definitions() {
+    let strings = configured("EXTENDS KeyValue", r#"INIT Init CONSTANT Missing = """#);
+    assert_ends(&strings, "", r#"get(key = 1) -> """#, "get(key = 1) -> Nil");
+
+    let old = configured(
+        "EXTENDS RevisionStore",
+        "INIT Init CONSTANT FirstRevisions = {5000}",
+    );
+    let put = |revision| format!("put(key = 1, value = 1) -> [revision |-> {revision}]");
+    assert_ends(&old, "", &put(5001), &put(2));
+}
