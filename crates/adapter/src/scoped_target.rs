@@ -194,6 +194,10 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.dependencies())
     }
 
+    fn propose_settings(&mut self) -> Vec<String> {
+        self.owner.run(|| self.system.propose_settings())
+    }
+
     fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
         self.owner.run(|| self.system.dump(folder))
     }

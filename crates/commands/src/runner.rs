@@ -122,8 +122,10 @@ impl<'a> Runner<'a> {
         totals: &mut Totals,
         observer: &mut dyn Observer,
     ) -> Result<Option<Failure>, CommandError> {
-        totals.begin(0..schedule.0.len());
-        self.run(schedule, &mut (totals, observer))
+        totals.begin(&self.execution, 0..schedule.0.len());
+        let result = self.run(schedule, &mut (&mut *totals, observer));
+        totals.end(&self.execution);
+        result
     }
 
     /// Runs a schedule and returns its failure, if there is one.

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use modelfuzz_adapter::LeftOut;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{Api, ApiSpec, Consistency, SpecFiles};
@@ -14,6 +15,7 @@ use serde::Deserialize;
 use toml::value::{Date, Datetime};
 
 use crate::protocol::Protocol;
+use crate::without;
 use crate::workload::requests::Requests;
 use crate::workload::{Entries, Entry, Plans};
 
@@ -114,6 +116,15 @@ pub(crate) struct ClusterFile {
     /// The words for the optional choices that schedulers draw.
     #[serde(default)]
     pub choices: Vec<String>,
+    /// The faults that are turned off, such as `partition` or `crash lose`.
+    #[serde(default)]
+    without: Vec<String>,
+    /// The choices that `without` rules out.
+    #[serde(skip)]
+    pub left_out: LeftOut,
+    /// Parts of the causes of known failures.
+    #[serde(default)]
+    pub ignore: Vec<String>,
     /// The requests for the choices `write` and `read`.
     #[serde(default)]
     pub requests: Requests,
@@ -200,6 +211,7 @@ impl ClusterFile {
         file.check().map_err(in_file)?;
         file.check_workload().map_err(in_file)?;
 
+        file.left_out = without::parse(&file.without, &file.listed_choices()).map_err(in_file)?;
         file.plans = Rc::new(Plans::read(&file, name, &text)?);
         Ok(file)
     }
@@ -340,11 +352,21 @@ impl ClusterFile {
 
     /// Lists the optional choices that schedulers draw.
     pub(crate) fn optional_choices(&self) -> Vec<Kind> {
-        let is_drawn = |kind: &Kind| {
-            self.choices.iter().any(|word| word == kind.word())
-                || (*kind == Kind::Client && !self.operations.is_empty())
-        };
-        Kind::OPTIONAL.into_iter().filter(is_drawn).collect()
+        let mut kinds = self.listed_choices();
+
+        // Operations come with faults of clients, unless the user turns these faults off.
+        let is_decided =
+            kinds.contains(&Kind::Client) || self.left_out.kinds.contains(&Kind::Client);
+        if !self.operations.is_empty() && !is_decided {
+            kinds.push(Kind::Client);
+        }
+        kinds
+    }
+
+    /// Lists the kinds in the key `choices`.
+    fn listed_choices(&self) -> Vec<Kind> {
+        let is_listed = |kind: &Kind| self.choices.iter().any(|word| word == kind.word());
+        Kind::OPTIONAL.into_iter().filter(is_listed).collect()
     }
 
     /// Reads the spec, if the cluster has one.

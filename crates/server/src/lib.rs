@@ -54,6 +54,7 @@ mod system;
 mod trial;
 mod used_files;
 mod values;
+mod without;
 mod workload;
 
 use std::collections::BTreeMap;
@@ -63,7 +64,7 @@ use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError, Variant};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
@@ -153,15 +154,30 @@ impl Target for Server {
         let mut unused = vec![Kind::Duplicate];
 
         // `system` reports an error in the file.
-        if let Ok(ClusterFile { requests, .. }) = cluster_file(options) {
-            if requests.writes().is_empty() {
+        if let Ok(file) = cluster_file(options) {
+            if file.requests.writes().is_empty() {
                 unused.push(Kind::Write);
             }
-            if requests.get.is_none() {
+            if file.requests.get.is_none() {
                 unused.push(Kind::Read);
+            }
+            if !without::may_go_down(&file.left_out, &file.optional_choices()) {
+                unused.push(Kind::Restart);
             }
         }
         unused
+    }
+
+    fn left_out_choices(&self, options: &Options) -> Vec<Kind> {
+        cluster_file(options).map_or(Vec::new(), |file| file.left_out.kinds)
+    }
+
+    fn left_out_variants(&self, options: &Options) -> Vec<Variant> {
+        cluster_file(options).map_or(Vec::new(), |file| file.left_out.variants)
+    }
+
+    fn ignored_failures(&self, options: &Options) -> Vec<String> {
+        cluster_file(options).map_or(Vec::new(), |file| file.ignore)
     }
 
     fn optional_choices(&self, options: &Options) -> Vec<Kind> {

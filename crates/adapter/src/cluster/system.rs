@@ -201,6 +201,14 @@ pub trait System {
         Vec::new()
     }
 
+    /// Measures the system and proposes values for its settings, for `check-target`. The first line
+    /// of each text has a proposal, and the other lines say how it was found.
+    ///
+    /// The system needs a reset afterwards.
+    fn propose_settings(&mut self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Creates a folder, and writes the current files and memory of all nodes to it. Returns the
     /// commands that open the memory in a debugger, each as a list of words.
     ///

@@ -171,7 +171,10 @@ pub(super) fn check_repetition(
 /// Shows the calls and the ignored failures, if there are any. A warning of a run is only a note
 /// here, because a few random schedules may not reach the states in which an operation succeeds.
 fn check_totals(totals: &Totals) -> Option<CheckResult> {
-    let mut result = CheckResult::new("totals", "these executions had".to_owned());
+    let mut result = CheckResult::new(
+        "totals",
+        "the first execution of each schedule counts".to_owned(),
+    );
     result.table = totals.text();
     result.notes = totals.warnings();
 

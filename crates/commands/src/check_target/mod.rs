@@ -108,7 +108,10 @@ pub(super) fn run(
     let (mut results, observations) = check_repetition(target, &settings, &schedules, &mut counts)?;
     results.push(check_other_process(target, &settings, args, &observations)?);
     results.push(check_restarts(target, &settings, &schedules)?);
-    results.extend(check_spec(target, &settings, &counts)?);
+
+    let mut runner = Runner::new(target, &settings.options)?;
+    results.extend(check_spec(target, &settings, &counts, &mut runner));
+    results.extend(propose_settings(&mut runner));
 
     for result in &results {
         result.print(console)?;
@@ -121,6 +124,16 @@ pub(super) fn run(
     } else {
         Exit::Success
     })
+}
+
+/// Lets the system measure itself. Only unmodified servers do this.
+fn propose_settings(runner: &mut Runner<'_>) -> Option<CheckResult> {
+    let mut result = CheckResult::new("settings", "proposals from experiments".to_owned());
+
+    for proposal in runner.system_mut().propose_settings() {
+        push_line!(result.table, "{}", proposal.replace('\n', "\n  "));
+    }
+    (!result.table.is_empty()).then_some(result)
 }
 
 fn run_logged(

@@ -3,7 +3,6 @@
 use modelfuzz_adapter::cluster::{EVENTS, NODES};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{LeftOut, Target};
-use modelfuzz_cli::CommandError;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::model::node_value;
 use modelfuzz_tla::Spec;
@@ -12,15 +11,20 @@ use super::CheckResult;
 use crate::coverage::Counts;
 use crate::{Runner, Settings};
 
+/// The number of choices without an effect that shows that a system does not support their kind.
+const MIN_SKIPPED: u64 = 10;
+
 /// Checks that the choices, events and nodes of the system fit the target's own description and the
 /// spec.
 pub(super) fn check_spec(
     target: &dyn Target,
     settings: &Settings,
     counts: &Counts,
-) -> Result<Vec<CheckResult>, CommandError> {
+    runner: &mut Runner<'_>,
+) -> Vec<CheckResult> {
     let options = &settings.options;
-    let mut choices = check_choices(&modelfuzz_adapter::unused(target, options), counts);
+    let unused = modelfuzz_adapter::unused(target, options);
+    let mut choices = check_choices(&unused, counts, target.ticks_deliver_messages());
 
     let left_out = LeftOut::of(target, options);
     if !left_out.is_empty() {
@@ -30,7 +34,6 @@ pub(super) fn check_spec(
     }
 
     let mut results = vec![choices];
-    let mut runner = Runner::new(target, options)?;
     let nodes = runner.nodes();
     if let Some(model) = runner.model_mut() {
         results.push(check_events(target, model, counts));
@@ -41,7 +44,7 @@ pub(super) fn check_spec(
         let may_lack_nodes = nodes != options.nodes;
         results.push(check_constants(model.spec(), nodes, may_lack_nodes));
     }
-    Ok(results)
+    results
 }
 
 fn check_events(target: &dyn Target, model: &mut Model, counts: &Counts) -> CheckResult {
@@ -123,7 +126,8 @@ fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
     problems
 }
 
-fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
+/// Compares the unused kinds of a target with the choices that had an effect.
+fn check_choices(unused: &[Kind], counts: &Counts, is_server: bool) -> CheckResult {
     let checked = format!(
         "{} kinds, of which the system does not use {}",
         Kind::ALL.len(),
@@ -144,9 +148,15 @@ fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
                      use `Target::left_out_choices`"
                 ));
             }
+        } else if done == 0 && (1..MIN_SKIPPED).contains(&skipped) {
+            result.notes.push(format!(
+                "{word}: rarely drawn, and had no effect; raise --runs"
+            ));
         } else if done == 0 && skipped > 0 {
             let fact = format!("{word}: had no effect in any of {skipped} cases");
-            match advice_for_no_effect(kind, has_calls) {
+
+            // The user of a cluster file has no adapter to change.
+            match advice_for_no_effect(kind, has_calls).filter(|_| !is_server) {
                 Some(advice) => result.problems.push(format!("{fact}; {advice}")),
                 None => result.notes.push(fact),
             }
@@ -220,6 +230,9 @@ fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult 
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_adapter::cluster::Applied;
+    use modelfuzz_adapter::schedule::Choice;
+    use modelfuzz_engine::observer::Observer;
     use modelfuzz_tla::loader::Memory;
 
     use super::*;
@@ -251,6 +264,19 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
                         module, and report the event ReceiveEvent instead";
         assert_eq!(found("Receive"), [expected]);
         assert_eq!(found("ReceiveEvent"), [] as [&str; 0]);
+    }
+
+    #[test]
+    fn a_choice_without_an_effect_is_a_problem_only_for_an_adapter_and_many_cases() {
+        for (cases, is_server, problems) in [(10, false, 1), (9, false, 0), (10, true, 0)] {
+            let mut counts = Counts::default();
+            for _ in 0..cases {
+                counts.choice(0, Choice::Heal, &Applied::Skipped);
+            }
+
+            let result = check_choices(&[], &counts, is_server);
+            assert_eq!(result.problems.len(), problems);
+        }
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::operation::{Operation, Operations, Range, Workload};
 use modelfuzz_adapter::schedule::{Kind, Unsynced};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
@@ -40,6 +41,7 @@ impl System for Running {
                 ..
             } => self.error = Some("the data is lost"),
             Choice::Drop { .. } => self.error = Some("a message is missing"),
+            Choice::Jump { .. } => trace.extend(hard_history()),
             Choice::Call { call, .. } => {
                 let Some(request) = self.workload.begin(call, 1) else {
                     return Applied::Skipped;
@@ -70,6 +72,26 @@ impl System for Running {
     }
 }
 
+/// Returns many additions without an outcome, and a read of a sum that no subset of them has.
+fn hard_history() -> Trace {
+    let called = |call: u64, operation| {
+        let event = Event::new("observe Called").with("call", call);
+        event
+            .with("operation", Value::str(operation))
+            .with("key", 0)
+    };
+
+    let mut trace =
+        Trace::from_iter((1..30).map(|call| called(call, "add").with("value", 1 << call)));
+    trace.push(called(30, "get"));
+    trace.push(
+        Event::new("observe Returned")
+            .with("call", 30)
+            .with("result", i32::MAX),
+    );
+    trace
+}
+
 impl Target for Store {
     fn name(&self) -> &'static str {
         "store"
@@ -94,6 +116,10 @@ impl Target for Store {
             Operation::new("lock"),
             Operation::new("unlock").with("token", Range::result("lock", "token")),
         ])
+    }
+
+    fn observe(&self) -> Option<Observe> {
+        Some(declared)
     }
 
     fn left_out_choices(&self, _: &Options) -> Vec<Kind> {
@@ -203,6 +229,33 @@ fn the_search_counts_no_call_of_a_shared_prefix() {
         shared_calls > 0 && row[..3] == ["get", &expected, &expected],
         "{text}"
     );
+}
+
+#[test]
+fn a_history_without_a_verdict_gets_a_warning() {
+    let store = Store::default();
+    let options = Options {
+        oracles: "linearizability".parse().unwrap(),
+        ..store.defaults()
+    };
+    let mut runner = Runner::new(&store, &options).unwrap();
+    let mut totals = runner.new_totals();
+    let mut search = runner.new_search(CoverageSource::Events);
+
+    for schedule in ["jump n1 +1", "heal"] {
+        let schedule = schedule.parse().unwrap();
+        runner.run_counted(&schedule, &mut totals, &mut ()).unwrap();
+        let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
+        assert_eq!(failure.unwrap(), None);
+    }
+
+    for totals in [&totals, search.totals()] {
+        let warnings = totals.warnings().join("\n");
+        assert!(
+            warnings.contains("1 of 2 histories got the verdict \"unknown\""),
+            "{warnings}"
+        );
+    }
 }
 
 #[test]

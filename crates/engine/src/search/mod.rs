@@ -264,7 +264,8 @@ impl Search {
         record: &mut Recorder<'_>,
     ) -> Result<(), Failure> {
         self.begin(execution, false);
-        self.totals.begin(plan.decided..plan.schedule.0.len());
+        self.totals
+            .begin(execution, plan.decided..plan.schedule.0.len());
         if plan.strategy == Strategy::Archive {
             self.used_prefix = plan.decided;
         }
@@ -283,11 +284,14 @@ impl Search {
             totals: &mut self.totals,
             record,
         };
-        match plan.strategy {
+        let result = match plan.strategy {
             Strategy::New | Strategy::Input => self.feedback.run(run),
             Strategy::Archive => self.feedback.run_after_prefix(run, plan.decided),
             Strategy::CheckOnly => self.feedback.run_without_features(run),
-        }
+        };
+
+        self.totals.end(execution);
+        result
     }
 
     /// Runs a schedule of a corpus, so that the search can continue from its states.
@@ -305,14 +309,17 @@ impl Search {
 
         let mut choices = schedule.0.clone();
         choices.truncate(self.max_choices);
-        self.totals.begin(0..choices.len());
-        self.feedback.run(&mut Run {
+        self.totals.begin(execution, 0..choices.len());
+        let result = self.feedback.run(&mut Run {
             execution,
             choices: &mut choices,
             tail: None,
             totals: &mut self.totals,
             record,
-        })
+        });
+
+        self.totals.end(execution);
+        result
     }
 
     /// Returns whether the target [ignores](Target::ignored_failures) the failure of the last

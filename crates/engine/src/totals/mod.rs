@@ -22,11 +22,16 @@ use calls::CallCounts;
 /// The number of executions from which a share or an absence is worth a warning.
 const MIN_EXECUTIONS: u64 = 10;
 
-/// An observer that counts calls, ignored failures and choices that did not run.
+/// An observer that counts calls, undecided histories, ignored failures and choices that did not
+/// run.
 #[derive(Debug)]
 pub struct Totals {
     executions: u64,
     calls: CallCounts,
+    /// The number of executions whose history got the verdict "unknown".
+    undecided: u64,
+    /// The execution's own count of these histories at the last [`Totals::begin`].
+    undecided_before: u64,
     ignored: IgnoredFailures,
     /// The number of executions that each entry of `ignored` has ended.
     ended: Vec<u64>,
@@ -49,6 +54,8 @@ impl Totals {
         Totals {
             executions: 0,
             calls: CallCounts::new(execution.operations()),
+            undecided: 0,
+            undecided_before: 0,
             ended: vec![0; ignored.entries().len()],
             ignored,
             left_out: LeftOut::of(target, options),
@@ -63,11 +70,17 @@ impl Totals {
     ///
     /// The earlier choices are a prefix that another execution has counted. The later choices
     /// belong to the healing, whose calls succeed more often than the calls of a schedule.
-    pub fn begin(&mut self, new_choices: Range<usize>) {
+    pub fn begin(&mut self, execution: &Execution, new_choices: Range<usize>) {
         self.executions += 1;
+        self.undecided_before = execution.undecided_histories();
         self.calls.begin();
         self.is_new = new_choices.start == 0;
         self.new_choices = new_choices;
+    }
+
+    /// Ends an execution.
+    pub fn end(&mut self, execution: &Execution) {
+        self.undecided += u64::from(execution.undecided_histories() > self.undecided_before);
     }
 
     /// Returns whether the target ignores the failure that ended the current execution, and counts
@@ -104,6 +117,14 @@ impl Totals {
         let mut warnings = self.calls.rare_successes();
         if has_enough {
             warnings.extend(self.calls.never_called());
+        }
+
+        if self.undecided > 0 {
+            warnings.push(format!(
+                "{} of {} histories got the verdict \"unknown\", because the search for an order \
+                 reached its limit; fewer --choices give shorter histories",
+                self.undecided, self.executions
+            ));
         }
 
         let ended: u64 = self.ended.iter().sum();

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 
 use modelfuzz_adapter::cluster::{Applied, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
@@ -19,6 +20,7 @@ use crate::start::{self, Start};
 use crate::trial::check_requests;
 
 mod choices;
+mod times;
 
 /// The number of executions after which the operating system may select another processor.
 const EXECUTIONS_PER_PROCESSOR: usize = 32;
@@ -66,8 +68,7 @@ impl Servers {
         let warnings = check_requests(&file, &mut cluster);
         problems.check(&file.allow)?;
         for warning in warnings?.into_iter().chain(file.unchecked_warning()) {
-            // The reader of the output may have gone.
-            let _ = writeln!(io::stderr(), "warning: {warning}");
+            warn_once(warning);
         }
 
         Ok(Servers {
@@ -86,6 +87,18 @@ impl Servers {
     fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
         let network = &self.cluster.network;
         network.has_packets(from, to) && !network.is_cut(from, to)
+    }
+}
+
+/// Prints a warning, unless it was printed before. `check-target` starts the cluster many times.
+fn warn_once(warning: String) {
+    static PRINTED: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+    let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
+    if !printed.contains(&warning) {
+        // The reader of the output may have gone.
+        let _ = writeln!(io::stderr(), "warning: {warning}");
+        printed.push(warning);
     }
 }
 
@@ -219,6 +232,10 @@ impl System for Servers {
 
     fn dependencies(&self) -> Vec<(String, String)> {
         self.dependencies.list(&self.file, self.nodes())
+    }
+
+    fn propose_settings(&mut self) -> Vec<String> {
+        times::propose(self)
     }
 
     fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {

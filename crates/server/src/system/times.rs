@@ -1,0 +1,423 @@
+//! Proposes values for `timeout` and `tick` from experiments with the cluster.
+//!
+//! The experiments know no protocol. They see only the output of the servers and the outcomes of
+//! calls:
+//!
+//! 1. The idle cluster runs. Its lines of output are the usual lines.
+//! 2. Each node is cut off until it prints another line, such as `starting a new election`.
+//! 3. Each node gets timeouts of several lengths, to see whether it prints such a line again.
+//! 4. Each node crashes, and clients write until a write succeeds.
+
+use std::collections::BTreeSet;
+
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::Range;
+use modelfuzz_adapter::schedule::{Call, Choice, NodeRef, Unsynced};
+use modelfuzz_adapter::trace::Trace;
+
+use super::Servers;
+
+/// The times at which the experiments look at the cluster, in milliseconds. Each proposal is one of
+/// these times.
+const TIMES: [u32; 20] = [
+    20, 30, 50, 70, 100, 150, 200, 300, 500, 700, 1000, 1500, 2000, 3000, 5000, 7000, 10_000,
+    15_000, 30_000, 60_000,
+];
+
+const LONGEST: u32 = TIMES[TIMES.len() - 1];
+
+/// The time after a fault above which the user should shorten the timeouts of the servers.
+const SLOW: u32 = 5000;
+
+/// The time between a write and the next look at the cluster. A slower write counts at a later look.
+const WRITE_TIME: u32 = 100;
+
+/// The number of nodes that the experiments use. A partition can cut off only these nodes alone.
+const MAX_NODES: u8 = 8;
+
+/// The maximum number of timeouts in a row that a schedule is likely to have for one node.
+const MAX_TIMEOUTS: usize = 3;
+
+/// The number of ticks of a typical `tick` choice, whose count is between 1 and 8.
+const TYPICAL_TICKS: u32 = 4;
+
+/// The maximum length of a line of output in a proposal.
+const MAX_LINE_CHARS: usize = 160;
+
+/// Returns a text for `timeout` and a text for `tick`. The first line of each has the proposal, and
+/// the other lines have the measurements.
+pub(super) fn propose(servers: &mut Servers) -> Vec<String> {
+    let (timeout, tick) = (servers.file.timeout, servers.file.tick);
+    servers.watch_messages(true);
+
+    let mut experiments = Experiments {
+        servers,
+        trace: Trace::new(),
+    };
+    let proposals = experiments.propose(timeout, tick);
+
+    (servers.file.timeout, servers.file.tick) = (timeout, tick);
+    servers.watch_messages(false);
+    proposals.unwrap_or_else(|error| {
+        let error = error.lines().next().unwrap_or_default();
+        vec![format!(
+            "no proposal for `timeout` and `tick`, because an experiment failed: {error}"
+        )]
+    })
+}
+
+struct Experiments<'a> {
+    servers: &'a mut Servers,
+    /// The events of the current experiment.
+    trace: Trace,
+}
+
+/// The first unusual output of a node that is cut off.
+struct Reaction {
+    node: NodeId,
+    time: u32,
+    /// The words of each unusual line.
+    lines: BTreeSet<String>,
+}
+
+/// The result of timeouts with one length.
+struct Timeouts {
+    length: u32,
+    /// The nodes that reacted, each with the number of timeouts that it needed.
+    reacted: Vec<(NodeId, usize)>,
+    /// The line of the first of these nodes.
+    example: String,
+}
+
+impl Experiments<'_> {
+    fn propose(&mut self, timeout: u32, tick: u32) -> Result<Vec<String>, String> {
+        let usual = self.usual_lines()?;
+
+        let mut reactions = Vec::new();
+        let mut recoveries = Vec::new();
+        for node in self.nodes() {
+            reactions.extend(self.cut_off(node, &usual)?);
+        }
+
+        let healthy = self.time_until_write(None)?;
+        if healthy.is_some() {
+            for node in self.nodes() {
+                recoveries.push((node, self.time_until_write(Some(node))?));
+            }
+        }
+
+        Ok(vec![
+            self.propose_timeout(&reactions, timeout)?,
+            propose_tick(&reactions, &recoveries, healthy, tick),
+        ])
+    }
+
+    fn propose_timeout(&mut self, reactions: &[Reaction], current: u32) -> Result<String, String> {
+        let Some(silence) = median_time(reactions) else {
+            return Ok(format!(
+                "no proposal for `timeout` (now {current})\n\
+                 no node printed anything unusual when it was cut off for {LONGEST} ms"
+            ));
+        };
+
+        let mut lengths = TIMES.to_vec();
+        lengths.retain(|length| (silence / 4..=silence * 4).contains(length));
+
+        // More nodes are better, and then fewer timeouts. A longer timeout must be better to win.
+        let score = |timeouts: &Timeouts| {
+            let needed: usize = timeouts.reacted.iter().map(|(_, count)| count).sum();
+            (timeouts.reacted.len(), std::cmp::Reverse(needed))
+        };
+        let mut best: Option<Timeouts> = None;
+        for &length in &lengths {
+            let timeouts = self.time_out(reactions, length)?;
+            if best
+                .as_ref()
+                .is_none_or(|best| score(&timeouts) > score(best))
+            {
+                best = Some(timeouts);
+            }
+        }
+
+        let best = best.expect("the time of the silence is one of the lengths");
+        if best.reacted.is_empty() {
+            return Ok(format!(
+                "no proposal for `timeout` (now {current})\n\
+                 {MAX_TIMEOUTS} timeouts in a row, of up to {} ms, never made a node react as if \
+                 it was cut off\n\
+                 the servers may count their own ticks; `partition` and `tick` still make them \
+                 react",
+                lengths[lengths.len() - 1]
+            ));
+        }
+
+        let counts = best.reacted.iter();
+        let counts = Vec::from_iter(counts.map(|(node, count)| format!("{node} after {count}")));
+        Ok(format!(
+            "timeout = {} (now {current})\n\
+             with this length, the fewest timeouts in a row made nodes react as if they were cut \
+             off: {}\n\
+             {} printed: {}",
+            best.length,
+            counts.join(", "),
+            best.reacted[0].0,
+            best.example
+        ))
+    }
+
+    /// Returns the words of all lines that the idle cluster prints.
+    fn usual_lines(&mut self) -> Result<BTreeSet<String>, String> {
+        self.reset();
+        for step in steps() {
+            self.run_for(step)?;
+        }
+
+        let output = self.servers.take_output();
+        Ok(output.iter().map(|(_, line)| words(line)).collect())
+    }
+
+    /// Cuts off a node until it prints an unusual line.
+    fn cut_off(
+        &mut self,
+        node: NodeId,
+        usual: &BTreeSet<String>,
+    ) -> Result<Option<Reaction>, String> {
+        self.reset();
+        if !self.apply(Choice::Partition { sides: 1 << node.0 })? {
+            return Ok(None);
+        }
+
+        for (time, step) in TIMES.into_iter().zip(steps()) {
+            self.run_for(step)?;
+
+            let output = self.take_lines(node);
+            let lines = BTreeSet::from_iter(output.iter().map(|line| words(line)));
+            if !lines.is_subset(usual) {
+                let lines = &lines - usual;
+                return Ok(Some(Reaction { node, time, lines }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Gives each node timeouts until it prints a line that it also prints when it is cut off.
+    ///
+    /// Other unusual lines do not count. For example, a server may complain about its clock.
+    fn time_out(&mut self, reactions: &[Reaction], length: u32) -> Result<Timeouts, String> {
+        let mut timeouts = Timeouts {
+            length,
+            reacted: Vec::new(),
+            example: String::new(),
+        };
+
+        self.servers.file.timeout = length;
+        for Reaction { node, lines, .. } in reactions {
+            self.reset();
+            for count in 1..=MAX_TIMEOUTS {
+                self.apply(Choice::Timeout {
+                    node: NodeRef::to(*node),
+                })?;
+
+                let output = self.take_lines(*node);
+                let Some(line) = output.iter().find(|line| lines.contains(&words(line))) else {
+                    continue;
+                };
+                if timeouts.reacted.is_empty() {
+                    let line = line.replace(char::is_control, " ");
+                    timeouts.example = line.chars().take(MAX_LINE_CHARS).collect();
+                }
+                timeouts.reacted.push((*node, count));
+                break;
+            }
+        }
+        Ok(timeouts)
+    }
+
+    /// Crashes a node, if there is one, and writes to the other nodes until a write succeeds.
+    fn time_until_write(&mut self, crashed: Option<NodeId>) -> Result<Option<u32>, String> {
+        self.reset();
+        if let Some(node) = crashed {
+            self.apply(Choice::Crash {
+                node: NodeRef::to(node),
+                unsynced: Unsynced::Kept,
+            })?;
+        }
+
+        for (time, step) in TIMES.into_iter().zip(steps()) {
+            let wait = step.min(WRITE_TIME);
+            if step > wait {
+                self.run_for(step - wait)?;
+            }
+
+            let mut has_written = false;
+            for node in self.nodes().filter(|node| Some(*node) != crashed) {
+                has_written |= self.apply(self.write(NodeRef::to(node)))?;
+            }
+            if !has_written && crashed.is_none() {
+                break;
+            }
+
+            self.run_for(wait)?;
+            if self
+                .trace
+                .iter()
+                .any(|event| event.name == "observe Returned")
+            {
+                return Ok(Some(time));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns a call of the first operation that has a fresh value and needs no earlier result.
+    /// Other operations may succeed without a leader, or may change the cluster.
+    fn write(&self, node: NodeRef) -> Choice {
+        let position = self
+            .servers
+            .file
+            .plans
+            .operations
+            .iter()
+            .position(|operation| {
+                let ranges = || operation.arguments.iter().map(|(_, range)| range);
+                ranges().any(|range| *range == Range::Fresh)
+                    && !ranges().any(|range| matches!(range, Range::Result { .. }))
+            });
+        let Some(position) = position else {
+            return Choice::Write { node, count: 1 };
+        };
+
+        let call = Call {
+            operation: position as u8,
+            ..Call::default()
+        };
+        Choice::Call { node, call }
+    }
+
+    fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.servers.nodes().min(MAX_NODES)).map(NodeId)
+    }
+
+    fn reset(&mut self) {
+        self.servers.reset(&mut self.trace);
+        self.trace.clear();
+    }
+
+    fn run_for(&mut self, milliseconds: u32) -> Result<bool, String> {
+        self.servers.file.tick = milliseconds;
+        self.apply(Choice::Tick {
+            node: NodeRef(0),
+            count: 1,
+        })
+    }
+
+    /// Applies a choice, and returns whether it had an effect. Fails if a server has ended.
+    fn apply(&mut self, choice: Choice) -> Result<bool, String> {
+        let applied = self.servers.apply(choice, &mut self.trace);
+        self.servers.take_movements();
+
+        if let Some(error) = self.servers.setup_error() {
+            return Err(error);
+        }
+        let checked = self.servers.check();
+        checked.map_err(|error| error.message().to_owned())?;
+        Ok(applied != Applied::Skipped)
+    }
+
+    /// Returns the new lines of a node, and drops the lines of the other nodes.
+    fn take_lines(&mut self, node: NodeId) -> Vec<String> {
+        let output = self.servers.take_output().into_iter();
+        let own = output.filter(|(from, _)| *from == node);
+        own.map(|(_, line)| line).collect()
+    }
+}
+
+/// Proposes a tick with which a typical `tick` choice lets the cluster notice and survive a fault.
+/// `recoveries` has the time until a write succeeds after the crash of each node, and `healthy` has
+/// this time without a crash.
+fn propose_tick(
+    reactions: &[Reaction],
+    recoveries: &[(NodeId, Option<u32>)],
+    healthy: Option<u32>,
+    current: u32,
+) -> String {
+    let mut lines = Vec::new();
+    if !reactions.is_empty() {
+        let times = reactions.iter().map(|first| (first.node, Some(first.time)));
+        lines.push(format!(
+            "time until a node that is cut off prints something unusual: {}",
+            list(times)
+        ));
+    }
+    if recoveries.is_empty() {
+        lines.push(
+            "the time after a crash is unknown, because no operation with a fresh value succeeds"
+                .to_owned(),
+        );
+    } else {
+        lines.push(format!(
+            "time until a write succeeds after the crash of a node: {}",
+            list(recoveries.iter().copied())
+        ));
+    }
+
+    // If a write is as fast as without the crash, the cluster had nothing to repair.
+    let recovery = recoveries.iter().filter_map(|(_, time)| *time).max();
+    let recovery = recovery.filter(|time| Some(*time) > healthy);
+
+    let needed = median_time(reactions).max(recovery);
+    if needed > Some(SLOW) {
+        lines.push(
+            "shorter timeouts in the settings of the servers would make executions faster"
+                .to_owned(),
+        );
+    }
+
+    let proposal = match needed {
+        Some(time) => {
+            let tick = TIMES.into_iter().find(|tick| TYPICAL_TICKS * tick >= time);
+            format!(
+                "tick = {} (now {current})\n\
+                 a typical choice has {TYPICAL_TICKS} ticks, and should last the {time} ms that \
+                 the cluster needs after a fault",
+                tick.expect("the longest time is long enough")
+            )
+        }
+        None => format!("no proposal for `tick` (now {current})"),
+    };
+    format!("{proposal}\n{}", lines.join("\n"))
+}
+
+/// Returns a text such as `n1 200 ms, n2 over 60000 ms`.
+fn list(times: impl Iterator<Item = (NodeId, Option<u32>)>) -> String {
+    let texts = times.map(|(node, time)| match time {
+        Some(time) => format!("{node} {time} ms"),
+        None => format!("{node} over {LONGEST} ms"),
+    });
+    Vec::from_iter(texts).join(", ")
+}
+
+/// Returns the time after which half of the nodes have reacted. Nodes with another role may have a
+/// much longer timeout.
+fn median_time(reactions: &[Reaction]) -> Option<u32> {
+    let mut times = Vec::from_iter(reactions.iter().map(|reaction| reaction.time));
+    times.sort_unstable();
+    times.get(times.len().checked_sub(1)? / 2).copied()
+}
+
+/// Returns the distances between the [`TIMES`].
+fn steps() -> impl Iterator<Item = u32> {
+    let earlier = [0].into_iter().chain(TIMES);
+    TIMES
+        .into_iter()
+        .zip(earlier)
+        .map(|(time, last)| time - last)
+}
+
+/// Returns the words of a line, except those with digits, such as times, terms and ids.
+fn words(line: &str) -> String {
+    let words = line.split(|c: char| !c.is_alphanumeric());
+    let plain = words.filter(|word| !word.is_empty() && !word.contains(char::is_numeric));
+    Vec::from_iter(plain).join(" ")
+}

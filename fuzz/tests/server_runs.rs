@@ -1,0 +1,150 @@
+//! Runs the target `server` with faults that are turned off, ignored failures and a condition after
+//! healing. The server has known timeouts, so `check-target` must find them.
+
+#![cfg(all(feature = "server", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
+
+use std::fs;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+const SUCCESS: i32 = 0;
+const FAILURE: i32 = 1;
+const USAGE: i32 = 2;
+const FUZZ_FAILURE: i32 = 77;
+
+/// The cause of each restart after a loss of power.
+const LOST_DATA: &str = "Assertion `has_data' failed";
+
+const SPEC: &str = r"---- MODULE Peers ----
+CONSTANT Node
+VARIABLE suspects
+Init == suspects = [i \in Node |-> FALSE]
+Suspect(i) == suspects' = [suspects EXCEPT ![i] = TRUE]
+Trust(i) == suspects' = [suspects EXCEPT ![i] = FALSE]
+Next == \E i \in Node : Suspect(i) \/ Trust(i)
+AfterHealing == \A i \in Node : ~suspects[i]
+====";
+
+/// A folder with the program `heartbeat.c`.
+struct Cluster(TempDir);
+
+impl Cluster {
+    fn new(keys: &str) -> Cluster {
+        let folder = tempfile::tempdir().unwrap();
+        let source = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../crates/server/tests/programs/heartbeat.c"
+        );
+        let compiled = Command::new("cc").arg(source).current_dir(&folder).status();
+        assert!(compiled.unwrap().success());
+
+        let cluster = Cluster(folder);
+        cluster.configure(keys, "");
+        cluster
+    }
+
+    /// Writes the cluster file. `arguments` are further arguments of the first node.
+    fn configure(&self, keys: &str, arguments: &str) {
+        let text = format!(
+            "nodes = 2
+            command = ['{{here}}/a.out', '{{port}}', '{{port.n1}}']
+            commands.n1 = ['{{here}}/a.out', '{{port}}', '{{port.n2}}', {arguments}]
+            protocol = 'lines'
+            failed = 'no quorum'
+            {keys}
+            [operations]
+            set = 'SET {{value}}'"
+        );
+        self.write("cluster.toml", &text);
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.0.path().join(name), text).unwrap();
+    }
+
+    /// Runs a command, and checks its exit code and that its output has all `parts`.
+    #[track_caller]
+    fn run(&self, command: &str, code: i32, parts: &[&str]) {
+        let output = Command::new(env!("CARGO_BIN_EXE_server"))
+            .args(command.split(' '))
+            .arg("--cluster=cluster.toml")
+            .current_dir(&self.0)
+            .output()
+            .unwrap();
+
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{command}: {text}");
+        for part in parts {
+            assert!(text.contains(part), "{command}: no `{part}` in\n{text}");
+        }
+    }
+}
+
+#[test]
+fn a_fault_that_is_turned_off_causes_no_failure() {
+    let cluster = Cluster::new("");
+    cluster.write("lose", "crash n1 lose\nrestart n1");
+    cluster.run("-runs=40 -seed=1", FUZZ_FAILURE, &[LOST_DATA]);
+
+    cluster.configure("without = ['crash lose']\nchoices = ['crash-at']", "");
+    let parts = ["not found: crash lose", " calls succeeded (", "no quorum"];
+    cluster.run("-runs=40 -seed=1", SUCCESS, &parts);
+    cluster.run("replay lose", USAGE, &["(`crash n1 lose`) does not run"]);
+
+    cluster.configure("without = ['crash', 'client', 'timeout']", "");
+    cluster.run("random --runs=10", SUCCESS, &[]);
+
+    cluster.configure("without = ['power']", "");
+    cluster.run("random", USAGE, &["cluster.toml: invalid value `power`"]);
+}
+
+#[test]
+fn an_ignored_failure_does_not_end_a_run() {
+    let cluster = Cluster::new("ignore = ['has_data']");
+    cluster.write("lose", "crash n1 lose\nrestart n1");
+    let ended = "the ignored failure \"has_data\" ended ";
+
+    cluster.run("-runs=30 -seed=1", SUCCESS, &[ended]);
+    cluster.run("random --runs=10", SUCCESS, &[ended]);
+    cluster.run("replay lose", FAILURE, &[LOST_DATA, "note: runs ignore"]);
+
+    let parts = ["job 1:\noperation", "job 2:\noperation", ended];
+    cluster.run("-runs=5 -seed=1 --jobs=2", SUCCESS, &parts);
+}
+
+#[test]
+fn servers_must_recover_after_a_partition() {
+    let cluster = Cluster::new("");
+    cluster.write("Peers.tla", SPEC);
+    cluster.write("Peers.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2}");
+    cluster.write("log.toml", "ignore_lines = ['^[^{]']");
+    cluster.write("cut", "partition {n1}\ntick n1 2");
+    let keys = "spec = 'Peers.tla'\nlog_format = 'log.toml'\nwithout = ['crash', 'timeout']";
+
+    cluster.configure(keys, "");
+    cluster.run(
+        "replay cut",
+        SUCCESS,
+        &["the cluster heals", "Trust(i = n1)"],
+    );
+
+    cluster.configure(keys, "'resentful'");
+    let parts = ["failure: healing: AfterHealing needs", "~suspects[i]"];
+    cluster.run("replay cut", FAILURE, &parts);
+}
+
+#[test]
+fn check_target_finds_the_timeouts_of_a_server() {
+    // The server suspects its peer after 620 ms, and accepts writes again after 2,500 ms.
+    let parts = [
+        "timeout = 700 (now 1000)",
+        "n1 after 1, n2 after 1",
+        "n1 printed: {\"event\": \"Suspect\"}",
+        "unusual: n1 700 ms, n2 700 ms",
+        "crash of a node: n1 3000 ms, n2 3000 ms",
+        "tick = 1000 (now 500)",
+    ];
+    Cluster::new("without = ['crash lose']").run("check-target --runs=1", SUCCESS, &parts);
+}
