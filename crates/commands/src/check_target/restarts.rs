@@ -4,7 +4,7 @@ use modelfuzz_adapter::Target;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Schedule, Unsynced};
 use modelfuzz_cli::CommandError;
-use modelfuzz_engine::oracle::{Failure, IgnoredFailures};
+use modelfuzz_engine::oracle::{Failure, HEALING, IgnoredFailures};
 
 use super::{CheckResult, run_logged};
 use crate::{ExecutionLog, LoggedStep, Runner, Settings};
@@ -24,6 +24,10 @@ pub(super) fn check_restarts(
     let known = IgnoredFailures::of(target, &settings.options);
     let mut restarted = 0;
 
+    // Each restart of a server gets other random numbers, so all of its events may differ.
+    let is_server = target.ticks_deliver_messages();
+    let is_compared = |name: &str| !is_server && !target.ignored_events().contains(&name);
+
     for (run, schedule) in schedules.iter().enumerate() {
         // The nodes take turns.
         let node = NodeId((run % usize::from(runner.nodes())) as u8);
@@ -36,8 +40,8 @@ pub(super) fn check_restarts(
             continue;
         }
 
-        let ignored = target.ignored_events();
-        let Some(compared) = compare_restarts(&log, failure.as_ref(), first, node, ignored) else {
+        let Some(compared) = compare_restarts(&log, failure.as_ref(), first, node, &is_compared)
+        else {
             continue;
         };
 
@@ -91,11 +95,12 @@ fn compare_restarts(
     failure: Option<&Failure>,
     first: usize,
     node: NodeId,
-    ignored: &[&str],
+    is_compared: &dyn Fn(&str) -> bool,
 ) -> Option<Result<(), String>> {
     if let Some(failure) = failure {
         // Only a failure in the two crashes and the two restarts concerns this check.
-        if !(first..first + 4).contains(&failure.choice?) {
+        // A failure of the healing names the last choice, too.
+        if !(first..first + 4).contains(&failure.choice?) || failure.class.oracle == HEALING {
             return None;
         }
         return Some(Err(format!(
@@ -110,11 +115,12 @@ fn compare_restarts(
     }
 
     let [crash, restart, second_crash, second_restart] = steps;
-    let once = events_except(restart, ignored);
-    let twice = events_except(second_restart, ignored);
+    let once = compared_events(restart, is_compared).join("\n");
+    let twice = compared_events(second_restart, is_compared).join("\n");
 
     // Before the first crash, the node may also report what it did until then.
-    if crash.events.last() == second_crash.events.last() && once == twice {
+    let last_event = |step| compared_events(step, is_compared).pop();
+    if last_event(crash) == last_event(second_crash) && once == twice {
         return Some(Ok(()));
     }
     Some(Err(format!(
@@ -122,16 +128,16 @@ fn compare_restarts(
     )))
 }
 
-/// Returns the events of a step as lines, except those with an ignored name.
-fn events_except(step: &LoggedStep, ignored: &[&str]) -> String {
+/// Returns the events of a step whose names `is_compared` accepts.
+fn compared_events(step: &LoggedStep, is_compared: &dyn Fn(&str) -> bool) -> Vec<String> {
     let mut events = step.events.clone();
     events.retain(|event| {
         let (name, _) = event
             .split_once('(')
             .expect("an event is printed as a call");
-        !ignored.contains(&name.trim())
+        is_compared(name.trim())
     });
-    events.join("\n")
+    events
 }
 
 #[cfg(test)]
@@ -160,7 +166,9 @@ mod tests {
             ],
         };
 
-        let compare = |ignored| compare_restarts(&log, None, 0, NodeId(0), ignored).unwrap();
+        let compare = |ignored: &[&str]| {
+            compare_restarts(&log, None, 0, NodeId(0), &|name| !ignored.contains(&name)).unwrap()
+        };
         assert_eq!(compare(&["Log"]), Ok(()));
         assert!(compare(&[]).is_err());
     }

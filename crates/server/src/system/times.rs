@@ -5,7 +5,7 @@
 //!
 //! 1. The idle cluster runs. Its lines of output are the usual lines.
 //! 2. Each node is cut off until it prints another line, such as `starting a new election`.
-//! 3. Each node gets timeouts of several lengths, to see whether it prints such a line again.
+//! 3. Each node gets timeouts of several lengths, to see whether it prints these lines again.
 //! 4. Each node crashes, and clients write until a write succeeds.
 
 use std::collections::BTreeSet;
@@ -201,9 +201,10 @@ impl Experiments<'_> {
         Ok(None)
     }
 
-    /// Gives each node timeouts until it prints a line that it also prints when it is cut off.
+    /// Gives each node timeouts until it has printed half of the lines of its reaction.
     ///
-    /// Other unusual lines do not count. For example, a server may complain about its clock.
+    /// Fewer lines may come from a probe that is due anyway. Other unusual lines do not count,
+    /// because a server may complain about its clock.
     fn time_out(&mut self, reactions: &[Reaction], length: u32) -> Result<Timeouts, String> {
         let mut timeouts = Timeouts {
             length,
@@ -214,17 +215,22 @@ impl Experiments<'_> {
         self.servers.file.timeout = length;
         for Reaction { node, lines, .. } in reactions {
             self.reset();
+            let mut missing = lines.clone();
+            let mut repeated = Vec::new();
+
             for count in 1..=MAX_TIMEOUTS {
                 self.apply(Choice::Timeout {
                     node: NodeRef::to(*node),
                 })?;
 
-                let output = self.take_lines(*node);
-                let Some(line) = output.iter().find(|line| lines.contains(&words(line))) else {
+                let output = self.take_lines(*node).into_iter();
+                repeated.extend(output.filter(|line| missing.remove(&words(line))));
+                if repeated.len() < missing.len() {
                     continue;
-                };
+                }
+
                 if timeouts.reacted.is_empty() {
-                    let line = line.replace(char::is_control, " ");
+                    let line = repeated[0].replace(char::is_control, " ");
                     timeouts.example = line.chars().take(MAX_LINE_CHARS).collect();
                 }
                 timeouts.reacted.push((*node, count));
