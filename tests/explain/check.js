@@ -6,7 +6,10 @@ addEventListener("load", () => {
     const { left, right, top, bottom } = range.getBoundingClientRect();
     return { left, right, top, bottom, text: node.textContent.slice(0, 40) };
   };
-  const texts = [...document.querySelectorAll(".text div, .number, .lanes span, h1, p, label")];
+  const timeLine = document.querySelector(".time-line");
+  const labels = timeLine ? [...timeLine.querySelectorAll(".track span")] : [];
+  const timeLineBottom = timeLine && Math.round(timeLine.parentNode.nextElementSibling.getBoundingClientRect().bottom);
+  const texts = [...document.querySelectorAll(".text div, .number, .lanes span, h1, p, label"), ...labels];
   const boxes = texts.map(box).filter((b) => b.right > b.left);
   const apart = (a, b) => a.right <= b.left + 0.5 || b.right <= a.left + 0.5 || a.bottom <= b.top + 0.5 || b.bottom <= a.top + 0.5;
   const overlaps = [];
@@ -34,6 +37,8 @@ addEventListener("load", () => {
     out: opacity(".row.out"),
     in: opacity(".row.in"),
     rows,
+    timeLineBottom,
+    cutLabels: labels.filter((label) => label.scrollWidth > label.clientWidth).length,
     chartIsLeftOfText: svg.right <= textLeft,
     height: Math.round(svg.height),
     keys,

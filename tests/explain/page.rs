@@ -120,7 +120,7 @@ fn chromium() -> Option<String> {
 
 /// Opens a page in the browser. Returns the report of `check.js` and the page, or `None` if there
 /// is no browser.
-fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, String)> {
+pub fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, String)> {
     let chromium = chromium()?;
 
     let page = html(explanation);
@@ -140,7 +140,7 @@ fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, Str
         "--no-sandbox",
         "--disable-gpu",
         "--disable-background-networking",
-        "--window-size=1600,1000",
+        "--window-size=1280,800",
         "--dump-dom",
     ]);
     command.arg(format!(

@@ -92,7 +92,7 @@ pub struct ReplayArgs {
     /// Write to this file instead of standard output
     #[arg(long, value_name = "PATH")]
     pub out: Option<String>,
-    /// Show the lines that servers print under each choice
+    /// Show all messages, and the lines that servers print, under each choice
     #[arg(long)]
     pub output: bool,
     /// Write the folders and core files of servers to this new folder

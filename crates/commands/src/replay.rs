@@ -154,7 +154,8 @@ fn print_steps(
         &input.schedule,
         recording,
         failure.clone(),
-    );
+    )
+    .with_history(runner.rejected_history());
     let mut text = format(&explanation) + &ignored_note(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.

@@ -15,6 +15,7 @@ use modelfuzz_adapter::{Options, Owner, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::execution::{Execution, Observer, Visit};
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::history;
 use modelfuzz_engine::minimize::{AppliedChoices, FailedRun};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::oracle::{Failure, panicked};
@@ -216,6 +217,11 @@ impl<'a> Runner<'a> {
         Ok(settings
             .repro_file(self.target, self.system(), schedule)
             .with_execution(&log, failure.as_ref()))
+    }
+
+    /// Returns the reason why the calls of the last execution were rejected.
+    pub fn rejected_history(&self) -> Option<&history::Explanation> {
+        self.execution.explanation()
     }
 
     /// Returns the number of nodes of the system. It may differ from [`Options::nodes`].

@@ -5,11 +5,14 @@ use std::collections::BTreeSet;
 use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_engine::history;
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_engine::oracle::{CHECK, CRASH, Failure, HEALING, INVARIANT};
 use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
 
+use super::calls::Calls;
 use super::recording::{Message, Messages, Recording, SpecStep, Step, add_implied_messages, ends};
 
 /// A description of the system that was run.
@@ -40,6 +43,9 @@ pub struct Explanation {
     pub cone: Vec<bool>,
     /// The number of choices in the schedule.
     pub choices: usize,
+    /// The reason why no order explains the calls, if this is the failure.
+    pub(super) history: Option<history::Explanation>,
+    pub(super) calls: Calls,
     initial: Vec<State>,
     rejected: Option<(Option<State>, State)>,
     messages: Messages,
@@ -77,6 +83,8 @@ impl Explanation {
         let choices = schedule.0.len();
         Explanation {
             subject,
+            calls: Calls::new(&steps),
+            history: None,
             steps,
             failure,
             violation,
@@ -85,6 +93,25 @@ impl Explanation {
             initial,
             rejected,
             messages,
+        }
+    }
+
+    /// Adds the reason why no order explains the calls of the execution, if there is one.
+    #[must_use]
+    pub fn with_history(mut self, history: Option<&history::Explanation>) -> Explanation {
+        if history.is_some() {
+            // A call can contradict calls on other nodes, even without any message between them.
+            self.cone.fill(true);
+        }
+        self.history = history.cloned();
+        self
+    }
+
+    /// Returns an event as text. An event of a call becomes the request with its reply.
+    pub(super) fn event_text(&self, event: &Event) -> String {
+        match self.calls.describe(event) {
+            Some(call) => call.text,
+            None => event.to_string(),
         }
     }
 

@@ -12,8 +12,10 @@ macro_rules! push_line {
     }};
 }
 
+mod calls;
 mod execution_log;
 mod explanation;
+mod history;
 mod html;
 mod mermaid;
 mod ndjson;
@@ -25,6 +27,7 @@ mod trace_spec;
 
 pub use execution_log::{ExecutionLog, LoggedStep};
 pub use explanation::{Explanation, Subject};
+pub use history::history_html;
 pub use html::html;
 pub use mermaid::mermaid;
 pub use ndjson::{VERSION as NDJSON_VERSION, ndjson};

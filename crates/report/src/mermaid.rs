@@ -87,13 +87,18 @@ fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
         None => {}
     }
 
-    for recorded in &step.events {
-        push_line!(
-            out,
-            "    Note right of {}: {}",
-            rightmost(explanation),
-            shown(&recorded.event.to_string())
-        );
+    let last = rightmost(explanation);
+    if let Some(summary) = step.folded_messages() {
+        push_line!(out, "    Note right of {last}: {}", shown(&summary));
+    }
+
+    for recorded in step.shown_events() {
+        let text = shown(&explanation.event_text(&recorded.event));
+        let call = explanation.calls.describe(&recorded.event);
+        match call.and_then(|call| call.replier) {
+            Some(node) => push_line!(out, "    {node}-->>client: {text}"),
+            None => push_line!(out, "    Note right of {last}: {text}"),
+        }
     }
 }
 

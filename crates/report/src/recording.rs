@@ -1,5 +1,7 @@
 //! Records an execution with its messages, events and spec states.
 
+use std::collections::BTreeMap;
+
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::operation::Operations;
@@ -9,6 +11,9 @@ use modelfuzz_cli::printable;
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::State;
+
+/// The maximum number of deliveries that reports list for a choice other than `deliver`.
+const MAX_LISTED_DELIVERIES: usize = 4;
 
 /// The start of the system or a choice, with everything that it caused.
 #[derive(Debug)]
@@ -123,6 +128,52 @@ impl Step {
         }
         nodes.dedup();
         nodes
+    }
+
+    /// Returns a summary such as `12 messages are delivered: n1->n2 7, n2->n1 5` if reports do not
+    /// list the messages of this step. A tick of servers delivers hundreds of messages.
+    pub(super) fn folded_messages(&self) -> Option<String> {
+        if matches!(self.choice, Some(Choice::Deliver { .. })) {
+            return None;
+        }
+
+        let mut links: BTreeMap<(NodeId, NodeId), usize> = BTreeMap::new();
+        let mut lost = 0;
+        for movement in &self.movements {
+            match movement.what {
+                Moved::Delivered => *links.entry((movement.from, movement.to)).or_default() += 1,
+                Moved::Lost | Moved::Unsent => lost += 1,
+                Moved::Sent { .. } | Moved::Copied { .. } => {}
+            }
+        }
+
+        let total: usize = links.values().sum();
+        if total <= MAX_LISTED_DELIVERIES {
+            return None;
+        }
+
+        let mut counts = Vec::new();
+        for ((from, to), count) in links {
+            counts.push(format!("{from}->{to} {count}"));
+        }
+        let mut summary = format!("{total} messages are delivered: {}", counts.join(", "));
+        if lost > 0 {
+            summary += &format!("; lost: {lost}");
+        }
+        Some(summary)
+    }
+
+    /// Returns the events without those that only repeat a delivery. Servers without a spec have an
+    /// event `Deliver(i, j, m)` for each message.
+    pub(super) fn shown_events(&self) -> impl Iterator<Item = &RecordedEvent> {
+        let has_messages = !self.movements.is_empty();
+        self.events
+            .iter()
+            .filter(move |RecordedEvent { event, steps }| {
+                let names = event.fields.iter().map(|(name, _)| name);
+                let is_delivery = event.name == "Deliver" && names.eq(["i", "j", "m"]);
+                !(is_delivery && has_messages && steps.iter().all(|step| step.before == step.after))
+            })
     }
 
     /// Returns the choice as text, or `start`.

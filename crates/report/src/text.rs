@@ -16,7 +16,7 @@ pub fn text(explanation: &Explanation) -> String {
     print(explanation, false)
 }
 
-/// Returns the same text as [`text`], with the lines that the nodes printed in each step.
+/// Returns the same text as [`text`], with all messages and with the lines that the nodes printed.
 pub fn text_with_output(explanation: &Explanation) -> String {
     print(explanation, true)
 }
@@ -75,16 +75,9 @@ fn add_steps(explanation: &Explanation, steps: &[Step], shows_output: bool, text
             push_line!(text, "{:>4}. {}", step.number, step.title());
         }
 
-        for movement in &step.movements {
-            let verb = match movement.what {
-                Moved::Delivered => "receives",
-                Moved::Lost => "does not receive",
-                _ => continue,
-            };
-            if let Some(message) = explanation.message(movement.message) {
-                let content = shorten(&message.content);
-                push_line!(text, "       {} {verb} {content}", message.to);
-            }
+        match step.folded_messages() {
+            Some(summary) if !shows_output => push_line!(text, "       {summary}"),
+            _ => add_messages(explanation, step, text),
         }
 
         if shows_output {
@@ -93,8 +86,22 @@ fn add_steps(explanation: &Explanation, steps: &[Step], shows_output: bool, text
             }
         }
 
-        for event in &step.events {
+        for event in step.shown_events() {
             add_event(explanation, event, text);
+        }
+    }
+}
+
+fn add_messages(explanation: &Explanation, step: &Step, text: &mut String) {
+    for movement in &step.movements {
+        let verb = match movement.what {
+            Moved::Delivered => "receives",
+            Moved::Lost => "does not receive",
+            _ => continue,
+        };
+        if let Some(message) = explanation.message(movement.message) {
+            let content = shorten(&message.content);
+            push_line!(text, "       {} {verb} {content}", message.to);
         }
     }
 }
@@ -109,7 +116,11 @@ fn add_event(
     } else {
         ""
     };
-    push_line!(text, "       {}{mark}", shorten(&event.to_string()));
+    push_line!(
+        text,
+        "       {}{mark}",
+        shorten(&explanation.event_text(event))
+    );
 
     let mut is_first = true;
     for step in steps {

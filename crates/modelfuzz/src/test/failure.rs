@@ -143,7 +143,8 @@ fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, 
         nodes,
         variables,
     };
-    let mut explanation = Explanation::new(subject, schedule, recording, failure);
+    let mut explanation = Explanation::new(subject, schedule, recording, failure)
+        .with_history(runner.execution().explanation());
 
     // A test shows minimised schedules, so the page must not grey out any step.
     explanation.cone.fill(true);

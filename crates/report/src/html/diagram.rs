@@ -1,6 +1,6 @@
 //! The diagram of an execution: a lane for each node, with time from top to bottom.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
@@ -94,11 +94,22 @@ pub(super) fn draw(explanation: &Explanation, rows: &[Row], lanes: &Lanes, page:
     };
     diagram.background(height);
     diagram.bands(height);
+
+    // A tick of servers has many messages whose arrows would cover each other.
+    let is_folded: Vec<bool> = (explanation.steps.iter())
+        .map(|step| step.folded_messages().is_some())
+        .collect();
+    let mut drawn = BTreeSet::new();
     for message in explanation.messages() {
-        diagram.message(message);
+        let is_in_fold = is_folded[message.sent] && message.end == End::Delivered(message.sent);
+        if !is_in_fold || drawn.insert((message.sent, message.from, message.to)) {
+            diagram.message(message);
+        }
     }
+
     for position in 0..rows.len() {
         diagram.step(position);
+        diagram.replies(position);
     }
 
     push_line!(page, "</svg>");
@@ -318,6 +329,22 @@ impl Diagram<'_> {
             message.number,
             number(message.sent)
         ))
+    }
+
+    /// Draws an arrow to the client from each node that replied in a step.
+    fn replies(&mut self, position: usize) {
+        let row = &self.rows[position];
+        let class = if row.matters { "in" } else { "out" };
+        let client = self.lanes.client();
+
+        for (y, node) in row.replies() {
+            let x = self.lanes.node(node);
+            push_line!(
+                self.page,
+                "<line class=\"client {class}\" x1=\"{x}\" y1=\"{y}\" x2=\"{client}\" y2=\"{y}\" \
+                 marker-end=\"url(#head)\"/>"
+            );
+        }
     }
 
     /// Draws a dot for each node that acts, and an arrow from the client or the fuzzer.

@@ -8,11 +8,13 @@ mod diagram;
 
 use diagram::{Lanes, draw};
 use modelfuzz_adapter::cluster::Moved;
+use modelfuzz_adapter::node::NodeId;
 use modelfuzz_cli::{escape, quoted};
 use modelfuzz_tla::state_changes;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::explanation::Explanation;
+use super::history::history_html;
 use super::recording::{RecordedEvent, Step};
 use super::text::lines_of_output;
 
@@ -91,18 +93,41 @@ fn add_header(explanation: &Explanation, page: &mut String) {
         ));
     }
 
+    push_line!(page, "</p>");
+    add_failure(explanation, page);
+
     page.push_str(
-        "</p>\n\
-         <p class=\"keys\">Keys: <kbd>j</kbd> next step, <kbd>k</kbd> previous step, <kbd>n</kbd> \
+        "<p class=\"keys\">Keys: <kbd>j</kbd> next step, <kbd>k</kbd> previous step, <kbd>n</kbd> \
          and <kbd>p</kbd> the same among the steps that can have led to the failure, <kbd>v</kbd> \
          the failure, <kbd>a</kbd> all steps.<br>\n\
          Dot: the node acts. Diamond: a request of the client, or a crash, restart, loss or \
-         partition. Arrow: a message (dashed: a copy, cross: lost, ring: still in the network). \
-         Grey band: the node is down. Coloured bands: the two sides of a partition.</p>\n\
+         partition. Arrow: a reply or a message (dashed: a copy, cross: lost, ring: still in the \
+         network). Grey band: the node is down. Coloured bands: the two sides of a partition.</p>\n\
          </header>\n\
          <input type=\"checkbox\" id=\"all\"><label for=\"all\">highlight all steps, not only \
          those that can have led to the failure</label>\n",
     );
+}
+
+/// Adds the reason of the failure, so that the reader need not search for the step.
+fn add_failure(explanation: &Explanation, page: &mut String) {
+    if let Some(history) = &explanation.history {
+        page.push_str(&history_html(history));
+    } else if let Some(failure) = &explanation.failure {
+        let details = failure.details();
+        let lines: Vec<&str> = details.lines().collect();
+        push_line!(page, "<pre class=\"reason\">{}</pre>", escape_lines(&lines));
+    }
+}
+
+/// Returns the content of an element `pre`.
+fn escape_lines(lines: &[impl AsRef<str>]) -> String {
+    // `escape` would replace tabs and line breaks.
+    let lines: Vec<String> = lines
+        .iter()
+        .map(|line| escape(&line.as_ref().replace('\t', "    ")))
+        .collect();
+    lines.join("\n")
 }
 
 /// The height of a line in pixels, as in `style.css`.
@@ -126,8 +151,7 @@ const MAX_CONTENT_COLUMNS: usize = 80;
 struct Row {
     number: usize,
     lines: Vec<Line>,
-    /// The lines that nodes printed, each with the name of its node.
-    output: Vec<String>,
+    folds: Vec<Fold>,
     /// The distance from the top of the diagram in pixels.
     top: usize,
     /// The height in pixels.
@@ -138,6 +162,13 @@ struct Row {
     violation: bool,
 }
 
+/// A line that opens further lines: the messages of a tick, or the output of the nodes.
+#[derive(Debug)]
+struct Fold {
+    summary: String,
+    lines: Vec<String>,
+}
+
 /// A line of text.
 #[derive(Debug)]
 struct Line {
@@ -146,12 +177,20 @@ struct Line {
     text: String,
     /// The whole text, if `text` is only the start.
     tooltip: Option<String>,
+    /// The node whose reply to a client starts in this line.
+    replier: Option<NodeId>,
 }
 
 impl Row {
     /// Returns the vertical position of the step in the diagram: the middle of the first line.
     fn middle(&self) -> usize {
         self.top + PADDING + LINE_HEIGHT / 2
+    }
+
+    /// Returns the vertical position and the node of each reply to a client.
+    fn replies(&self) -> impl Iterator<Item = (usize, NodeId)> {
+        let lines = self.lines.iter().enumerate();
+        lines.filter_map(|(index, line)| Some((self.middle() + index * LINE_HEIGHT, line.replier?)))
     }
 
     fn bottom(&self) -> usize {
@@ -196,29 +235,17 @@ impl Row {
                 escape(&line.text)
             );
         }
-        self.add_output(page);
-        push_line!(page, "</div>\n</section>");
-    }
 
-    /// Adds a line that opens the output. The output covers the rows below, because the diagram
-    /// needs rows of a fixed height.
-    fn add_output(&self, page: &mut String) {
-        if self.output.is_empty() {
-            return;
+        // An open fold covers the rows below, because the diagram needs rows of a fixed height.
+        for fold in &self.folds {
+            push_line!(
+                page,
+                "<details name=\"output\"><summary>{}</summary><pre>{}</pre></details>",
+                escape(&fold.summary),
+                escape_lines(&fold.lines)
+            );
         }
-
-        // `escape` would replace tabs and line breaks.
-        let lines: Vec<String> = self
-            .output
-            .iter()
-            .map(|line| escape(&line.replace('\t', "    ")))
-            .collect();
-        push_line!(
-            page,
-            "<details name=\"output\"><summary>{}</summary><pre>{}</pre></details>",
-            lines_of_output(self.output.len()),
-            lines.join("\n")
-        );
+        push_line!(page, "</div>\n</section>");
     }
 }
 
@@ -228,18 +255,12 @@ fn rows(explanation: &Explanation) -> Vec<Row> {
 
     for (position, step) in explanation.steps.iter().enumerate() {
         let lines = lines(explanation, position, step);
-        let output: Vec<String> = step
-            .output
-            .iter()
-            .map(|(node, line)| explanation.output_line(*node, line))
-            .collect();
-
-        let summaries = usize::from(!output.is_empty());
-        let height = (lines.len() + summaries) * LINE_HEIGHT + 2 * PADDING;
+        let folds = folds(explanation, step);
+        let height = (lines.len() + folds.len()) * LINE_HEIGHT + 2 * PADDING;
         rows.push(Row {
             number: step.number,
             lines,
-            output,
+            folds,
             top,
             height,
             matters: explanation.matters(position),
@@ -250,13 +271,35 @@ fn rows(explanation: &Explanation) -> Vec<Row> {
     rows
 }
 
+fn folds(explanation: &Explanation, step: &Step) -> Vec<Fold> {
+    let mut folds = Vec::new();
+    if let Some(summary) = step.folded_messages() {
+        let mut messages = Vec::new();
+        add_messages(explanation, step, &mut messages);
+        let lines = messages.into_iter().map(|line| line.text).collect();
+        folds.push(Fold { summary, lines });
+    }
+
+    if !step.output.is_empty() {
+        let mut lines = Vec::new();
+        for (node, line) in &step.output {
+            lines.push(explanation.output_line(*node, line));
+        }
+        let summary = lines_of_output(lines.len());
+        folds.push(Fold { summary, lines });
+    }
+    folds
+}
+
 fn lines(explanation: &Explanation, position: usize, step: &Step) -> Vec<Line> {
     let mut lines = Vec::new();
     let class = if step.done { "choice" } else { "skipped" };
     add_text(&mut lines, class, &step.title());
 
-    add_messages(explanation, step, &mut lines);
-    for event in &step.events {
+    if step.folded_messages().is_none() {
+        add_messages(explanation, step, &mut lines);
+    }
+    for event in step.shown_events() {
         add_event(explanation, event, &mut lines);
     }
 
@@ -275,6 +318,7 @@ fn add_text(lines: &mut Vec<Line>, class: &'static str, text: &str) {
         class,
         text,
         tooltip: None,
+        replier: None,
     }));
 }
 
@@ -294,6 +338,7 @@ fn add_start(lines: &mut Vec<Line>, class: &'static str, text: &str) {
             class,
             text,
             tooltip: tooltip.clone(),
+            replier: None,
         });
     }
 }
@@ -340,7 +385,14 @@ fn add_event(
     RecordedEvent { event, steps }: &RecordedEvent,
     lines: &mut Vec<Line>,
 ) {
-    add_start(lines, "event", &event.to_string());
+    match explanation.calls.describe(event) {
+        Some(call) => {
+            let first = lines.len();
+            add_start(lines, "call", &call.text);
+            lines[first].replier = call.replier;
+        }
+        None => add_start(lines, "event", &event.to_string()),
+    }
 
     for (index, step) in steps.iter().enumerate() {
         if index > 0 {

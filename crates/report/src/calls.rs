@@ -1,0 +1,63 @@
+//! Shows the events of calls as requests with their replies.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::observation::{Observation, declared};
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_cli::printable;
+use modelfuzz_engine::history::History;
+
+use crate::recording::Step;
+
+/// The requests and nodes of the calls of an execution, by the numbers of the calls.
+#[derive(Debug)]
+pub(crate) struct Calls(BTreeMap<u64, (String, Option<NodeId>)>);
+
+/// The meaning of an event for a call.
+pub(crate) struct CallEvent {
+    /// A text such as `call 7: get(key = "a") on n1 returns 5`.
+    pub text: String,
+    /// The node whose reply the client got.
+    pub replier: Option<NodeId>,
+}
+
+impl Calls {
+    pub fn new(steps: &[Step]) -> Calls {
+        let events = steps.iter().flat_map(|step| &step.events);
+        let history = History::from_events(events.map(|recorded| &recorded.event));
+
+        let mut calls = BTreeMap::new();
+        for call in history.calls {
+            calls.insert(call.number, (call.request(), call.node));
+        }
+        Calls(calls)
+    }
+
+    /// Returns `None` unless the event begins a call or concerns a known call.
+    pub fn describe(&self, event: &Event) -> Option<CallEvent> {
+        let mut observations = Vec::new();
+        declared(event, &mut observations);
+
+        let (number, news, is_reply) = match observations.pop()? {
+            Observation::Called { call, .. } => (call, "begins".to_owned(), false),
+            Observation::Returned { call, result, .. } => (call, format!("returns {result}"), true),
+            Observation::Streamed { call, item } => (call, format!("streams {item}"), true),
+            Observation::Failed { call, error } => (call, format!("fails: {error}"), true),
+            Observation::Unknown { call, error } => {
+                (call, format!("has an unknown outcome: {error}"), false)
+            }
+            _ => return None,
+        };
+
+        let (request, node) = self.0.get(&number)?;
+        let place = node.map_or(String::new(), |node| format!(" on {node}"));
+
+        // A line break could let the error of a server pass for a line of the report.
+        let text = format!("call {number}: {request}{place} {news}");
+        Some(CallEvent {
+            text: printable(&text).replace('\n', " "),
+            replier: node.filter(|_| is_reply),
+        })
+    }
+}

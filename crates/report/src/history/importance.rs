@@ -1,0 +1,94 @@
+//! Decides which steps of a long history a page shows first.
+
+use std::collections::BTreeSet;
+
+use modelfuzz_adapter::trace::Value;
+use modelfuzz_engine::history::{Explanation, Outcome, Step};
+
+use super::{LAST_STEPS, state_before};
+
+/// Returns all calls and items. The steps that explain the failure come first.
+pub(super) fn by_importance(explanation: &Explanation) -> Vec<Step> {
+    let order = &explanation.order;
+    let cause = explanation.blocked[0].step;
+    let mut steps = vec![cause];
+
+    // The last change of the state is often the write that a read has missed.
+    let changes = |at: &usize| order[*at].state != *state_before(explanation, *at);
+    let last_changes = (0..order.len()).rev().filter(changes).take(2);
+    steps.extend(last_changes.map(|at| order[at].step));
+
+    // An item needs its call.
+    steps.push(Step {
+        item: None,
+        ..cause
+    });
+
+    let mut others = by_distance(explanation, cause);
+    let is_source = |step: &&Step| passes_value(explanation, **step, cause);
+    steps.extend(others.iter().find(is_source));
+
+    steps.extend(order.iter().rev().take(LAST_STEPS / 2).map(|one| one.step));
+    steps.extend(explanation.blocked.iter().map(|one| one.step));
+    steps.extend(order.iter().rev().take(LAST_STEPS).map(|one| one.step));
+
+    // Failed calls had no effect, so they come last.
+    others.sort_by_key(|step| matches!(explanation.calls[step.call].outcome, Outcome::Failed(_)));
+    steps.extend(others);
+
+    let mut seen = BTreeSet::new();
+    steps.retain(|step| seen.insert((step.call, step.item)));
+    steps
+}
+
+/// Returns all steps, sorted by the distance of their starts from `cause`. Steps that start after
+/// `cause` has ended come last.
+fn by_distance(explanation: &Explanation, cause: Step) -> Vec<Step> {
+    let mut steps = Vec::new();
+    for (call, one) in explanation.calls.iter().enumerate() {
+        steps.push(Step { call, item: None });
+        steps.extend((0..one.items.len()).map(|item| Step {
+            call,
+            item: Some(item),
+        }));
+    }
+
+    let (start, end) = times(explanation, cause);
+    steps.sort_by_key(|step| {
+        let (other, _) = times(explanation, *step);
+        (end.is_some_and(|end| other > end), other.abs_diff(start))
+    });
+    steps
+}
+
+/// Returns the start and the end of a step. A call with an unknown outcome has no end.
+pub(super) fn times(explanation: &Explanation, step: Step) -> (u64, Option<u64>) {
+    let call = &explanation.calls[step.call];
+    match (step.item, &call.outcome) {
+        (Some(item), _) => (call.items[item].time, Some(call.items[item].time)),
+        (None, Outcome::Open | Outcome::Unknown(_)) => (call.called, None),
+        (None, _) => (call.called, call.returned.or(Some(call.called))),
+    }
+}
+
+/// Returns whether the result of `reader` contains the argument `value` of `writer`.
+fn passes_value(explanation: &Explanation, writer: Step, reader: Step) -> bool {
+    let call = &explanation.calls[reader.call];
+    let result = match (reader.item, &call.outcome) {
+        (Some(item), _) => &call.items[item].value,
+        (None, Outcome::Success(result)) => result,
+        (None, _) => return false,
+    };
+
+    let written = explanation.calls[writer.call].argument("value");
+    writer.call != reader.call && written.is_some_and(|value| contains(result, value))
+}
+
+fn contains(whole: &Value, part: &Value) -> bool {
+    match whole {
+        _ if whole == part => true,
+        Value::Seq(items) | Value::Set(items) => items.iter().any(|item| contains(item, part)),
+        Value::Record(fields) => fields.iter().any(|(_, field)| contains(field, part)),
+        _ => false,
+    }
+}
