@@ -44,9 +44,9 @@ pub struct LogArgs {
         hide_short_help = true
     )]
     pub max_matching_states: usize,
-    /// Give the verdict "unknown" when a depth-first search has visited this number of states
-    #[arg(long, value_name = "N", default_value_t = Settings::default().search_limit)]
-    pub search_limit: usize,
+    /// Give the verdict "unknown" after this number of steps of a depth-first search
+    #[arg(long, value_name = "N")]
+    pub search_limit: Option<u64>,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +94,9 @@ impl LogArgs {
         let settings = Settings {
             unlogged: self.unlogged.into(),
             max_matching_states: self.max_matching_states,
-            search_limit: self.search_limit,
+            search_limit: self
+                .search_limit
+                .unwrap_or(Settings::default().search_limit),
         };
         Validator::new(spec, format, settings).map_err(invalid_spec)
     }

@@ -1,5 +1,6 @@
 //! `modelfuzz validate`: checks the logs of running systems against a spec.
 
+mod history;
 pub mod logs;
 mod output;
 #[cfg(test)]
@@ -20,13 +21,14 @@ use modelfuzz_validate::{LogReport, Validator};
 use crate::Ended;
 use crate::check::unwritable;
 use crate::spec_source::SpecSource;
+use history::HistoryArgs;
 use logs::{LogArgs, check_paths, open};
 use output::Results;
 
 /// Arguments of `validate`.
 #[derive(Args, Clone, Debug)]
 pub struct ValidateArgs {
-    /// File of the root module: the spec, a mapping module or a trace spec
+    /// File of the root module: the spec, a mapping module, a trace spec or an API spec
     #[arg(value_name = "SPEC.tla")]
     spec: PathBuf,
     #[command(flatten)]
@@ -46,6 +48,8 @@ pub struct ValidateArgs {
     /// Number of logs to check at the same time [default: one for each core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
+    #[command(flatten)]
+    history: HistoryArgs,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,7 +58,7 @@ enum Format {
     Text,
     /// One JSON object
     Json,
-    /// A page with the accepted lines before a violation
+    /// A page that explains a violation
     Html,
 }
 
@@ -67,6 +71,10 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     // A check can take long, so a wrong output file is reported first.
     if let Some(path) = &args.out {
         creatable(path).map_err(|error| unwritable(path, &error))?;
+    }
+
+    if args.history.history {
+        return history::run(args, console);
     }
 
     let source = args.input.source(&args.spec)?;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_cli::{Block, CommandError, Console, Document, Exit, escape};
+use modelfuzz_cli::{Block, CommandError, Console, Document, Exit, escape, printable};
+use modelfuzz_report::history_html;
 use modelfuzz_validate::{LogReport, Rejection, Verdict};
 use serde_json::json;
 
@@ -47,7 +48,7 @@ impl<'a> Results<'a> {
         let is_error =
             self.args.input.logs.len() == 1 && matches!(report.verdict, Verdict::Invalid(_));
         if self.args.format == Format::Text && !is_error {
-            self.text += &format!("{}: {}\n", report.log, report.summary());
+            self.text += &printable(&format!("{}: {}\n", report.log, report.summary()));
             if self.args.out.is_none() {
                 console.out.write_all(self.text.as_bytes())?;
                 self.text.clear();
@@ -75,7 +76,7 @@ impl<'a> Results<'a> {
         };
 
         let text = match self.args.format {
-            Format::Text => std::mem::take(&mut self.text) + &self.text(&missing),
+            Format::Text => std::mem::take(&mut self.text) + &printable(&self.text(&missing)),
             Format::Json => {
                 let logs: Vec<_> = self.reports.iter().map(LogReport::to_json).collect();
                 let json = json!({"schema": SCHEMA, "logs": logs, "missing_actions": missing});
@@ -139,24 +140,42 @@ impl<'a> Results<'a> {
             count => format!(" {count} unknown,"),
         };
         let mut text = format!(
-            "{} logs: {} accepted, {} rejected,{unknown} {} not checked\n",
-            self.reports.len(),
+            "{}: {} accepted, {} rejected,{unknown} {} not checked\n",
+            self.count(),
             totals.accepted,
             totals.rejected,
             totals.invalid
         );
-        if totals.rejected > 0 {
+        if totals.rejected > 0 && self.args.history.history {
+            text += "help: check a rejected history alone to see the reason\n";
+        } else if totals.rejected > 0 {
             text += "help: check a rejected log alone to see its last lines and the state of the \
                      spec\n";
         }
         text + &self.coverage(missing)
     }
 
+    /// Returns a text such as `3 logs`.
+    fn count(&self) -> String {
+        let noun = if self.args.history.history {
+            "histories"
+        } else {
+            "logs"
+        };
+        format!("{} {noun}", self.reports.len())
+    }
+
     /// Lists the actions and variables that the logs contain, and the missing actions.
     fn coverage(&self, missing: &[String]) -> String {
+        let actions = if self.args.history.history {
+            "successes"
+        } else {
+            "actions"
+        };
+
         let mut text = String::new();
         for (title, counts) in [
-            ("actions", self.actions()),
+            (actions, self.actions()),
             ("compared variables", self.compared()),
         ] {
             if !counts.is_empty() {
@@ -186,29 +205,46 @@ impl<'a> Results<'a> {
 
     fn document(&self, missing: &[String]) -> Document {
         let title = match self.reports.as_slice() {
+            // The summary of a rejection names the log.
+            [report] if self.totals().rejected == 1 => report.summary(),
             [report] => format!("{}: {}", report.log, report.summary()),
-            all => format!("{} logs", all.len()),
+            _ => format!("{} of {} rejected", self.totals().rejected, self.count()),
         };
         let mut document = Document {
             title,
             blocks: Vec::new(),
         };
 
-        if self.reports.len() > 1 {
+        // The page starts with the failures.
+        let has_several = self.reports.len() > 1;
+        for report in &self.reports {
+            let Verdict::Rejected(rejection) = &report.verdict else {
+                continue;
+            };
+            let Some(explanation) = &rejection.history else {
+                add_rejection(rejection, &mut document);
+                continue;
+            };
+
+            if has_several {
+                document.heading(report.summary());
+            }
+            let figure = Block::Figure(history_html(explanation), String::new());
+            document.blocks.push(figure);
+        }
+
+        for report in &self.reports {
+            if let Verdict::Unknown(error) | Verdict::Invalid(error) = &report.verdict {
+                document.heading(format!("{} has no verdict", report.log));
+                let lines = error.to_string().lines().map(str::to_owned).collect();
+                document.blocks.push(Block::List(lines));
+            }
+        }
+
+        if has_several {
+            document.heading("Results");
             let row = |report: &LogReport| vec![report.log.clone(), report.summary()];
             document.table(&["log", "result"], self.reports.iter().map(row).collect());
-        }
-        for report in &self.reports {
-            match &report.verdict {
-                Verdict::Accepted => {}
-                Verdict::Rejected(rejection) => add_rejection(rejection, &mut document),
-                Verdict::Unknown(error) | Verdict::Invalid(error) => {
-                    document.heading(format!("{} has no verdict", report.log));
-                    document.blocks.push(Block::List(
-                        error.to_string().lines().map(str::to_owned).collect(),
-                    ));
-                }
-            }
         }
 
         document.heading("Coverage");
@@ -216,7 +252,11 @@ impl<'a> Results<'a> {
         for name in missing {
             actions.push(vec![name.clone(), "never".to_owned()]);
         }
-        document.table(&["action", "events"], actions);
+        if self.args.history.history {
+            document.table(&["operation", "successes"], actions);
+        } else {
+            document.table(&["action", "events"], actions);
+        }
 
         if !self.compared().is_empty() {
             document.table(

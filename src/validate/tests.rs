@@ -191,6 +191,103 @@ fn a_log_cannot_make_a_trace_spec_read_another_file() {
     assert_eq!(code, ExitCode::SUCCESS, "{err}");
 }
 
+const STALE_READ: &str = "docs/histories/stale_read.edn";
+
+/// Checks histories. `LOG0` is a correct history with 3 calls, and `LOG1` is a truncated history.
+fn histories(arguments: &str) -> (String, String, ExitCode) {
+    let text = std::fs::read_to_string(STALE_READ).unwrap();
+    let correct: String = text.split_inclusive('\n').take(7).collect();
+
+    let folder = tempfile::tempdir().unwrap();
+    let arguments = format!("--history {arguments}");
+    validate_in(folder.path(), &[&correct, &text[..120]], &arguments)
+}
+
+#[test]
+fn each_verdict_for_a_history_has_its_own_exit_code() {
+    let accepted = "0.log: accepted (3 calls: 2 succeeded, 0 failed, 1 unknown)\n\
+                    successes: cas 0, read 1, write 1\n";
+    let sequential = format!("{STALE_READ} --consistency=sequential");
+
+    for (arguments, expected, exit) in [
+        ("LOG0", accepted, Exit::Success),
+        (
+            STALE_READ,
+            "rejected at docs/histories/stale_read.edn:8",
+            Exit::Failure,
+        ),
+        (&sequential, "accepted", Exit::Success),
+        (
+            &format!("{sequential} --linearizable=read --linearizable=cas"),
+            "rejected",
+            Exit::Failure,
+        ),
+        ("LOG0 --action=write=Read", "rejected", Exit::Failure),
+        (
+            "LOG0 --search-limit=1",
+            "0.log: unknown: the search",
+            Exit::Unknown,
+        ),
+        (
+            "LOG1",
+            "error: 1.log:3: the record that starts",
+            Exit::Usage,
+        ),
+        (
+            "LOG0 LOG1",
+            "2 histories: 1 accepted, 0 rejected, 1 not checked",
+            Exit::Usage,
+        ),
+        (
+            "LOG0 --config=A.cfg",
+            "'--config' has no effect",
+            Exit::Usage,
+        ),
+    ] {
+        let (out, err, code) = histories(&format!("Register {arguments}"));
+        assert!(
+            (out.clone() + &err).contains(expected),
+            "{arguments}\n{out}{err}"
+        );
+        assert_eq!(code, exit.into(), "{arguments}");
+    }
+
+    let (_, err, code) = histories("Regster LOG0");
+    assert!(
+        err.contains("or one of: ") && err.contains("Register"),
+        "{err}"
+    );
+    assert_eq!(code, Exit::Usage.into());
+}
+
+#[test]
+fn a_rejected_history_has_the_forms_json_and_html() {
+    let (out, _, _) = histories(&format!("Register {STALE_READ} --format=json"));
+    let json: serde_json::Value = serde_json::from_str(&out).unwrap();
+    assert_eq!(json["logs"][0]["outcomes"]["succeeded"], 3);
+    assert_eq!(json["logs"][0]["rejection"]["line"], 8);
+    assert_eq!(json["logs"][0]["rejection"]["accepted"][1]["line"], 3);
+
+    // The failure comes before the table of all histories.
+    let (out, _, _) = histories(&format!("Register LOG0 {STALE_READ} --format=html"));
+    assert!(out.find("cannot be next").unwrap() < out.find("<table>").unwrap());
+}
+
+#[test]
+fn options_for_logs_and_for_histories_exclude_each_other() {
+    for options in [
+        "--history --unlogged=1",
+        "--history --order=time",
+        "--independent",
+    ] {
+        let line = format!("validate Spec.tla log {options}");
+        assert!(
+            TestCli::try_parse_from(line.split(' ')).is_err(),
+            "{options}"
+        );
+    }
+}
+
 #[test]
 fn comments_are_removed_before_the_search_for_operators_that_read_a_log() {
     let text = "a (* IOEnv (* b *) c *) d \\* IOEnv\ne";

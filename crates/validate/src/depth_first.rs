@@ -49,7 +49,7 @@ struct Search<'s, 'v> {
     /// One frame for each line, up to the line that the search tries now.
     stack: Vec<Frame>,
     /// The number of states that the search has visited.
-    visits: usize,
+    visits: u64,
     /// States before the last of `lines`.
     furthest: Vec<State>,
 }

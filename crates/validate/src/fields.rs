@@ -161,7 +161,7 @@ fn explain_json_error(line: Line<'_>, error: &serde_json::Error) -> LineError {
 
 /// Returns the message of a JSON error without its line and column, which would be those of a
 /// single line.
-fn without_place(error: &serde_json::Error) -> String {
+pub(crate) fn without_place(error: &serde_json::Error) -> String {
     let message = error.to_string();
     match message.split_once(" at line ") {
         Some((reason, _)) => reason.to_owned(),

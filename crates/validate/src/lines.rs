@@ -75,6 +75,16 @@ impl LineError {
             help: help.into(),
         }
     }
+
+    /// Adds the place of the line.
+    pub(crate) fn at(self, log: &str, line: u64) -> InputError {
+        InputError {
+            log: log.to_owned(),
+            line: Some(line),
+            message: self.message,
+            help: self.help,
+        }
+    }
 }
 
 impl fmt::Display for LineError {
@@ -185,12 +195,7 @@ impl<'r> Lines<'r> {
 
     /// Adds the place of the last line to an error.
     pub fn error(&self, error: LineError) -> InputError {
-        InputError {
-            log: self.log.to_string(),
-            line: Some(self.number),
-            message: error.message,
-            help: error.help,
-        }
+        error.at(&self.log, self.number)
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use modelfuzz_engine::history::Explanation;
 use modelfuzz_tla::shorten;
 use serde_json::{Value as Json, json};
 
@@ -15,14 +16,27 @@ pub struct LogReport {
     pub log: String,
     /// Whether the spec allows the log.
     pub verdict: Verdict,
-    /// The number of lines with an event.
+    /// The number of lines with an event, or the number of calls of a history.
     pub events: u64,
     /// The number of lines that were ignored.
     pub ignored: u64,
-    /// The number of steps of each action.
+    /// The number of steps of each action, or the number of successes of each operation.
     pub actions: BTreeMap<String, u64>,
     /// The number of times that each variable was compared with the log.
     pub compared: BTreeMap<String, u64>,
+    /// The outcomes of the calls, if the log is a history.
+    pub outcomes: Option<Outcomes>,
+}
+
+/// The number of calls with each outcome.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Outcomes {
+    /// The calls that took effect and have a result.
+    pub succeeded: u64,
+    /// The calls that had no effect.
+    pub failed: u64,
+    /// The calls that may have taken effect.
+    pub unknown: u64,
 }
 
 /// The answer to the question whether the spec allows a log.
@@ -62,6 +76,8 @@ pub struct Rejection {
     pub accepted: Vec<AcceptedLine>,
     /// Advice for logs of correct systems.
     pub help: String,
+    /// The explanation, if the log is a history. `accepted` then has the longest order of calls.
+    pub history: Option<Explanation>,
 }
 
 /// A line that the spec allows.
@@ -86,6 +102,7 @@ impl LogReport {
             ignored: 0,
             actions: BTreeMap::new(),
             compared: BTreeMap::new(),
+            outcomes: None,
         }
     }
 
@@ -117,6 +134,13 @@ impl LogReport {
     /// Returns the numbers of lines.
     pub fn lines(&self) -> String {
         let plural = if self.events == 1 { "" } else { "s" };
+        if let Some(outcomes) = self.outcomes {
+            return format!(
+                "{} call{plural}: {} succeeded, {} failed, {} unknown",
+                self.events, outcomes.succeeded, outcomes.failed, outcomes.unknown
+            );
+        }
+
         match self.ignored {
             0 => format!("{} event{plural}", self.events),
             ignored => format!(
@@ -136,6 +160,10 @@ impl LogReport {
             Verdict::Invalid(error) => ("invalid", Json::Null, error.to_json()),
         };
 
+        let outcomes = self.outcomes.map(|calls| {
+            json!({"succeeded": calls.succeeded, "failed": calls.failed, "unknown": calls.unknown})
+        });
+
         json!({
             "log": self.log,
             "verdict": verdict,
@@ -143,6 +171,7 @@ impl LogReport {
             "ignored": self.ignored,
             "actions": self.actions,
             "compared": self.compared,
+            "outcomes": outcomes,
             "rejection": rejection,
             "error": error,
         })
@@ -187,6 +216,12 @@ impl Rejection {
     /// `limit` is the maximum number of accepted lines, and of changes for each of them.
     pub fn explain(&self, limit: usize) -> String {
         let mut text = String::new();
+        if self.history.is_some() {
+            for line in shorten(&self.reason).lines() {
+                text += &format!("  {line}\n");
+            }
+            return text + &format!("help: {}\n", self.help);
+        }
 
         let first = self.accepted.len().saturating_sub(limit);
         for line in &self.accepted[first..] {

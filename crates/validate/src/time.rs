@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use crate::lines::LineError;
 
 /// The number of parts of a second, or of another unit of time.
-const PARTS: i128 = 1_000_000_000;
+pub(crate) const PARTS: i128 = 1_000_000_000;
 
 /// Parses a number, or a date with a time such as `2024-05-01T12:00:00.123Z` or
 /// `2024/05/01 12:00:00,123`.

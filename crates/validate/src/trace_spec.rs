@@ -266,6 +266,7 @@ impl Trace<'_> {
             state: describe_state(variables, last),
             possible: Vec::new(),
             accepted,
+            history: None,
             help: help.to_owned(),
         }))
     }

@@ -42,7 +42,7 @@ pub struct Settings {
     /// the check continues depth first.
     pub max_matching_states: usize,
     /// The maximum number of states that a depth-first search visits.
-    pub search_limit: usize,
+    pub search_limit: u64,
 }
 
 impl Default for Settings {
@@ -381,6 +381,7 @@ impl Follower<'_> {
             possible: self.model.enabled().into_iter().collect(),
             accepted: accepted.collect(),
             help: unlogged_help(self.settings.unlogged),
+            history: None,
         })))
     }
 }

@@ -1,0 +1,223 @@
+//! Converts Jepsen's records to calls. Each call has an invocation, and later a completion by the
+//! same process.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz_engine::history::{Call, Outcome};
+
+use super::records::{FORMATS, Record};
+use super::{Calls, KEY, NIL, error_text};
+use crate::lines::LineError;
+
+/// The operations whose completion repeats `[expected value]` to say that the comparison was true.
+const COMPARE_AND_SET: [&str; 2] = ["cas", "compare_and_set"];
+
+/// The parameters that the checker binds itself.
+const BUILT_IN: [&str; 3] = ["call", "client", "node"];
+
+/// A call whose completion is not read yet.
+struct Invocation {
+    line: u64,
+    /// The field `f`.
+    function: Text,
+    value: Option<Value>,
+    /// The position among the calls, or `None` if the operation is ignored.
+    position: Option<usize>,
+}
+
+/// Joins invocations and completions.
+pub(super) struct Jepsen {
+    /// Whether each value is a pair of a key and the actual value.
+    is_independent: bool,
+    /// The open call of each process.
+    open: BTreeMap<Value, Invocation>,
+    /// The time of the last record. The time is its line, unless several records share a line.
+    time: u64,
+}
+
+impl Jepsen {
+    pub fn new(is_independent: bool) -> Jepsen {
+        Jepsen {
+            is_independent,
+            open: BTreeMap::new(),
+            time: 0,
+        }
+    }
+
+    /// Adds the next record.
+    pub fn add(&mut self, mut record: Record, calls: &mut Calls<'_>) -> Result<(), LineError> {
+        self.time = record.line.max(self.time + 1);
+
+        let kind = record.take_name("type")?;
+        let Some(process) = record.take("process") else {
+            return Err(LineError::new("the field `process` is missing", FORMATS));
+        };
+        if process == Value::str("nemesis") {
+            calls.ignored += 1;
+            return Ok(());
+        }
+
+        match &*kind {
+            "invoke" => self.invoke(process, record, calls),
+            "ok" | "fail" | "info" => self.complete(&process, &kind, record, calls),
+            _ => Err(LineError::new(
+                format!("the type is `{kind}`, expected `invoke`, `ok`, `fail` or `info`"),
+                FORMATS,
+            )),
+        }
+    }
+
+    fn invoke(
+        &mut self,
+        process: Value,
+        mut record: Record,
+        calls: &mut Calls<'_>,
+    ) -> Result<(), LineError> {
+        if let Some(earlier) = self.open.get(&process) {
+            return Err(LineError::new(
+                format!(
+                    "process {process} begins a call, but its call in line {} has no completion",
+                    earlier.line
+                ),
+                "add the completion; its type is `info` if the outcome is unknown",
+            ));
+        }
+
+        let function = record.take_name("f")?;
+        let mut value = record.take("value");
+        let mut position = None;
+
+        if let Some((operation, parameters)) = calls.operation(&function)? {
+            if self.is_independent {
+                let (key, rest) = split_key(value)?;
+                record.take(KEY);
+                record.fields.push((KEY.into(), key));
+                value = Some(rest);
+            }
+
+            let mut call = Call::new(0, operation, self.time);
+            call.client = Some(process.clone());
+            call.arguments = arguments(record.fields, value.clone(), &parameters)?;
+            position = Some(calls.push(call, record.line));
+        }
+
+        let invocation = Invocation {
+            line: record.line,
+            function,
+            value,
+            position,
+        };
+        self.open.insert(process, invocation);
+        Ok(())
+    }
+
+    fn complete(
+        &mut self,
+        process: &Value,
+        kind: &str,
+        mut record: Record,
+        calls: &mut Calls<'_>,
+    ) -> Result<(), LineError> {
+        let Some(invocation) = self.open.remove(process) else {
+            return Err(LineError::new(
+                format!("process {process} completes a call that it has not invoked"),
+                "pass the whole history, from its first line",
+            ));
+        };
+
+        let function = record.take_name("f")?;
+        if function != invocation.function {
+            return Err(LineError::new(
+                format!(
+                    "process {process} completes `{function}`, but it invoked `{}` in line {}",
+                    invocation.function, invocation.line
+                ),
+                "check that the history has all records, in their order",
+            ));
+        }
+
+        let Some(position) = invocation.position else {
+            return Ok(());
+        };
+        let call = &mut calls.list[position];
+        call.returned = Some(self.time);
+
+        let mut value = record.take("value");
+        if kind != "ok" {
+            // Old versions of Jepsen replace the value by the error.
+            let replaced = value.filter(|value| matches!(value, Value::Str(_)));
+            let error = record.take("error").or(replaced);
+            let error = error_text(error.filter(|error| Some(error) != invocation.value.as_ref()));
+            call.outcome = match kind {
+                "fail" => Outcome::Failed(error),
+                _ => Outcome::Unknown(error),
+            };
+            return Ok(());
+        }
+
+        if self.is_independent {
+            value = Some(split_key(value)?.1);
+        }
+        if COMPARE_AND_SET.contains(&&*call.operation) && value == invocation.value {
+            value = Some(Value::Bool(true));
+        }
+        call.outcome = Outcome::Success(value.unwrap_or(NIL));
+        Ok(())
+    }
+}
+
+/// Splits a value `[key value]`.
+fn split_key(value: Option<Value>) -> Result<(Value, Value), LineError> {
+    let value = value.unwrap_or(NIL);
+    if let Value::Seq(items) = &value
+        && let [key, rest] = items.as_slice()
+    {
+        return Ok((key.clone(), rest.clone()));
+    }
+
+    Err(LineError::new(
+        format!("the value is {value}, expected a pair of a key and a value"),
+        "use --independent only if each value has a key, and skip other operations with --ignore",
+    ))
+}
+
+/// Returns the arguments for the parameters of an action. A parameter gets the field with its name.
+/// The other parameters share `value`.
+fn arguments(
+    mut fields: Vec<(Text, Value)>,
+    value: Option<Value>,
+    parameters: &[String],
+) -> Result<Vec<(Text, Value)>, LineError> {
+    fields.retain(|(name, _)| name == KEY || parameters.iter().any(|known| known == name));
+
+    let mut unbound: Vec<&str> = parameters.iter().map(String::as_str).collect();
+    unbound.retain(|name| !BUILT_IN.contains(name));
+    unbound.retain(|name| fields.iter().all(|(known, _)| known != name));
+
+    let values = match (unbound.as_slice(), value) {
+        // Without this error, the keys would be taken for values, and the system would be blamed.
+        ([] | [KEY], Some(Value::Seq(items))) if matches!(&*items, [_, last] if *last == NIL) => {
+            return Err(LineError::new(
+                format!("the value {} seems to contain a key", Value::Seq(items)),
+                "if each value is a pair of a key and a value, add --independent",
+            ));
+        }
+        ([], _) => Vec::new(),
+        ([_], Some(value)) => vec![value],
+        (_, Some(Value::Seq(items))) if items.len() == unbound.len() => items,
+        (_, value) => {
+            let found = value.map_or("missing".to_owned(), |value| value.to_string());
+            let names = unbound.join(", ");
+            return Err(LineError::new(
+                format!("the value is {found}, but the action needs arguments for: {names}"),
+                "write one item for each parameter, or fields with the names of the parameters",
+            ));
+        }
+    };
+
+    for (name, value) in unbound.into_iter().zip(values) {
+        fields.push((name.to_owned().into(), value));
+    }
+    Ok(fields)
+}

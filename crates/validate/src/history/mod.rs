@@ -1,0 +1,285 @@
+//! Checks recorded histories of clients against an API spec.
+
+mod edn;
+mod jepsen;
+mod records;
+#[cfg(test)]
+mod tests;
+mod whole_calls;
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::Api;
+use modelfuzz_adapter::trace::Value;
+use modelfuzz_engine::history::{self, ApiError, Call, Checker, Explanation, History, Outcome};
+
+use crate::format::LogFormat;
+use crate::lines::{InputError, LineError, Lines};
+use crate::report::{AcceptedLine, LogReport, Outcomes, Rejection, Verdict};
+use crate::validator::Log;
+use jepsen::Jepsen;
+use whole_calls::WholeCalls;
+
+/// The value of `nil` and `null`.
+const NIL: Value = Value::constant("Nil");
+
+/// The name of the argument with the key of a call.
+const KEY: &str = "key";
+
+/// Options for reading and checking histories.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HistorySettings {
+    /// Whether each value of a Jepsen history is a pair of a key and the actual value.
+    pub is_independent: bool,
+    /// The operations to skip. In a name, `*` stands for any text.
+    pub ignored: Vec<String>,
+    /// The maximum number of steps of a search, if it is not the default of the checker.
+    pub search_limit: Option<u64>,
+}
+
+/// Checks histories against one API spec.
+pub struct HistoryValidator {
+    checker: Checker,
+    settings: HistorySettings,
+}
+
+impl HistoryValidator {
+    /// Creates a validator.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the spec has an error.
+    pub fn new(api: &Api, settings: HistorySettings) -> Result<HistoryValidator, ApiError> {
+        let mut checker = Checker::new(api)?;
+        if let Some(limit) = settings.search_limit {
+            checker.set_limit(limit);
+        }
+        Ok(HistoryValidator { checker, settings })
+    }
+
+    /// Reads a history and checks it.
+    pub fn check(&mut self, log: Log<'_>) -> LogReport {
+        let mut report = LogReport::new(log.name.clone());
+        let verdict = self.find_verdict(log, &mut report);
+        report.verdict = verdict.unwrap_or_else(Verdict::Invalid);
+        report
+    }
+
+    fn find_verdict(
+        &mut self,
+        log: Log<'_>,
+        report: &mut LogReport,
+    ) -> Result<Verdict, InputError> {
+        let (calls, lines) = self.read(log, report)?;
+        count(&calls, report)?;
+
+        // A rejected key is more important than a key whose verdict is unknown.
+        let mut verdict = Verdict::Accepted;
+        for (key, history) in self.split(calls) {
+            match self.checker.check(&history) {
+                Ok(history::Verdict::Accepted) => {}
+                Ok(history::Verdict::Unknown) => verdict = unknown(&report.log),
+                Ok(history::Verdict::Rejected(mut explanation)) => {
+                    if let Some(key) = key {
+                        explanation.key = Some((KEY.to_owned(), key));
+                    }
+                    return Ok(rejected(&report.log, *explanation, &lines));
+                }
+                Err(error) => return Err(spec_error(&report.log, &error, &lines)),
+            }
+        }
+        Ok(verdict)
+    }
+
+    fn read(
+        &self,
+        log: Log<'_>,
+        report: &mut LogReport,
+    ) -> Result<(Vec<Call>, LineOfCall), InputError> {
+        let records = records::read(Lines::new(&log.name, log.text))?;
+
+        let mut format = LogFormat::default();
+        format.ignore.clone_from(&self.settings.ignored);
+        let mut calls = Calls {
+            checker: &self.checker,
+            format,
+            list: Vec::new(),
+            lines: BTreeMap::new(),
+            ignored: 0,
+        };
+
+        let has_whole_calls = records.first().is_some_and(|first| first.has("operation"));
+        let mut whole_calls = WholeCalls::default();
+        let mut jepsen = Jepsen::new(self.settings.is_independent);
+        for record in records {
+            let line = record.line;
+            let result = if has_whole_calls {
+                whole_calls.add(record, &mut calls)
+            } else {
+                jepsen.add(record, &mut calls)
+            };
+            result.map_err(|error| error.at(&log.name, line))?;
+        }
+
+        if has_whole_calls {
+            whole_calls.finish(&mut calls.list);
+        }
+        report.ignored = calls.ignored;
+        Ok((calls.list, calls.lines))
+    }
+
+    /// Returns one history for each key if the spec describes only one key. Otherwise, returns the
+    /// whole history.
+    fn split(&self, calls: Vec<Call>) -> Vec<(Option<Value>, History)> {
+        let spec_has_keys = calls.iter().any(|call| {
+            let parameters = self.checker.parameters(&call.operation);
+            parameters.is_some_and(|names| names.iter().any(|name| name == KEY))
+        });
+        if spec_has_keys || calls.iter().any(|call| call.argument(KEY).is_none()) {
+            return vec![(None, History { calls })];
+        }
+
+        let mut histories: BTreeMap<Option<Value>, History> = BTreeMap::new();
+        for call in calls {
+            let key = call.argument(KEY).cloned();
+            histories.entry(key).or_default().calls.push(call);
+        }
+        histories.into_iter().collect()
+    }
+}
+
+/// The line in which each call begins, by the number of the call.
+type LineOfCall = BTreeMap<u64, u64>;
+
+/// The calls that are read so far.
+struct Calls<'c> {
+    checker: &'c Checker,
+    /// A format that has only the ignored operations.
+    format: LogFormat,
+    list: Vec<Call>,
+    lines: LineOfCall,
+    /// The number of ignored calls and of records of the nemesis.
+    ignored: u64,
+}
+
+impl Calls<'_> {
+    /// Returns the operation for a name in the history, with the parameters of its action. Returns
+    /// `None` if the user ignores the operation.
+    fn operation(&mut self, name: &str) -> Result<Option<(String, Vec<String>)>, LineError> {
+        let operation = name.replace('-', "_");
+        if self.format.is_ignored(name) || self.format.is_ignored(&operation) {
+            self.ignored += 1;
+            return Ok(None);
+        }
+
+        let Some(parameters) = self.checker.parameters(&operation) else {
+            return Err(LineError::new(
+                format!("the spec has no action for the operation `{name}`"),
+                "add an action, or name one with --action=OPERATION=ACTION; if the operation \
+                 changes no data, skip it with --ignore=OPERATION",
+            ));
+        };
+        Ok(Some((operation, parameters)))
+    }
+
+    /// Adds a call and returns its position. The number of the call is its line, unless several
+    /// records share a line.
+    fn push(&mut self, mut call: Call, line: u64) -> usize {
+        let previous = self.list.last().map_or(0, |call| call.number);
+        call.number = line.max(previous + 1);
+
+        self.lines.insert(call.number, line);
+        self.list.push(call);
+        self.list.len() - 1
+    }
+}
+
+fn error_text(error: Option<Value>) -> String {
+    match error {
+        None => "no reason given".to_owned(),
+        Some(Value::Str(text)) => text.into_owned(),
+        Some(other) => other.to_string(),
+    }
+}
+
+/// Counts the calls. Fails if none succeeded, because every spec would accept the history.
+fn count(calls: &[Call], report: &mut LogReport) -> Result<(), InputError> {
+    let mut outcomes = Outcomes::default();
+    for call in calls {
+        let successes = report.actions.entry(call.operation.to_string());
+        let successes = successes.or_default();
+        match call.outcome {
+            Outcome::Success(_) => {
+                outcomes.succeeded += 1;
+                *successes += 1;
+            }
+            Outcome::Failed(_) => outcomes.failed += 1,
+            Outcome::Open | Outcome::Unknown(_) => outcomes.unknown += 1,
+        }
+    }
+    report.events = calls.len() as u64;
+    report.outcomes = Some(outcomes);
+
+    if calls.is_empty() {
+        let message = "the history has no calls, so nothing was checked";
+        let help = "check that the clients record their calls in this file, and check --ignore";
+        return Err(InputError::new(&report.log, message, help));
+    }
+    if outcomes.succeeded == 0 && calls.iter().all(|call| call.items.is_empty()) {
+        let message = "no call of the history succeeded, so nothing was checked";
+        let help = "check that the clients can reach the system, and that they record results";
+        return Err(InputError::new(&report.log, message, help));
+    }
+    Ok(())
+}
+
+fn unknown(log: &str) -> Verdict {
+    Verdict::Unknown(InputError::new(
+        log,
+        "the search reached its limit, so the history may be correct or wrong",
+        "raise --search-limit, or record a history with more keys and fewer unknown outcomes",
+    ))
+}
+
+/// Adds the place of the call to an error of the checker.
+fn spec_error(log: &str, error: &ApiError, lines: &LineOfCall) -> InputError {
+    let text = error.to_string();
+    let (message, help) = text
+        .rsplit_once("\nhelp: ")
+        .unwrap_or((&text, "correct the spec or the history"));
+
+    InputError {
+        line: error.call.map(|number| lines[&number]),
+        ..InputError::new(log, message, help.trim_end())
+    }
+}
+
+fn rejected(log: &str, explanation: Explanation, lines: &LineOfCall) -> Verdict {
+    let mut accepted = Vec::new();
+    for ordered in &explanation.order {
+        let call = &explanation.calls[ordered.step.call];
+        accepted.push(AcceptedLine {
+            log: log.to_owned(),
+            line: lines[&call.number],
+            text: call.to_string(),
+            changes: Vec::new(),
+        });
+    }
+
+    let call = &explanation.calls[explanation.blocked[0].step.call];
+    let last = explanation.order.last();
+    let state = last.map_or(&explanation.initial, |last| &last.state);
+    Verdict::Rejected(Box::new(Rejection {
+        log: log.to_owned(),
+        line: lines[&call.number],
+        text: call.to_string(),
+        event: call.request(),
+        cause: explanation.cause(),
+        reason: explanation.to_string(),
+        state: state.clone(),
+        possible: Vec::new(),
+        accepted,
+        help: "--format=html --out=FILE draws the calls on a time line".to_owned(),
+        history: Some(explanation),
+    }))
+}

@@ -1,0 +1,257 @@
+//! Splits the file of a history into records: EDN maps, JSON objects or lines of Jepsen's log.
+
+use modelfuzz_adapter::trace::{Text, Value};
+use serde_json::Value as Json;
+
+use super::NIL;
+use super::edn::{self, SyntaxError, eat, skip_space};
+use crate::fields::without_place;
+use crate::lines::{InputError, LineError, Lines};
+
+/// A part of a history: an invocation, a completion or a whole call.
+pub(super) struct Record {
+    /// The line in which the record starts.
+    pub line: u64,
+    pub fields: Vec<(Text, Value)>,
+}
+
+impl Record {
+    pub fn has(&self, name: &str) -> bool {
+        self.fields.iter().any(|(known, _)| known == name)
+    }
+
+    /// Removes a field and returns its value.
+    pub fn take(&mut self, name: &str) -> Option<Value> {
+        let position = self.fields.iter().position(|(known, _)| known == name)?;
+        Some(self.fields.remove(position).1)
+    }
+
+    /// Removes a field that must have a keyword or a string.
+    pub fn take_name(&mut self, name: &str) -> Result<Text, LineError> {
+        let message = match self.take(name) {
+            Some(Value::Str(text)) => return Ok(text),
+            Some(other) => format!("the field `{name}` is {other}, expected a name"),
+            None => format!("the field `{name}` is missing"),
+        };
+        Err(LineError::new(message, FORMATS))
+    }
+}
+
+/// Advice for a file that has none of the supported formats.
+pub(super) const FORMATS: &str = "docs/histories.md describes the formats of histories";
+
+/// Reads all records. The start of the file decides about the format.
+pub(super) fn read(mut lines: Lines<'_>) -> Result<Vec<Record>, InputError> {
+    let text = read_text(&mut lines)?;
+
+    let mut start = text.as_str();
+    skip_space(&mut start);
+    if eat(&mut start, "[") || eat(&mut start, "(") {
+        skip_space(&mut start);
+    }
+
+    let mut reader = Reader {
+        rest: &text,
+        counted: &text,
+        line: 1,
+    };
+    let is_json = start
+        .strip_prefix('{')
+        .is_some_and(|fields| fields.trim_start().starts_with('"'));
+    let records = if is_json {
+        reader.read_maps(read_json)
+    } else if start.is_empty() || start.starts_with(['{', '#', ']', ')']) {
+        reader.read_maps(edn::read)
+    } else {
+        reader.read_log()
+    };
+    records.map_err(|error| error.at(&lines.log, reader.line))
+}
+
+/// Returns the whole text. Each line keeps its number.
+fn read_text(lines: &mut Lines<'_>) -> Result<String, InputError> {
+    let mut text = String::new();
+    let mut previous = 0;
+
+    while let Some(line) = lines.next()? {
+        let start = text.len();
+        text += line.text;
+        if line.is_complete {
+            text.push('\n');
+        }
+
+        // `Lines` has skipped the blank lines.
+        let blank = lines.number - previous - 1;
+        text.insert_str(start, &"\n".repeat(blank as usize));
+        previous = lines.number;
+    }
+    Ok(text)
+}
+
+struct Reader<'t> {
+    /// The text that is not read yet.
+    rest: &'t str,
+    /// The text from the position that `line` belongs to.
+    counted: &'t str,
+    line: u64,
+}
+
+impl Reader<'_> {
+    /// Moves `line` to the start of the text that is not read yet.
+    fn count_lines(&mut self) {
+        let passed = &self.counted[..self.counted.len() - self.rest.len()];
+        self.line += passed.matches('\n').count() as u64;
+        self.counted = self.rest;
+    }
+
+    /// Reads maps that follow each other, or one list of maps.
+    fn read_maps(
+        &mut self,
+        read_value: fn(&mut &str) -> Result<Value, SyntaxError>,
+    ) -> Result<Vec<Record>, LineError> {
+        skip_space(&mut self.rest);
+        let mut close = None;
+        if eat(&mut self.rest, "[") {
+            close = Some("]");
+        } else if eat(&mut self.rest, "(") {
+            close = Some(")");
+        }
+
+        let mut records = Vec::new();
+        loop {
+            skip_space(&mut self.rest);
+            if close.take_if(|close| eat(&mut self.rest, close)).is_some() {
+                continue;
+            }
+            if self.rest.is_empty() {
+                return close.map_or(Ok(records), |close| Err(unclosed(close)));
+            }
+
+            self.count_lines();
+            let line = self.line;
+            match read_value(&mut self.rest) {
+                Ok(Value::Record(fields)) => records.push(Record { line, fields }),
+                Ok(other) => {
+                    let message = format!("expected a map with fields, found {other}");
+                    return Err(LineError::new(message, FORMATS));
+                }
+                // A missing bracket shows only later, so the error names the start of the record.
+                Err(error) => return Err(explain(error)),
+            }
+        }
+    }
+
+    /// Reads lines such as `INFO jepsen.util - 3 :ok :read 5`.
+    fn read_log(&mut self) -> Result<Vec<Record>, LineError> {
+        let mut records = Vec::new();
+        while !self.rest.is_empty() {
+            self.count_lines();
+
+            // Without its line break, the value 1 may be the start of 12.
+            let Some((text, rest)) = self.rest.split_once('\n') else {
+                log_line(self.rest)?;
+                return Err(explain(SyntaxError::Truncated));
+            };
+            self.rest = rest;
+
+            if !text.is_empty() {
+                let line = self.line;
+                let fields = log_line(text)?;
+                records.push(Record { line, fields });
+            }
+        }
+        Ok(records)
+    }
+}
+
+/// Returns the fields of a line of Jepsen's log.
+fn log_line(text: &str) -> Result<Vec<(Text, Value)>, LineError> {
+    // The logger writes any text before the process.
+    let mut rest = text;
+    let mut process = "";
+    loop {
+        rest = rest.trim_start();
+        let (word, after) = rest.split_at(rest.find([' ', '\t']).unwrap_or(rest.len()));
+        if matches!(word, ":invoke" | ":ok" | ":fail" | ":info") && !process.is_empty() {
+            break;
+        }
+        if word.is_empty() {
+            return Err(LineError::new(
+                "expected EDN, JSON, or a line such as `3 :invoke :write 5`",
+                format!("complete or delete this line; {FORMATS}"),
+            ));
+        }
+        (process, rest) = (word, after);
+    }
+
+    let mut fields = vec![("process".into(), edn::read(&mut process).map_err(explain)?)];
+    fields.push(("type".into(), edn::read(&mut rest).map_err(explain)?));
+
+    // The nemesis prints its values as plain text.
+    if fields[0].1 == Value::str("nemesis") {
+        return Ok(fields);
+    }
+
+    for name in ["f", "value"] {
+        fields.push((name.into(), edn::read(&mut rest).map_err(explain)?));
+    }
+    if !rest.trim().is_empty() {
+        fields.push(("error".into(), rest.trim().to_owned().into()));
+    }
+    Ok(fields)
+}
+
+fn explain(error: SyntaxError) -> LineError {
+    match error {
+        SyntaxError::Truncated => LineError::new(
+            "the record that starts in this line is incomplete",
+            "the history was probably cut off: copy it again, or delete the incomplete record",
+        ),
+        SyntaxError::Invalid(reason) => LineError::new(
+            format!("the record that starts in this line is invalid: {reason}"),
+            format!("correct the record; {FORMATS}"),
+        ),
+    }
+}
+
+fn unclosed(close: &str) -> LineError {
+    LineError::new(
+        format!("the list of records ends here without `{close}`"),
+        format!(
+            "the history was probably cut off: copy it again, or add `{close}` to check this part"
+        ),
+    )
+}
+
+/// Reads the first JSON value of `text`, and removes the value from `text`.
+fn read_json(text: &mut &str) -> Result<Value, SyntaxError> {
+    let mut values = serde_json::Deserializer::from_str(text).into_iter();
+    match values.next() {
+        Some(Ok(json)) => {
+            *text = &text[values.byte_offset()..];
+            Ok(from_json(json))
+        }
+        Some(Err(error)) if !error.is_eof() => Err(SyntaxError::Invalid(without_place(&error))),
+        _ => Err(SyntaxError::Truncated),
+    }
+}
+
+fn from_json(json: Json) -> Value {
+    match json {
+        Json::Null => NIL,
+        Json::Bool(bool) => Value::Bool(bool),
+        // TLA+ has no fractions, so they are compared as text.
+        Json::Number(number) => number
+            .as_i64()
+            .map_or(number.to_string().into(), Value::Int),
+        Json::String(text) => text.into(),
+        Json::Array(items) => Value::Seq(items.into_iter().map(from_json).collect()),
+        Json::Object(object) => {
+            let mut fields = Vec::new();
+            for (name, value) in object {
+                fields.push((name.into(), from_json(value)));
+            }
+            Value::Record(fields)
+        }
+    }
+}

@@ -1,0 +1,284 @@
+//! Tests that read histories in each format.
+
+use modelfuzz_adapter::ApiSpec;
+
+use super::*;
+use crate::tests::{invalid, rejection};
+
+fn validator(spec: &str, settings: HistorySettings) -> HistoryValidator {
+    HistoryValidator::new(&Api::new(ApiSpec::shipped(spec)), settings).unwrap()
+}
+
+fn log(text: &str) -> Log<'_> {
+    Log {
+        name: "h".to_owned(),
+        text: Box::new(text.as_bytes()),
+    }
+}
+
+fn check(spec: &str, text: &str) -> LogReport {
+    validator(spec, HistorySettings::default()).check(log(text))
+}
+
+fn independent() -> HistorySettings {
+    HistorySettings {
+        is_independent: true,
+        ..HistorySettings::default()
+    }
+}
+
+/// Returns the calls of a history as text.
+fn calls(spec: &str, settings: HistorySettings, text: &str) -> Vec<String> {
+    let mut report = LogReport::new(String::new());
+    let (calls, _) = validator(spec, settings)
+        .read(log(text), &mut report)
+        .unwrap();
+    calls.iter().map(ToString::to_string).collect()
+}
+
+/// The same history in each format. The `cas` succeeds, and a later read misses it.
+const FORMATS: [&str; 5] = [
+    "{:process 0, :type :invoke, :f :cas, :value [nil 12]}
+     {:process :nemesis, :type :info, :f :kill, :value #{\"n1\"}}
+     {:process 0, :type :ok, :f :cas, :value [nil 12], :time 17}
+
+     {:process 1, :type :invoke, :f :read, :value nil}
+     {:process 1, :type :ok, :f :read, :value 34}",
+    "; A comment
+     [#jepsen.history.Op{:process 0, :type :invoke, :f :cas, :value [nil 12]}
+      #jepsen.history.Op{:process 0, :type :ok, :f :cas,
+                         :value [nil 12]}
+      #jepsen.history.Op{:process 1, :type :invoke, :f :read, :value nil}
+      #jepsen.history.Op{:process 1, :type :ok, :f :read, :value 34}]",
+    "INFO  jepsen.util - 0\t:invoke\t:cas\t[nil 12]
+     INFO  jepsen.util - :nemesis\t:info\t:start\tCut off {n1
+     0 :ok :cas [nil 12]
+
+     [main] 1   :invoke :read   nil
+     1\t:ok\t:read\t34\n",
+    r#"[
+     {"process": 0, "type": "invoke", "f": "cas", "value": [null, 12]},
+     {"process": 0, "type": "ok", "f": "cas",
+      "value": [null, 12]},
+     {"process": 1, "type": "invoke", "f": "read"},
+     {"process": 1, "type": "ok", "f": "read", "value": 34}]"#,
+    r#"
+     {"operation": "cas", "expected": null, "value": 12,
+      "start": 0.5, "end": 1, "result": true}
+
+     {"operation": "read", "start": 1.25, "end": 10, "result": 34}"#,
+];
+
+#[test]
+fn each_format_gives_the_same_calls_and_lines() {
+    for text in FORMATS {
+        let expected = [
+            "cas(expected = Nil, value = 12) returned TRUE",
+            "read() returned 34",
+        ];
+        assert_eq!(
+            calls("Register", HistorySettings::default(), text),
+            expected
+        );
+
+        let rejection = rejection(check("Register", text));
+        assert_eq!((rejection.line, rejection.accepted.len()), (5, 1), "{text}");
+        assert_eq!(
+            check("Register", &text.replace("34", "12")).verdict,
+            Verdict::Accepted
+        );
+    }
+}
+
+#[test]
+fn no_prefix_of_a_correct_history_is_rejected() {
+    for text in FORMATS {
+        let text = text.replace("34", "12");
+        for end in 0..text.len() {
+            let part = &text[..end];
+            let is_at_end_of_record = part.ends_with('\n') || part.trim_end().ends_with('}');
+            let is_list = text.ends_with(']');
+
+            match check("Register", part).verdict {
+                Verdict::Invalid(_) => {}
+                Verdict::Accepted => {
+                    let is_blank = part.rsplit('\n').next().unwrap().trim().is_empty();
+                    assert!(!is_list && (is_at_end_of_record || is_blank), "{part}");
+                }
+                other => panic!("{part}\n{other:?}"),
+            }
+        }
+    }
+}
+
+#[test]
+fn parameters_get_fields_by_name_and_share_the_value() {
+    let text = r#"
+        {:process 0, :type :invoke, :f :put, :key "a", :value [1 2], :time 5}
+        {:process 1, :type :invoke, :f :compare-and-set, :key "a", :value [1 2]}
+        {:process 2, :type :invoke, :f :put, :value ["b" 3]}
+        {:process 3, :type :invoke, :f :get, :value "b"}
+        {:process 0, :type :info, :f :put, :value :timed-out}
+        {:process 1, :type :ok, :f :compare-and-set, :value false}
+        {:process 2, :type :fail, :f :put, :value ["b" 3], :error [:no-leader 2]}"#;
+
+    let expected = [
+        r#"put(key = "a", value = <<1, 2>>) has an unknown outcome: timed-out"#,
+        r#"compare_and_set(key = "a", expected = 1, value = 2) returned FALSE"#,
+        r#"put(key = "b", value = 3) failed: <<"no-leader", 2>>"#,
+        r#"get(key = "b") has no answer"#,
+    ];
+    assert_eq!(
+        calls("KeyValue", HistorySettings::default(), text),
+        expected
+    );
+}
+
+#[test]
+fn independent_keys_work_with_specs_for_one_key_and_for_all_keys() {
+    let text = "0 :invoke :write [1 5]\n0 :ok :write [1 5]
+                0 :invoke :cas [2 [nil 6]]\n0 :ok :cas [2 [nil 6]]
+                0 :invoke :read [1 nil]\n0 :ok :read [1 5]\n";
+
+    for spec in ["Register", "KeyValue"] {
+        let mut validator = validator(spec, independent());
+        assert_eq!(validator.check(log(text)).verdict, Verdict::Accepted);
+
+        let wrong = text.replace(":ok :read [1 5]", ":ok :read [1 6]");
+        let explanation = rejection(validator.check(log(&wrong))).history.unwrap();
+        assert_eq!(explanation.key, Some((KEY.to_owned(), Value::Int(1))));
+    }
+
+    let error = invalid(check("Register", text));
+    assert!(error.help.contains("--independent"), "{error}");
+}
+
+#[test]
+fn transactions_are_values() {
+    let text = "0 :invoke :txn [[:append 1 7] [:r 1 nil]]\n0 :ok :txn [[:append 1 7] [:r 1 [7]]]\n";
+    assert_eq!(check("Transactions", text).verdict, Verdict::Accepted);
+    assert_eq!(
+        rejection(check("Transactions", &text.replace("[7]", "[8]"))).line,
+        1
+    );
+}
+
+#[test]
+fn whole_calls_are_ordered_by_their_times() {
+    let history = |start: &str| {
+        format!(
+            r#"{{"operation": "read", "start": "2024-05-01T12:00:0{start}Z", "end": "2024-05-01T12:00:09Z"}}
+               {{"operation": "write", "value": 1, "start": "2024-05-01T12:00:00Z", "end": "2024-05-01T12:00:02Z"}}"#
+        )
+    };
+
+    // Calls that share a time overlap.
+    assert_eq!(check("Register", &history("2")).verdict, Verdict::Accepted);
+    assert_eq!(rejection(check("Register", &history("2.001"))).line, 1);
+}
+
+#[test]
+fn the_items_of_a_stream_are_checked() {
+    let spec = "---- MODULE Feed ----\nEXTENDS Naturals\nVARIABLES last, result
+                Init == last = 0 /\\ result = 0
+                Watch == UNCHANGED last
+                WatchItem == last' = last + 1 /\\ result' = last'\n====";
+    let api = Api::new(ApiSpec::module("Feed.tla", spec));
+    let mut validator = HistoryValidator::new(&api, HistorySettings::default()).unwrap();
+
+    let text = r#"{"operation": "watch", "start": 5,
+                   "items": [{"time": 7, "item": 1}, {"time": 9, "item": 2}]}"#;
+    assert_eq!(validator.check(log(text)).verdict, Verdict::Accepted);
+
+    let rejection = rejection(validator.check(log(&text.replace("2}", "3}"))));
+    assert_eq!(rejection.history.unwrap().calls[0].items[1].time, 9);
+}
+
+#[test]
+fn a_wrong_history_gets_an_error_with_its_line() {
+    let write = "0 :invoke :write 1\n";
+    let call = r#"{"operation": "read", "start": 5"#;
+
+    for (text, line, message) in [
+        (format!("{write}1 :ok :write 1\n"), 2, "has not invoked"),
+        (
+            format!("{write}{write}"),
+            2,
+            "its call in line 1 has no completion",
+        ),
+        (
+            format!("{write}0 :ok :read 1\n"),
+            2,
+            "it invoked `write` in line 1",
+        ),
+        (
+            format!("{write}1 :invoke :scan nil\n"),
+            2,
+            "no action for the operation `scan`",
+        ),
+        (
+            format!("{write}1 :invoke :cas 1\n"),
+            2,
+            "needs arguments for: expected, value",
+        ),
+        (format!("{write}0 :ok :write 1"), 2, "is incomplete"),
+        (
+            format!("{write}Exception in thread\n"),
+            2,
+            "expected EDN, JSON",
+        ),
+        (
+            "\n{:process 0 :type :done}".to_owned(),
+            2,
+            "the type is `done`",
+        ),
+        ("{:type :ok}".to_owned(), 1, "`process` is missing"),
+        ("[{:a 1}\n{:a 2}\n".to_owned(), 2, "without `]`"),
+        ("{:a 1}\n{:a [1}\n{:a 2}".to_owned(), 2, "found '}'"),
+        ("{:a 1}\n7".to_owned(), 2, "expected a map"),
+        (format!("{call}}}\n{call},}}"), 2, "trailing comma"),
+        (format!(r#"{call}, "end": 4}}"#), 1, "goes back in time"),
+        (format!(r#"{call}, "result": 4}}"#), 1, "`end` is missing"),
+        (
+            format!(r#"{call}, "end": 6, "error": "timeout"}}"#),
+            1,
+            "no field `outcome`",
+        ),
+        (
+            format!(r#"{call}, "outcome": "lost"}}"#),
+            1,
+            "the outcome is `lost`",
+        ),
+        (
+            r#"{"operation": "write", "start": 1, "end": 2}"#.to_owned(),
+            1,
+            "value",
+        ),
+    ] {
+        let error = invalid(check("Register", &text));
+        assert_eq!(error.line, Some(line), "{text}\n{error}");
+        assert!(error.message.contains(message), "{text}\n{error}");
+    }
+}
+
+#[test]
+fn a_history_without_a_success_is_not_accepted() {
+    let failed = "0 :invoke :write 1\n0 :fail :write 1\n1 :invoke :read nil\n";
+    for text in ["", "[]", ":nemesis :info :start nil\n", failed] {
+        let error = invalid(check("Register", text));
+        assert!(error.message.ends_with("nothing was checked"), "{error}");
+    }
+}
+
+#[test]
+fn ignored_operations_need_no_action() {
+    let settings = HistorySettings {
+        ignored: vec!["final-*".to_owned()],
+        ..independent()
+    };
+    let text = "0 :invoke :final-scan nil\n0 :ok :final-scan 3\n0 :invoke :read [1 nil]\n";
+    assert_eq!(
+        calls("Register", settings, text),
+        ["read(key = 1) has no answer"]
+    );
+}

@@ -1,0 +1,97 @@
+//! `modelfuzz validate --history`: checks the calls of clients against an API spec.
+
+use std::path::Path;
+
+use clap::Args;
+use modelfuzz_adapter::{Api, ApiSpec, Consistency};
+use modelfuzz_cli::{CommandError, Console};
+use modelfuzz_engine::history::shipped;
+use modelfuzz_validate::{HistorySettings, HistoryValidator};
+
+use super::logs::{check_paths, open};
+use super::output::Results;
+use super::{Checker, ValidateArgs, check_each};
+use crate::Ended;
+
+/// Arguments of `validate` for histories.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = "Histories")]
+pub struct HistoryArgs {
+    /// Read the logs as histories of clients, and search for an order of their calls
+    #[arg(
+        long,
+        conflicts_with_all = ["library", "log_format", "order", "unlogged", "max_matching_states", "env", "allow_read"]
+    )]
+    pub history: bool,
+    /// Order that the system promises: linearizable or sequential [default: linearizable]
+    #[arg(long, value_name = "NAME", requires = "history")]
+    consistency: Option<Consistency>,
+    /// Operation that is linearizable although the consistency is sequential
+    #[arg(long, value_name = "OPERATION", requires = "consistency")]
+    linearizable: Vec<String>,
+    /// Check an operation with an action that has another name
+    #[arg(long, value_name = "OPERATION=ACTION", requires = "history", value_parser = parse_action)]
+    action: Vec<(String, String)>,
+    /// Read each value of a Jepsen history as a pair of a key and a value
+    #[arg(long, requires = "history")]
+    independent: bool,
+}
+
+fn parse_action(text: &str) -> Result<(String, String), &'static str> {
+    let (operation, action) = text.split_once('=').ok_or("expected OPERATION=ACTION")?;
+    Ok((operation.replace('-', "_"), action.to_owned()))
+}
+
+/// Runs the command for histories.
+pub(super) fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
+    let options = &args.history;
+    let mut api = Api::new(find_spec(&args.spec, args.input.config.as_deref())?);
+    api.consistency = options.consistency.unwrap_or_default();
+    api.actions.extend(options.action.iter().cloned());
+    for operation in &options.linearizable {
+        api.linearizable.insert(operation.replace('-', "_"));
+    }
+
+    let settings = HistorySettings {
+        is_independent: options.independent,
+        ignored: args.input.ignore.clone(),
+        search_limit: args.input.search_limit,
+    };
+    let new_checker = || -> Result<Checker<'_>, CommandError> {
+        let mut validator = HistoryValidator::new(&api, settings.clone())
+            .map_err(|error| CommandError::usage(error.to_string()))?;
+        Ok(Box::new(move |path| Ok(validator.check(open(path)?))))
+    };
+
+    check_paths(&args.input.logs)?;
+    let mut results = Results::new(args);
+    check_each(args, &new_checker, &mut |report| {
+        results.add(report, console)
+    })?;
+
+    results.finish(|_| Vec::new(), console)?;
+    Ok(results.exit().into())
+}
+
+/// Returns the spec in a file, or the shipped spec with this name.
+fn find_spec(spec: &Path, config: Option<&Path>) -> Result<ApiSpec, CommandError> {
+    if spec.extension().is_some() {
+        return ApiSpec::read(spec, config).map_err(|error| CommandError::usage(error.to_string()));
+    }
+
+    let name = spec.to_string_lossy();
+    if shipped::text(&name).is_none() {
+        let names: Vec<&str> = shipped::names().collect();
+        return Err(CommandError::usage(format!(
+            "no spec `{name}` comes with modelfuzz\nhelp: name a file SPEC.tla, or one of: {}",
+            names.join(", ")
+        )));
+    }
+    if config.is_some() {
+        return Err(CommandError::usage(format!(
+            "'--config' has no effect, because {name} comes with modelfuzz\nhelp: write a module \
+             that extends {name}"
+        )));
+    }
+    Ok(ApiSpec::shipped(&name))
+}
