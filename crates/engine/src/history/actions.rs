@@ -45,12 +45,15 @@ pub(super) struct Operation {
     pub is_sequential: bool,
 }
 
+/// An action, or the text of its error. The error matters only if a call needs the action.
+type Compiled = Result<Rc<Action>, String>;
+
 /// The actions of an API spec.
 #[derive(Debug)]
 pub(super) struct Actions {
     api: Api,
-    /// All actions in the order of the spec. An error matters only if a call needs the action.
-    all: Vec<(Rc<str>, Result<Rc<Action>, String>)>,
+    /// All actions in the order of the spec.
+    all: Vec<(Rc<str>, Compiled)>,
     /// The operations that were called so far.
     operations: Map<String, Rc<Operation>>,
 }
@@ -185,8 +188,8 @@ impl Action {
                     call,
                     format!(
                         "the action `{}` has the parameter `{parameter}`, but the call {} has no \
-                         such argument\nhelp: give the parameter the name of an argument, or remove \
-                         the parameter",
+                         such argument\n\
+                         help: give the parameter the name of an argument, or remove it",
                         self.name,
                         modelfuzz_tla::shorten(&call.request())
                     ),

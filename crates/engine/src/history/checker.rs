@@ -61,7 +61,8 @@ impl Checker {
 
     /// Limits the work for one history. A unit of work is about one step that the search tries.
     ///
-    /// The search also ends if its tables need 256 MB for each [`DEFAULT_LIMIT`] units of the limit.
+    /// The search also ends if its tables need 256 MB. A limit above [`DEFAULT_LIMIT`] allows more
+    /// memory in proportion.
     pub fn set_limit(&mut self, steps: u64) {
         self.limit = steps;
     }

@@ -105,8 +105,8 @@ impl SpecModel {
 
         let help = if !application.has_result() && application.action.needs_result {
             format!(
-                "the new state depends on `result'`, which this call lacks; assign `result'` first, \
-                 or define the action `{}` for unknown outcomes",
+                "the new state depends on `result'`, which this call lacks; assign `result'` \
+                 first, or define the action `{}` for unknown outcomes",
                 application.action.related("Unknown")
             )
         } else if error.message.contains("cannot compare") {

@@ -152,7 +152,8 @@ fn repeat(line: &str, numbers: std::ops::RangeInclusive<u32>) -> String {
 
 #[test]
 fn the_explanation_shows_the_longest_order_and_the_false_condition() {
-    let text = r#"put(key = "a", value = 1); put(key = "b", value = 2); put(key = "a", value = 3) -> ?
+    let text = r#"put(key = "a", value = 1); put(key = "b", value = 2)
+                  put(key = "a", value = 3) -> ?
                   2: get(key = "a") -> 3; 3: get(key = "a") -> 1"#;
     let explanation = rejection(&shipped("KeyValue"), text);
 
@@ -268,7 +269,8 @@ fn many_unknown_outcomes_need_little_work() {
         (
             "RevisionStore",
             format!(
-                "delete(key = 1) -> [revision |-> 1, deleted |-> 0]; {puts} put(key = 1, value = 0) -> [revision |-> 1]"
+                "delete(key = 1) -> [revision |-> 1, deleted |-> 0]; {puts}
+                 put(key = 1, value = 0) -> [revision |-> 1]"
             ),
             false,
         ),
