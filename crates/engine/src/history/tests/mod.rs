@@ -285,6 +285,17 @@ fn many_unknown_outcomes_need_little_work() {
 }
 
 #[test]
+fn unknown_outcomes_in_a_row_do_not_need_all_orders_of_earlier_calls() {
+    let overlapping = repeat("& add(value = 1)", 1..=20);
+    let unknown = repeat("add(value = 1) -> ?", 1..=3);
+    let text = format!("read -> 0; {overlapping} read -> 20; {unknown} read -> 23");
+
+    let mut checker = Checker::new(&shipped("Counter")).unwrap();
+    checker.set_limit(10_000);
+    assert_eq!(checker.check(&history(&text)), Ok(Verdict::Accepted));
+}
+
+#[test]
 fn sequential_consistency_allows_old_reads_of_other_clients() {
     let mut api = shipped("KeyValue");
     api.consistency = Consistency::Sequential;
