@@ -248,3 +248,19 @@ fn mistakes_in_an_adapter_are_no_failures() {
         assert_eq!(folder.path().read_dir().unwrap().count(), 0);
     }
 }
+
+#[test]
+fn the_summary_says_which_operation_never_succeeds() {
+    let push = Operation::new("push").with("value", Range::Fresh);
+    let simulation = simulation([push, Operation::new("refuse")]);
+
+    let folder = tempdir().unwrap();
+    let test = modelfuzz::test(&simulation).failures(folder.path());
+    let summary = test.runs(50).try_run().unwrap();
+
+    assert!(summary.totals.contains("\npush "), "{}", summary.totals);
+    let [warning] = &summary.warnings[..] else {
+        panic!("expected one warning, found {:?}", summary.warnings);
+    };
+    assert!(warning.starts_with("only 0 of ") && warning.contains("error is: refused"));
+}
