@@ -61,7 +61,7 @@ pub(crate) fn parse(entries: &[String], optional: &[Kind]) -> Result<LeftOut, St
 
         if left_out.kinds.contains(&kind) || is_tear_without_loss || is_upgrade_without_crash {
             return Err(format!(
-                "`choices` has `{}`, but `without` rules out this choice; remove one of the entries",
+                "`choices` has `{}`, but `without` rules out this choice; remove one entry",
                 kind.word()
             ));
         }

@@ -30,7 +30,7 @@ const LONGEST: u32 = TIMES[TIMES.len() - 1];
 /// The time after a fault above which the user should shorten the timeouts of the servers.
 const SLOW: u32 = 5000;
 
-/// The time between a write and the next look at the cluster. A slower write counts at a later look.
+/// The time between a write and the next look at the cluster. A slower write counts later.
 const WRITE_TIME: u32 = 100;
 
 /// The number of nodes that the experiments use. A partition can cut off only these nodes alone.
