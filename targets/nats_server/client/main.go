@@ -1,22 +1,27 @@
 // The program is a client of a JetStream stream. It runs inside the simulation.
 //
-// It listens on the port in its argument. There, modelfuzz sends lines "CALL PORT REQUEST", and the
-// program answers "CALL REPLY" in any order. These are the requests:
+// The program reads calls from its standard input, and writes their outcomes to its standard output:
 //
-//	create          creates the stream
-//	set KEY VALUE   publishes the message "KEY=VALUE"
-//	get KEY         publishes a marker, and returns the last value of the key before the marker
+//	{"id": 1, "operation": "set", "arguments": {"key": "key1", "value": 7}, "port": 7002}
+//	{"id": 1, "result": "ok"}
 //
-// The program also prints the events Publish, Confirm and Read of Stream.tla.
+// These are the operations:
+//
+//	create            creates the stream
+//	set(key, value)   publishes the message "KEY=VALUE"
+//	get(key)          publishes a marker, and returns the last value of the key before the marker
+//
+// The standard error gets the events Publish, Confirm and Read of Stream.tla.
 package main
 
 import (
-	"bufio"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log"
-	"net"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,38 +49,55 @@ var (
 	reported sync.Map
 )
 
-func main() {
-	listener, err := net.Listen("tcp", "127.0.0.1:"+os.Args[1])
-	if err != nil {
-		log.Fatal(err)
+// call is a line of the standard input.
+type call struct {
+	ID        int
+	Operation string
+	Arguments struct {
+		Key   string
+		Value int
 	}
-	modelfuzz, err := listener.Accept()
-	if err != nil {
-		log.Fatal(err)
-	}
+	Port int
+}
 
-	servers := map[string]nats.JetStreamContext{}
-	for lines := bufio.NewScanner(modelfuzz); lines.Scan(); {
-		words := strings.Fields(lines.Text())
-		port := words[1]
-		if servers[port] == nil {
-			servers[port] = connect(port)
+func main() {
+	servers := map[int]nats.JetStreamContext{}
+	input := json.NewDecoder(os.Stdin)
+
+	for {
+		var next call
+		if err := input.Decode(&next); err == io.EOF {
+			return
+		} else if err != nil {
+			log.Fatal(err)
 		}
 
-		server := servers[port]
-		go func() {
-			reply, err := handle(server, words[2], words[3:])
-			if err != nil {
-				reply = "error: " + err.Error()
-			}
-			fmt.Fprintln(modelfuzz, words[0], reply)
-		}()
+		if servers[next.Port] == nil {
+			servers[next.Port] = connect(next.Port)
+		}
+		go answer(servers[next.Port], next)
+	}
+}
+
+// answer carries out a call, and prints its outcome.
+func answer(server nats.JetStreamContext, call call) {
+	result, err := handle(server, call)
+
+	outcome := map[string]any{"id": call.ID, "result": result}
+	if err != nil {
+		// After any error, a message may still reach the stream.
+		outcome = map[string]any{"id": call.ID, "unknown": err.Error()}
+	}
+
+	// The encoder writes the line at once, so the lines of two calls do not mix.
+	if err := json.NewEncoder(os.Stdout).Encode(outcome); err != nil {
+		log.Fatal(err)
 	}
 }
 
 // connect returns a connection to the server with the port. The library keeps it open.
-func connect(port string) nats.JetStreamContext {
-	connection, err := nats.Connect("127.0.0.1:"+port,
+func connect(port int) nats.JetStreamContext {
+	connection, err := nats.Connect(fmt.Sprintf("127.0.0.1:%d", port),
 		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.ReconnectWait(pause))
 	if err != nil {
 		log.Fatal(err)
@@ -88,22 +110,22 @@ func connect(port string) nats.JetStreamContext {
 	return server
 }
 
-// handle sends a request to a server, and returns the reply for modelfuzz.
-func handle(server nats.JetStreamContext, operation string, arguments []string) (string, error) {
-	switch operation {
+// handle sends the requests of a call to a server, and returns the result.
+func handle(server nats.JetStreamContext, call call) (any, error) {
+	switch call.Operation {
 	case "create":
 		// With AllowDirect, followers also answer reads, from their own copy of the stream.
 		_, err := server.AddStream(&nats.StreamConfig{Name: stream, Replicas: 3, AllowDirect: true})
 		return "ok", err
 
 	case "set":
-		_, err := publish(server, arguments[0]+"="+arguments[1])
+		_, err := publish(server, fmt.Sprintf("%s=%d", call.Arguments.Key, call.Arguments.Value))
 		return "ok", err
 
 	case "get":
-		return get(server, arguments[0])
+		return get(server, call.Arguments.Key)
 	}
-	return "", fmt.Errorf("unknown request '%s': expected create, set or get", operation)
+	panic(fmt.Sprintf("unknown operation '%s': expected create, set or get", call.Operation))
 }
 
 // publish appends a message to the stream, and returns its position.
@@ -111,7 +133,6 @@ func publish(server nats.JetStreamContext, message string) (uint64, error) {
 	report("Publish %s", message)
 	answer, err := server.Publish(stream, []byte(message))
 	if err != nil {
-		// The message may still reach the stream.
 		return 0, err
 	}
 
@@ -121,10 +142,10 @@ func publish(server nats.JetStreamContext, message string) (uint64, error) {
 
 // get returns the value of a key, or 0. NATS allows stale reads. But all confirmed messages come
 // before a new marker, so this read is linearizable.
-func get(server nats.JetStreamContext, key string) (string, error) {
+func get(server nats.JetStreamContext, key string) (int, error) {
 	end, err := publish(server, fmt.Sprint("marker", markers.Add(1)))
 	if err != nil {
-		return "", err
+		return 0, err
 	}
 
 	// The last message of the key would be enough, but the spec checks the whole stream.
@@ -132,13 +153,13 @@ func get(server nats.JetStreamContext, key string) (string, error) {
 	for position := uint64(1); position < end; position++ {
 		message, err := read(server, position)
 		if err != nil {
-			return "", err
+			return 0, err
 		}
 		if value, found := strings.CutPrefix(message, key+"="); found {
 			last = value
 		}
 	}
-	return last, nil
+	return strconv.Atoi(last)
 }
 
 // read returns the message at a position of the stream.
@@ -163,6 +184,6 @@ func read(server nats.JetStreamContext, position uint64) (string, error) {
 func report(format string, values ...any) {
 	event := fmt.Sprintf(format, values...)
 	if _, known := reported.LoadOrStore(event, true); !known {
-		fmt.Println(event)
+		fmt.Fprintln(os.Stderr, event)
 	}
 }
