@@ -13,6 +13,7 @@ use modelfuzz_adapter::operation::{Operations, Range};
 use modelfuzz_adapter::schedule::{Call, Choice, Kind, NodeRef, Rng, Schedule};
 use modelfuzz_adapter::trace::Event;
 
+use super::recovery::{self, Recovery};
 use super::{Chooser, Scheduler, one_of};
 
 /// The factors for the weight of an operation in one execution. As in swarm testing, some
@@ -37,6 +38,8 @@ pub struct Calls {
     unused: Vec<Kind>,
     /// The weight of each operation in the current execution.
     weights: Vec<u32>,
+    /// Whether schedules let the cluster [recover](recovery), so that more calls succeed.
+    recovers: bool,
 }
 
 impl Calls {
@@ -47,6 +50,16 @@ impl Calls {
             nodes: UNKNOWN_NODES,
             unused: unused.to_vec(),
             weights: Vec::new(),
+            recovers: false,
+        }
+    }
+
+    /// Lets schedules repair the cluster and wait for replies, if the ticks of the target
+    /// [deliver messages](modelfuzz_adapter::Target::ticks_deliver_messages).
+    pub fn with_recovery(self, ticks_deliver_messages: bool) -> Calls {
+        Calls {
+            recovers: ticks_deliver_messages,
+            ..self
         }
     }
 
@@ -55,7 +68,13 @@ impl Calls {
         if self.operations.is_empty() {
             return chooser;
         }
-        Box::new(WithCalls::new(chooser, self))
+
+        let chooser = Box::new(WithCalls::new(chooser, self));
+        if self.recovers {
+            Box::new(Recovery::new(chooser))
+        } else {
+            chooser
+        }
     }
 
     /// Lets a scheduler draw calls, if the target has operations. The scheduler must not look at
@@ -147,6 +166,10 @@ impl Scheduler for WithCalls<Box<dyn Scheduler>> {
             self.calls.push(&mut choices, choice, rng);
         }
         choices.truncate(length);
+
+        if self.calls.recovers {
+            recovery::end_with_repair(&mut choices, rng);
+        }
         Schedule(choices)
     }
 

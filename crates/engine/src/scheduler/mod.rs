@@ -11,6 +11,7 @@ pub mod macros;
 mod novelty;
 mod outages;
 mod random;
+mod recovery;
 mod rounds;
 mod swarm;
 #[cfg(test)]

@@ -148,7 +148,8 @@ impl Search {
         let extractor = Extractor::new(coverage, execution.model(), nodes);
         let budget = Budget::new(coverage != CoverageSource::None, target.is_slow());
 
-        let calls = Calls::new(execution.operations().clone(), &unused);
+        let calls = Calls::new(execution.operations().clone(), &unused)
+            .with_recovery(target.ticks_deliver_messages());
         let schedulers: [Box<dyn Chooser>; 3] = [
             Box::new(Swarm::new(nodes, &unused)),
             if target.ticks_deliver_messages() {

@@ -1,0 +1,254 @@
+//! Lets a cluster of servers recover when calls stop succeeding.
+//!
+//! A call without a result checks nothing. Random faults often leave no majority, and most calls at
+//! the end of a schedule would wait for ever. So [`Recovery`] adds choices like these:
+//!
+//! ```text
+//! crash n2 keep
+//! partition {n1}
+//! call n1 put key=key1
+//! call n3 get key=key1
+//! tick n1 1              added, but no call succeeds
+//! call n1 get key=key2
+//! call n3 put key=key1
+//! heal                   added
+//! restart n2             added
+//! tick n1 8              added
+//! ```
+
+use std::collections::BTreeSet;
+
+use modelfuzz_adapter::cluster::{Movement, System};
+use modelfuzz_adapter::schedule::{Choice, NodeRef, Rng};
+use modelfuzz_adapter::trace::{Event, Fields, OBSERVATION};
+
+use super::{Chooser, one_of};
+
+/// The numbers of calls in a row without a success, after which an execution adds choices. Some
+/// executions never add choices before their end, because some bugs need a long outage.
+const LIMITS: [usize; 4] = [2, 3, 5, usize::MAX];
+
+/// The number of choices in a repair.
+const REPAIR_LENGTH: usize = 3;
+
+/// A chooser that adds ticks and repairs to the choices of another chooser. The ticks of the target
+/// must [deliver messages](modelfuzz_adapter::Target::ticks_deliver_messages).
+pub(super) struct Recovery {
+    inner: Box<dyn Chooser>,
+    limit: usize,
+    /// The number of choices that the execution still makes.
+    remaining: usize,
+    /// The numbers of the calls that have no outcome yet.
+    open: BTreeSet<u64>,
+    /// The number of calls since the last success or the last added tick.
+    unsuccessful: usize,
+    /// Whether a tick was added since the last success.
+    has_waited: bool,
+    /// The next choices, in reverse order.
+    rest: Vec<Choice>,
+}
+
+impl Recovery {
+    pub(super) fn new(inner: Box<dyn Chooser>) -> Recovery {
+        Recovery {
+            inner,
+            limit: 0,
+            remaining: 0,
+            open: BTreeSet::new(),
+            unsuccessful: 0,
+            has_waited: false,
+            rest: Vec::new(),
+        }
+    }
+
+    /// Plans the next choices.
+    fn plan(&mut self, system: &dyn System, rng: &mut Rng) {
+        if self.remaining <= REPAIR_LENGTH && !self.open.is_empty() {
+            return self.plan_repair(rng);
+        }
+
+        let choice = self.inner.next(system, rng);
+        self.rest.push(choice);
+        if !matches!(choice, Choice::Call { .. }) || self.unsuccessful < self.limit {
+            return;
+        }
+
+        // The faults stay as long as the cluster works in spite of them.
+        self.unsuccessful = 0;
+        if std::mem::replace(&mut self.has_waited, true) {
+            self.plan_repair(rng);
+        } else {
+            self.rest.push(tick(1));
+        }
+    }
+
+    /// Plans a repair. Its tick remains if there is no room for the rest.
+    fn plan_repair(&mut self, rng: &mut Rng) {
+        let reversed = repair(rng).into_iter().rev();
+        self.rest.extend(reversed.take(self.remaining.max(1)));
+    }
+}
+
+/// Replaces the last choices of a schedule by a repair, unless that would be most of the schedule.
+pub(super) fn end_with_repair(choices: &mut [Choice], rng: &mut Rng) {
+    if choices.len() >= 3 * REPAIR_LENGTH {
+        *choices.last_chunk_mut().expect("the schedule is longer") = repair(rng);
+    }
+}
+
+/// Returns a heal, a restart and a long tick. A single restart often restores the majority, and
+/// restarts are slow.
+fn repair(rng: &mut Rng) -> [Choice; REPAIR_LENGTH] {
+    let node = NodeRef(rng.byte());
+    [
+        Choice::Heal,
+        Choice::Restart { node },
+        tick(Choice::MAX_COUNT),
+    ]
+}
+
+fn tick(count: u8) -> Choice {
+    let node = NodeRef(0);
+    Choice::Tick { node, count }
+}
+
+impl Chooser for Recovery {
+    fn begin(&mut self, choices: usize, rng: &mut Rng) {
+        self.limit = one_of(LIMITS, rng);
+        self.remaining = choices;
+        self.open.clear();
+        self.unsuccessful = 0;
+        self.has_waited = false;
+        self.rest.clear();
+        self.inner.begin(choices, rng);
+    }
+
+    fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
+        if self.rest.is_empty() {
+            self.plan(system, rng);
+        }
+
+        self.remaining = self.remaining.saturating_sub(1);
+        self.rest.pop().expect("a plan has a choice")
+    }
+
+    fn relative_cost(&self) -> usize {
+        self.inner.relative_cost()
+    }
+
+    fn skipped(&mut self) {
+        self.remaining += 1;
+        self.inner.skipped();
+    }
+
+    fn learns(&self) -> bool {
+        self.inner.learns()
+    }
+
+    fn watches_messages(&self) -> bool {
+        self.inner.watches_messages()
+    }
+
+    fn movement(&mut self, movement: &Movement) {
+        self.inner.movement(movement);
+    }
+
+    fn event(&mut self, event: &Event) {
+        let call = || Fields(&event.fields).number("call");
+        match event.name.strip_prefix(OBSERVATION) {
+            Some("Called") => {
+                self.open.insert(call());
+                self.unsuccessful += 1;
+            }
+            Some("Returned") => {
+                self.open.remove(&call());
+                self.unsuccessful = 0;
+                self.has_waited = false;
+            }
+            Some("Failed" | "Unknown") => {
+                self.open.remove(&call());
+            }
+            _ => {}
+        }
+        self.inner.event(event);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_adapter::operation::{Operation, Operations};
+    use modelfuzz_adapter::schedule::Kind;
+
+    use super::*;
+    use crate::scheduler::toy::Relay;
+    use crate::scheduler::{Calls, Random};
+
+    const UNUSED: [Kind; 2] = [Kind::Write, Kind::Read];
+
+    fn calls() -> Calls {
+        let operations = Operations::new([Operation::new("get")]).unwrap();
+        Calls::new(operations, &UNUSED).with_recovery(true)
+    }
+
+    /// A chooser that only calls.
+    struct Reads;
+
+    impl Chooser for Reads {
+        fn begin(&mut self, _: usize, _: &mut Rng) {}
+
+        fn next(&mut self, _: &dyn System, _: &mut Rng) -> Choice {
+            Choice::Read { node: NodeRef(0) }
+        }
+    }
+
+    /// Runs 14 choices with an effect, and returns the first letter of each. Restarts have no
+    /// effect. Each call gets the outcome at once, if there is one.
+    fn run(chooser: &mut dyn Chooser, outcome: Option<&'static str>, seed: u64) -> String {
+        let rng = &mut Rng::new(seed);
+        chooser.begin(14, rng);
+
+        let mut letters = String::new();
+        while letters.len() < 14 {
+            let choice = chooser.next(&Relay::new(3), rng);
+            if choice.kind() == Kind::Restart {
+                chooser.skipped();
+                continue;
+            }
+
+            letters += &choice.to_string()[..1];
+            if choice.kind() == Kind::Call {
+                for name in ["observe Called"].into_iter().chain(outcome) {
+                    chooser.event(&Event::new(name).with("call", letters.len() as u64));
+                }
+            }
+        }
+        letters
+    }
+
+    fn all_runs(outcome: Option<&'static str>) -> BTreeSet<String> {
+        let mut chooser = calls().add_to_chooser(Box::new(Reads));
+        BTreeSet::from_iter((0..40).map(|seed| run(&mut *chooser, outcome, seed)))
+    }
+
+    #[test]
+    fn calls_without_success_lead_to_a_tick_and_then_to_repairs() {
+        let runs = all_runs(Some("observe Unknown"));
+        assert!(runs.contains("cctcchtcchtcct"), "{runs:?}");
+        assert!(runs.contains("cccccccccccccc"), "{runs:?}");
+
+        let runs = all_runs(Some("observe Returned"));
+        assert_eq!(runs, BTreeSet::from(["c".repeat(14)]));
+    }
+
+    #[test]
+    fn an_execution_with_open_calls_ends_with_a_repair() {
+        let runs = all_runs(None);
+        assert!(runs.contains("ccccccccccchtt"), "{runs:?}");
+        assert!(runs.iter().all(|run| run.ends_with('t')), "{runs:?}");
+
+        let mut scheduler = calls().add_to_scheduler(Box::new(Random::with_macros(0)));
+        let schedule = scheduler.schedule(&mut Rng::new(1), 20);
+        let end = Vec::from_iter(schedule.0[17..].iter().map(|choice| choice.kind()));
+        assert_eq!(end, [Kind::Heal, Kind::Restart, Kind::Tick]);
+    }
+}
