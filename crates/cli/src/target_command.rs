@@ -115,9 +115,10 @@ pub struct SearchLimits {
     /// Stop after this number of seconds
     #[arg(long, value_name = "N", default_value_t = 60)]
     pub seconds: u64,
-    /// Treat an execution as a hang after this number of seconds
-    #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = positive)]
-    pub timeout: u64,
+    /// Treat an execution as a hang after this number of seconds [default: 5, and 60 for slow
+    /// targets such as servers]
+    #[arg(long, value_name = "SECONDS", value_parser = positive)]
+    pub timeout: Option<u64>,
 }
 
 /// Arguments of `minimize`.

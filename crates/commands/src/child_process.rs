@@ -41,6 +41,12 @@ const FAILURE: &str = "found ";
 /// The time between two checks of the child process.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
+/// The default limit for the start of a system and for each choice.
+const TIMEOUT_SECONDS: u64 = 5;
+
+/// The same limit for a slow target. A cluster of JVMs needs many seconds to start.
+const SLOW_TIMEOUT_SECONDS: u64 = 60;
+
 /// The number of new bytes that [`has_message`] reads at once.
 const BLOCK_SIZE: usize = 1 << 16;
 
@@ -206,10 +212,19 @@ struct EndedChild {
 
 impl ChildRunner {
     /// Creates a runner. An execution that makes no progress for `seconds` seconds is a hang.
-    pub(crate) fn new(target: &dyn Target, settings: &Settings, seconds: u64) -> ChildRunner {
+    pub(crate) fn new(
+        target: &dyn Target,
+        settings: &Settings,
+        seconds: Option<u64>,
+    ) -> ChildRunner {
+        let default = if target.is_slow() {
+            SLOW_TIMEOUT_SECONDS
+        } else {
+            TIMEOUT_SECONDS
+        };
         ChildRunner {
             options: settings.to_args(target),
-            timeout: Duration::from_secs(seconds),
+            timeout: Duration::from_secs(seconds.unwrap_or(default)),
         }
     }
 
@@ -455,9 +470,12 @@ fn internal(error: impl std::fmt::Display) -> CommandError {
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_adapter::cluster::System;
     use modelfuzz_adapter::schedule::NodeRef;
+    use modelfuzz_adapter::{Options, SpecFiles, TargetError};
 
     use super::*;
+    use crate::toy::Toy;
 
     #[test]
     fn schedules_survive_a_round_trip() {
@@ -530,6 +548,37 @@ mod tests {
             ..child
         };
         assert_eq!(child.start_error().to_string(), "toy has 3 or 4 nodes");
+    }
+
+    #[test]
+    fn a_slow_target_gets_more_time_unless_the_user_sets_a_limit() {
+        struct Slow;
+
+        impl Target for Slow {
+            fn name(&self) -> &'static str {
+                "slow"
+            }
+
+            fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
+                Toy.spec(options)
+            }
+
+            fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+                Toy.system(options)
+            }
+
+            fn is_slow(&self) -> bool {
+                true
+            }
+        }
+
+        let limit = |target: &dyn Target, seconds| {
+            let runner = ChildRunner::new(target, &Settings::defaults(target), seconds);
+            runner.timeout.as_secs()
+        };
+        assert_eq!(limit(&Toy, None), 5);
+        assert_eq!(limit(&Slow, None), 60);
+        assert_eq!(limit(&Slow, Some(2)), 2);
     }
 
     #[test]

@@ -98,7 +98,8 @@ fn create_scheduler(
 ) -> Result<Box<dyn Scheduler>, CommandError> {
     let optional = target.optional_choices(options);
     let unused = unused(target, options);
-    let calls = Calls::new(files::operations(target, options)?, &unused);
+    let calls = Calls::new(files::operations(target, options)?, &unused)
+        .with_recovery(target.ticks_deliver_messages());
     let left_out = LeftOut::of(target, options);
     if name == DEFAULT_SCHEDULER {
         let random = Random::with_macros(MACRO_PERCENT).with_optional(optional);
