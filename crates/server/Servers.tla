@@ -4,7 +4,8 @@
    answered the status requests. *)
 EXTENDS Naturals, Sequences, TLC
 
-CONSTANT Node
+(* A status request has the result Nil if its selector finds nothing. *)
+CONSTANTS Node, Nil
 
 VARIABLES up, received, status
 

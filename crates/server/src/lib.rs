@@ -124,7 +124,7 @@ impl Target for Server {
         let count = file.node_count(options.nodes)?;
         let nodes: Vec<String> = (1..=count).map(|node| format!("n{node}")).collect();
         let config = format!(
-            "INIT Init\nNEXT Next\nCONSTANT Node = {{{}}}\nVIEW View",
+            "INIT Init\nNEXT Next\nCONSTANTS Nil = Nil Node = {{{}}}\nVIEW View",
             nodes.join(", ")
         );
         Ok(SpecFiles::new(

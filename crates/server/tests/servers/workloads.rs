@@ -257,6 +257,17 @@ fn form_waits_for_replies_and_saves_them() {
 }
 
 #[test]
+fn a_status_without_a_spec_may_contain_nil() {
+    let lines = "operations.put = { request = 'put a b', check = false }
+        status.Size = { request = 'size', result = '{one: /1/ | or null}' }";
+    let setup = store("lines", lines);
+
+    let operations = Server.operations(&setup.options).unwrap();
+    let schedule = operations.parse("call n1 put\ntick n1").unwrap();
+    assert_eq!(failure(&Server, &schedule, &setup.options), None);
+}
+
+#[test]
 fn a_changed_status_is_an_event_of_the_spec() {
     let lines = "spec = 'Sizes.tla'
         operations.put = { request = 'put a b', result = 'json | .size' }
