@@ -1,139 +1,125 @@
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
-import java.io.PrintStream;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.apache.zookeeper.CreateMode;
+import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.data.Stat;
 
 /**
- * A client with ZooKeeper's own library. It runs inside the simulation.
- *
- * <p>The program listens on the port in its argument. There, modelfuzz sends lines "CALL PORT
- * REQUEST", and the program answers "CALL REPLY" in any order. These are the requests:
+ * A client program with ZooKeeper's own library. It reads calls from its standard input, and writes
+ * their outcomes to its standard output:
  *
  * <pre>
- * create KEY      creates a key with the value 0
- * set KEY VALUE   writes a value
- * get KEY         reads a value after a write of the key `fence`; the read is linearizable
- * stale KEY       reads a value; the server may return an old value
+ * {"id": 1, "operation": "set", "arguments": {"key": "key1", "value": 7}, "port": 7002}
+ * {"id": 1, "result": {"code": "OK", "version": 1}, "client": "2000005f1e40000"}
  * </pre>
  */
 public final class Client {
-    /** The timeout of sessions in milliseconds. The servers allow at most 20 ticks. */
-    private static final int SESSION_TIMEOUT = 40_000;
-
     /** The version that lets a write replace any value. */
     private static final int ANY_VERSION = -1;
 
-    /** The session with each server, by port. */
-    private final Map<String, ZooKeeper> sessions = new TreeMap<>();
-
-    private final PrintStream modelfuzz;
-
-    private Client(PrintStream modelfuzz) {
-        this.modelfuzz = modelfuzz;
-    }
+    private static final ObjectMapper JSON = new ObjectMapper();
 
     public static void main(String[] arguments) throws IOException {
-        int port = Integer.parseInt(arguments[0]);
-        Socket socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress()).accept();
+        Map<Integer, Session> sessions = new TreeMap<>();
+        ExecutorService threads = Executors.newCachedThreadPool();
 
-        Client client = new Client(new PrintStream(socket.getOutputStream(), true));
-        BufferedReader lines = new BufferedReader(new InputStreamReader(socket.getInputStream()));
+        BufferedReader lines = new BufferedReader(new InputStreamReader(System.in));
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-            client.handle(line.split(" "));
+            JsonNode call = JSON.readTree(line);
+            Session session = sessions.computeIfAbsent(call.get("port").asInt(), Session::new);
+            threads.execute(() -> handle(call, session));
         }
     }
 
-    /** Starts the request of a line. A thread of the library sends the reply later. */
-    private void handle(String[] words) throws IOException {
-        String call = words[0];
-        ZooKeeper session = session(words[1]);
-        String path = "/" + words[3];
-
-        switch (words[2]) {
-            case "create" -> create(session, call, path);
-            case "set" -> set(session, call, path, words[4]);
-            case "get" -> readAfterFence(session, call, path);
-            case "stale" -> read(session, call, path);
-            default -> reply(call, "error: expected create, set, get or stale, not " + words[2]);
+    /** Carries out a call, and prints its outcome. */
+    private static void handle(JsonNode call, Session session) {
+        try {
+            System.out.println(outcome(call, session).set("id", call.get("id")));
+        } catch (IOException | InterruptedException | RuntimeException error) {
+            // The program ends, so that its own bug does not look like a server without a reply.
+            error.printStackTrace();
+            System.exit(1);
         }
     }
 
-    /** Returns the session with a server. Opens a new session if the last one has expired. */
-    private ZooKeeper session(String port) throws IOException {
-        ZooKeeper session = sessions.get(port);
-        if (session == null || !session.getState().isAlive()) {
-            session = new ZooKeeper("127.0.0.1:" + port, SESSION_TIMEOUT, event -> {});
-            sessions.put(port, session);
+    private static ObjectNode outcome(JsonNode call, Session session)
+            throws IOException, InterruptedException {
+        ObjectNode outcome = JSON.createObjectNode();
+        ZooKeeper server = session.awaitConnection();
+        if (server == null) {
+            return outcome.put("failed", "no connection");
         }
-        return session;
+
+        ObjectNode result = JSON.createObjectNode().put("code", "OK");
+        try {
+            send(server, call.get("operation").asText(), call.get("arguments"), result);
+        } catch (KeeperException error) {
+            switch (error.code()) {
+                // These codes describe the data, so the spec checks them like any result.
+                case NONODE, NODEEXISTS, BADVERSION -> result.put("code", error.code().name());
+                // After an error such as CONNECTIONLOSS, ZooKeeper may still apply a write.
+                default -> {
+                    return outcome.put("unknown", error.code().name());
+                }
+            }
+        }
+
+        outcome.set("result", result);
+        return outcome.put("client", Long.toHexString(server.getSessionId()));
     }
 
-    private void create(ZooKeeper session, String call, String path) {
-        session.create(
-                path,
-                "0".getBytes(),
-                ZooDefs.Ids.OPEN_ACL_UNSAFE,
-                CreateMode.PERSISTENT,
-                (code, ignoredPath, context, name) -> {
-                    // modelfuzz repeats the request after an error, so the key may exist already.
-                    boolean exists = code == Code.NODEEXISTS.intValue();
-                    reply(call, exists ? "ok" : result(code, "ok"));
-                },
-                null);
+    /** Sends the requests of an operation, and adds the parts of the reply to the result. */
+    private static void send(
+            ZooKeeper server, String operation, JsonNode arguments, ObjectNode result)
+            throws KeeperException, InterruptedException {
+        String path = "/" + arguments.get("key").asText();
+        byte[] value = arguments.path("value").asText().getBytes();
+        int version = arguments.path("version").asInt(ANY_VERSION);
+
+        switch (operation) {
+            case "create" ->
+                    server.create(path, value, ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
+            case "delete" -> server.delete(path, version);
+            case "set", "set_if_version" ->
+                    result.put("version", server.setData(path, value, version).getVersion());
+            case "get" -> get(server, path, result);
+            case "sync_and_get" -> {
+                sync(server, path);
+                get(server, path, result);
+            }
+            default -> throw new IllegalArgumentException("unknown operation " + operation);
+        }
     }
 
-    private void set(ZooKeeper session, String call, String path, String value) {
-        session.setData(
-                path,
-                value.getBytes(),
-                ANY_VERSION,
-                (code, ignoredPath, context, stat) -> reply(call, result(code, "ok")),
-                null);
+    private static void get(ZooKeeper server, String path, ObjectNode result)
+            throws KeeperException, InterruptedException {
+        Stat stat = new Stat();
+        byte[] value = server.getData(path, false, stat);
+        result.put("value", Integer.parseInt(new String(value))).put("version", stat.getVersion());
     }
 
-    /** Reads after a write. A server confirms a write after it has applied all earlier writes. */
-    private void readAfterFence(ZooKeeper session, String call, String path) {
-        session.setData(
-                "/fence",
-                new byte[0],
-                ANY_VERSION,
-                (code, ignoredPath, context, stat) -> {
-                    if (code == Code.OK.intValue()) {
-                        read(session, call, path);
-                    } else {
-                        reply(call, error(code));
-                    }
-                },
-                null);
-    }
+    /** Waits until the server has all writes that its leader has committed. */
+    private static void sync(ZooKeeper server, String path)
+            throws KeeperException, InterruptedException {
+        BlockingQueue<Code> reply = new ArrayBlockingQueue<>(1);
+        server.sync(path, (code, ignoredPath, context) -> reply.add(Code.get(code)), null);
 
-    private void read(ZooKeeper session, String call, String path) {
-        session.getData(
-                path,
-                false,
-                (code, ignoredPath, context, data, stat) ->
-                        reply(call, code == Code.OK.intValue() ? new String(data) : error(code)),
-                null);
-    }
-
-    private static String result(int code, String success) {
-        return code == Code.OK.intValue() ? success : error(code);
-    }
-
-    private static String error(int code) {
-        return "error: " + Code.get(code);
-    }
-
-    private void reply(String call, String text) {
-        modelfuzz.print(call + " " + text + "\n");
+        Code code = reply.take();
+        if (code != Code.OK) {
+            throw KeeperException.create(code, path);
+        }
     }
 }
