@@ -125,7 +125,7 @@ impl CommandLine {
             folders: Folders::from_arguments(&flags, &artifacts),
             has_children: child_mode(&flags).is_some(),
             missing: missing_path(&flags, &artifacts),
-            arguments: to_c(&[program, default_flags(target, &settings, &flags), flags].concat())?,
+            arguments: to_c(&[program, default_flags(&settings, &flags), flags].concat())?,
             settings,
             log: args.log,
             jobs: args.jobs,
@@ -133,6 +133,20 @@ impl CommandLine {
             job_folder: args.job_folder,
             artifacts,
         })))
+    }
+
+    /// Adapts the default of `-max_len` to the number of bytes that each choice needs.
+    ///
+    /// The width depends on the operations. [`CommandLine::parse`] must not ask the target for
+    /// them, because the target may load its system to answer.
+    pub(crate) fn set_choice_width(&mut self, width: usize) {
+        let default = max_len(&self.settings, CHOICE_BYTES);
+        let is_default = |argument: &&mut CString| argument.as_bytes() == default.as_bytes();
+
+        if let Some(argument) = self.arguments.iter_mut().find(is_default) {
+            let flag = max_len(&self.settings, width);
+            *argument = CString::new(flag.as_bytes()).expect("the flag has no zero byte");
+        }
     }
 
     /// Returns the number in a flag of libFuzzer. The last value wins.
@@ -313,7 +327,7 @@ fn create_folder(folder: PathBuf) -> Result<PathBuf, CommandError> {
 ///   execution that stored spec states. Leaks are still reported at the end.
 /// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and
 ///   accepts no other.
-fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
+fn default_flags(settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
     let mut flags = vec![
         "-len_control=0".into(),
         "-entropic=0".into(),
@@ -322,15 +336,14 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
     ];
 
     if !is_flag_on(rest, "minimize_crash") && !is_flag_on(rest, "minimize_crash_internal_step") {
-        // The start of the system reports an error in the operations.
-        let operations = target.operations(&settings.options).unwrap_or_default();
-        let max_len = settings
-            .options
-            .choices
-            .saturating_mul(operations.choice_width());
-        flags.push(format!("-max_len={max_len}").into());
+        flags.push(max_len(settings, CHOICE_BYTES));
     }
     flags
+}
+
+fn max_len(settings: &Settings, choice_width: usize) -> OsString {
+    let bytes = settings.options.choices.saturating_mul(choice_width);
+    format!("-max_len={bytes}").into()
 }
 
 fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {

@@ -74,6 +74,7 @@ fn dispatch(
         return run_jobs(target, &line, arguments, console);
     }
     prepare(target, &line)?;
+    line.set_choice_width(driver::choice_width());
     choose_seed(&mut line);
     Ok(engine::run(&line.arguments))
 }
@@ -206,6 +207,13 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     // SAFETY: this is the only thread, so no other one reads the environment.
     unsafe { std::env::set_var(OPTIONS_VARIABLE, settings.to_args(target).join(" ")) };
 
+    // The system may add handlers that call these handlers. For example, the runtime of Go programs
+    // handles SIGILL to report a panic. So this call comes before the system starts, and before
+    // `Target::operations`, which may load the system.
+    let failed =
+        |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
+    signals::install().map_err(failed)?;
+
     // Only a run that fuzzes has folders. Other runs have their inputs in files already.
     if let Some(folders) = &line.folders {
         folders.check()?;
@@ -215,12 +223,6 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
         }
         warn_about_left_out_choices(target, settings);
     }
-
-    // The system may add handlers that call these handlers. For example, the runtime of Go programs
-    // handles SIGILL to report a panic. So the system must start after this call.
-    let failed =
-        |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
-    signals::install().map_err(failed)?;
 
     let driver = Driver::new(target, line, variable(DEBUG_PATH_VARIABLE), log)?;
     let file = driver.file().clone();

@@ -9,8 +9,8 @@ use std::path::Path;
 use modelfuzz::cluster::{Applied, Restorable, System};
 use modelfuzz::operation::Operations;
 use modelfuzz::{
-    AdapterError, Boot, Cluster, Context, Node, NodeId, Operation, Options, Range, Request,
-    Simulation, SpecFiles, Target, TargetError, TestError, Value,
+    AdapterError, ApiSpec, Boot, Cluster, Context, Node, NodeId, Operation, Options, Range,
+    Request, Simulation, SpecFiles, Target, TargetError, TestError, Value,
 };
 use tempfile::tempdir;
 
@@ -199,6 +199,14 @@ fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
         unknown.contains("expected one of refuse, found `push`"),
         "{unknown}"
     );
+}
+
+#[test]
+fn an_api_spec_without_operations_gets_a_warning() {
+    let simulation = simulation([]).nodes(1).api(ApiSpec::shipped("KeyValue"));
+
+    let summary = modelfuzz::test(&simulation).runs(10).try_run().unwrap();
+    assert!(summary.warnings[0].starts_with("the API spec checked nothing"));
 }
 
 /// A target that does not pass its operations to its cluster.

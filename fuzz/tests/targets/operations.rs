@@ -292,3 +292,12 @@ fn a_library_can_name_a_file_as_its_api_spec() {
     let output = run(&folder, "random --runs=20 --max-failures=1", FAILURE);
     assert!(output.failure().starts_with("linearizability: "));
 }
+
+/// modelfuzz loads the library early, to read its operations.
+#[test]
+fn a_library_keeps_its_signal_handlers() {
+    let output = run(&library("USES_SIGNALS"), "-runs=10 -seed=1", SUCCESS);
+
+    // Each of the 240 choices has room for a call.
+    output.reports(" lim: 1920 ");
+}

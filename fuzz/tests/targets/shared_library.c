@@ -18,6 +18,12 @@ static const char operations[] =
     "name next\n"
     "name seen\n";
 
+/* Some runtimes use signals, and handle them from the moment at which they are loaded. */
+__attribute__((constructor)) static void load(void) {
+    if (BUG == USES_SIGNALS)
+        signal(SIGFPE, SIG_IGN);
+}
+
 uint32_t mf_abi(void) {
     if (BUG == OLD)
         return 1;
@@ -106,6 +112,9 @@ static void push(mf_system *s, const mf_step *step) {
 }
 
 static void handle_call(mf_system *s, const mf_step *step) {
+    if (BUG == USES_SIGNALS)
+        raise(SIGFPE);
+
     enum mf_record outcome = MF_FAILED;
     if (mf_is_call(step, "push")) {
         push(s, step);

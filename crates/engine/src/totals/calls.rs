@@ -57,6 +57,11 @@ impl CallCounts {
         }
     }
 
+    /// Returns whether no operation is declared and no call was made.
+    pub fn is_empty(&self) -> bool {
+        self.operations.is_empty()
+    }
+
     /// Starts an execution.
     pub fn begin(&mut self) {
         self.open.clear();

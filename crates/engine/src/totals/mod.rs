@@ -32,6 +32,7 @@ pub struct Totals {
     undecided: u64,
     /// The execution's own count of these histories at the last [`Totals::begin`].
     undecided_before: u64,
+    has_api: bool,
     ignored: IgnoredFailures,
     /// The number of executions that each entry of `ignored` has ended.
     ended: Vec<u64>,
@@ -56,6 +57,7 @@ impl Totals {
             calls: CallCounts::new(execution.operations()),
             undecided: 0,
             undecided_before: 0,
+            has_api: target.api(options).is_ok_and(|api| api.is_some()),
             ended: vec![0; ignored.entries().len()],
             ignored,
             left_out: LeftOut::of(target, options),
@@ -117,6 +119,13 @@ impl Totals {
         let mut warnings = self.calls.rare_successes();
         if has_enough {
             warnings.extend(self.calls.never_called());
+        }
+        if has_enough && self.has_api && self.calls.is_empty() {
+            warnings.push(
+                "the API spec checked nothing, because clients made no calls; declare the \
+                 operations of the system"
+                    .to_owned(),
+            );
         }
 
         if self.undecided > 0 {
