@@ -264,6 +264,18 @@ fn the_progress_oracle_calls_operations() {
     let command = "random --runs=20 --choices=60 --oracles=progress --max-failures=1";
     run(&folder, command, SUCCESS);
 
+    // The oracle still has numbers for its calls after a long schedule.
+    folder.write("long", "call n1 get key=0\n".repeat(300));
+    run(
+        &folder,
+        "replay long --choices=300 --oracles=progress",
+        SUCCESS,
+    );
+
+    // The library accepts plain writes, but does not report them.
+    change_store(&folder, "? MF_CALLS", "? MF_CALLS | MF_WRITES");
+    run(&folder, command, SUCCESS);
+
     change_store(
         &folder,
         "step->node != PRIMARY",

@@ -18,10 +18,17 @@ static const char operations[] =
     "name next\n"
     "name seen\n";
 
+static void ignore(int number, siginfo_t *details, void *context) {
+    (void)number;
+    (void)details;
+    (void)context;
+}
+
 /* Some runtimes use signals, and handle them from the moment at which they are loaded. */
 __attribute__((constructor)) static void load(void) {
+    struct sigaction action = {.sa_sigaction = ignore, .sa_flags = SA_SIGINFO};
     if (BUG == USES_SIGNALS)
-        signal(SIGFPE, SIG_IGN);
+        sigaction(SIGFPE, &action, NULL);
 }
 
 uint32_t mf_abi(void) {

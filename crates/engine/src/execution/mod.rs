@@ -385,9 +385,16 @@ impl Execution {
         Ok(applied != Applied::Skipped)
     }
 
-    /// Applies a choice, unless the target leaves the choice out.
+    /// Applies a choice, unless the target leaves the choice out or the progress oracle needs the
+    /// remaining calls.
     pub(crate) fn apply_unchecked(&mut self, choice: Choice) -> Applied {
         if self.left_out.contains(choice) {
+            return Applied::Skipped;
+        }
+        if matches!(choice, Choice::Call { .. })
+            && self.selection.has(Kind::Progress)
+            && self.progress.reserves_calls()
+        {
             return Applied::Skipped;
         }
         self.system.apply(choice, &mut self.trace)

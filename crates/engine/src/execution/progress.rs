@@ -27,10 +27,16 @@ const MAX_KEYS: usize = 8;
 /// The number of calls of a write that come after reads of all keys.
 const MAX_ATTEMPTS_WITH_READS: usize = 4;
 
+/// The number of calls that a schedule may make if this oracle follows. The oracle needs the other
+/// numbers for its own calls.
+const MAX_CALLS_OF_SCHEDULE: usize = 128;
+
 /// Records whether a write succeeded that a client requested after the repair.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     repaired: bool,
+    /// The number of calls before the repair.
+    earlier_calls: usize,
     /// The values of the writes and the numbers of the calls since the repair.
     requested: Vec<u64>,
     succeeded: bool,
@@ -45,16 +51,22 @@ impl Progress {
     /// Records the writes of clients.
     pub(super) fn observe(&mut self, observation: &Observation) {
         match observation {
+            Observation::Called { .. } if !self.repaired => self.earlier_calls += 1,
             Observation::WriteAsked { value } if self.repaired => self.requested.push(*value),
             Observation::WriteDone { value } => self.succeeded |= self.requested.contains(value),
             Observation::Called {
                 call, operation, ..
-            } if self.repaired && !READS.contains(&operation.as_ref()) => {
+            } if !READS.contains(&operation.as_ref()) => {
                 self.requested.push(*call);
             }
             Observation::Returned { call, .. } => self.succeeded |= self.requested.contains(call),
             _ => {}
         }
+    }
+
+    /// Returns whether the schedule must leave the remaining numbers of calls to this oracle.
+    pub(super) fn reserves_calls(&self) -> bool {
+        !self.repaired && self.earlier_calls >= MAX_CALLS_OF_SCHEDULE
     }
 
     fn failure(&self) -> Failure {
@@ -134,7 +146,11 @@ impl Repair<'_> {
 
     /// Requests a write from a node. Returns whether any write succeeded since the repair.
     fn write_succeeds(&mut self, node: NodeRef) -> Result<bool, Failure> {
-        if !self.apply(Choice::Write { node, count: 1 })? {
+        let before = self.execution.progress.requested.len();
+        self.apply(Choice::Write { node, count: 1 })?;
+
+        // A system may lack plain writes, or may not report them.
+        if self.execution.progress.requested.len() == before {
             // The write would replace a value that the system has lost, so the first attempts begin
             // with reads. More reads would use up the numbers of calls.
             if self.execution.progress.requested.len() < MAX_ATTEMPTS_WITH_READS {
@@ -156,17 +172,8 @@ impl Repair<'_> {
         Ok(())
     }
 
-    /// Calls the first operation that has a fresh argument, or else the first operation that is no
-    /// read.
     fn call_write(&mut self, node: NodeRef) -> Result<(), Failure> {
-        let operations = &self.execution.operations;
-        let has_fresh_argument = |operation: &Operation| {
-            operation.chosen_arguments().count() < operation.arguments.len()
-        };
-        let is_no_read = |operation: &Operation| !READS.contains(&operation.name.as_ref());
-
-        let found = operations.iter().position(has_fresh_argument);
-        if let Some(position) = found.or(operations.iter().position(is_no_read)) {
+        if let Some(position) = find_write(&self.execution.operations) {
             self.apply(call(node, position, 0))?;
         }
         Ok(())
@@ -191,6 +198,27 @@ impl Repair<'_> {
     }
 }
 
+/// Returns the position of the operation that serves as a write.
+///
+/// The best operation needs no earlier result, so that it is always possible, and has a fresh
+/// argument. The first operation wins a tie.
+fn find_write(operations: &[Operation]) -> Option<usize> {
+    let mut candidates = Vec::new();
+    for (position, operation) in operations.iter().enumerate() {
+        if operation.weight == 0 || READS.contains(&operation.name.as_ref()) {
+            continue;
+        }
+
+        let ranges = || operation.arguments.iter().map(|(_, range)| range);
+        let needs_result = ranges().any(|range| matches!(range, Range::Result { .. }));
+        let lacks_fresh = ranges().all(|range| *range != Range::Fresh);
+        candidates.push((needs_result, lacks_fresh, position));
+    }
+
+    let (.., position) = candidates.into_iter().min()?;
+    Some(position)
+}
+
 /// Returns a call of an operation. Its first argument has the value at the position `first`.
 fn call(node: NodeRef, operation: usize, first: usize) -> Choice {
     let call = Call {
@@ -199,4 +227,25 @@ fn call(node: NodeRef, operation: usize, first: usize) -> Choice {
         arguments: [first as u8, 0, 0, 0],
     };
     Choice::Call { node, call }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_write_is_an_operation_that_is_always_possible() {
+        let fresh = |name| Operation::new(name).with("value", Range::Fresh);
+        let operations = [
+            Operation::new("get"),
+            fresh("turned_off").with_weight(0),
+            fresh("replace").with("revision", Range::result("put", "")),
+            Operation::new("increment"),
+            fresh("put"),
+            fresh("append"),
+        ];
+
+        let found = [2, 3, 4, 6].map(|count| find_write(&operations[..count]));
+        assert_eq!(found, [None, Some(2), Some(3), Some(4)]);
+    }
 }
