@@ -114,7 +114,9 @@ func mistake(format string, values ...any) string {
 func Succeed(call uint64, result any) { Event("observe Returned", "call", call, "result", result) }
 
 // Fail reports a definite failure: the call has had no effect, and will never have one.
-func Fail(call uint64, err error) { Event("observe Failed", "call", call, "error", fmt.Sprint(err)) }
+func Fail(call uint64, err error) {
+	Event("observe Failed", "call", call, "error", fmt.Sprint(err))
+}
 
 // GiveUp reports that the outcome of a call is unknown, as after a timeout. The call may take
 // effect at any time, or never.

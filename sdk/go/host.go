@@ -150,8 +150,8 @@ func mfCall(number uint64, length uint32) uint32 {
 	in := input{buffer[:length]}
 	call := Call{Number: number, Operation: string(in.bytes())}
 	for len(in.left) > 0 {
-		next := argument{name: string(in.bytes()), kind: string(in.bytes()), text: string(in.bytes())}
-		call.arguments = append(call.arguments, next)
+		name, kind, text := string(in.bytes()), string(in.bytes()), string(in.bytes())
+		call.arguments = append(call.arguments, argument{name, kind, text})
 	}
 
 	running.(Handler).Handle(call)

@@ -112,7 +112,8 @@ fn libraries_that_cannot_be_used_are_rejected() {
     for (bug, message) in [
         (
             "VERSION",
-            "the library uses version 3 of sdk/c/modelfuzz.h, but this program supports versions 1 to 2",
+            "the library uses version 3 of sdk/c/modelfuzz.h, but this program supports \
+             versions 1 to 2",
         ),
         ("NO_SCHEMA", "mf_schema returned NULL"),
         (

@@ -89,8 +89,8 @@ impl Request {
     }
 }
 
-/// A mistake in an adapter, such as a misspelled name of an argument. The mistake says nothing about
-/// the system, so modelfuzz stops with an error instead of reporting a failure.
+/// A mistake in an adapter, such as a misspelled name of an argument. The mistake says nothing
+/// about the system, so modelfuzz stops with an error instead of reporting a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AdapterError(pub String);
 

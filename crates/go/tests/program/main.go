@@ -60,7 +60,9 @@ func (n *node) Handle(call modelfuzz.Call) {
 
 	case call.Operation == "watch":
 		modelfuzz.Stream(call.Number, modelfuzz.Seq{call.Int("from"), call.IsNil("until")})
-		time.AfterFunc(time.Millisecond, func() { modelfuzz.GiveUp(call.Number, errors.New("late")) })
+		time.AfterFunc(time.Millisecond, func() {
+			modelfuzz.GiveUp(call.Number, errors.New("late"))
+		})
 
 	default:
 		modelfuzz.Fail(call.Number, errors.New("refused"))

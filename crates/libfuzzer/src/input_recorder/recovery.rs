@@ -36,8 +36,8 @@ pub(super) fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
 /// Writes the inputs of dead processes to files, and returns a message for each. The files of
 /// processes that still run are left alone.
 ///
-/// `current` describes this run. It provides the names of operations for processes that had the same
-/// target and options.
+/// `current` describes this run. It provides the names of operations for processes that had the
+/// same target and options.
 ///
 /// # Errors
 ///
