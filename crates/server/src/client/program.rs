@@ -20,6 +20,9 @@ const HELP: &str = "help: each line on the standard output must be JSON with the
 /// The number of characters of a wrong line that a message shows.
 const SHOWN_CHARACTERS: usize = 200;
 
+/// The names and values of the arguments of a call.
+type Arguments = Vec<(Text, Value)>;
+
 /// A line of the program.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Answer {
@@ -50,7 +53,7 @@ pub(super) fn call(id: u64, operation: &str, arguments: &[(Text, Value)], node: 
 }
 
 /// Splits a request such as `put key=a value=7` into the operation and its arguments.
-pub(super) fn split_request(text: &str) -> Result<(&str, Vec<(Text, Value)>), String> {
+pub(super) fn split_request(text: &str) -> Result<(&str, Arguments), String> {
     let mut words = text.split_whitespace();
     let operation = words.next().unwrap_or_default();
 
