@@ -8,6 +8,7 @@ use modelfuzz_tla::nearest;
 use regex_lite::Regex;
 use toml_edit::{DocumentMut, Item, Table};
 
+use crate::entry::find;
 use crate::fields::{Fields, Pattern, Syntax};
 use crate::lines::{Line, LineError};
 
@@ -73,6 +74,8 @@ pub struct LogFormat {
     pub(crate) ignore_unknown: bool,
     /// Patterns of lines to skip.
     pub(crate) ignore_lines: Vec<Regex>,
+    /// A pattern for a text before each line. Its first group is the node of the line.
+    node_prefix: Option<Regex>,
     /// Names of the log and the names of the spec that replace them.
     pub(crate) events: BTreeMap<String, String>,
     pub(crate) fields: BTreeMap<String, String>,
@@ -107,6 +110,7 @@ impl Default for LogFormat {
             ignore: Vec::new(),
             ignore_unknown: false,
             ignore_lines: Vec::new(),
+            node_prefix: None,
             events: BTreeMap::new(),
             fields: BTreeMap::new(),
             values: BTreeMap::new(),
@@ -117,12 +121,13 @@ impl Default for LogFormat {
 }
 
 /// All keys of the description.
-const KEYS: [&str; 17] = [
+const KEYS: [&str; 18] = [
     "syntax",
     "pattern",
     "patterns",
     "event",
     "node",
+    "node_prefix",
     "time",
     "state",
     "sent",
@@ -157,6 +162,9 @@ impl LogFormat {
             ignore_lines.push(pattern(&text)?);
         }
 
+        let node_prefix = string(table, "node_prefix")?;
+        let node_prefix = node_prefix.as_deref().map(pattern).transpose()?;
+
         let default = LogFormat::default();
         Ok(LogFormat {
             syntax: syntax(table)?,
@@ -169,6 +177,7 @@ impl LogFormat {
             ignore: strings(table, "ignore")?,
             ignore_unknown: boolean(table, "ignore_unknown")?,
             ignore_lines,
+            node_prefix,
             events: names(table, "events")?,
             fields: names(table, "fields")?,
             values: names(table, "values")?,
@@ -187,7 +196,15 @@ impl LogFormat {
     }
 
     /// Splits a line into fields. Returns `None` if the format ignores the line.
-    pub(crate) fn split(&self, line: Line<'_>) -> Result<Option<Fields>, LineError> {
+    pub(crate) fn split(&self, mut line: Line<'_>) -> Result<Option<Fields>, LineError> {
+        let mut node = None;
+        if let Some(prefix) = &self.node_prefix
+            && let Some(found) = prefix.captures(line.text)
+        {
+            node = found.get(1);
+            line.text = &line.text[found.get(0).map_or(0, |whole| whole.end())..];
+        }
+
         if self
             .ignore_lines
             .iter()
@@ -195,7 +212,14 @@ impl LogFormat {
         {
             return Ok(None);
         }
-        self.syntax.parse(line, &self.event)
+
+        let mut fields = self.syntax.parse(line, &self.event)?;
+        if let (Some(fields), Some(node)) = (&mut fields, node)
+            && find(fields, &self.node).is_none()
+        {
+            fields.insert(self.node.clone(), node.as_str().into());
+        }
+        Ok(fields)
     }
 
     /// Returns the fields of the log that the description renames to `name`.

@@ -84,3 +84,19 @@ fn a_node_can_be_a_number() {
     let event = reader(LogFormat::default()).event(line, "n1").unwrap();
     assert_eq!(event.unwrap().to_string(), "Store(i = 1, v = 2)");
 }
+
+#[test]
+fn a_prefix_can_name_the_node() {
+    let format = r"node_prefix = '^(\S+) +\| '
+        ignore_lines = ['^DEBUG']";
+    let reader = reader(LogFormat::parse(format).unwrap());
+    let event = |line| Some(reader.event(line, "n1").unwrap()?.to_string());
+
+    let own_node = event(r#"{"event": "Store", "node": "n2", "v": 2}"#);
+    assert_eq!(event(r#"n2  | {"event": "Store", "v": 2}"#), own_node);
+    assert_eq!(
+        event(r#"n3 | {"event": "Store", "node": "n2", "v": 2}"#),
+        own_node
+    );
+    assert_eq!(event("n2 | DEBUG"), None);
+}
