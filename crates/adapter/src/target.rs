@@ -6,8 +6,8 @@ use crate::cluster::System;
 use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::oracle::Selection;
-use crate::schedule::{Kind, Schedule};
-use crate::{Api, Owner, SpecFiles, TargetError, Variant};
+use crate::schedule::Kind;
+use crate::{Api, Owner, Replay, SpecFiles, TargetError, Variant};
 
 /// The default of [`Options::choices`].
 const DEFAULT_CHOICES: usize = 240;
@@ -200,13 +200,13 @@ pub trait Target {
         None
     }
 
-    /// Writes a script that repeats a schedule without modelfuzz, so that others can check a
+    /// Writes a script that repeats an execution without modelfuzz, so that others can check its
     /// failure.
     ///
     /// # Errors
     ///
     /// Fails if there is no such script for this target.
-    fn script(&self, _: &Options, _: &Schedule) -> Result<String, TargetError> {
+    fn script(&self, _: &Options, _: &Replay) -> Result<String, TargetError> {
         Err(format!(
             "the target {} runs inside modelfuzz, so no script can repeat a schedule",
             self.name()

@@ -77,7 +77,7 @@ pub enum ReplayFormat {
     Ndjson,
     /// A folder with a TLA+ spec that lets TLC check the same events
     Tla,
-    /// A script that repeats the schedule with real processes (target `server` only)
+    /// A script that looks for the same failure with real processes (target `server` only)
     Script,
 }
 

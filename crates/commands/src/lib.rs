@@ -42,6 +42,7 @@ mod random;
 mod replay;
 mod runner;
 mod schedule_files;
+mod script;
 mod settings;
 #[cfg(test)]
 mod toy;

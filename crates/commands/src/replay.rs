@@ -8,7 +8,7 @@ use modelfuzz_engine::oracle::Failure;
 use modelfuzz_tla::shorten;
 
 use super::schedule_files::{self as files, Input};
-use super::{Runner, dump};
+use super::{Runner, dump, script};
 use crate::ExecutionLog;
 use modelfuzz_report::{
     Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
@@ -46,7 +46,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
             input.operations.show_schedule(&input.schedule) + "\n",
             Exit::Success,
         ),
-        ReplayFormat::Script => (script(target, &input)?, Exit::Success),
+        ReplayFormat::Script => (script::write(target, &input, console)?, Exit::Success),
         ReplayFormat::Events => print_events(target, &input, console)?,
         ReplayFormat::Text if args.output => {
             print_steps(target, &input, text_with_output, console)?
@@ -77,12 +77,6 @@ fn confirm(input: &Input, exit: Exit) -> Outcome {
         ))),
         _ => Ok(exit),
     }
-}
-
-fn script(target: &dyn Target, input: &Input) -> Result<String, CommandError> {
-    target
-        .script(&input.settings.options, &input.schedule)
-        .map_err(|error| CommandError::usage(error.to_string()))
 }
 
 /// Runs the schedule once, and returns the execution in a format.

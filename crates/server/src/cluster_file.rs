@@ -396,7 +396,7 @@ impl ClusterFile {
     }
 
     /// Reads a file that the cluster file names.
-    fn read_text(&self, path: &Path) -> Result<String, String> {
+    pub(crate) fn read_text(&self, path: &Path) -> Result<String, String> {
         let path = self.folder.join(path);
         fs::read_to_string(&path)
             .map_err(|error| format!("could not read {}: {error}", path.display()))

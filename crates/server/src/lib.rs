@@ -63,8 +63,8 @@ use std::path::Path;
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::operation::Operations;
-use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError, Variant};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{Api, Options, Owner, Replay, SpecFiles, Target, TargetError, Variant};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
@@ -192,10 +192,10 @@ impl Target for Server {
         Some(declared)
     }
 
-    fn script(&self, options: &Options, schedule: &Schedule) -> Result<String, TargetError> {
+    fn script(&self, options: &Options, replay: &Replay) -> Result<String, TargetError> {
         let file = cluster_file(options)?;
         let nodes = file.node_count(options.nodes)?;
-        Ok(script::write(&file, nodes, schedule)?)
+        Ok(script::write(&file, nodes, replay)?)
     }
 
     fn ticks_deliver_messages(&self) -> bool {

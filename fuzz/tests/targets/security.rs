@@ -251,7 +251,7 @@ fn a_schedule_cannot_inject_code_into_pages() {
 #[test]
 fn a_schedule_cannot_inject_code_into_scripts() {
     let folder = Folder::new();
-    folder.write("mine.toml", "command = [\"true\"]\nprotocol = \"redis\"\n");
+    folder.write("mine.toml", "command = [\"sleep\", \"1000000\"]\n");
     folder.write("bytes", bytes(FAILING_SCHEDULE));
     folder.write(
         "report",

@@ -7,6 +7,7 @@ A request is a list of words: a line, or the parts of a path. The first word nam
 """
 
 import json
+import os
 import socket
 import sys
 import time
@@ -52,6 +53,16 @@ class Commands:
 
     def refuse(self, word):
         return 500, f"error: {word}"
+
+    def say(self, *words):
+        print(*words, flush=True)
+        return 200, "ok"
+
+    def stop(self, value):
+        if value == "99":
+            self.say("fatal: cannot store", value)
+            os._exit(3)
+        return 200, "ok"
 
     def remember(self, note):
         self.note = note

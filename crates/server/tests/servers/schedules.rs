@@ -1,9 +1,6 @@
 //! Tests the choices, the events and the errors of cluster files.
 
-use std::process::Command;
-
 use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_server::Server;
 
 use crate::{Setup, assert_contains, events};
@@ -284,60 +281,4 @@ fn errors_of_a_cluster_file_name_the_file_or_the_program() {
 
     let missing = Server.system(&Server.defaults()).err().unwrap();
     assert_contains(&missing.to_string(), "missing option `--cluster=FILE`");
-}
-
-#[test]
-fn a_script_sends_and_receives_frames() {
-    let setup = Setup::new();
-    let server = r#"
-import socket, sys
-client, _ = socket.create_server(("127.0.0.1", int(sys.argv[1]))).accept()
-if client.recv(100) == b"\0\0\0\4ping":
-    client.sendall(b"\0\0\0\4pong")
-"#;
-    let cluster = format!(
-        "command = ['python3', '-c', '''{server}''', '{{port}}']
-        protocol = 'frames'
-        settle = 2000
-        requests.get = 'ping'"
-    );
-    setup.write("cluster.toml", cluster);
-    let script = Server.script(&setup.options, &"read n1".parse().unwrap());
-    setup.write("script.py", script.unwrap());
-
-    let output = Command::new("python3")
-        .args([setup.path("script.py"), setup.path("servers")])
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{output:?}");
-    assert_contains(
-        &String::from_utf8(output.stdout).unwrap(),
-        "read n1\n    pong\n",
-    );
-}
-
-#[test]
-fn a_script_repeats_a_schedule_with_real_processes() {
-    let setup = register("settle = 0");
-    let schedule: Schedule = "write n1 1\nread n2\ncrash n3 keep\nheal".parse().unwrap();
-    setup.write(
-        "script.py",
-        Server.script(&setup.options, &schedule).unwrap(),
-    );
-
-    let output = Command::new("python3")
-        .args([setup.path("script.py"), setup.path("servers")])
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{output:?}");
-
-    let text = String::from_utf8(output.stdout).unwrap();
-    let expected = [
-        "write n1 1\n    ok\nread n2\n    1\ncrash n3 keep\nheal (this script cannot do that)\n",
-        "n1: runs;",
-        "n3: ended by itself with code -9;",
-    ];
-    for part in expected {
-        assert_contains(&text, part);
-    }
 }
