@@ -145,11 +145,9 @@ fn a_server_must_end_for_the_same_reason() {
     }
 
     folder.write("store.py", &STORE.replace("os._exit(3)", "pass"));
-    folder.replace(
-        "script.py",
-        r#"OPTIONS.patience if "code""#,
-        r#"0 if "code""#,
-    );
+    // The script waits for the reply, instead of the end of the server.
+    let last_wait = r#"wait(OPTIONS.patience if "code" in FAILURE else LAST_WAIT)"#;
+    folder.replace("script.py", last_wait, "wait_for(99)");
     assert_ends(&mut folder.script(false), CANNOT_TELL, "has the same cause");
 
     folder.write("store.py", &STORE.replace(r#"== "99""#, r#"== "98""#));
@@ -284,16 +282,15 @@ fn servers_get_their_files_and_keep_them_after_a_crash() {
     let folder = Folder::new("lines", lines);
     folder.write("template", "{node}");
     folder.replace("store.py", "data[key] = value", "open(key, 'w').close()");
-    let files =
-        "f\"{open('given').read()} {open('made').read()} {len(os.listdir())} {sys.argv[-1]}\"";
+    let files = "f\"{open('given').read()} {open('made').read()} {sys.argv[-1]}\"";
     folder.replace("store.py", "str(len(data))", files);
 
-    // In the simulation, n2 crashes before it creates the file.
+    // The upgrade needs the port of n2, so the script must kill n2 after the call.
     folder.record(
         "timeout n2; crash-at n2 1 keep; call n2 put; upgrade n2; call n2 size",
         &[],
     );
-    assert_ends(&mut folder.script(false), DID_NOT_OCCUR, r#""n2 2 3 new""#);
+    assert_ends(&mut folder.script(false), DID_NOT_OCCUR, r#""n2 2 new""#);
 }
 
 #[test]

@@ -177,10 +177,11 @@ def call(number, node, operation, arguments):
     event = {"call": number, "node": node, "operation": operation, "arguments": arguments}
     with CHANGED:
         HISTORY.append({"event": "Called", **event})
-    CALLS[number] = Task(CLUSTER["operations"][operation], node, arguments, report)
+    task = CALLS[number] = Task(CLUSTER["operations"][operation], node, arguments, report)
 
     # The request should arrive before the next step.
-    wait_for_outcome(CALLS[number], 0.05)
+    wait_until(lambda: task.connections or task.outcome, OPTIONS.patience)
+    wait_for_outcome(task, 0.05)
 
 
 def numeric_outcome(event):
