@@ -452,7 +452,6 @@ fn interrupt(signal: &str, options: &[&str], code: &str) -> String {
             .success()
     );
 
-    let started = std::time::Instant::now();
     let mut errors = String::new();
     child
         .stderr
@@ -460,10 +459,7 @@ fn interrupt(signal: &str, options: &[&str], code: &str) -> String {
         .unwrap()
         .read_to_string(&mut errors)
         .unwrap();
-    assert!(
-        started.elapsed().as_secs() < 100,
-        "a process was left behind"
-    );
+    assert!(!errors.contains("left behind"));
 
     assert_ne!(child.wait().unwrap().code(), Some(OCCURRED), "{errors}");
     fs::read_to_string(folder.path("servers/n1.log")).unwrap()
@@ -471,14 +467,15 @@ fn interrupt(signal: &str, options: &[&str], code: &str) -> String {
 
 #[test]
 fn no_process_outlives_the_script_and_servers_have_only_loopback() {
-    // The child would end by itself, so that a failure of this test does not hang.
-    let child = "import signal; signal.alarm(120); os.system('sleep 120 &')";
+    // The processes would end by themselves, so that a failure of this test does not hang.
+    let child =
+        "import signal; signal.alarm(120); os.system('(sleep 120; echo left behind >&2) &')";
     interrupt("TERM", &["--no-isolation"], child);
 
     if !can_isolate() {
         return skip_optional("this machine has no user namespaces");
     }
-    let daemon = "os.system('setsid sleep 120 &')\n\
+    let daemon = "os.system('setsid sh -c \"sleep 120; echo left behind >&2\" &')\n\
                   print([name for _, name in socket.if_nameindex() if name.startswith(('eth', 'en', 'lo'))])\n\
                   print(socket.gethostbyname('n2'))";
     let output = interrupt("KILL", &[], &format!("{child}\n{daemon}"));
