@@ -158,7 +158,7 @@ fn a_server_must_end_for_the_same_reason() {
 }
 
 const KEY_VALUE: &str = "api = 'KeyValue'
-    operations.put = 'put {key} {value}'
+    operations.put = { request = 'put {key} {value}', result = 'json | .size' }
     operations.get = { request = 'get {key}', succeeded = 'missing', result = '/\\d+/ | or null' }
     operations.size = { request = 'size', check = false }";
 
