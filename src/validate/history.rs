@@ -60,6 +60,18 @@ pub(super) fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     let new_checker = || -> Result<Checker<'_>, CommandError> {
         let mut validator = HistoryValidator::new(&api, settings.clone())
             .map_err(|error| CommandError::usage(error.to_string()))?;
+
+        // A typo would silently weaken the check.
+        if let Some(name) = api
+            .linearizable
+            .iter()
+            .find(|name| !validator.has_action(name))
+        {
+            return Err(CommandError::usage(format!(
+                "invalid value '{name}' for '--linearizable': the spec has no action for this \
+                 operation"
+            )));
+        }
         Ok(Box::new(move |path| Ok(validator.check(open(path)?))))
     };
 

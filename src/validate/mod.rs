@@ -15,6 +15,7 @@ use std::thread;
 
 use clap::{Args, ValueEnum, value_parser};
 use modelfuzz_cli::{CommandError, Console, Progress, creatable, create};
+use modelfuzz_engine::history::shipped;
 use modelfuzz_tla::{LoadError, load_modules};
 use modelfuzz_validate::{LogReport, Validator};
 
@@ -75,6 +76,12 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 
     if args.history.history {
         return history::run(args, console);
+    }
+    if shipped::text(&args.spec.to_string_lossy()).is_some() {
+        return Err(CommandError::usage(format!(
+            "{} is an API spec, which describes histories\nhelp: add --history",
+            args.spec.display()
+        )));
     }
 
     let source = args.input.source(&args.spec)?;

@@ -252,6 +252,12 @@ fn each_verdict_for_a_history_has_its_own_exit_code() {
         assert_eq!(code, exit.into(), "{arguments}");
     }
 
+    let (_, err, _) = histories(&format!("Register {sequential} --linearizable=raed"));
+    assert!(err.contains("invalid value 'raed'"), "{err}");
+
+    let (_, err, _) = validate_in(Path::new("no folder"), &[], "Register log");
+    assert!(err.contains("add --history"), "{err}");
+
     let (_, err, code) = histories("Regster LOG0");
     assert!(
         err.contains("or one of: ") && err.contains("Register"),

@@ -73,6 +73,7 @@ fn explain(events: &[Event], messages: u64) -> Explanation {
     });
 
     let subject = Subject {
+        target: "server".to_owned(),
         nodes: 3,
         ..Subject::default()
     };
@@ -159,6 +160,7 @@ fn the_page_starts_with_the_condition_the_order_and_the_time_line() {
     let mut rest = &page[page.find("<body>").unwrap()..];
     for part in [
         ">get(key = &quot;a&quot;) → 2</code>",
+        "It began after step 2 of the order had ended.",
         "the spec allows <code",
         "result&#39; = ValueOf(key)",
         "The longest order that works",

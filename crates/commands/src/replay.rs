@@ -148,8 +148,7 @@ fn print_steps(
         &input.schedule,
         recording,
         failure.clone(),
-    )
-    .with_history(runner.rejected_history());
+    );
     let mut text = format(&explanation) + &ignored_note(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
@@ -209,12 +208,9 @@ fn explain(
     let mut recording = Recording::new(input.schedule.0.len(), &input.operations);
     let failure = runner.run(&input.schedule, &mut recording)?;
 
-    Ok(Explanation::new(
-        subject(target, input, runner),
-        &input.schedule,
-        recording,
-        failure,
-    ))
+    let subject = subject(target, input, runner);
+    let explanation = Explanation::new(subject, &input.schedule, recording, failure);
+    Ok(explanation.with_history(runner.rejected_history()))
 }
 
 /// Writes a spec that lets TLC check the events of the execution.

@@ -13,7 +13,9 @@ use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
 
 use super::calls::Calls;
-use super::recording::{Message, Messages, Recording, SpecStep, Step, add_implied_messages, ends};
+use super::recording::{
+    Message, Messages, RecordedEvent, Recording, SpecStep, Step, add_implied_messages, ends,
+};
 
 /// A description of the system that was run.
 #[derive(Clone, Debug, Default)]
@@ -105,6 +107,17 @@ impl Explanation {
         }
         self.history = history.cloned();
         self
+    }
+
+    /// Returns the events of a step, without those that only repeat a delivery. Servers without a
+    /// spec have an event `Deliver(i, j, m)` for each message.
+    pub(super) fn shown_events<'s>(&self, step: &'s Step) -> Vec<&'s RecordedEvent> {
+        let is_repeated = |event: &Event| {
+            let names = event.fields.iter().map(|(name, _)| name);
+            self.subject.target == "server" && event.name == "Deliver" && names.eq(["i", "j", "m"])
+        };
+        let events = step.events.iter();
+        events.filter(|one| !is_repeated(&one.event)).collect()
     }
 
     /// Returns an event as text. An event of a call becomes the request with its reply.

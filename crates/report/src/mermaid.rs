@@ -92,7 +92,7 @@ fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
         push_line!(out, "    Note right of {last}: {}", shown(&summary));
     }
 
-    for recorded in step.shown_events() {
+    for recorded in explanation.shown_events(step) {
         let text = shown(&explanation.event_text(&recorded.event));
         let call = explanation.calls.describe(&recorded.event);
         match call.and_then(|call| call.replier) {

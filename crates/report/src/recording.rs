@@ -163,19 +163,6 @@ impl Step {
         Some(summary)
     }
 
-    /// Returns the events without those that only repeat a delivery. Servers without a spec have an
-    /// event `Deliver(i, j, m)` for each message.
-    pub(super) fn shown_events(&self) -> impl Iterator<Item = &RecordedEvent> {
-        let has_messages = !self.movements.is_empty();
-        self.events
-            .iter()
-            .filter(move |RecordedEvent { event, steps }| {
-                let names = event.fields.iter().map(|(name, _)| name);
-                let is_delivery = event.name == "Deliver" && names.eq(["i", "j", "m"]);
-                !(is_delivery && has_messages && steps.iter().all(|step| step.before == step.after))
-            })
-    }
-
     /// Returns the choice as text, or `start`.
     pub fn title(&self) -> String {
         if self.done {

@@ -86,7 +86,7 @@ fn add_steps(explanation: &Explanation, steps: &[Step], shows_output: bool, text
             }
         }
 
-        for event in step.shown_events() {
+        for event in explanation.shown_events(step) {
             add_event(explanation, event, text);
         }
     }

@@ -114,6 +114,10 @@ fn all_formats_show_calls_by_name() {
         let command = format!("replay {file} --format={format} {STALE}");
         run(&folder, &command, FAILURE).prints(" put key=");
     }
+
+    let command = format!("replay {file} --format=html {STALE}");
+    run(&folder, &command, FAILURE).prints("The longest order that works");
+
     run(
         &folder,
         &format!("replay {file} --format=schedule"),

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_adapter::trace::{Fields, Value};
 use modelfuzz_engine::history::{Explanation, Outcome, Step};
 
-use super::{LAST_STEPS, state_before};
+use super::{LAST_STEPS, changes_state, last_change_before};
 
 /// Returns all calls and items. The steps that explain the failure come first.
 pub(super) fn by_importance(explanation: &Explanation) -> Vec<Step> {
@@ -14,9 +14,10 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<Step> {
     let mut steps = vec![cause];
 
     // The last change of the state is often the write that a read has missed.
-    let changes = |at: &usize| order[*at].state != *state_before(explanation, *at);
-    let last_changes = (0..order.len()).rev().filter(changes).take(2);
-    steps.extend(last_changes.map(|at| order[at].step));
+    let last_change = (0..order.len()).rfind(|at| changes_state(explanation, *at));
+    for position in [last_change_before(explanation, cause), last_change] {
+        steps.extend(position.map(|position| order[position].step));
+    }
 
     // An item needs its call.
     steps.push(Step {
@@ -88,7 +89,11 @@ fn contains(whole: &Value, part: &Value) -> bool {
     match whole {
         _ if whole == part => true,
         Value::Seq(items) | Value::Set(items) => items.iter().any(|item| contains(item, part)),
-        Value::Record(fields) => fields.iter().any(|(_, field)| contains(field, part)),
+        Value::Record(fields) => {
+            // Other fields, such as revisions, often have the same numbers as values.
+            let value = Fields(fields).get("value");
+            value.is_some_and(|value| contains(value, part))
+        }
         _ => false,
     }
 }

@@ -9,6 +9,7 @@ use modelfuzz_engine::history::{
     Blocked, Call, Consistency, Explanation, Outcome, Step, Variables,
 };
 
+use importance::times;
 use time_line::TimeLine;
 
 /// The number of steps at the end of the order that are visible at first.
@@ -56,6 +57,13 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
         origin(call)
     );
 
+    if let Some(position) = last_change_before(explanation, first.step) {
+        push_line!(
+            html,
+            "<p>It began after step {} of the order had ended.</p>",
+            position + 1
+        );
+    }
     if !first.allowed.is_empty() {
         let allowed = code(&first.allowed.join(" or "), MAX_VALUE);
         push_line!(
@@ -80,6 +88,26 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
         push_line!(html, "</details>");
     }
     push_line!(html, "</div>");
+}
+
+/// Returns the position of the last call of the order that changes the state, and that ended before
+/// a call began. A linearizable call must see this change.
+fn last_change_before(explanation: &Explanation, step: Step) -> Option<usize> {
+    if explanation.consistency != Consistency::Linearizable || step.item.is_some() {
+        return None;
+    }
+
+    let (start, _) = times(explanation, step);
+    (0..explanation.order.len()).rev().find(|position| {
+        let earlier = explanation.order[*position].step;
+        let has_ended = times(explanation, earlier).1.is_some_and(|end| end < start);
+        earlier.item.is_none() && has_ended && changes_state(explanation, *position)
+    })
+}
+
+/// Returns whether the step of the order at this position changes the state.
+fn changes_state(explanation: &Explanation, position: usize) -> bool {
+    explanation.order[position].state != *state_before(explanation, position)
 }
 
 fn add_condition(explanation: &Explanation, blocked: &Blocked, html: &mut String) {

@@ -16,12 +16,12 @@ use super::{cut, label, step_text};
 const SCREEN_WIDTH: usize = 148;
 
 /// The number of rows that fit on the screen.
-const SCREEN_ROWS: usize = 12;
+const SCREEN_ROWS: usize = 10;
 
 /// The maximum number of steps that are considered for the screen.
 const MAX_CANDIDATES: usize = 100;
 
-/// The maximum number of characters of a label.
+/// The maximum number of characters of a label, unless the time line has room for more.
 const MAX_LABEL: usize = 56;
 
 /// The minimum distance between two times, in characters.
@@ -39,7 +39,7 @@ struct Mark {
 }
 
 impl Mark {
-    fn new(explanation: &Explanation, step: Step) -> Mark {
+    fn new(explanation: &Explanation, step: Step, max_label: usize) -> Mark {
         let (start, end) = times(explanation, step);
         let position = explanation.order.iter().position(|one| one.step == step);
         Mark {
@@ -47,7 +47,7 @@ impl Mark {
             start,
             end,
             position: position.map(|position| position + 1),
-            label: cut(&label(explanation, step), MAX_LABEL),
+            label: cut(&label(explanation, step), max_label),
         }
     }
 
@@ -85,33 +85,44 @@ impl<'e> TimeLine<'e> {
         let mut steps = Vec::new();
         for step in by_importance(explanation).into_iter().take(MAX_CANDIDATES) {
             steps.push(step);
-            let line = TimeLine::new(explanation, &steps);
+            let line = TimeLine::new(explanation, &steps, MAX_LABEL);
             let rows: usize = line.clients.values().map(Vec::len).sum();
 
             // The cause always fits, because labels are short.
             if line.width > SCREEN_WIDTH || rows > SCREEN_ROWS {
                 steps.pop();
-                break;
             }
         }
 
-        TimeLine {
-            fills_screen: true,
-            ..TimeLine::new(explanation, &steps)
+        // A short history has room for longer labels, and for lines that are easier to compare.
+        let mut line = TimeLine::new(explanation, &steps, MAX_LABEL);
+        let wide = TimeLine::new(explanation, &steps, 3 * MAX_LABEL / 2);
+        if wide.width <= SCREEN_WIDTH {
+            line = wide;
         }
+
+        let mut gap = GAP;
+        while line.width <= SCREEN_WIDTH && gap < SCREEN_WIDTH {
+            gap += 1;
+            line.place_times(gap);
+        }
+        line.place_times(GAP.max(gap - 1));
+
+        line.fills_screen = true;
+        line
     }
 
     /// Lays out the `limit` most important steps, with any width.
     pub fn long(explanation: &'e Explanation, limit: usize) -> TimeLine<'e> {
         let mut steps = by_importance(explanation);
         steps.truncate(limit);
-        TimeLine::new(explanation, &steps)
+        TimeLine::new(explanation, &steps, MAX_LABEL)
     }
 
-    fn new(explanation: &'e Explanation, steps: &[Step]) -> TimeLine<'e> {
+    fn new(explanation: &'e Explanation, steps: &[Step], max_label: usize) -> TimeLine<'e> {
         let mut marks: Vec<Mark> = steps
             .iter()
-            .map(|step| Mark::new(explanation, *step))
+            .map(|step| Mark::new(explanation, *step, max_label))
             .collect();
         marks.sort_by_key(|mark| (mark.start, mark.step.item));
 
@@ -134,12 +145,13 @@ impl<'e> TimeLine<'e> {
             width: 0,
             fills_screen: false,
         };
-        line.place_times();
+        line.place_times(GAP);
         line
     }
 
-    /// Gives each time the smallest position at which no labels overlap.
-    fn place_times(&mut self) {
+    /// Gives each time the smallest position at which no labels overlap. Two times are at least
+    /// `gap` characters apart.
+    fn place_times(&mut self, gap: usize) {
         // For each time: the marks whose labels must end before it.
         let mut before: BTreeMap<u64, Vec<&Mark>> = BTreeMap::new();
         for row in self.clients.values().flatten() {
@@ -158,7 +170,7 @@ impl<'e> TimeLine<'e> {
                 next = next.max(self.positions[&mark.start] + mark.label_width());
             }
             self.positions.insert(time, next);
-            next += GAP;
+            next += gap;
         }
 
         self.width = next;

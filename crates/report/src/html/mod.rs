@@ -299,15 +299,19 @@ fn lines(explanation: &Explanation, position: usize, step: &Step) -> Vec<Line> {
     if step.folded_messages().is_none() {
         add_messages(explanation, step, &mut lines);
     }
-    for event in step.shown_events() {
+    for event in explanation.shown_events(step) {
         add_event(explanation, event, &mut lines);
     }
 
     if let Some(failure) = explanation.failure_at(position) {
         let summary = format!("failure: {}", failure.class);
         add_text(&mut lines, "failure", &summary);
-        for line in failure.details().lines() {
-            add_text(&mut lines, "failure", &format!("  {line}"));
+
+        // The top of the page explains a rejected history better than its text.
+        if explanation.history.is_none() {
+            for line in failure.details().lines() {
+                add_text(&mut lines, "failure", &format!("  {line}"));
+            }
         }
     }
     lines

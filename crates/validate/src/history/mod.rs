@@ -57,6 +57,11 @@ impl HistoryValidator {
         Ok(HistoryValidator { checker, settings })
     }
 
+    /// Returns whether the spec has an action for an operation.
+    pub fn has_action(&self, operation: &str) -> bool {
+        self.checker.parameters(operation).is_some()
+    }
+
     /// Reads a history and checks it.
     pub fn check(&mut self, log: Log<'_>) -> LogReport {
         let mut report = LogReport::new(log.name.clone());
