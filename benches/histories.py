@@ -28,10 +28,34 @@ MAX_RATIO = 3
 MAX_MEGABYTES = 500
 
 # The numbers of the linearizable histories of etcd.
-CORRECT = {2, 5, 7, 18, 25, 31, 38, 45, 48, 49, 51, 53, 56, 67, 75, 76, 80, 87, 92, 98, 100, 101, 102}
+CORRECT = {
+    2,
+    5,
+    7,
+    18,
+    25,
+    31,
+    38,
+    45,
+    48,
+    49,
+    51,
+    53,
+    56,
+    67,
+    75,
+    76,
+    80,
+    87,
+    92,
+    98,
+    100,
+    101,
+    102,
+}
 
 # In the key-value histories, each key starts as the empty string.
-STRINGS = '---- MODULE Strings ----\nEXTENDS KeyValue\n====\n'
+STRINGS = "---- MODULE Strings ----\nEXTENDS KeyValue\n====\n"
 STRINGS_CONFIG = 'INIT Init\nCONSTANT Missing = ""\n'
 
 
@@ -70,7 +94,7 @@ def compare(name: str, ours: list, theirs: list, expected: list[str], rounds: in
     runs = [(run(ours), run(theirs)) for _ in range(rounds)]
 
     cells, seconds, megabytes = [], [], []
-    for results in zip(*runs):
+    for results in zip(*runs, strict=True):
         right = min(sum(map(str.__eq__, one.verdicts, expected)) for one in results)
         seconds.append(statistics.median(one.seconds for one in results))
         megabytes.append(max(one.megabytes for one in results))
