@@ -20,7 +20,9 @@ pub struct HistoryArgs {
     /// Read the logs as histories of clients, and search for an order of their calls
     #[arg(
         long,
-        conflicts_with_all = ["library", "log_format", "order", "unlogged", "max_matching_states", "env", "allow_read"]
+        conflicts_with_all = [
+            "library", "log_format", "order", "unlogged", "max_matching_states", "env", "allow_read"
+        ]
     )]
     pub history: bool,
     /// Order that the system promises: linearizable or sequential [default: linearizable]

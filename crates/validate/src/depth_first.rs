@@ -1,8 +1,8 @@
 //! Follows the rest of a log depth first, when too many states match its lines.
 //!
 //! One behaviour that explains the log is enough. So the search takes one state to the next line,
-//! and returns to the other states only if it cannot continue. Before each line, it tries the states
-//! with the fewest unlogged steps first.
+//! and returns to the other states only if it cannot continue. Before each line, it tries the
+//! states with the fewest unlogged steps first.
 
 use std::collections::VecDeque;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use modelfuzz_adapter::trace::{Fields, Value};
 use modelfuzz_engine::history::{Explanation, Outcome, Step};
 
-use super::{LAST_STEPS, changes_state, last_change_before};
+use super::{LAST_STEPS, last_ended_before, state_before};
 
 /// Returns all calls and items. The steps that explain the failure come first.
 pub(super) fn by_importance(explanation: &Explanation) -> Vec<Step> {
@@ -14,8 +14,9 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<Step> {
     let mut steps = vec![cause];
 
     // The last change of the state is often the write that a read has missed.
-    let last_change = (0..order.len()).rfind(|at| changes_state(explanation, *at));
-    for position in [last_change_before(explanation, cause), last_change] {
+    let last_change =
+        (0..order.len()).rfind(|at| order[*at].state != *state_before(explanation, *at));
+    for position in [last_ended_before(explanation, cause), last_change] {
         steps.extend(position.map(|position| order[position].step));
     }
 

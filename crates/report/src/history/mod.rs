@@ -57,7 +57,7 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
         origin(call)
     );
 
-    if let Some(position) = last_change_before(explanation, first.step) {
+    if let Some(position) = last_ended_before(explanation, first.step) {
         push_line!(
             html,
             "<p>It began after step {} of the order had ended.</p>",
@@ -76,7 +76,8 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
     if !others.is_empty() {
         push_line!(
             html,
-            "<details><summary>The other calls that could be next are forbidden, too ({})</summary>",
+            "<details><summary>The other calls that could be next are forbidden, too \
+             ({})</summary>",
             others.len()
         );
         for other in others {
@@ -90,24 +91,18 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
     push_line!(html, "</div>");
 }
 
-/// Returns the position of the last call of the order that changes the state, and that ended before
-/// a call began. A linearizable call must see this change.
-fn last_change_before(explanation: &Explanation, step: Step) -> Option<usize> {
+/// Returns the position of the last call of the order that ended before a call began. A
+/// linearizable call must come after this position.
+fn last_ended_before(explanation: &Explanation, step: Step) -> Option<usize> {
     if explanation.consistency != Consistency::Linearizable || step.item.is_some() {
         return None;
     }
 
     let (start, _) = times(explanation, step);
-    (0..explanation.order.len()).rev().find(|position| {
-        let earlier = explanation.order[*position].step;
-        let has_ended = times(explanation, earlier).1.is_some_and(|end| end < start);
-        earlier.item.is_none() && has_ended && changes_state(explanation, *position)
+    explanation.order.iter().rposition(|earlier| {
+        let (_, end) = times(explanation, earlier.step);
+        earlier.step.item.is_none() && end.is_some_and(|end| end < start)
     })
-}
-
-/// Returns whether the step of the order at this position changes the state.
-fn changes_state(explanation: &Explanation, position: usize) -> bool {
-    explanation.order[position].state != *state_before(explanation, position)
 }
 
 fn add_condition(explanation: &Explanation, blocked: &Blocked, html: &mut String) {
