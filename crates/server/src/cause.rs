@@ -10,6 +10,9 @@ const MARKS: [&str; 6] = [
     "Segmentation fault",
 ];
 
+/// The maximum number of lines between a logged exception and the end that it explains.
+const MAX_LINES_AFTER_EXCEPTION: usize = 3;
+
 /// The reason why a server ended.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Cause {
@@ -43,6 +46,10 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
                 return Some(known(index, line[start..].to_owned()));
             }
         }
+    }
+
+    if let Some((line, text)) = logged_exception(lines) {
+        return Some(known(line, text));
     }
 
     // No line has a known mark. The best guess is the last error, or else the last line.
@@ -115,6 +122,29 @@ fn java_cause(lines: &[&str]) -> Option<String> {
     Some(text)
 }
 
+/// Returns the line and the text of the root cause, if the lines end soon after an exception of Java.
+///
+/// A server may log the exception and then exit. Its last error is then the same for all causes.
+fn logged_exception(lines: &[&str]) -> Option<(usize, String)> {
+    let line = lines
+        .iter()
+        .rposition(|line| line.starts_with("Caused by: "))?;
+    let exception = without_numbers(&lines[line]["Caused by: ".len()..]);
+
+    let rest = &lines[line + 1..];
+    let stack = rest.iter().take_while(|line| line.starts_with('\t'));
+    let (stack, after) = rest.split_at(stack.count());
+    if after.len() > MAX_LINES_AFTER_EXCEPTION {
+        return None;
+    }
+
+    // Methods of the standard library have a module, as in `java.base/java.io.File.delete`.
+    let frames = stack.iter().filter_map(|line| line.strip_prefix("\tat "));
+    let mut methods = frames.filter_map(|frame| Some(frame.split_once('(')?.0));
+    let method = methods.find(|method| !method.starts_with("java."))?;
+    Some((line, format!("{exception} in {method}")))
+}
+
 /// Replaces each number by `#`, including hexadecimal addresses and ids.
 fn without_numbers(text: &str) -> String {
     let is_separator = |c: char| !c.is_ascii_alphanumeric();
@@ -173,6 +203,22 @@ mod tests {
         ] {
             assert_cause(&format!("ready\n{first}\n{stack}"), 1, cause);
         }
+    }
+
+    #[test]
+    fn a_logged_exception_is_the_cause_if_the_server_exits_soon() {
+        let output = "ERROR could not start\n\
+                      java.lang.RuntimeException: no data\n\
+                      \tat Main.main(Main.java:3)\n\
+                      Caused by: java.io.EOFException\n\
+                      \tat java.base/java.io.DataInputStream.readInt(DataInputStream.java:386)\n\
+                      \tat Log.read(Log.java:7)\n\
+                      \t... 1 more\n\
+                      ERROR exit with code 1";
+        assert_cause(output, 3, "java.io.EOFException in Log.read");
+
+        let later = format!("{output}\nready\nleading\nERROR no quorum");
+        assert_cause(&later, 10, "ERROR no quorum");
     }
 
     #[test]
