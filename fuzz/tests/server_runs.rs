@@ -12,6 +12,7 @@ use tempfile::TempDir;
 const SUCCESS: i32 = 0;
 const FAILURE: i32 = 1;
 const USAGE: i32 = 2;
+const UNKNOWN: i32 = 5;
 const FUZZ_FAILURE: i32 = 77;
 
 /// The cause of each restart after a loss of power.
@@ -147,4 +148,30 @@ fn check_target_finds_the_timeouts_of_a_server() {
         "tick = 1000 (now 500)",
     ];
     Cluster::new("without = ['crash lose']").run("check-target --runs=1", SUCCESS, &parts);
+}
+
+#[test]
+fn a_replay_whose_search_reaches_its_limit_has_no_verdict() {
+    let cluster = Cluster::new("api = 'Api.tla'");
+    // The search would have to try each order of the calls whose replies are delayed.
+    cluster.write(
+        "Api.tla",
+        r"---- MODULE Api ----
+        EXTENDS Naturals, Sequences
+        VARIABLES log, result
+        Init == log = <<>> /\ result = 0
+        Set(value) == value < 99 /\ log' = Append(log, value)
+        ====",
+    );
+    let delayed = "call n1 set\n".repeat(30);
+    cluster.write(
+        "calls.txt",
+        &format!("client n1 replies\n{delayed}call 99 n2 set"),
+    );
+
+    assert!(
+        cluster
+            .run("replay calls.txt", UNKNOWN)
+            .contains("unknown: the search")
+    );
 }

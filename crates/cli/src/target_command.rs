@@ -115,8 +115,7 @@ pub struct SearchLimits {
     /// Stop after this number of seconds
     #[arg(long, value_name = "N", default_value_t = 60)]
     pub seconds: u64,
-    /// Treat an execution as a hang after this number of seconds [default: 5, and 60 for slow
-    /// targets such as servers]
+    /// Treat an execution as a hang after this many seconds [default: 5, for servers 60]
     #[arg(long, value_name = "SECONDS", value_parser = positive)]
     pub timeout: Option<u64>,
 }

@@ -59,5 +59,5 @@ pub(super) fn run(
         let words: Vec<String> = command.iter().map(|word| quoted(word)).collect();
         writeln!(console.out, "  {}", words.join(" "))?;
     }
-    Ok(exit(failure.as_ref()))
+    Ok(exit(failure.as_ref(), &runner))
 }

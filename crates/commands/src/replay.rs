@@ -86,18 +86,25 @@ fn render(
     format: fn(&Explanation) -> String,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
-    let explanation = explain(target, input, &mut input.runner(target, console)?)?;
+    let mut runner = input.runner(target, console)?;
+    let explanation = explain(target, input, &mut runner)?;
     write!(console.err, "{}", ignored_note(input, &explanation.failure))?;
-    Ok((format(&explanation), exit(explanation.failure.as_ref())))
+    Ok((
+        format(&explanation),
+        exit(explanation.failure.as_ref(), &runner),
+    ))
 }
 
 fn ignored_note(input: &Input, failure: &Option<Failure>) -> String {
     input.ignored_note(failure.as_ref().map(|failure| &failure.class))
 }
 
-pub(super) fn exit(failure: Option<&Failure>) -> Exit {
+/// Returns the exit code for a runner that has run only this schedule.
+pub(super) fn exit(failure: Option<&Failure>, runner: &Runner<'_>) -> Exit {
     if failure.is_some() {
         Exit::Failure
+    } else if runner.has_undecided_history() {
+        Exit::Unknown
     } else {
         Exit::Success
     }
@@ -111,9 +118,8 @@ fn print_events(
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
     let mut log = ExecutionLog::default();
-    let failure = input
-        .runner(target, console)?
-        .run(&input.schedule, &mut log)?;
+    let mut runner = input.runner(target, console)?;
+    let failure = runner.run(&input.schedule, &mut log)?;
     if let Some(failure) = &failure {
         write!(console.err, "{failure}")?;
     }
@@ -125,7 +131,7 @@ fn print_events(
         log.events().count(),
         log.hash()
     );
-    Ok((text, exit(failure.as_ref())))
+    Ok((text, exit(failure.as_ref(), &runner)))
 }
 
 /// Shows the execution step by step. Runs the schedule twice to see whether the system is
@@ -143,12 +149,13 @@ fn print_steps(
     let failure = runner.run(&input.schedule, &mut (&mut recording, &mut first))?;
     let second_failure = runner.run(&input.schedule, &mut second)?;
 
-    let explanation = Explanation::new(
+    let mut explanation = Explanation::new(
         subject(target, input, &runner),
         &input.schedule,
         recording,
         failure.clone(),
     );
+    explanation.is_undecided = runner.has_undecided_history();
     let mut text = format(&explanation) + &ignored_note(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
@@ -158,7 +165,7 @@ fn print_steps(
         return Ok((text, Exit::Differs));
     }
 
-    let exit = exit(failure.as_ref());
+    let exit = exit(failure.as_ref(), &runner);
     let Some(then) = &input.recorded else {
         return Ok((text, exit));
     };
@@ -172,7 +179,7 @@ fn print_steps(
 
     match then.difference(&now) {
         // The execution of a regression test changes when its bug is fixed.
-        Some(difference) if then.failure.is_some() && failure.is_none() => {
+        Some(difference) if then.failure.is_some() && exit == Exit::Success => {
             writeln!(
                 console.err,
                 "note: the recorded failure no longer happens; the execution differs {}",
@@ -209,7 +216,8 @@ fn explain(
     let failure = runner.run(&input.schedule, &mut recording)?;
 
     let subject = subject(target, input, runner);
-    let explanation = Explanation::new(subject, &input.schedule, recording, failure);
+    let mut explanation = Explanation::new(subject, &input.schedule, recording, failure);
+    explanation.is_undecided = runner.has_undecided_history();
     Ok(explanation.with_history(runner.rejected_history()))
 }
 
@@ -245,5 +253,5 @@ fn write_trace_spec(
          To check it with TLC: cd {} && java -cp tla2tools.jar tlc2.TLC {TRACE_MODULE}",
         quoted(out)
     )?;
-    confirm(input, exit(explanation.failure.as_ref()))
+    confirm(input, exit(explanation.failure.as_ref(), &runner))
 }

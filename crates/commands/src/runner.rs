@@ -224,6 +224,11 @@ impl<'a> Runner<'a> {
         self.execution.explanation()
     }
 
+    /// Returns whether the search for an order of calls has reached its limit in any execution.
+    pub(crate) fn has_undecided_history(&self) -> bool {
+        self.execution.undecided_histories() > 0
+    }
+
     /// Returns the number of nodes of the system. It may differ from [`Options::nodes`].
     pub fn nodes(&self) -> u8 {
         self.execution.nodes()

@@ -43,6 +43,9 @@ pub type Connection = u64;
 pub const STANDARD_INPUT: Connection = 1 << 61;
 pub const STANDARD_OUTPUT: Connection = STANDARD_INPUT + 1;
 
+/// The maximum size of a reply to a client, and of the output of a client program between two calls.
+pub const MAX_REPLY_BYTES: usize = 4 << 20;
+
 /// Everything that the loader needs to start a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Launch {
@@ -195,18 +198,19 @@ pub enum Report {
     /// process executes.
     Uses { path: Vec<u8>, is_program: bool },
 
-    /// All threads wait, at most until a time. `digest` is a hash of all system calls so far.
+    /// All threads wait, at most until a time. `digest` is a hash of all system calls so far. Only a
+    /// [client](Launch::is_client) can have unread input.
     Waits {
         now: i64,
         until: Option<i64>,
         digest: u64,
         has_children: bool,
+        has_unread_input: bool,
     },
     /// The server has stopped because of [`Launch::pause_before`]. It has made these `looks` at the
     /// disk. If `earlier_call` is a number, the process cannot be copied here, but it could before
     /// that call.
     Paused {
-        now: i64,
         looks: Vec<Look>,
         earlier_call: Option<u64>,
     },
@@ -364,8 +368,8 @@ encode_enum!(Report {
     7 => Prints { bytes },
     8 => Observes { text },
     9 => Unsupported { what },
-    10 => Waits { now, until, digest, has_children },
-    11 => Paused { now, looks, earlier_call },
+    10 => Waits { now, until, digest, has_children, has_unread_input },
+    11 => Paused { looks, earlier_call },
     12 => Ended { now, ending },
     13 => Copied { pid },
     14 => Disk { disk },
@@ -401,7 +405,7 @@ mod tests {
                     bytes,
                 },
                 Report::Unsupported { what },
-                Report::Waits { now, until, digest: 7, has_children: true },
+                Report::Waits { now, until, digest: 7, has_children: true, has_unread_input: false },
             ];
 
             let frame = encode_frame(&reports);

@@ -39,6 +39,8 @@ pub struct Explanation {
     pub steps: Vec<Step>,
     /// The failure, if there is one.
     pub failure: Option<Failure>,
+    /// Whether the search for an order of the calls has reached its limit.
+    pub is_undecided: bool,
     /// The position in `steps` where the failure happened.
     pub violation: Option<usize>,
     /// For each step whether it can have led to the failure. Without a failure, all are true.
@@ -84,6 +86,7 @@ impl Explanation {
 
         let choices = schedule.0.len();
         Explanation {
+            is_undecided: false,
             subject,
             calls: Calls::new(&steps),
             history: None,

@@ -58,6 +58,11 @@ fn print(explanation: &Explanation, shows_output: bool) -> String {
 
     match &explanation.failure {
         Some(failure) => text += &format!("\n{failure}"),
+        None if explanation.is_undecided => push_line!(
+            text,
+            "\nunknown: the search for an order of the calls reached its limit\n\
+             help: remove calls whose outcomes are unknown, or let `failed` match definite errors"
+        ),
         None => push_line!(text, "\nno failure in {} choices", explanation.choices),
     }
     text

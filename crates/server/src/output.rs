@@ -38,6 +38,8 @@ pub(crate) struct Output {
     reader: Option<Rc<EventReader>>,
     /// Finds the messages between the nodes, if they are events, too.
     splitter: Option<Splitter>,
+    /// Whether the cluster file says which lines are events.
+    pub has_log_format: bool,
     texts: BTreeMap<NodeId, Text>,
     /// The complete lines that nobody has taken yet, if they are recorded.
     pub recorded: Option<Vec<(NodeId, Vec<u8>)>>,
@@ -64,6 +66,7 @@ impl Output {
             servers,
             reader: reader.map(Rc::new),
             splitter: messages.map(Splitter::new),
+            has_log_format: false,
             texts: BTreeMap::new(),
             recorded: None,
             error: None,
@@ -134,6 +137,8 @@ impl Output {
         for line in String::from_utf8_lossy(lines).lines() {
             match reader.event(line, &node) {
                 Ok(event) => trace.extend(event),
+                // Libraries log errors to the standard error of the client program.
+                Err(_) if id.0 >= self.servers && !self.has_log_format => {}
                 Err(error) => {
                     self.error.get_or_insert(format!("{node}: {line}\n{error}"));
                 }

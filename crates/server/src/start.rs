@@ -81,7 +81,8 @@ pub(crate) fn start(
         });
     }
 
-    let output = Output::new(nodes, reader, file.messages);
+    let mut output = Output::new(nodes, reader, file.messages);
+    output.has_log_format = file.log_format.is_some();
     let clients = Clients::new(
         file.plans.clone(),
         nodes,

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::{Operation, Range};
+use modelfuzz_adapter::operation::Range;
 use modelfuzz_adapter::schedule::Call;
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
@@ -28,8 +28,6 @@ type Records = BTreeMap<String, Record>;
 
 /// Sends all requests to all nodes of a cluster that works. Returns warnings for the user.
 ///
-/// Clusters that begin with requests of their own may not work yet, so they are not checked.
-///
 /// # Errors
 ///
 /// Returns a message for the user if no server accepts requests, if no operation succeeds, or if a
@@ -40,7 +38,8 @@ pub(crate) fn check_requests(
 ) -> Result<Vec<String>, String> {
     let plans = &*file.plans;
     if !plans.start.is_empty() {
-        return Ok(Vec::new());
+        cluster.send_start_requests(&mut Trace::new());
+        cluster.operate(TIMEOUT, &mut Trace::new());
     }
     if plans.calls.is_empty() && plans.request_plans.is_empty() && plans.status.is_empty() {
         // Limits that only a copy reaches, such as a running child, still appear at the start.
@@ -67,6 +66,18 @@ pub(crate) fn check_requests(
     for plan in &plans.status {
         if let Some(problem) = describe_problem(plan, &records, cluster) {
             return Err(problem);
+        }
+    }
+    for plan in plans.calls.iter().filter(|plan| plan.stream.is_some()) {
+        if records
+            .get(&plan.place)
+            .is_some_and(|record| !record.has_items)
+        {
+            warnings.push(format!(
+                "{}: the stream has no items after some writes, so it may never be checked\n\
+                 help: check the request and `stream`",
+                plan.place
+            ));
         }
     }
     warnings.extend(check_turns(plans, &records));
@@ -146,18 +157,7 @@ fn try_operations(
         ranges
             .any(|(_, range)| matches!(range, Range::Result { operation, .. } if operation == name))
     };
-    let writes = |operation: &Operation| {
-        operation
-            .arguments
-            .iter()
-            .any(|(_, range)| *range == Range::Fresh)
-    };
-
-    for (position, operation) in plans.operations.iter().enumerate() {
-        if writes(operation) && !plans.calls[position].check.is_off {
-            call_everywhere(cluster, position);
-        }
-    }
+    write_everywhere(plans, cluster);
     for (position, operation) in plans.operations.iter().enumerate() {
         if is_needed(&operation.name) {
             call_everywhere(cluster, position);
@@ -168,19 +168,39 @@ fn try_operations(
     let mut failure = cluster.failure.clone();
     for position in 0..plans.operations.len() {
         if !cluster.can_copy() {
-            call_everywhere(cluster, position);
+            try_operation(plans, cluster, position);
             failure = failure.or(cluster.failure.clone());
             continue;
         }
 
         let mut copy = cluster.copy().map_err(describe_lost_control)?;
-        call_everywhere(&mut copy, position);
+        try_operation(plans, &mut copy, position);
         cluster.clients.records = copy.clients.records.take();
         failure = failure.or(copy.failure);
     }
 
     let records = cluster.clients.records.take();
     Ok((records.expect("the trial keeps records"), failure))
+}
+
+/// Calls an operation. Writes follow a stream, so that it gets items.
+fn try_operation(plans: &Plans, cluster: &mut Cluster, position: usize) {
+    call_everywhere(cluster, position);
+
+    if plans.calls[position].stream.is_some() {
+        write_everywhere(plans, cluster);
+        cluster.operate(SECOND, &mut Trace::new());
+    }
+}
+
+/// Calls each checked operation that has a fresh argument.
+fn write_everywhere(plans: &Plans, cluster: &mut Cluster) {
+    for (position, operation) in plans.operations.iter().enumerate() {
+        let mut ranges = operation.arguments.iter().map(|(_, range)| range);
+        if ranges.any(|range| *range == Range::Fresh) && !plans.calls[position].check.is_off {
+            call_everywhere(cluster, position);
+        }
+    }
 }
 
 /// Calls an operation twice on each node, with different arguments.

@@ -31,8 +31,9 @@ use crate::schedule::Call;
 use crate::schedule::codec::{CALL_BYTES, CHOICE_BYTES};
 use crate::trace::{Text, Value};
 
-/// The fields that the events of calls have besides the arguments.
-const RESERVED_NAMES: [&str; 5] = ["call", "operation", "node", "client", "result"];
+/// The fields that the events of calls have besides the arguments. An argument `client` is the
+/// client of the call.
+const RESERVED_NAMES: [&str; 4] = ["call", "operation", "node", "result"];
 
 /// The maximum number of operations, and of values in a list. A choice has one byte for each.
 const MAX_ALTERNATIVES: usize = 256;

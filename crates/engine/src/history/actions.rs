@@ -8,6 +8,7 @@ use modelfuzz_adapter::trace::Value;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
+use modelfuzz_tla::source::Span;
 use modelfuzz_tla::{ActionId, Definition, Output, Spec};
 
 use super::load::invalid;
@@ -18,6 +19,8 @@ use super::{ApiError, Call};
 pub(super) struct Action {
     pub name: Rc<str>,
     pub parameters: Vec<Rc<str>>,
+    /// The place of the definition.
+    pub span: Span,
     /// The action for a success. Its last argument is the result.
     pub with_result: ActionId,
     /// The action for an unknown outcome.
@@ -118,7 +121,11 @@ impl Actions {
             item: related("Item")?,
             later: related("Later")?,
             is_sequential: self.api.consistency == super::Consistency::Sequential
-                && !self.api.linearizable.contains(name),
+                && !self
+                    .api
+                    .linearizable
+                    .iter()
+                    .any(|other| camel_case(other) == camel_case(name)),
             success,
         })
     }
@@ -165,6 +172,7 @@ impl Action {
         Ok(Action {
             name,
             parameters: definition.params,
+            span: definition.span,
             with_result: given.id,
             // If the state depends on the result, the action itself must say which results exist.
             without_result: plain.filter(|_| ignored.reads_output).unwrap_or(ignored.id),
@@ -172,6 +180,10 @@ impl Action {
             needs_result: ignored.reads_output,
             is_read: !given.changes_state,
         })
+    }
+
+    pub fn has_parameter(&self, name: &str) -> bool {
+        self.parameters.iter().any(|parameter| **parameter == *name)
     }
 
     /// Returns the name of a related action, such as `WatchItem`.

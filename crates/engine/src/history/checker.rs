@@ -8,7 +8,7 @@ use modelfuzz_adapter::{Api, Consistency};
 use modelfuzz_tla::hash::Map;
 
 use super::actions::{Action, Actions, Operation, argument};
-use super::load::{Conventions, load};
+use super::load::{Conventions, Independent, load};
 use super::search::{DEFAULT_LIMIT, Decision, Model, Order, Plan, Request, TimedStep, decide};
 use super::spec_model::SpecModel;
 use super::{ApiError, Call, Explanation, History, Ordered, Outcome, Step, Verdict};
@@ -73,6 +73,12 @@ impl Checker {
         Some(action.parameters.iter().map(ToString::to_string).collect())
     }
 
+    /// Returns whether the action of an operation says anything about its result.
+    pub fn restricts_result(&self, operation: &str) -> bool {
+        let action = self.actions.of_success(operation);
+        action.is_ok_and(|action| action.plain.is_some())
+    }
+
     /// Searches for an order of the calls that explains their results.
     ///
     /// # Errors
@@ -84,6 +90,16 @@ impl Checker {
 
         let mut calls: Vec<&Call> = history.calls.iter().collect();
         calls.sort_by_key(|call| call.called);
+
+        // Without clients, sequential consistency allows every order.
+        if self.consistency == Consistency::Sequential
+            && let Some(first) = calls.first()
+            && calls.iter().all(|call| call.client.is_none())
+        {
+            let message = "sequential consistency needs clients, but no call has one\n\
+                           help: give each call the field `client`";
+            return Err(ApiError::at(first, message.to_owned()));
+        }
 
         let groups = self.group(&calls)?;
         if groups.is_empty() {
@@ -114,17 +130,17 @@ impl Checker {
     /// Returns a hash of the key of a call, or `None` if the call may depend on all keys. If two
     /// keys have the same hash, their calls are only checked together.
     pub(super) fn key(&self, call: &Call, operation: &Operation) -> Option<u64> {
-        // Sequential consistency of each key does not imply that of the whole history.
-        if operation.is_sequential {
+        let Independent { name, declaration } = self.model.conventions.independent.as_ref()?;
+
+        // Sequential consistency of each key does not imply that of the whole history. And a module
+        // cannot promise anything for the actions of a module that extends it.
+        if let Some(declaration) = declaration
+            && (operation.is_sequential
+                || operation.success.span.file != declaration.file
+                || !operation.success.has_parameter(name))
+        {
             return None;
         }
-
-        let name = self.model.conventions.independent.as_deref()?;
-        operation
-            .success
-            .parameters
-            .iter()
-            .find(|parameter| ***parameter == *name)?;
         Some(self.model.convert(&*argument(call, name)?).fingerprint())
     }
 
@@ -304,14 +320,14 @@ impl Checker {
             blocked.push(model.blocked(meaning[*step], longest.last_state(), request));
         }
 
-        let name = model
+        let independent = model
             .conventions
             .independent
-            .clone()
+            .as_ref()
             .filter(|_| group.has_key);
-        let key = name.and_then(|name| {
-            let value = argument(group.calls[0], &name)?.into_owned();
-            Some((name, value))
+        let key = independent.and_then(|Independent { name, .. }| {
+            let value = argument(group.calls[0], name)?.into_owned();
+            Some((name.clone(), value))
         });
 
         Explanation {

@@ -1,7 +1,9 @@
 //! Loads an API spec, and reads the definitions that configure the checker.
 
 use modelfuzz_adapter::{ApiSpec, SpecFiles};
+use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::Memory;
+use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{LoadError, Spec};
 
@@ -13,13 +15,24 @@ pub(super) const RESULT: &str = "result";
 /// The name of the constant for missing values.
 const NIL: &str = "Nil";
 
+/// The argument that tells separate objects apart if the spec describes only one object.
+const KEY: &str = "key";
+
+/// The argument whose values name independent parts of the state.
+#[derive(Debug)]
+pub(super) struct Independent {
+    pub name: String,
+    /// The place of the definition `Independent`. Without this definition, no action has the
+    /// parameter, so each key is a separate object.
+    pub declaration: Option<Span>,
+}
+
 /// The definitions of a spec that tell the checker how to use it.
 #[derive(Debug)]
 pub(super) struct Conventions {
     /// The index of the variable `result`.
     pub result: usize,
-    /// `Independent`: the parameter whose values name independent parts of the state.
-    pub independent: Option<String>,
+    pub independent: Option<Independent>,
     /// `ResultFields`: the fields of results that the spec describes.
     pub result_fields: Option<Vec<String>>,
 }
@@ -108,25 +121,44 @@ impl Conventions {
     }
 }
 
-fn independent(spec: &Spec) -> Result<Option<String>, ApiError> {
+fn independent(spec: &Spec) -> Result<Option<Independent>, ApiError> {
     const NAME: &str = "Independent";
 
+    let definitions = spec.definitions();
+    let is_parameter = |name: &str| {
+        let actions = definitions
+            .iter()
+            .filter(|known| known.level == Level::Action);
+        actions
+            .flat_map(|action| &action.params)
+            .any(|parameter| **parameter == *name)
+    };
+
     let name = match spec.constant(NAME) {
-        None if !spec.has_name(NAME) => return Ok(None),
+        None if !spec.has_name(NAME) => {
+            let independent = Independent {
+                name: KEY.to_owned(),
+                declaration: None,
+            };
+            return Ok((!is_parameter(KEY)).then_some(independent));
+        }
         Some(Tla::Bool(false)) => return Ok(None),
         Some(Tla::Str(name)) => name.as_str().to_owned(),
         _ => String::new(),
     };
 
-    let definitions = spec.definitions();
-    let mut parameters = definitions.iter().flat_map(|definition| &definition.params);
-    if !parameters.any(|parameter| **parameter == name) {
-        return Err(ApiError::new(
-            "`Independent` is not the name of a parameter of an action\nhelp: write for example \
+    let declaration = definitions.iter().find(|known| *known.name == *NAME);
+    match declaration.filter(|_| is_parameter(&name)) {
+        Some(declaration) => Ok(Some(Independent {
+            name,
+            declaration: Some(declaration.span),
+        })),
+        None => Err(ApiError::new(
+            "`Independent` is not the name of a parameter of an action
+help: write for example \
              `Independent == \"key\"` for the action `Get(key)`",
-        ));
+        )),
     }
-    Ok(Some(name))
 }
 
 fn result_fields(spec: &Spec) -> Result<Option<Vec<String>>, ApiError> {

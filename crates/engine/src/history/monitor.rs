@@ -63,6 +63,28 @@ impl Monitor {
         let Some(operation) = self.checker.operation(call)? else {
             return Ok(Verdict::Accepted);
         };
+
+        // The other calls of this client would have the wrong parameter while they are open.
+        if matches!(
+            observation,
+            Observation::Returned {
+                client: Some(_),
+                ..
+            }
+        ) && operation.success.has_parameter("client")
+        {
+            return Err(ApiError::at(
+                call,
+                format!(
+                    "the action `{}` has the parameter `client`, but only the result of the call \
+                     names its client\n\
+                     help: give the operation an argument `client`, and remove the field `client` \
+                     from its outcome",
+                    operation.success.name
+                ),
+            ));
+        }
+
         let is_split = !self.parts.contains_key(&None);
         let key = self.checker.key(call, &operation).filter(|_| is_split);
 

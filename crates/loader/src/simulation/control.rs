@@ -8,7 +8,7 @@ use super::machine::cpu;
 use super::machine::kernel::{self, Sockets};
 use super::thread::Wait;
 use crate::protocol::{
-    Command, Ending, FRAME_HEADER, MILLISECOND, Report, decode_frame, encode_frame,
+    Command, Ending, FRAME_HEADER, MILLISECOND, Report, STANDARD_INPUT, decode_frame, encode_frame,
 };
 
 /// The number of bytes that the loader asks for at the start of a frame.
@@ -25,6 +25,8 @@ pub(super) struct Control {
     reports: Vec<Report>,
     /// The output for the next frame.
     output: Vec<u8>,
+    /// The number of bytes that a client program has written for the next frame.
+    pub answered: usize,
     /// The reports about real files for the next frame. They are no reason to send a frame.
     used_files: Vec<Report>,
     /// The time up to which timers fire without the controller.
@@ -66,6 +68,7 @@ impl Control {
 
         kernel::send(&encode_frame(&self.reports));
         self.reports.clear();
+        self.answered = 0;
     }
 
     /// Waits for the next frame. The controller never sends two frames without an answer.
@@ -108,6 +111,7 @@ impl Node {
             until: until.map(|time| time + self.clock.lag),
             digest: self.digest,
             has_children: self.has_running_children(),
+            has_unread_input: self.has_unread_bytes(STANDARD_INPUT),
         });
     }
 

@@ -128,7 +128,6 @@ impl Node {
     pub(super) fn pause_now(&mut self) {
         let pause = self.pause.take().expect("a server pauses once");
         self.hand_over(Report::Paused {
-            now: self.clock.now,
             looks: pause.looks,
             earlier_call: (pause.safe_call < self.calls).then_some(pause.safe_call),
         });

@@ -86,7 +86,7 @@ impl Connections {
         let connection = Connection {
             node,
             port,
-            reader: Reader::new(protocol),
+            reader: Reader::for_client(protocol),
             waiting: VecDeque::new(),
             owner: None,
         };

@@ -89,6 +89,10 @@ pub(crate) struct Clients {
 struct Program {
     output: Reader,
     lines: usize,
+    /// The number of bytes that the program has written since it got its last call.
+    recent_bytes: usize,
+    /// Whether the program has closed its standard input or output.
+    has_closed: bool,
     /// The task of each line that the program has received, and whether the line has an outcome.
     /// The `id` of a line is its position, starting at 1.
     calls: Vec<(TaskId, bool)>,
@@ -114,6 +118,8 @@ impl Clients {
             program: Program {
                 output: Reader::new(Protocol::Lines),
                 lines: 0,
+                recent_bytes: 0,
+                has_closed: false,
                 calls: Vec::new(),
             },
             statuses: BTreeMap::new(),
@@ -299,6 +305,7 @@ impl Clients {
         node: NodeId,
     ) {
         self.program.calls.push((task, false));
+        self.program.recent_bytes = 0;
         let line = program::call(self.program.calls.len() as u64, operation, arguments, node);
 
         let deliver = Command::Deliver {
@@ -378,7 +385,14 @@ impl Clients {
             self.connections
                 .push_incoming(node, connection, Incoming::Finished);
             self.handle_incoming(trace);
+        } else {
+            self.program.has_closed = true;
         }
+    }
+
+    /// Returns whether the client program has closed its standard input or output.
+    pub(crate) fn has_lost_program(&self) -> bool {
+        self.program.has_closed
     }
 
     /// Breaks the connections to a server that has stopped.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_loader::protocol::Connection;
+use modelfuzz_loader::protocol::{Connection, MAX_REPLY_BYTES};
 use regex_lite::Regex;
 
 use super::connections::Incoming;
@@ -39,6 +39,8 @@ pub(crate) struct Record {
     /// The text of the last reply that was a result.
     pub last_success: Option<String>,
     pub last_error: Option<String>,
+    /// Whether a stream has had an item.
+    pub has_items: bool,
     /// Whether each field or pattern of the selectors has found something, by its text.
     pub hits: BTreeMap<String, bool>,
 }
@@ -57,6 +59,17 @@ impl Clients {
                 Incoming::Broken => {}
             }
             self.read_replies(connection, trace);
+
+            if let Some(open) = self.connections.open.get(&connection)
+                && open.reader.unread_bytes() > MAX_REPLY_BYTES
+            {
+                self.problems.add_error(format!(
+                    "a reply of {} has no end after {MAX_REPLY_BYTES} bytes\n\
+                     help: check `protocol`, or ask for a smaller reply",
+                    open.node
+                ));
+                self.connections.close(connection);
+            }
 
             let open = self.connections.open.get(&connection);
             let is_useless =
@@ -115,7 +128,22 @@ impl Clients {
 
     /// Handles bytes from the standard output of the client program.
     pub(super) fn handle_output_of_program(&mut self, bytes: &[u8], trace: &mut Trace) {
+        if self.problems.has_error() {
+            return;
+        }
+
         self.program.output.add(bytes);
+        self.program.recent_bytes += bytes.len();
+        if self.program.recent_bytes > MAX_REPLY_BYTES {
+            let start = String::from_utf8_lossy(bytes);
+            let reason =
+                format!("the program has written over {MAX_REPLY_BYTES} bytes since the last call");
+            let message = program::describe_wrong_line(self.program.lines + 1, &start, &reason);
+            return self.problems.add_error(message);
+        }
+        if !bytes.contains(&b'\n') {
+            return;
+        }
 
         while let Some(Reply { text: line, .. }) = self.program.output.next(false) {
             self.program.lines += 1;
@@ -236,8 +264,7 @@ impl Clients {
         let nodes = self.servers();
         let task = &self.tasks[&id];
 
-        // A stream may have only messages without items for a long time.
-        let records = self.records.as_mut().filter(|_| !task.is_streaming);
+        let records = self.records.as_mut();
         let record = records.map(|records| records.entry(task.plan.place.clone()).or_default());
         let mut context = Context {
             saved: &self.saved,
@@ -263,13 +290,27 @@ impl Clients {
             .stream
             .as_ref()
             .expect("only a stream has further replies");
+        if let Some(records) = &mut self.records {
+            // A message about the selector shows this reply.
+            records.entry(plan.place.clone()).or_default().last_success =
+                Some(shorten(&reply.text));
+        }
+
         for item in values_of_list(self.select(id, stream, reply)) {
             self.add_item(id, item, trace);
         }
     }
 
     fn add_item(&mut self, id: TaskId, item: Value, trace: &mut Trace) {
-        if let Purpose::Call(call) = self.tasks[&id].purpose {
+        let task = &self.tasks[&id];
+        if let Some(records) = &mut self.records {
+            records
+                .entry(task.plan.place.clone())
+                .or_default()
+                .has_items = true;
+        }
+
+        if let Purpose::Call(call) = task.purpose {
             trace.push(
                 Event::new("observe Streamed")
                     .with("call", call)

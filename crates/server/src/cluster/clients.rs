@@ -6,9 +6,14 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::ClientFault;
 use modelfuzz_adapter::trace::Trace;
 
+use modelfuzz_loader::protocol::SECOND;
+
 use super::Cluster;
 use super::time::MAX_OPERATIONS;
 use crate::cluster_file::port;
+
+/// The time within which the client program must read a call.
+const READ_TIMEOUT: i64 = 10 * SECOND;
 
 impl Cluster {
     /// Tells the clients where a node listens now.
@@ -28,6 +33,16 @@ impl Cluster {
     /// Returns whether a server accepts requests.
     pub(crate) fn accepts_clients(&self, id: NodeId) -> bool {
         self.is_up(id) && self.clients.can_reach(id)
+    }
+
+    /// Sends the requests with which each execution starts.
+    pub(crate) fn send_start_requests(&mut self, trace: &mut Trace) {
+        for step in &self.clients.plans.clone().start {
+            for id in step.receivers(self.size) {
+                self.clients.form(&step.plan, id, trace);
+                self.serve_clients(trace);
+            }
+        }
     }
 
     /// Delivers the requests of the clients, and all packets from and to the client program. No
@@ -54,6 +69,36 @@ impl Cluster {
 
         self.run(id, [command], trace);
         true
+    }
+
+    /// Records an error if the client program can no longer answer calls. Otherwise all later calls
+    /// would have unknown outcomes, and the execution would check nothing.
+    pub(crate) fn check_client_program(&self) {
+        let Some(id) = self.client_program() else {
+            return;
+        };
+
+        let node = &self.nodes[id.index()];
+        let problem = if self.clients.has_lost_program() {
+            "has closed its standard input or output".to_owned()
+        } else if node
+            .unread_since
+            .is_some_and(|since| node.clock - since > READ_TIMEOUT)
+        {
+            format!(
+                "hangs: it has not read its next call for {} seconds",
+                READ_TIMEOUT / SECOND
+            )
+        } else {
+            return;
+        };
+
+        self.problems.add_error(format!(
+            "the client program {problem}\n\
+             help: this is no bug of the servers. The program in `client` must always read its \
+             standard input, so let it handle each call in a thread of its own{}",
+            self.output.last_lines(id)
+        ));
     }
 
     /// Sends the status requests to each server that has run since its last status.

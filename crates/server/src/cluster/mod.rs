@@ -46,6 +46,8 @@ pub(crate) struct Node {
     answers: Vec<Command>,
     /// Whether the server has running children, which a copy would not have.
     has_children: bool,
+    /// The time since which the client program has input that it does not read.
+    unread_since: Option<i64>,
     /// The disk of a node that is down. A running process has its disk in its memory.
     disk: Option<Rc<Disk>>,
     restarts: u32,
@@ -268,11 +270,13 @@ impl Cluster {
                     until,
                     digest,
                     has_children,
+                    has_unread_input,
                 } => {
                     node.clock = node.clock.max(now);
                     node.known_time = now;
                     node.next_timer = until;
                     node.has_children = has_children;
+                    node.unread_since = has_unread_input.then(|| node.unread_since.unwrap_or(now));
                     self.add_to_hash((id.0, digest));
                 }
                 Report::Ended { now, ending } => {

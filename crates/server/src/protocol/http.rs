@@ -115,6 +115,13 @@ impl Reader {
             })
     }
 
+    /// Returns the number of bytes in the body of the incomplete reply.
+    pub(super) fn body_length(&self) -> usize {
+        self.current
+            .as_ref()
+            .map_or(0, |response| response.body.len())
+    }
+
     fn try_next(
         &mut self,
         received: &mut Vec<u8>,

@@ -128,6 +128,8 @@ pub(crate) struct Reader {
     received: Vec<u8>,
     http: http::Reader,
     is_finished: bool,
+    /// Whether a client reads the bytes. Servers of Redis also send each other plain lines.
+    is_client: bool,
 }
 
 impl Reader {
@@ -137,7 +139,21 @@ impl Reader {
             received: Vec::new(),
             http: http::Reader::default(),
             is_finished: false,
+            is_client: false,
         }
+    }
+
+    /// Creates a reader that accepts only replies to clients.
+    pub(crate) fn for_client(protocol: Protocol) -> Reader {
+        Reader {
+            is_client: true,
+            ..Reader::new(protocol)
+        }
+    }
+
+    /// Returns the number of bytes that belong to no complete reply yet.
+    pub(crate) fn unread_bytes(&self) -> usize {
+        self.received.len() + self.http.body_length()
     }
 
     pub(crate) fn add(&mut self, bytes: &[u8]) {
@@ -157,6 +173,7 @@ impl Reader {
     /// Removes the next complete reply. For a stream, each line of a body of HTTP is a reply.
     pub(crate) fn next(&mut self, is_stream: bool) -> Option<Reply> {
         let (reply, length) = match self.protocol {
+            Protocol::Redis if self.is_client => resp::reply_to_client(&self.received, is_stream)?,
             Protocol::Redis => resp::reply(&self.received)?,
             Protocol::Lines => {
                 let (line, length) = line(&self.received)?;

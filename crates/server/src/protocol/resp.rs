@@ -8,9 +8,31 @@ use crate::values::NIL;
 /// The maximum number of arrays within each other. It protects the stack from broken servers.
 const MAX_DEPTH: usize = 64;
 
+/// The first characters of all types.
+const TYPES: &[u8] = b"+-:$*_#,(!=%~>";
+
 /// Parses a reply or request. Returns it with its length, or `None` if it is incomplete.
 pub(super) fn reply(bytes: &[u8]) -> Option<(Reply, usize)> {
     parse(bytes, 0)
+}
+
+/// Works like [`reply`], but text without a type is an error. Outside of a stream, the function
+/// skips the messages that a server of version 3 pushes.
+pub(super) fn reply_to_client(bytes: &[u8], is_stream: bool) -> Option<(Reply, usize)> {
+    let mut start = 0;
+    while bytes.get(start) == Some(&b'>') && !is_stream {
+        start += reply(&bytes[start..])?.1;
+    }
+
+    let rest = &bytes[start..];
+    if !TYPES.contains(rest.first()?) {
+        let (text, length) = line(rest)?;
+        let error = format!("the reply is not RESP, so set `protocol` in the cluster file: {text}");
+        return Some((Reply::error(error), start + length));
+    }
+
+    let (reply, length) = reply(rest)?;
+    Some((reply, start + length))
 }
 
 fn parse(bytes: &[u8], depth: usize) -> Option<(Reply, usize)> {
@@ -66,15 +88,27 @@ fn string(kind: u8, bytes: &[u8], start: usize, length: usize) -> Option<(Reply,
 fn array(bytes: &[u8], start: usize, length: usize, depth: usize) -> Option<(Reply, usize)> {
     let mut texts = Vec::new();
     let mut items = Vec::new();
+    let mut error = None;
     let mut end = start;
     for _ in 0..length {
         let (element, length) = parse(&bytes[end..], depth + 1)?;
         end += length;
 
-        if !element.is_error && element.value != NIL {
+        if element.is_error {
+            error.get_or_insert(element.text);
+        } else if element.value != NIL {
             texts.push(element.text);
         }
         items.push(element.value);
+    }
+
+    // The other commands of a transaction had their effect, so the text must not start like a
+    // definite failure.
+    if let Some(error) = error {
+        return Some((
+            Reply::error(format!("the reply contains an error: {error}")),
+            end,
+        ));
     }
 
     let reply = Reply {
@@ -101,8 +135,8 @@ fn redirect(error: &str) -> Option<Redirect> {
 
 #[cfg(test)]
 mod tests {
-    use crate::protocol::Protocol;
     use crate::protocol::tests::{replies, texts};
+    use crate::protocol::{Protocol, Reader};
 
     #[test]
     fn replies_end_where_their_length_says() {
@@ -140,6 +174,17 @@ mod tests {
             Vec::from_iter(redirects),
             [Some((7002, None)), Some((7003, Some("ASKING"))), None]
         );
+    }
+
+    #[test]
+    fn a_client_skips_pushed_messages_and_notices_hidden_errors() {
+        let mut reader = Reader::for_client(Protocol::Redis);
+        reader.add(b">1\r\n+gone\r\n:1\r\n12\r\n*2\r\n+OK\r\n-ERR no\r\n");
+
+        let replies = Vec::from_iter(std::iter::from_fn(|| reader.next(false)));
+        assert_eq!(replies[0].text, "1");
+        assert!(replies[1].is_error && replies[1].text.contains("not RESP"));
+        assert!(replies[2].is_error && replies[2].text.ends_with(": ERR no"));
     }
 
     #[test]

@@ -186,7 +186,7 @@ fn protocols_give_the_same_bytes_and_replies() {
         cases.push((format!("list({call})"), json!(bytes)));
     }
 
-    let redis = "+OK\r\n$4\r\n4\r\n1\r\n$-1\r\n-ERR at x:7004\r\n*4\r\n:7\r\n_\r\n*-1\r\n-E\r\n\
+    let redis = ">1\r\n:1\r\n*2\r\n:1\r\n_\r\n+OK\r\n$4\r\n4\r\n1\r\n$-1\r\n-ERR at x:7004\r\n*4\r\n:7\r\n_\r\n*-1\r\n-E\r\n\
                  %1\r\n=5\r\ntxt:a\r\n#t\r\n!1\r\nx\r\n-MOVED 1 ::1:7002\r\n-ASK 1 :7003\r\n$5\r\nab";
     let http = "HTTP/1.1 100 Continue\r\n\r\n\
                 HTTP/1.1 200 OK\r\ncontent-length: 8\r\n\r\n{\"a\":1}\n\
@@ -207,7 +207,7 @@ fn protocols_give_the_same_bytes_and_replies() {
         (Protocol::Http, stream, true),
     ];
     for (protocol, text, is_stream) in received {
-        let mut reader = Reader::new(protocol);
+        let mut reader = Reader::for_client(protocol);
         reader.add(text.as_bytes());
         reader.finish();
 

@@ -128,12 +128,7 @@ impl System for Servers {
         // The spec starts in its initial state, so it needs the events that formed the cluster.
         trace.extend(self.start.events.iter().cloned());
 
-        for step in &self.file.plans.start {
-            for id in step.receivers(self.cluster.size()) {
-                self.cluster.clients.form(&step.plan, id, trace);
-                self.cluster.serve_clients(trace);
-            }
-        }
+        self.cluster.send_start_requests(trace);
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
@@ -143,6 +138,7 @@ impl System for Servers {
 
         self.cluster.serve_clients(trace);
         self.cluster.ask_status(trace);
+        self.cluster.check_client_program();
         Applied::Done(done)
     }
 

@@ -56,15 +56,21 @@ pub(crate) enum Filter {
 pub(crate) struct Context<'a> {
     pub saved: &'a Saved,
     pub nodes: u8,
-    /// Whether each field or pattern has ever found something, by its text. Filters that an `or`
-    /// follows are left out.
+    /// Whether each field or pattern has ever found something, by the text that leads to it. Filters
+    /// that an `or` follows are left out.
     pub hits: Option<&'a mut BTreeMap<String, bool>>,
 }
 
 impl Selector {
     /// Returns the part of a reply.
     pub(crate) fn select(&self, reply: &Reply, context: &mut Context<'_>) -> Value {
-        apply(&self.filters, reply.value.clone(), reply, context)
+        apply(
+            &self.filters,
+            reply.value.clone(),
+            reply,
+            String::new(),
+            context,
+        )
     }
 
     /// Lists the names after all filters `nodes`.
@@ -83,7 +89,14 @@ impl Selector {
     }
 }
 
-fn apply(filters: &[Filter], mut value: Value, reply: &Reply, context: &mut Context<'_>) -> Value {
+/// Applies filters. `path` is the text of the earlier filters, if the context records hits.
+fn apply(
+    filters: &[Filter],
+    mut value: Value,
+    reply: &Reply,
+    mut path: String,
+    context: &mut Context<'_>,
+) -> Value {
     for (index, filter) in filters.iter().enumerate() {
         let rest = &filters[index + 1..];
         let was_nil = value == NIL;
@@ -93,7 +106,7 @@ fn apply(filters: &[Filter], mut value: Value, reply: &Reply, context: &mut Cont
                 let items = values_of_list(value).into_iter();
                 return Value::Seq(
                     items
-                        .map(|item| apply(rest, item, reply, context))
+                        .map(|item| apply(rest, item, reply, format!("{path}[]"), context))
                         .collect(),
                 );
             }
@@ -102,7 +115,8 @@ fn apply(filters: &[Filter], mut value: Value, reply: &Reply, context: &mut Cont
             Filter::Record(fields) => {
                 let mut record = Vec::new();
                 for (name, field) in fields {
-                    let part = apply(&field.filters, value.clone(), reply, context);
+                    let path = format!("{path} {name}: ");
+                    let part = apply(&field.filters, value.clone(), reply, path, context);
                     record.push((name.clone().into(), part));
                 }
                 Value::Record(record)
@@ -112,12 +126,14 @@ fn apply(filters: &[Filter], mut value: Value, reply: &Reply, context: &mut Cont
             _ => filter.apply_to_value(value),
         };
 
-        if let (Some(hits), Some(text)) = (&mut context.hits, filter.searched_text())
-            && !was_nil
-            && !rest.iter().any(|later| matches!(later, Filter::Or(_)))
+        if let Some(hits) = &mut context.hits
+            && let Some(text) = filter.searched_text()
         {
+            path += &text;
             let is_empty = matches!(filter, Filter::MatchAll(_)) && value == Value::Seq(Vec::new());
-            *hits.entry(text).or_default() |= value != NIL && !is_empty;
+            if !was_nil && !rest.iter().any(|later| matches!(later, Filter::Or(_))) {
+                *hits.entry(path.trim().to_owned()).or_default() |= value != NIL && !is_empty;
+            }
         }
     }
     value
@@ -283,7 +299,10 @@ mod tests {
 
     #[test]
     fn the_first_filter_that_finds_nothing_is_recorded() {
-        let selector = "{a: .kv.value, b: .n | or 0, c: .kvs[0], d: all /z/}";
-        assert_eq!(select(selector, r#"{"kvs": [1]}"#).1, [".kv", "/z/"]);
+        let selector = "{a: .kv.value, b: .n | or 0, c: .kvs[0], d: all /z/, e: .kvs.kvs}";
+        assert_eq!(
+            select(selector, r#"{"kvs": [1]}"#).1,
+            ["a: .kv", "d: /z/", "e: .kvs.kvs"]
+        );
     }
 }

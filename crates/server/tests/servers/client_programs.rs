@@ -1,5 +1,6 @@
 //! Tests programs that send the requests of clients.
 
+use crate::schedules::write_spec;
 use crate::workloads::{assert_client_faults, assert_outcomes, outcomes, store};
 use crate::{Setup, assert_contains};
 
@@ -89,6 +90,15 @@ fn a_program_that_misbehaves_is_an_error_and_no_failure() {
             "print('connected', flush=True)",
             "line 1 of the client program is invalid: it is not an object",
         ),
+        ("import time; time.sleep(999)", "the client program hangs"),
+        (
+            "import os; os.close(1); input(); input()",
+            "has closed its standard input or output",
+        ),
+        (
+            "for _ in range(999): print('x' * 99999, end='')",
+            "has written over",
+        ),
         ("answer(dict(id=50), result=1)", "no call has the id 50"),
         ("answer(call, unknown='timeout')", "has an outcome already"),
     ];
@@ -96,7 +106,11 @@ fn a_program_that_misbehaves_is_an_error_and_no_failure() {
     for (misbehaviour, expected) in cases {
         let setup = with_client(misbehaviour, CLIENT);
         let mut system = setup.start();
-        outcomes(&setup, &mut *system, "call 99 n1 echo key=key1 to=n1");
+        outcomes(
+            &setup,
+            &mut *system,
+            "call 99 n1 echo key=key1 to=n1\ncall n1 size\ntick n1 8\ntick n1 8\ntick n1 8",
+        );
 
         let error = system.setup_error().unwrap();
         assert_contains(&error, expected);
@@ -120,4 +134,16 @@ fn a_program_that_does_not_flush_or_answer_is_an_error() {
         );
         assert_contains(&error, "flush its standard output");
     }
+}
+
+#[test]
+fn the_log_of_a_program_is_no_failure_of_a_spec() {
+    let setup = with_client("print('retrying', file=sys.stderr)", CLIENT);
+    let cluster = std::fs::read_to_string(setup.path("cluster.toml")).unwrap();
+    setup.write("cluster.toml", format!("spec = 'Steps.tla'\n{cluster}"));
+    write_spec(&setup, "Ask(i) == x' = i", "");
+
+    let mut system = setup.start();
+    outcomes(&setup, &mut *system, "call 99 n1 echo key=key1 to=n1");
+    assert!(system.check().is_ok());
 }

@@ -394,6 +394,14 @@ fn a_wrong_entry_is_an_error_with_its_line() {
             "operations.a = { request = 'put a b', result = 'json | .sise' }",
             "`operations.a`: `.sise` finds nothing",
         ),
+        (
+            "operations.a = { request = 'put a b', result = 'json | .sise' }\nstart = ['n1 size']",
+            "`operations.a`: `.sise` finds nothing",
+        ),
+        (
+            "operations = { a = { request = 'watch', stream = 'json | .evnts[]' }, b = 'put {value} b' }",
+            "`operations.a`: `.evnts` finds nothing",
+        ),
         ("status.A = 'refuse no'", "`status.A`: the request fails"),
     ];
 
@@ -416,4 +424,23 @@ fn a_reply_without_a_request_is_an_error() {
         &system.setup_error().unwrap(),
         "n1 sends more replies than it gets requests",
     );
+}
+
+#[test]
+fn an_argument_client_names_the_client_of_a_call_from_its_start() {
+    let lines = "api = 'Lock'
+        arguments.client = ['a', 'b']
+        operations.acquire = { request = 'echo {value}', arguments = ['client'] }
+        operations.release = { request = 'refuse timeout', arguments = ['client'] }";
+    let setup = store("lines", lines);
+
+    let operations = Server.operations(&setup.options).unwrap();
+    let run = |releaser: &str| {
+        let text = format!(
+            "call n1 acquire client=a\ncall n2 release client={releaser}\ncall n1 acquire client=b"
+        );
+        failure(&Server, &operations.parse(&text).unwrap(), &setup.options)
+    };
+    assert_eq!(run("a"), None);
+    assert!(run("b").is_some());
 }

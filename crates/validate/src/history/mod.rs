@@ -78,22 +78,14 @@ impl HistoryValidator {
         let (calls, lines) = self.read(log, report)?;
         count(&calls, report)?;
 
-        // A rejected key is more important than a key whose verdict is unknown.
-        let mut verdict = Verdict::Accepted;
-        for (key, history) in self.split(calls) {
-            match self.checker.check(&history) {
-                Ok(history::Verdict::Accepted) => {}
-                Ok(history::Verdict::Unknown) => verdict = unknown(&report.log),
-                Ok(history::Verdict::Rejected(mut explanation)) => {
-                    if let Some(key) = key {
-                        explanation.key = Some((KEY.to_owned(), key));
-                    }
-                    return Ok(rejected(&report.log, *explanation, &lines));
-                }
-                Err(error) => return Err(spec_error(&report.log, &error, &lines)),
+        match self.checker.check(&History { calls }) {
+            Ok(history::Verdict::Accepted) => Ok(Verdict::Accepted),
+            Ok(history::Verdict::Unknown) => Ok(unknown(&report.log)),
+            Ok(history::Verdict::Rejected(explanation)) => {
+                Ok(rejected(&report.log, *explanation, &lines))
             }
+            Err(error) => Err(spec_error(&report.log, &error, &lines)),
         }
-        Ok(verdict)
     }
 
     fn read(
@@ -131,25 +123,6 @@ impl HistoryValidator {
         }
         report.ignored = calls.ignored;
         Ok((calls.list, calls.lines))
-    }
-
-    /// Returns one history for each key if the spec describes only one key. Otherwise, returns the
-    /// whole history.
-    fn split(&self, calls: Vec<Call>) -> Vec<(Option<Value>, History)> {
-        let spec_has_keys = calls.iter().any(|call| {
-            let parameters = self.checker.parameters(&call.operation);
-            parameters.is_some_and(|names| names.iter().any(|name| name == KEY))
-        });
-        if spec_has_keys || calls.iter().any(|call| call.argument(KEY).is_none()) {
-            return vec![(None, History { calls })];
-        }
-
-        let mut histories: BTreeMap<Option<Value>, History> = BTreeMap::new();
-        for call in calls {
-            let key = call.argument(KEY).cloned();
-            histories.entry(key).or_default().calls.push(call);
-        }
-        histories.into_iter().collect()
     }
 }
 

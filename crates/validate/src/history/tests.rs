@@ -282,3 +282,21 @@ fn ignored_operations_need_no_action() {
         ["read(key = 1) has no answer"]
     );
 }
+
+#[test]
+fn a_result_or_outcome_with_another_name_is_an_error() {
+    for (fields, expected) in [
+        (r#""operation": "read", "value": 1"#, "`result` is missing"),
+        (
+            r#""operation": "write", "value": 1, "status": "failed""#,
+            "the field `status`",
+        ),
+    ] {
+        let report = check(
+            "Register",
+            &format!(r#"{{"start": 1, "end": 2, {fields}}}"#),
+        );
+        let error = format!("{:?}", invalid(report));
+        assert!(error.contains(expected), "{error}");
+    }
+}

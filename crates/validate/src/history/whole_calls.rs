@@ -9,6 +9,9 @@ use super::{Calls, NIL, error_text};
 use crate::lines::LineError;
 use crate::time::{PARTS, parse_time};
 
+/// The fields in which other formats have the outcome.
+const OTHER_OUTCOMES: [&str; 4] = ["status", "type", "ok", "success"];
+
 /// Collects calls whose records may have any order.
 #[derive(Default)]
 pub(super) struct WholeCalls {
@@ -20,11 +23,19 @@ pub(super) struct WholeCalls {
 impl WholeCalls {
     /// Adds the next record.
     pub fn add(&mut self, mut record: Record, calls: &mut Calls<'_>) -> Result<(), LineError> {
-        let Some((operation, _)) = calls.operation(&record.take_name("operation")?)? else {
+        let Some((operation, parameters)) = calls.operation(&record.take_name("operation")?)?
+        else {
             return Ok(());
         };
 
         let start = self.time(record.take("start"), "start")?;
+        let lacks_result = !record.has("result") && calls.checker.restricts_result(&operation);
+        let other_outcome = OTHER_OUTCOMES.into_iter().find(|name| {
+            record.has(name)
+                && !record.has("outcome")
+                && !parameters.iter().any(|known| known == name)
+        });
+
         let mut call = Call::new(0, operation, start);
         call.client = record.take("client");
         if let Some(end) = record.take("end").filter(|end| *end != NIL) {
@@ -32,6 +43,9 @@ impl WholeCalls {
         }
 
         call.outcome = outcome(&mut record, call.returned.is_some())?;
+        if let Outcome::Success(_) = call.outcome {
+            check_success(lacks_result, other_outcome)?;
+        }
         call.items = self.items(record.take("items"), start)?;
         call.arguments = record.fields;
         calls.push(call, record.line);
@@ -122,6 +136,24 @@ impl WholeCalls {
         }
         Ok(items)
     }
+}
+
+/// Fails if a record has its result or outcome in a field with another name. The field would count
+/// as an argument, and the spec would reject a correct history.
+fn check_success(lacks_result: bool, other_outcome: Option<&str>) -> Result<(), LineError> {
+    if let Some(name) = other_outcome {
+        return Err(LineError::new(
+            format!("the call has the field `{name}`, but no field `outcome`"),
+            r#"add "outcome": "success", "failed" or "unknown""#,
+        ));
+    }
+    if lacks_result {
+        return Err(LineError::new(
+            "the spec describes the result of this call, but the field `result` is missing",
+            r#"rename the field with the result, or add "result": null"#,
+        ));
+    }
+    Ok(())
 }
 
 /// Takes the fields `outcome`, `result` and `error` from a record.

@@ -149,3 +149,38 @@ fn a_file_needs_no_configuration_and_hides_a_shipped_spec() {
     fs::write(path.with_extension("cfg"), "INIT Other").unwrap();
     assert_accepts(&Api::new(ApiSpec::read(&path, None).unwrap()), "read -> 1");
 }
+
+#[test]
+fn the_action_of_another_module_may_use_several_keys() {
+    let api = own("EXTENDS KeyValue\nCopy(key, to) == Put(to, ValueOf(key))");
+    assert_ends(
+        &api,
+        "put(key = 1, value = 7); copy(key = 1, to = 2)",
+        "get(key = 2) -> 7",
+        "get(key = 2) -> Nil",
+    );
+}
+
+#[test]
+fn each_key_is_a_separate_object_if_the_spec_has_no_keys() {
+    let start = "increment(key = 1) -> 1";
+    assert_ends(
+        &shipped("Counter"),
+        start,
+        "increment(key = 2) -> 1",
+        "increment(key = 1) -> 1",
+    );
+}
+
+#[test]
+fn sequential_consistency_without_clients_is_an_error() {
+    let mut api = shipped("Register");
+    api.consistency = Consistency::Sequential;
+    let mut history = history("write(value = 1); read -> Nil");
+    for call in &mut history.calls {
+        call.client = None;
+    }
+
+    let error = Checker::new(&api).unwrap().check(&history).unwrap_err();
+    assert!(error.to_string().contains("no call has one"), "{error}");
+}

@@ -59,6 +59,9 @@ class Reader:
 
     def read(self, is_stream):
         if self.protocol == "redis":
+            # Outside of a stream, a message that the server pushes is no reply.
+            while not is_stream and self.file.peek(1)[:1] == b">":
+                self.read_redis()
             return self.read_redis()
         if self.protocol == "http":
             return self.read_http(is_stream)
@@ -100,7 +103,10 @@ class Reader:
             return Reply(text[4:] if kind == "=" else text, is_error=kind == "!")
         if kind in ("*", "~", ">", "%") and length is not None:
             items = [self.read_redis() for _ in range(2 * length if kind == "%" else length)]
-            texts = [item.text for item in items if item.value is not None and not item.is_error]
+            for item in items:
+                if item.is_error:
+                    return Reply(f"the reply contains an error: {item.text}", is_error=True)
+            texts = [item.text for item in items if item.value is not None]
             return Reply([item.value for item in items], " ".join(texts))
         return Reply(line if kind.isalpha() else rest)
 

@@ -252,6 +252,11 @@ impl Node {
         self.network.connections.get(&connection).copied()
     }
 
+    pub(in crate::simulation) fn has_unread_bytes(&self, connection: Connection) -> bool {
+        let socket = self.socket_for(connection).map(|id| self.socket_ref(id));
+        socket.is_some_and(|socket| !socket.bytes.is_empty())
+    }
+
     pub(in crate::simulation) fn finish_connect(
         &mut self,
         connection: Connection,

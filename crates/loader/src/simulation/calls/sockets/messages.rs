@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use core::net::SocketAddr;
 
 use super::{Address, Peer, State};
-use crate::protocol::Report;
+use crate::protocol::{MAX_REPLY_BYTES, Report, STANDARD_OUTPUT};
 use crate::simulation::calls::channels::take_bytes;
 use crate::simulation::calls::transfer::{Buffer, total_length};
 use crate::simulation::linux::*;
@@ -27,6 +27,9 @@ struct Received {
     bytes: Vec<u8>,
     from: Option<Address>,
 }
+
+/// The number of bytes that a client program can write before it waits again.
+const MAX_ANSWERED: usize = 2 * MAX_REPLY_BYTES;
 
 impl Node {
     pub(in crate::simulation::calls) fn sendto(
@@ -105,8 +108,15 @@ impl Node {
             _ => return Err(self.write_error(EPIPE, flags)),
         }
 
-        match socket.peer {
+        let peer = socket.peer;
+        match peer {
             _ if bytes.is_empty() => {}
+            // The controller has enough lines to see the error, and more would fill the memory.
+            Peer::Remote(STANDARD_OUTPUT) if self.control.answered > MAX_ANSWERED => {}
+            Peer::Remote(connection @ STANDARD_OUTPUT) => {
+                self.control.answered += bytes.len();
+                self.control.report(Report::Sends { connection, bytes });
+            }
             Peer::Remote(connection) => self.control.report(Report::Sends { connection, bytes }),
             Peer::Local(peer) => self.add_input(peer, &bytes),
             // The write succeeds, and the other end answers with a reset.
