@@ -169,9 +169,5 @@ fn a_replay_whose_search_reaches_its_limit_has_no_verdict() {
         &format!("client n1 replies\n{delayed}call 99 n2 set"),
     );
 
-    assert!(
-        cluster
-            .run("replay calls.txt", UNKNOWN)
-            .contains("unknown: the search")
-    );
+    cluster.run("replay calls.txt", UNKNOWN, &["unknown: the search"]);
 }
