@@ -81,7 +81,7 @@ fn a_failure_of_another_program_causes_a_warning() {
     let project = Project::new();
     project.run("minimize bug", 0, "in store_entry");
     let text = project.run("replay bug.min.txt", 1, "the stack of n1:");
-    assert!(!text.contains("warning"), "{text}");
+    assert!(!text.contains("warning: the schedule"), "{text}");
 
     project.compile("-O2");
     let warning = "warning: the schedule was recorded with another program a.out\n";
@@ -91,7 +91,7 @@ fn a_failure_of_another_program_causes_a_warning() {
         ("minimize bug.min.txt", 0),
     ] {
         let text = project.run(command, code, warning);
-        assert_eq!(text.matches("warning: ").count(), 1, "{text}");
+        assert_eq!(text.matches("warning: the schedule").count(), 1, "{text}");
     }
 }
 

@@ -166,7 +166,7 @@ fn a_replay_whose_search_reaches_its_limit_has_no_verdict() {
     let delayed = "call n1 set\n".repeat(30);
     cluster.write(
         "calls.txt",
-        &format!("client n1 replies\n{delayed}call 99 n2 set"),
+        &format!("client n1 replies\n{delayed}call 99 n2 set\ntick n1"),
     );
 
     cluster.run("replay calls.txt", UNKNOWN, &["unknown: the search"]);

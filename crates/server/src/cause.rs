@@ -42,7 +42,8 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
 
     for mark in MARKS {
         for (index, line) in lines.iter().enumerate().rev() {
-            if let Some(start) = line.find(mark) {
+            // Redis marks a failed assertion with an arrow. Consul starts ordinary lines with it.
+            if let Some(start) = line.find(mark).filter(|start| *start > 0 || mark != "==> ") {
                 return Some(known(index, line[start..].to_owned()));
             }
         }
@@ -169,6 +170,14 @@ mod tests {
     fn assert_cause(output: &str, line: usize, text: &str) {
         let cause = find(&output.lines().collect::<Vec<_>>()).unwrap();
         assert_eq!((cause.line, cause.text.as_str()), (line, text));
+    }
+
+    #[test]
+    fn a_banner_with_an_arrow_is_no_cause() {
+        let output = "==> Starting agent...
+[ERROR] agent: no node ID
+[INFO] agent: exit";
+        assert_cause(output, 1, "ERROR] agent: no node ID");
     }
 
     #[test]

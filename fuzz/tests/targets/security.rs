@@ -255,7 +255,7 @@ fn a_schedule_cannot_inject_code_into_scripts() {
     folder.write("bytes", bytes(FAILING_SCHEDULE));
     folder.write(
         "report",
-        report("options --view=evil --cluster=evil\n# finding evil\n#> evil"),
+        report("options --no-model --view=evil --cluster=evil\n# finding evil\n#> evil"),
     );
 
     let command = "replay --format=script --cluster=mine.toml";

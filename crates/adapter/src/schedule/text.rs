@@ -26,14 +26,14 @@
 //! call 7 n1 get key=a   let a client call the operation `get` on n1; 7 is the number of the call
 //! ```
 //!
-//! A missing count means 1. The parser ignores blank lines, extra spaces and comments, which start
-//! with `#`:
+//! A missing count means 1, and a tick without a node means n1. The parser ignores blank lines,
+//! extra spaces and comments, which start with `#`:
 //!
 //! ```
 //! use modelfuzz_adapter::schedule::Schedule;
 //!
-//! let schedule: Schedule = "timeout n1  # starts an election\n\ndeliver n1->n2".parse()?;
-//! assert_eq!(schedule.to_string(), "timeout n1\ndeliver n1->n2 1");
+//! let schedule: Schedule = "timeout n1  # starts an election\n\ndeliver n1->n2\ntick 2".parse()?;
+//! assert_eq!(schedule.to_string(), "timeout n1\ndeliver n1->n2 1\ntick n1 2");
 //! # Ok::<(), modelfuzz_adapter::schedule::text::TextError>(())
 //! ```
 //!
@@ -230,6 +230,11 @@ fn parse_choice(line: &mut Line<'_>, operations: &Operations) -> Result<Choice, 
         },
         Kind::Timeout => Choice::Timeout {
             node: parse_node(line)?,
+        },
+        // The tick of a cluster of servers concerns all nodes.
+        Kind::Tick if !line.peek().text.starts_with(char::is_alphabetic) => Choice::Tick {
+            node: NodeRef(0),
+            count: parse_count(line)?,
         },
         Kind::Tick => Choice::Tick {
             node: parse_node(line)?,

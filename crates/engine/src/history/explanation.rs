@@ -188,6 +188,13 @@ impl fmt::Display for Explanation {
         if self.blocked.len() > SHOWN_BLOCKED {
             writeln!(f, "  ... ({} more)", self.blocked.len() - SHOWN_BLOCKED)?;
         }
+
+        if self.calls.len() == 1 {
+            writeln!(
+                f,
+                "help: no other call is involved, so the spec may expect another form of this result"
+            )?;
+        }
         Ok(())
     }
 }

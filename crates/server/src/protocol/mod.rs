@@ -106,7 +106,8 @@ impl Protocol {
             Protocol::Http => http::check_request(text),
             // The server would send two replies, and the second one would count for a later call.
             Protocol::Redis | Protocol::Lines if text.contains('\n') => Err(format!(
-                "the request {text:?} has several lines: write a list with one request for each line"
+                "the request {text:?} has several lines\n\
+                 help: write a list if each line gets a reply, or else use a `client` program"
             )),
             _ => Ok(()),
         }

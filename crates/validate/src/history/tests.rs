@@ -167,7 +167,7 @@ fn transactions_are_values() {
 fn whole_calls_are_ordered_by_their_times() {
     let history = |start: &str| {
         format!(
-            r#"{{"operation": "read", "start": "2024-05-01T12:00:0{start}Z", "end": "2024-05-01T12:00:09Z"}}
+            r#"{{"operation": "read", "result": null, "start": "2024-05-01T12:00:0{start}Z", "end": "2024-05-01T12:00:09Z"}}
                {{"operation": "write", "value": 1, "start": "2024-05-01T12:00:00Z", "end": "2024-05-01T12:00:02Z"}}"#
         )
     };

@@ -173,6 +173,16 @@ fn each_key_is_a_separate_object_if_the_spec_has_no_keys() {
 }
 
 #[test]
+fn a_single_rejected_call_points_to_the_spec() {
+    let has_help = |text| {
+        rejection(&shipped("Queue"), text)
+            .to_string()
+            .contains("help: no other call")
+    };
+    assert!(has_help("peek -> 0") && !has_help("enqueue(value = 1); peek -> 0"));
+}
+
+#[test]
 fn sequential_consistency_without_clients_is_an_error() {
     let mut api = shipped("Register");
     api.consistency = Consistency::Sequential;

@@ -213,6 +213,11 @@ impl Case {
             arguments.push((name.into(), rng.within(1, highest).into()));
         }
 
+        // For a spec without keys, each key would be a separate object.
+        if !self.operations.contains(&"get") {
+            arguments[0].1 = Value::Int(1);
+        }
+
         Observation::Called {
             call: number,
             operation: (*rng.pick(self.operations).unwrap()).into(),
