@@ -123,7 +123,7 @@ fn java_cause(lines: &[&str]) -> Option<String> {
     Some(text)
 }
 
-/// Returns the line and the text of the root cause, if the lines end soon after an exception of Java.
+/// Returns the line and the text of the root cause, if the lines end soon after a Java exception.
 ///
 /// A server may log the exception and then exit. Its last error is then the same for all causes.
 fn logged_exception(lines: &[&str]) -> Option<(usize, String)> {

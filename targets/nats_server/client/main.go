@@ -1,6 +1,6 @@
 // The program is a client of a JetStream stream. It runs inside the simulation.
 //
-// The program reads calls from its standard input, and writes their outcomes to its standard output:
+// The program reads calls from its standard input, and prints their outcomes:
 //
 //	{"id": 1, "operation": "set", "arguments": {"key": "key1", "value": 7}, "port": 7002}
 //	{"id": 1, "result": "ok"}
