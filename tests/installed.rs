@@ -192,6 +192,7 @@ fn the_examples_of_servers_are_complete() {
         ("redisraft_server", "cluster.toml", Some("MCRedisRaft.tla")),
         ("redisraft_server", "joining.toml", None),
         ("redis_cluster", "cluster.toml", None),
+        ("etcd", "cluster.toml", None),
     ] {
         let home = Home::with_example(name);
         if let Some(model) = model {
@@ -202,6 +203,7 @@ fn the_examples_of_servers_are_complete() {
         let text = fs::read_to_string(home.current.join(cluster)).unwrap();
         let text = text
             .replace("{env.REDIS_RAFT}/", "")
+            .replace("\"etcd\"", "\"no-etcd\"")
             .replace("\"redis-se", "\"no-redis-se");
         home.write(cluster, &text);
 
@@ -225,7 +227,7 @@ fn an_unknown_example_lists_the_names() {
     let message = Home::new().run("new --example=paxos", 2);
     assert_contains(
         &message,
-        "sentinel, redis, redis_cluster, redisraft_server, c_register",
+        "sentinel, redis, redis_cluster, redisraft_server, etcd, c_register",
     );
 }
 

@@ -20,6 +20,8 @@ pub enum Example {
     RedisCluster,
     /// RedisRaft with a spec of Raft
     RedisraftServer,
+    /// etcd with revisions and watches, through HTTP
+    Etcd,
     /// A replicated register in C, as a shared library
     CRegister,
 }
@@ -73,6 +75,10 @@ impl Example {
                     "MCRedisRaft.cfg",
                 ]
             )),
+            Example::Etcd => Vec::from(files!(
+                "../../targets/etcd",
+                ["cluster.toml", "serializable.toml"]
+            )),
             Example::CRegister => {
                 // These files are links, because an archive cannot contain another package.
                 let mut files = Vec::from(files!(
@@ -101,6 +107,7 @@ impl Example {
                 "Build Redis 7.2 and RedisRaft, and put redis-server and redisraft.so into a FOLDER.",
                 &["export REDIS_RAFT=FOLDER", RUN_CLUSTER],
             ),
+            Example::Etcd => ("Install the program etcd.", &[RUN_CLUSTER]),
             Example::CRegister => (
                 "Install a C compiler.",
                 &[

@@ -132,7 +132,19 @@ fn a_key_of_redis_cluster_survives_a_migration_and_a_failover() {
 
     let schedule = "call 7 n1 set key=key1\ncall 8 n1 migrate key=key1 to=n3\ntick n1\n\
                     call 9 n6 failover mode=FORCE\ntick n1 4\ncrash n3 keep\ncall 10 n1 get key=key1";
-    let events = outcomes(&setup, &mut *setup.start(), schedule);
+    let mut system = setup.start();
+    let events = outcomes(&setup, &mut *system, schedule);
     assert!(events.contains(&r#"Returned(call = 8, result = "OK")"#.to_owned()));
+    assert!(events.contains(&"Returned(call = 10, result = 7)".to_owned()));
+
+    // The key moves, but its slot does not. So the old owner answers `ASK`.
+    let schedule = "call 7 n1 set key=key1\ncall 8 n1 migrate key=key1 to=n3\nclient n3 requests\n\
+                    tick n1\nclient n3 break\ncall 10 n1 get key=key1";
+    let events = outcomes(&setup, &mut *system, schedule);
+    assert!(
+        events
+            .iter()
+            .any(|event| event.starts_with("Unknown(call = 8"))
+    );
     assert!(events.contains(&"Returned(call = 10, result = 7)".to_owned()));
 }

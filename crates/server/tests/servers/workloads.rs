@@ -291,11 +291,15 @@ fn a_changed_status_is_an_event_of_the_spec() {
         "Size(i = n2, result = 0)",
         "Returned(call = 1, result = 1)",
         "Size(i = n2, result = 1)",
+        "Returned(call = 2, result = 1)",
         "Size(i = n1, result = 0)",
     ];
     assert_outcomes(
         &setup,
-        &[("call n2 put; tick n1; crash n1 keep; restart n1", &expected)],
+        &[(
+            "call n2 put; call n2 put; crash n1 keep; restart n1",
+            &expected,
+        )],
     );
 
     let operations = Server.operations(&setup.options).unwrap();
