@@ -210,7 +210,8 @@ fn call_everywhere(cluster: &mut Cluster, position: usize) {
             let call = Call {
                 number: 0,
                 operation: position as u8,
-                arguments: [id.0 + round; Call::MAX_ARGUMENTS],
+                // Some operations need two equal arguments, and others need different ones.
+                arguments: std::array::from_fn(|index| id.0 + round * (index as u8 + 1)),
             };
             cluster.clients.call(id, call, &mut Trace::new());
         }

@@ -13,7 +13,7 @@ use super::time::MAX_OPERATIONS;
 use crate::cluster_file::port;
 
 /// The time within which the client program must read a call.
-const READ_TIMEOUT: i64 = 10 * SECOND;
+const READ_TIMEOUT: i64 = 2 * SECOND;
 
 impl Cluster {
     /// Tells the clients where a node listens now.

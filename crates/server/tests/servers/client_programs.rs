@@ -109,7 +109,7 @@ fn a_program_that_misbehaves_is_an_error_and_no_failure() {
         outcomes(
             &setup,
             &mut *system,
-            "call 99 n1 echo key=key1 to=n1\ncall n1 size\ntick n1 8\ntick n1 8\ntick n1 8",
+            "call 99 n1 echo key=key1 to=n1\ncall n1 size\ntick n1 8",
         );
 
         let error = system.setup_error().unwrap();

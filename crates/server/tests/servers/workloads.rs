@@ -448,3 +448,12 @@ fn an_argument_client_names_the_client_of_a_call_from_its_start() {
     assert_eq!(run("a"), None);
     assert!(run("b").is_some());
 }
+
+#[test]
+fn the_first_calls_also_have_different_arguments() {
+    // Only the replies to two different words are results.
+    let lines = "unknown = '^(a a|b b)'
+        arguments = { one = ['a', 'b'], other = ['a', 'b'] }
+        operations.echo = 'echo {one} {other}'";
+    store("lines", lines).start();
+}
