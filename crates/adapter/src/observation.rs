@@ -269,7 +269,7 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
 fn parse_call(name: &str, fields: &Fields<'_>) -> Option<Observation> {
     let call = fields.number("call");
     let client = fields.get("client").cloned();
-    let value = |name| fields.get(name).cloned().unwrap_or(Value::constant("Nil"));
+    let value = |name| fields.get(name).cloned().unwrap_or(Value::NIL);
     let text = |name| match fields.get(name) {
         Some(Value::Str(text)) => text.clone(),
         Some(other) => other.to_string().into(),

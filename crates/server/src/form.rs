@@ -3,14 +3,13 @@
 use std::rc::Rc;
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_adapter::trace::{Trace, Value};
 use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
 
 use crate::client::Outcome;
 use crate::cluster::Cluster;
 use crate::cluster_file::{ClusterFile, port};
 use crate::problems::Problems;
-use crate::values::NIL;
 use crate::workload::FormStep;
 
 /// The maximum time that a step of the formation may take.
@@ -124,13 +123,13 @@ fn accept(
         (Some(until), _) if !until.is_match(&text) => {
             return Err(format!("the reply does not match `{until}`: {shown}"));
         }
-        (Some(_), Err(_)) => NIL,
+        (Some(_), Err(_)) => Value::NIL,
         (None, Err(_)) => return Err(shown),
         (_, Ok(part)) => part,
     };
 
     if let Some(name) = &step.save {
-        if part == NIL {
+        if part == Value::NIL {
             return Err(format!("the reply has no part for `{name}`: {shown}"));
         }
         Rc::make_mut(&mut cluster.clients.saved).insert(name, id, part);

@@ -48,7 +48,7 @@ pub(crate) fn check_requests(
     }
 
     let mut warnings = check_ports(cluster)?;
-    cluster.clients.records = Some(Records::new());
+    cluster.clients.records.0 = Some(Records::new());
     try_status(cluster);
     try_turns(plans, cluster);
     let (records, failure) = try_operations(plans, cluster)?;
@@ -175,11 +175,11 @@ fn try_operations(
 
         let mut copy = cluster.copy().map_err(describe_lost_control)?;
         try_operation(plans, &mut copy, position);
-        cluster.clients.records = copy.clients.records.take();
+        cluster.clients.records = std::mem::take(&mut copy.clients.records);
         failure = failure.or(copy.failure);
     }
 
-    let records = cluster.clients.records.take();
+    let records = cluster.clients.records.0.take();
     Ok((records.expect("the trial keeps records"), failure))
 }
 
@@ -196,8 +196,7 @@ fn try_operation(plans: &Plans, cluster: &mut Cluster, position: usize) {
 /// Calls each checked operation that has a fresh argument.
 fn write_everywhere(plans: &Plans, cluster: &mut Cluster) {
     for (position, operation) in plans.operations.iter().enumerate() {
-        let mut ranges = operation.arguments.iter().map(|(_, range)| range);
-        if ranges.any(|range| *range == Range::Fresh) && !plans.calls[position].check.is_off {
+        if operation.has_fresh_argument() && !plans.calls[position].check.is_off {
             call_everywhere(cluster, position);
         }
     }

@@ -3,29 +3,7 @@
 use modelfuzz_adapter::trace::Value;
 use serde_json::Value as Json;
 
-/// The value of JSON's `null` and of everything that is missing.
-pub(crate) const NIL: Value = Value::constant("Nil");
-
-/// Converts JSON. TLA+ has only integers, so other numbers become strings.
-pub(crate) fn from_json(json: Json) -> Value {
-    match json {
-        Json::Null => NIL,
-        Json::Bool(truth) => Value::Bool(truth),
-        Json::Number(number) => number
-            .as_i64()
-            .map_or_else(|| number.to_string().into(), Value::Int),
-        Json::String(text) => text.into(),
-        Json::Array(items) => Value::Seq(items.into_iter().map(from_json).collect()),
-        Json::Object(fields) => {
-            let fields = fields.into_iter();
-            Value::Record(
-                fields
-                    .map(|(name, value)| (name.into(), from_json(value)))
-                    .collect(),
-            )
-        }
-    }
-}
+pub(crate) use modelfuzz_validate::from_json;
 
 pub(crate) fn parse_json(text: &str) -> Option<Value> {
     serde_json::from_str(text).ok().map(from_json)
@@ -34,7 +12,7 @@ pub(crate) fn parse_json(text: &str) -> Option<Value> {
 /// Converts a value to JSON. A node becomes its name.
 pub(crate) fn to_json(value: &Value) -> Json {
     match value {
-        _ if *value == NIL => Json::Null,
+        _ if *value == Value::NIL => Json::Null,
         Value::Bool(truth) => (*truth).into(),
         Value::Int(number) => (*number).into(),
         Value::Str(text) | Value::Constant(text) => text.as_ref().into(),

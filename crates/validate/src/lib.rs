@@ -55,7 +55,7 @@ mod values;
 
 pub use event_reader::EventReader;
 pub use format::{FormatError, LogFormat};
-pub use history::{HistorySettings, HistoryValidator};
+pub use history::{HistorySettings, HistoryValidator, from_json};
 pub use line_reader::{LineReader, LogLine};
 pub use lines::{InputError, LineError};
 pub use names::{NODE_PARAMETER, prefixed_operator};

@@ -126,6 +126,20 @@ impl Operation {
             .filter(|(_, range)| *range != Range::Fresh)
     }
 
+    /// Returns whether the operation has a fresh argument, as most writes do.
+    pub fn has_fresh_argument(&self) -> bool {
+        self.arguments
+            .iter()
+            .any(|(_, range)| *range == Range::Fresh)
+    }
+
+    /// Returns whether a call is possible only after another call has succeeded.
+    pub fn needs_result(&self) -> bool {
+        self.arguments
+            .iter()
+            .any(|(_, range)| matches!(range, Range::Result { .. }))
+    }
+
     fn check(&self, all: &[Operation]) -> Result<(), String> {
         let count = self.chosen_arguments().count();
         if count > Call::MAX_ARGUMENTS {

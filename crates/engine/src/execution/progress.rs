@@ -209,10 +209,11 @@ fn find_write(operations: &[Operation]) -> Option<usize> {
             continue;
         }
 
-        let ranges = || operation.arguments.iter().map(|(_, range)| range);
-        let needs_result = ranges().any(|range| matches!(range, Range::Result { .. }));
-        let lacks_fresh = ranges().all(|range| *range != Range::Fresh);
-        candidates.push((needs_result, lacks_fresh, position));
+        candidates.push((
+            operation.needs_result(),
+            !operation.has_fresh_argument(),
+            position,
+        ));
     }
 
     let (.., position) = candidates.into_iter().min()?;

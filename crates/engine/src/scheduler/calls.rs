@@ -178,6 +178,8 @@ impl Scheduler for WithCalls<Box<dyn Scheduler>> {
     }
 }
 
+// A method that is not forwarded would silently get its default.
+#[deny(clippy::missing_trait_methods)]
 impl Chooser for WithCalls<Box<dyn Chooser>> {
     fn begin(&mut self, choices: usize, rng: &mut Rng) {
         self.rest.clear();

@@ -112,6 +112,8 @@ fn tick(count: u8) -> Choice {
     Choice::Tick { node, count }
 }
 
+// A method that is not forwarded would silently get its default.
+#[deny(clippy::missing_trait_methods)]
 impl Chooser for Recovery {
     fn begin(&mut self, choices: usize, rng: &mut Rng) {
         self.limit = one_of(LIMITS, rng);

@@ -24,7 +24,7 @@ use crate::workload::requests::{Turn, Turns};
 use crate::workload::template::Scope;
 use crate::workload::{Plan, Plans, Saved};
 use connections::{Connections, Incoming};
-pub(crate) use replies::{Outcome, Record};
+pub(crate) use replies::{Outcome, Record, Recorder};
 
 /// The number of a task within an execution.
 type TaskId = u64;
@@ -80,8 +80,7 @@ pub(crate) struct Clients {
     has_spec: bool,
     /// The outcome of the last step of `form`.
     pub form_outcome: Option<Outcome>,
-    /// The replies so far, by the place of their plan, if somebody wants to know them.
-    pub records: Option<BTreeMap<String, Record>>,
+    pub records: Recorder,
 }
 
 /// The exchange with the client program.
@@ -125,7 +124,7 @@ impl Clients {
             statuses: BTreeMap::new(),
             has_spec,
             form_outcome: None,
-            records: None,
+            records: Recorder::default(),
         }
     }
 
@@ -239,9 +238,8 @@ impl Clients {
         variables: Vec<(Text, Value)>,
         trace: &mut Trace,
     ) {
-        if let Some(records) = &mut self.records {
-            records.entry(plan.place.clone()).or_default();
-        }
+        // An empty record shows that the request was sent, but got no reply.
+        self.records.of(&plan);
 
         self.last_task += 1;
         let task = Task {

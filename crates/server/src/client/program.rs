@@ -125,7 +125,7 @@ mod tests {
         let answer = Answer::parse(r#"{"id": 2, "result": null, "client": 9}"#).unwrap();
         assert_eq!(
             (answer.id, answer.content),
-            (2, Content::Result(values::NIL))
+            (2, Content::Result(Value::NIL))
         );
         assert_eq!(answer.client, Some(Value::Int(9)));
 

@@ -12,7 +12,8 @@ use super::program::{self, Answer, Content};
 use super::{Clients, Purpose, TaskId};
 use crate::cluster_file::port;
 use crate::protocol::{self, Redirect, Reply};
-use crate::values::{self, NIL};
+use crate::values;
+use crate::workload::Plan;
 use crate::workload::requests::numeric_result;
 use crate::workload::selector::{Context, Selector, values_of_list};
 
@@ -43,6 +44,17 @@ pub(crate) struct Record {
     pub has_items: bool,
     /// Whether each field or pattern of the selectors has found something, by its text.
     pub hits: BTreeMap<String, bool>,
+}
+
+/// The record of each plan, by the place of the plan. Only the trial keeps records.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Recorder(pub Option<BTreeMap<String, Record>>);
+
+impl Recorder {
+    /// Returns the record of a plan, or `None` if nobody keeps records.
+    pub(super) fn of(&mut self, plan: &Plan) -> Option<&mut Record> {
+        Some(self.0.as_mut()?.entry(plan.place.clone()).or_default())
+    }
 }
 
 impl Clients {
@@ -183,7 +195,7 @@ impl Clients {
             }
             Content::Failed(error) => self.fail(id, error, true, trace),
             Content::Unknown(error) => self.fail(id, error, false, trace),
-            Content::Item(item) => match self.tasks[&id].plan.clone().stream.as_ref() {
+            Content::Item(item) => match self.tasks[&id].plan.stream {
                 Some(_) => self.add_items(id, &Reply::new(item), trace),
                 None => self.add_item(id, item, trace),
             },
@@ -228,7 +240,12 @@ impl Clients {
         }
 
         if plan.stream.is_some() && plan.starts_with_items {
-            self.finish(id, Outcome::Success(reply.clone(), NIL), client, trace);
+            self.finish(
+                id,
+                Outcome::Success(reply.clone(), Value::NIL),
+                client,
+                trace,
+            );
             self.add_items(id, &reply, trace);
         } else {
             let result = self.select(id, &plan.result, &reply);
@@ -264,8 +281,7 @@ impl Clients {
         let nodes = self.servers();
         let task = &self.tasks[&id];
 
-        let records = self.records.as_mut();
-        let record = records.map(|records| records.entry(task.plan.place.clone()).or_default());
+        let record = self.records.of(&task.plan);
         let mut context = Context {
             saved: &self.saved,
             nodes,
@@ -290,10 +306,9 @@ impl Clients {
             .stream
             .as_ref()
             .expect("only a stream has further replies");
-        if let Some(records) = &mut self.records {
+        if let Some(record) = self.records.of(&plan) {
             // A message about the selector shows this reply.
-            records.entry(plan.place.clone()).or_default().last_success =
-                Some(shorten(&reply.text));
+            record.last_success = Some(shorten(&reply.text));
         }
 
         for item in values_of_list(self.select(id, stream, reply)) {
@@ -303,11 +318,8 @@ impl Clients {
 
     fn add_item(&mut self, id: TaskId, item: Value, trace: &mut Trace) {
         let task = &self.tasks[&id];
-        if let Some(records) = &mut self.records {
-            records
-                .entry(task.plan.place.clone())
-                .or_default()
-                .has_items = true;
+        if let Some(record) = self.records.of(&task.plan) {
+            record.has_items = true;
         }
 
         if let Purpose::Call(call) = task.purpose {
@@ -352,7 +364,7 @@ impl Clients {
                 None => outcome = Outcome::Unknown(reply.text.clone()),
             }
         }
-        self.record(&plan.place, &outcome);
+        self.record(&plan, &outcome);
 
         // A program needs no declaration for a stream, and may go on after an unknown outcome.
         let may_get_items = match (purpose, &outcome) {
@@ -395,9 +407,8 @@ impl Clients {
         }
     }
 
-    fn record(&mut self, place: &str, outcome: &Outcome) {
-        if let Some(records) = &mut self.records {
-            let record = records.entry(place.to_owned()).or_default();
+    fn record(&mut self, plan: &Plan, outcome: &Outcome) {
+        if let Some(record) = self.records.of(plan) {
             match outcome {
                 Outcome::Success(reply, _) => record.last_success = Some(shorten(&reply.text)),
                 Outcome::Failed(error) | Outcome::Unknown(error) => {

@@ -3,7 +3,6 @@
 use modelfuzz_adapter::trace::Value;
 
 use super::{Redirect, Reply, line};
-use crate::values::NIL;
 
 /// The maximum number of arrays within each other. It protects the stack from broken servers.
 const MAX_DEPTH: usize = 64;
@@ -49,7 +48,7 @@ fn parse(bytes: &[u8], depth: usize) -> Option<(Reply, usize)> {
         },
         (b'$' | b'*', None) | (b'_', _) => Reply {
             text: "nothing".to_owned(),
-            ..Reply::new(NIL)
+            ..Reply::new(Value::NIL)
         },
         (b'#', _) => Reply::new(Value::Bool(rest == "t")),
         (kind @ (b'$' | b'=' | b'!'), Some(length)) => return string(kind, bytes, start, length),
@@ -96,7 +95,7 @@ fn array(bytes: &[u8], start: usize, length: usize, depth: usize) -> Option<(Rep
 
         if element.is_error {
             error.get_or_insert(element.text);
-        } else if element.value != NIL {
+        } else if element.value != Value::NIL {
             texts.push(element.text);
         }
         items.push(element.value);

@@ -12,7 +12,6 @@ use std::collections::BTreeSet;
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::Range;
 use modelfuzz_adapter::schedule::{Call, Choice, NodeRef, Unsynced};
 use modelfuzz_adapter::trace::Trace;
 
@@ -285,11 +284,7 @@ impl Experiments<'_> {
             .plans
             .operations
             .iter()
-            .position(|operation| {
-                let ranges = || operation.arguments.iter().map(|(_, range)| range);
-                ranges().any(|range| *range == Range::Fresh)
-                    && !ranges().any(|range| matches!(range, Range::Result { .. }))
-            });
+            .position(|operation| operation.has_fresh_argument() && !operation.needs_result());
         let Some(position) = position else {
             return Choice::Write { node, count: 1 };
         };

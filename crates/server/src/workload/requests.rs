@@ -4,7 +4,6 @@ use modelfuzz_adapter::trace::{Event, Text, Value};
 use serde::Deserialize;
 
 use crate::protocol::Reply;
-use crate::values::NIL;
 
 /// The number of keys. With few keys, operations on the same key overlap often.
 const KEYS: usize = 2;
@@ -147,7 +146,7 @@ impl Turn {
 /// Returns the result of one of the four requests: a number, 1 for a confirmation, or 0 for a
 /// missing value. Returns `None` for any other reply.
 pub(crate) fn numeric_result(reply: &Reply) -> Option<u64> {
-    if reply.value == NIL {
+    if reply.value == Value::NIL {
         return Some(0);
     }
 
@@ -185,7 +184,7 @@ mod tests {
 
     #[test]
     fn results_are_numbers() {
-        let replies = ["OK".into(), "41".into(), NIL, "busy".into()].map(Reply::new);
+        let replies = ["OK".into(), "41".into(), Value::NIL, "busy".into()].map(Reply::new);
         assert_eq!(
             replies.each_ref().map(numeric_result),
             [Some(1), Some(41), Some(0), None]

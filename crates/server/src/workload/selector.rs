@@ -15,7 +15,7 @@ use regex_lite::{Captures, Regex};
 
 use super::Saved;
 use crate::protocol::Reply;
-use crate::values::{self, NIL};
+use crate::values;
 
 /// Filters that change a reply one after the other. Without filters, the whole reply is selected.
 #[derive(Clone, Debug, Default)]
@@ -99,7 +99,7 @@ fn apply(
 ) -> Value {
     for (index, filter) in filters.iter().enumerate() {
         let rest = &filters[index + 1..];
-        let was_nil = value == NIL;
+        let was_nil = value == Value::NIL;
 
         value = match filter {
             Filter::Each => {
@@ -111,7 +111,7 @@ fn apply(
                 );
             }
             // A record of a missing value would hide that the value is missing.
-            Filter::Record(_) if was_nil => NIL,
+            Filter::Record(_) if was_nil => Value::NIL,
             Filter::Record(fields) => {
                 let mut record = Vec::new();
                 for (name, field) in fields {
@@ -121,7 +121,7 @@ fn apply(
                 }
                 Value::Record(record)
             }
-            Filter::Status => reply.status.map_or(NIL, Value::from),
+            Filter::Status => reply.status.map_or(Value::NIL, Value::from),
             Filter::Nodes(name) => with_nodes(value, name, context),
             _ => filter.apply_to_value(value),
         };
@@ -132,7 +132,8 @@ fn apply(
             path += &text;
             let is_empty = matches!(filter, Filter::MatchAll(_)) && value == Value::Seq(Vec::new());
             if !was_nil && !rest.iter().any(|later| matches!(later, Filter::Or(_))) {
-                *hits.entry(path.trim().to_owned()).or_default() |= value != NIL && !is_empty;
+                *hits.entry(path.trim().to_owned()).or_default() |=
+                    value != Value::NIL && !is_empty;
             }
         }
     }
@@ -143,7 +144,7 @@ fn apply(
 pub(crate) fn values_of_list(value: Value) -> Vec<Value> {
     match value {
         Value::Seq(items) => items,
-        _ if value == NIL => Vec::new(),
+        _ if value == Value::NIL => Vec::new(),
         _ => vec![value],
     }
 }
@@ -162,16 +163,16 @@ impl Filter {
     /// it is, so that the spec sees corrupt data.
     fn apply_to_value(&self, value: Value) -> Value {
         match (self, &value) {
-            (Filter::Or(default), _) if value == NIL => default.clone(),
+            (Filter::Or(default), _) if value == Value::NIL => default.clone(),
             (Filter::Is(expected), _) => {
                 Value::Bool(values::with_numbers(value) == values::with_numbers(expected.clone()))
             }
-            _ if value == NIL => NIL,
+            _ if value == Value::NIL => Value::NIL,
 
             (Filter::Field(name), _) => Fields::from_record(&value)
                 .get(name)
                 .cloned()
-                .unwrap_or(NIL),
+                .unwrap_or(Value::NIL),
             (Filter::Index(index), Value::Seq(items)) => {
                 let index = if *index < 0 {
                     index + items.len() as i64
@@ -181,15 +182,15 @@ impl Filter {
                 let item = usize::try_from(index)
                     .ok()
                     .and_then(|index| items.get(index));
-                item.cloned().unwrap_or(NIL)
+                item.cloned().unwrap_or(Value::NIL)
             }
-            (Filter::Index(_), _) => NIL,
+            (Filter::Index(_), _) => Value::NIL,
 
             (Filter::Match(pattern), _) => {
                 let text = values::text(&value);
                 pattern
                     .captures(&text)
-                    .map_or(NIL, |found| groups(pattern, &found))
+                    .map_or(Value::NIL, |found| groups(pattern, &found))
             }
             (Filter::MatchAll(pattern), _) => {
                 let text = values::text(&value);
@@ -226,7 +227,7 @@ impl Filter {
 /// Returns a record of the named groups, or else the first group, or else the whole match.
 fn groups(pattern: &Regex, found: &Captures<'_>) -> Value {
     let text = |group: Option<regex_lite::Match<'_>>| {
-        group.map_or(NIL, |group| group.as_str().to_owned().into())
+        group.map_or(Value::NIL, |group| group.as_str().to_owned().into())
     };
 
     let mut fields = Vec::new();

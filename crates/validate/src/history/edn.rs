@@ -5,8 +5,6 @@
 
 use modelfuzz_adapter::trace::{Text, Value};
 
-use super::NIL;
-
 /// The maximum depth of nested values. Deeper values could overflow the stack.
 const MAX_DEPTH: usize = 100;
 
@@ -193,7 +191,7 @@ fn read_word<'t>(text: &mut &'t str) -> Result<&'t str, SyntaxError> {
 
 fn scalar(word: &str) -> Value {
     match word {
-        "nil" => NIL,
+        "nil" => Value::NIL,
         "true" => Value::Bool(true),
         "false" => Value::Bool(false),
         // Clojure marks its integers of any size with N.

@@ -7,7 +7,7 @@ use modelfuzz_adapter::trace::{Text, Value};
 use modelfuzz_engine::history::{Call, Outcome};
 
 use super::records::{FORMATS, Record};
-use super::{Calls, KEY, NIL, error_text};
+use super::{Calls, KEY, error_text};
 use crate::lines::LineError;
 
 /// The operations whose completion repeats `[expected value]` to say that the comparison was true.
@@ -162,14 +162,14 @@ impl Jepsen {
         if COMPARE_AND_SET.contains(&&*call.operation) && value == invocation.value {
             value = Some(Value::Bool(true));
         }
-        call.outcome = Outcome::Success(value.unwrap_or(NIL));
+        call.outcome = Outcome::Success(value.unwrap_or(Value::NIL));
         Ok(())
     }
 }
 
 /// Splits a value `[key value]`.
 fn split_key(value: Option<Value>) -> Result<(Value, Value), LineError> {
-    let value = value.unwrap_or(NIL);
+    let value = value.unwrap_or(Value::NIL);
     if let Value::Seq(items) = &value
         && let [key, rest] = items.as_slice()
     {
@@ -197,7 +197,8 @@ fn arguments(
 
     let values = match (unbound.as_slice(), value) {
         // Without this error, the keys would be taken for values, and the system would be blamed.
-        ([] | [KEY], Some(Value::Seq(items))) if matches!(&*items, [_, last] if *last == NIL) => {
+        ([] | [KEY], Some(Value::Seq(items))) if matches!(&*items, [_, last] if *last == Value::NIL) =>
+        {
             return Err(LineError::new(
                 format!("the value {} seems to contain a key", Value::Seq(items)),
                 "if each value is a pair of a key and a value, add --independent",

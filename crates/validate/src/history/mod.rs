@@ -20,8 +20,7 @@ use crate::validator::Log;
 use jepsen::Jepsen;
 use whole_calls::WholeCalls;
 
-/// The value of `nil` and `null`.
-const NIL: Value = Value::constant("Nil");
+pub use records::from_json;
 
 /// The name of the argument with the key of a call.
 const KEY: &str = "key";

@@ -3,7 +3,6 @@
 use modelfuzz_adapter::trace::{Text, Value};
 use serde_json::Value as Json;
 
-use super::NIL;
 use super::edn::{self, SyntaxError, eat, skip_space};
 use crate::fields::without_place;
 use crate::lines::{InputError, LineError, Lines};
@@ -236,9 +235,10 @@ fn read_json(text: &mut &str) -> Result<Value, SyntaxError> {
     }
 }
 
-fn from_json(json: Json) -> Value {
+/// Converts JSON to the value of an event. `null` becomes `Nil`.
+pub fn from_json(json: Json) -> Value {
     match json {
-        Json::Null => NIL,
+        Json::Null => Value::NIL,
         Json::Bool(bool) => Value::Bool(bool),
         // TLA+ has no fractions, so they are compared as text.
         Json::Number(number) => number

@@ -5,7 +5,7 @@ use modelfuzz_engine::history::{Call, Item, Outcome};
 use serde_json::Value as Json;
 
 use super::records::{FORMATS, Record};
-use super::{Calls, NIL, error_text};
+use super::{Calls, error_text};
 use crate::lines::LineError;
 use crate::time::{PARTS, parse_time};
 
@@ -38,7 +38,7 @@ impl WholeCalls {
 
         let mut call = Call::new(0, operation, start);
         call.client = record.take("client");
-        if let Some(end) = record.take("end").filter(|end| *end != NIL) {
+        if let Some(end) = record.take("end").filter(|end| *end != Value::NIL) {
             call.returned = Some(self.time_after(Some(end), "end", start)?);
         }
 
@@ -159,7 +159,7 @@ fn check_success(lacks_result: bool, other_outcome: Option<&str>) -> Result<(), 
 /// Takes the fields `outcome`, `result` and `error` from a record.
 fn outcome(record: &mut Record, has_end: bool) -> Result<Outcome, LineError> {
     let result = record.take("result");
-    let error = record.take("error").filter(|error| *error != NIL);
+    let error = record.take("error").filter(|error| *error != Value::NIL);
 
     let kind = if record.has("outcome") {
         record.take_name("outcome")?
@@ -176,7 +176,7 @@ fn outcome(record: &mut Record, has_end: bool) -> Result<Outcome, LineError> {
     };
 
     match &*kind {
-        "success" if has_end => Ok(Outcome::Success(result.unwrap_or(NIL))),
+        "success" if has_end => Ok(Outcome::Success(result.unwrap_or(Value::NIL))),
         "success" => Err(LineError::new(
             "the call succeeded, but the field `end` is missing",
             "add the time at which the client received the result",

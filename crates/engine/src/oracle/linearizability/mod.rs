@@ -188,7 +188,7 @@ fn with_zeros(observation: &Observation) -> Option<Observation> {
                 }
             }
         }
-        Observation::Returned { result, .. } if *result == Value::constant("Nil") => {
+        Observation::Returned { result, .. } if *result == Value::NIL => {
             *result = Value::Int(0);
         }
         _ => {}
