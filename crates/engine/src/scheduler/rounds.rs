@@ -14,7 +14,7 @@ use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
 /// The percentage of rounds in which a node that acts again gets another group.
 const REGROUP_PERCENT: u8 = 25;
 
-/// The percentage of groups that are the smallest majority.
+/// The percentage of groups that are the smallest majority, unless the group must have all nodes.
 const MAJORITY_PERCENT: u8 = 80;
 
 /// The percentage of rounds that begin with a timeout if another node acts.
@@ -48,7 +48,11 @@ struct Settings {
     stay_percent: u8,
     /// The percentage of deliveries that may leave messages in their link.
     partial_percent: u8,
+    /// The percentage of groups that have all nodes. In these rounds, outdated nodes catch up.
+    complete_percent: u8,
     max_deliveries_per_peer: usize,
+    /// The same limit for rounds that begin with the timeout of another node.
+    max_election_deliveries_per_peer: usize,
     max_writes: usize,
 }
 
@@ -86,14 +90,17 @@ impl Settings {
         for kind in kinds {
             let weight = one_of([5, 10, 20, 40], rng);
             weights.push(match kind {
-                Kind::Timeout | Kind::Write => 2 * weight,
+                Kind::Timeout => weight,
+                Kind::Write => 4 * weight,
+                Kind::Read if rng.percent(25) => 0,
+                Kind::Read => 2 * weight,
                 Kind::Deliver => weight / 2,
                 Kind::Heal => 1,
                 // The groups replace partitions and drops, and each crash includes its restart.
                 Kind::Drop | Kind::Partition | Kind::Restart => 0,
                 _ if variants::KINDS.contains(kind) => 0,
                 _ if rng.percent(50) => 0,
-                Kind::Read | Kind::Tick => 2 * weight,
+                Kind::Tick => 2 * weight,
                 Kind::Crash => weight,
                 _ => weight / 2,
             });
@@ -102,10 +109,12 @@ impl Settings {
         Settings {
             weights,
             old_weights: [2, 3, 2].map(|weight| weight * one_of([0, 1, 4], rng)),
-            stay_percent: one_of([30, 50, 70], rng),
+            stay_percent: one_of([20, 35, 50, 70], rng),
             partial_percent: one_of([0, 30, 70], rng),
-            max_deliveries_per_peer: one_of([3, 5, 8], rng),
-            max_writes: one_of([1, 2, 4], rng),
+            complete_percent: one_of([0, 15, 30], rng),
+            max_deliveries_per_peer: one_of([3, 3, 5, 8], rng),
+            max_election_deliveries_per_peer: one_of([3, 5, 8, 8], rng),
+            max_writes: one_of([1, 2, 4, 8], rng),
         }
     }
 }
@@ -163,16 +172,18 @@ impl Rounds {
         round.old_messages = OldMessages::ALL[rng.weighted(self.settings.old_weights).unwrap_or(0)];
 
         let peers = round.group.len() - 1;
-        round.deliveries_left = rng.within(0, self.settings.max_deliveries_per_peer * peers);
-
         if is_new_node && rng.percent(TIMEOUT_PERCENT) {
             // An election needs a request and a reply for each peer.
-            round.deliveries_left = round.deliveries_left.max(2 * peers);
+            let limit = self.settings.max_election_deliveries_per_peer;
+            round.deliveries_left = rng.within(2 * peers, limit * peers);
+
             self.act(Kind::Timeout, rng);
             if rng.percent(SECOND_TIMEOUT_PERCENT) {
                 self.act(Kind::Timeout, rng);
             }
         } else {
+            round.deliveries_left = rng.within(0, self.settings.max_deliveries_per_peer * peers);
+
             let drawn = rng.weighted(self.settings.weights.iter().copied());
             self.act(self.kinds[drawn.expect("`heal` always has a weight")], rng);
         }
@@ -180,7 +191,9 @@ impl Rounds {
 
     fn draw_group(&mut self, first: NodeId, rng: &mut Rng) {
         let nodes = usize::from(self.nodes);
-        let size = if rng.percent(MAJORITY_PERCENT) {
+        let size = if rng.percent(self.settings.complete_percent) {
+            nodes
+        } else if rng.percent(MAJORITY_PERCENT) {
             nodes / 2 + 1
         } else {
             rng.within(nodes.min(2), nodes)
