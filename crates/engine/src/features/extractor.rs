@@ -160,7 +160,8 @@ impl Extractor {
         }
     }
 
-    fn uses_relations(&self) -> bool {
+    /// Returns whether the features are pairs of relations.
+    pub fn uses_relations(&self) -> bool {
         matches!(self.source, CoverageSource::Model | CoverageSource::Events)
     }
 

@@ -13,9 +13,6 @@ use modelfuzz_tla::hash::Map;
 
 use crate::features::{Feature, SIZE, Sink};
 
-/// A feature is common after this number of hits. Executions then no longer count the feature.
-const MIN_COMMON_HITS: u32 = 64;
-
 /// In long runs, a feature is common if one of this many executions has reached the feature.
 const COMMON_RATIO: u64 = 512;
 
@@ -35,6 +32,7 @@ pub struct Archive {
     queue: BinaryHeap<Reverse<(u64, u32)>>,
     /// The index of the prefix that [`Archive::pick`] returned last.
     picked: usize,
+    /// The number of hits after which a feature is common. Executions then no longer count it.
     common_hits: u32,
     is_counter_used: Vec<bool>,
     used_counters: usize,
@@ -85,13 +83,13 @@ struct Current {
 }
 
 impl Archive {
-    pub fn new() -> Archive {
+    pub fn new(common_hits: u32) -> Archive {
         Archive {
             records: Map::default(),
             prefixes: Vec::new(),
             queue: BinaryHeap::new(),
             picked: 0,
-            common_hits: MIN_COMMON_HITS,
+            common_hits,
             is_counter_used: vec![false; SIZE],
             used_counters: 0,
             current: Current::default(),
@@ -289,6 +287,8 @@ impl Sink for Archive {
 mod tests {
     use super::*;
 
+    const COMMON_HITS: u32 = 64;
+
     /// Adds an execution of `length` choices that ends with one feature. Returns whether the
     /// feature is common.
     fn reach(archive: &mut Archive, feature: u64, length: u32) -> bool {
@@ -306,7 +306,7 @@ mod tests {
 
     #[test]
     fn only_the_cheapest_prefix_of_a_feature_is_continued() {
-        let mut archive = Archive::new();
+        let mut archive = Archive::new(COMMON_HITS);
         for length in [9, 4, 6] {
             reach(&mut archive, 1, length);
         }
@@ -315,7 +315,7 @@ mod tests {
 
     #[test]
     fn the_hits_of_a_choice_include_known_features() {
-        let mut archive = Archive::new();
+        let mut archive = Archive::new(COMMON_HITS);
         archive.begin(false);
 
         for features in [3, 2] {
@@ -330,7 +330,7 @@ mod tests {
 
     #[test]
     fn rare_features_come_first_but_others_get_their_turn() {
-        let mut archive = Archive::new();
+        let mut archive = Archive::new(COMMON_HITS);
         for _ in 0..4 {
             reach(&mut archive, 1, 2);
         }
@@ -340,8 +340,8 @@ mod tests {
 
     #[test]
     fn a_feature_stays_new_until_an_execution_passes() {
-        let mut archive = Archive::new();
-        for _ in 0..2 * MIN_COMMON_HITS {
+        let mut archive = Archive::new(COMMON_HITS);
+        for _ in 0..2 * COMMON_HITS {
             assert!(!reach(&mut archive, 1, 1));
             assert_eq!(archive.reported().len(), 1);
         }
@@ -353,7 +353,7 @@ mod tests {
 
     #[test]
     fn a_long_run_counts_common_features_again() {
-        let mut archive = Archive::new();
+        let mut archive = Archive::new(COMMON_HITS);
         while !reach(&mut archive, 1, 1) {
             archive.mark_stored();
         }

@@ -5,7 +5,7 @@
 pub enum Strategy {
     /// Draws a new schedule, whose features add prefixes to the archive.
     New,
-    /// Draws a new schedule and only checks it. Without features, an execution takes less than half
+    /// Draws a new schedule and only checks it. Without features, an execution takes about two thirds
     /// of the time.
     CheckOnly,
     /// Continues a prefix of the archive with a short tail.
@@ -15,12 +15,12 @@ pub enum Strategy {
     Input,
 }
 
-/// The share of each strategy, in per cent. The archive is the best strategy for most bugs, but new
-/// schedules are several times better for some bugs.
+/// The share of each strategy, in per cent. The archive is several times better for some bugs, and
+/// new schedules are several times better for others.
 const SHARES: [(Strategy, u64); 4] = [
-    (Strategy::New, 8),
-    (Strategy::CheckOnly, 34),
-    (Strategy::Archive, 56),
+    (Strategy::New, 7),
+    (Strategy::CheckOnly, 45),
+    (Strategy::Archive, 46),
     (Strategy::Input, 2),
 ];
 
@@ -104,7 +104,7 @@ impl Budget {
             _ if self.is_slow => 200,
             Work::System => 10,
             Work::Model => 25,
-            Work::Features => 60,
+            Work::Features => 38,
         };
         self.accounts[self.current].spent += relative_time * u64::from(count);
     }

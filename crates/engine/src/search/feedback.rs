@@ -17,6 +17,15 @@ use crate::totals::Totals;
 /// The cost of starting a system, in choices and events.
 const START_COST: u32 = 10;
 
+/// The number of choices between two computations of costly features. Most relations hold for
+/// several choices, so the search finds nearly the same features in much less time.
+const FEATURE_INTERVAL: usize = 4;
+
+/// The hits after which a feature is common at the start of a run. Each hit takes time, so the limit
+/// is lower for costly features.
+const COMMON_HITS: u32 = 64;
+const COSTLY_COMMON_HITS: u32 = 16;
+
 /// Everything that the search learns from executions.
 #[derive(Debug)]
 pub struct Feedback {
@@ -27,6 +36,8 @@ pub struct Feedback {
     /// Whether the current execution has passed the checks of its last choice.
     pub has_run_all_choices: bool,
     extractor: Extractor,
+    /// Whether the features of a state take longer than the system and the model need for a choice.
+    has_costly_features: bool,
     /// The number of choices and events in the prefix of the checkpoint.
     prefix_cost: u32,
     /// Whether the current schedule comes from a corpus.
@@ -51,13 +62,20 @@ pub struct Tail<'a> {
 }
 
 impl Feedback {
-    pub fn new(extractor: Extractor, budget: Budget) -> Feedback {
+    pub fn new(extractor: Extractor, budget: Budget, has_costly_features: bool) -> Feedback {
+        let common_hits = if has_costly_features {
+            COSTLY_COMMON_HITS
+        } else {
+            COMMON_HITS
+        };
+
         Feedback {
-            archive: Archive::new(),
+            archive: Archive::new(common_hits),
             budget,
             reports_all: false,
             has_run_all_choices: false,
             extractor,
+            has_costly_features,
             prefix_cost: 0,
             is_from_corpus: false,
         }
@@ -77,7 +95,7 @@ impl Feedback {
         self.spend(Work::Model, START_COST);
     }
 
-    /// Runs a schedule and adds the features after each choice to the archive.
+    /// Runs a schedule and adds the features of its states to the archive.
     pub fn run(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         run.begin(&mut self.extractor)?;
         self.run_from(run, 0, 0)
@@ -142,12 +160,26 @@ impl Feedback {
             self.spend(Work::Features, steps);
 
             cost += steps;
-            self.add_features(run, index + 1, cost);
+            if index + 1 == run.choices.len() || self.needs_features(index + 1 - start) {
+                self.add_features(run, index + 1, cost);
+            }
         }
 
         self.end(run)?;
         self.archive.mark_stored();
         Ok(())
+    }
+
+    /// Returns whether the search computes features after this number of choices of a tail or of a
+    /// whole schedule.
+    ///
+    /// The first choices all get features, so the search can advance by single choices. All states
+    /// of a corpus get features, because the corpus may have a schedule for any of its states.
+    fn needs_features(&self, choices: usize) -> bool {
+        !self.has_costly_features
+            || self.is_from_corpus
+            || choices < FEATURE_INTERVAL
+            || choices.is_multiple_of(FEATURE_INTERVAL)
     }
 
     /// Adds the features of the state after `length` choices.

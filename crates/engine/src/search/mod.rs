@@ -50,13 +50,33 @@ use feedback::{Feedback, Run, Tail};
 /// The number of tails that continue a prefix in a row. They share the work for the prefix.
 const TAILS_PER_PREFIX: usize = 4;
 
-/// The lengths of tails, in choices. Short tails try more prefixes, and long tails reach bugs whose
-/// last steps have no rare features.
-const TAIL_LENGTHS: [usize; 4] = [20, 28, 40, 100];
+/// The number of choices that a long prefix leaves for its tail, unless schedules are very short.
+const MIN_TAIL_LENGTH: usize = 20;
 
-/// The weights of swarm testing, of rounds or outages, and of the novelty scheduler.
-const TAIL_SCHEDULERS: [u32; 3] = [50, 35, 15];
-const NEW_SCHEDULERS: [u32; 3] = [25, 50, 25];
+/// The probabilities with which a plan gets its length and its scheduler.
+#[derive(Clone, Copy, Debug)]
+struct Mix {
+    /// The lengths of tails, in choices. Short tails try more prefixes, and long tails reach bugs
+    /// whose last steps have no rare features.
+    tail_lengths: [usize; 4],
+    /// The weights of swarm testing, of rounds or outages, and of the novelty scheduler for tails.
+    tail_schedulers: [u32; 3],
+    /// The same weights for new schedules.
+    new_schedulers: [u32; 3],
+}
+
+/// Rounds get most plans, because they reach rare states more often than the other schedulers.
+const MIX_WITH_ROUNDS: Mix = Mix {
+    tail_lengths: [24, 40, 64, 160],
+    tail_schedulers: [25, 65, 10],
+    new_schedulers: [20, 70, 10],
+};
+
+const MIX_WITH_OUTAGES: Mix = Mix {
+    tail_lengths: [20, 28, 40, 100],
+    tail_schedulers: [50, 35, 15],
+    new_schedulers: [25, 50, 25],
+};
 
 /// A function that receives each choice with its index before the system applies the choice. So the
 /// caller knows the schedule even if the system ends the process.
@@ -100,6 +120,7 @@ impl Plan {
 pub struct Search {
     feedback: Feedback,
     schedulers: [Box<dyn Chooser>; 3],
+    mix: Mix,
     max_choices: usize,
     /// The prefix of the archive that the next `tails_left` plans continue.
     prefix: Vec<Choice>,
@@ -147,16 +168,18 @@ impl Search {
         let unused = unused(target, options);
         let extractor = Extractor::new(coverage, execution.model(), nodes);
         let budget = Budget::new(coverage != CoverageSource::None, target.is_slow());
+        let has_costly_features = extractor.uses_relations() && !target.is_slow();
 
         let calls = Calls::new(execution.operations().clone(), &unused)
             .with_recovery(target.ticks_deliver_messages());
+        let (main_scheduler, mix): (Box<dyn Chooser>, _) = if target.ticks_deliver_messages() {
+            (Box::new(Outages::new(&unused)), MIX_WITH_OUTAGES)
+        } else {
+            (Box::new(Rounds::new(nodes, &unused)), MIX_WITH_ROUNDS)
+        };
         let schedulers: [Box<dyn Chooser>; 3] = [
             Box::new(Swarm::new(nodes, &unused)),
-            if target.ticks_deliver_messages() {
-                Box::new(Outages::new(&unused))
-            } else {
-                Box::new(Rounds::new(nodes, &unused))
-            },
+            main_scheduler,
             Box::new(NoveltyScheduler::new(target.optional_choices(options))),
         ];
 
@@ -164,8 +187,9 @@ impl Search {
         let complete = |chooser| Allowed::chooser(calls.add_to_chooser(chooser), &left_out);
 
         Search {
-            feedback: Feedback::new(extractor, budget),
+            feedback: Feedback::new(extractor, budget, has_costly_features),
             schedulers: schedulers.map(complete),
+            mix,
             max_choices: options.choices,
             prefix: Vec::new(),
             tails_left: 0,
@@ -192,7 +216,7 @@ impl Search {
             };
         }
 
-        let tail = one_of(TAIL_LENGTHS, &mut rng);
+        let tail = one_of(self.mix.tail_lengths, &mut rng);
 
         let strategy = if self.tails_left > 0 {
             Strategy::Archive
@@ -208,13 +232,13 @@ impl Search {
         // A long prefix loses its end, so that there is room for a tail.
         let decided = prefix
             .len()
-            .min(limit - limit.div_ceil(10).min(TAIL_LENGTHS[0]));
+            .min(limit - limit.div_ceil(10).min(MIN_TAIL_LENGTH));
         let mut choices = prefix[..decided].to_vec();
 
         let weights = if decided > 0 {
-            TAIL_SCHEDULERS
+            self.mix.tail_schedulers
         } else {
-            NEW_SCHEDULERS
+            self.mix.new_schedulers
         };
         let scheduler = rng.weighted(weights).expect("the weights are positive");
         let tail = tail.div_ceil(self.schedulers[scheduler].relative_cost());
@@ -375,7 +399,7 @@ impl Search {
 
     /// Returns the new features of the last schedule. A feature may occur several times. A corpus
     /// should keep each schedule that has new features. To save time, the search computes no
-    /// features for some plans, so their result is empty.
+    /// features for some plans, and skips some states of the other plans.
     pub fn features(&self) -> &[Feature] {
         self.feedback.archive.reported()
     }
