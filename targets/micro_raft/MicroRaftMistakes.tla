@@ -35,6 +35,18 @@ ChangeMembersEarly(i, v, members) ==
   /\ Extend(i, [term |-> currentTerm[i], request |-> v, members |-> members])
 
 -----------------------------------------------------------------------------
+\* term_not_persisted: a server may restart with an earlier term and its vote in that term.
+RestartedInEarlierTerm(i, term, vote, base_, last, lastTerm) ==
+  /\ state[i] = "Down"
+  /\ term <= currentTerm[i]
+  /\ base[i] = base_
+  /\ Has(log[i], last, lastTerm)
+  /\ currentTerm' = Set(currentTerm, i, term)
+  /\ votedFor' = Set(votedFor, i, vote)
+  /\ state' = [state EXCEPT ![i] = "Follower"]
+  /\ UNCHANGED <<messages, log, base, votesGranted, leaderVars, commitVars>>
+
+-----------------------------------------------------------------------------
 \* leaver_counts: a leader also counts the answers of servers that are not members.
 AreEnough(servers, i) == Cardinality(servers) * 2 > Cardinality(Members(i))
 

@@ -15,7 +15,7 @@ pub(crate) const MODULE: (&str, &str) = (
 );
 
 /// The injected bugs that the spec can allow, and the definitions that each bug replaces.
-const REPLACEMENTS: [(&str, &str); 4] = [
+const REPLACEMENTS: [(&str, &str); 5] = [
     (
         "change_before_commit",
         "ChangeMembers <- ChangeMembersEarly",
@@ -32,6 +32,7 @@ const REPLACEMENTS: [(&str, &str); 4] = [
          ReadDone <- ReadDoneWithLeavers",
     ),
     ("stale_read_reply", "Confirm <- ConfirmAll"),
+    ("term_not_persisted", "Restarted <- RestartedInEarlierTerm"),
 ];
 
 /// Adds the replacements that allow an injected bug to a configuration.
