@@ -45,7 +45,8 @@ def parse(arguments: list[str] | None) -> argparse.Namespace:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
-    add("bugs", nargs="*", metavar="BUG", help="bugs, `tuning` or `held-out` [default: all]")
+    halves = ", ".join(table.HALVES)
+    add("bugs", nargs="*", metavar="BUG", help=f"bugs or halves ({halves}) [default: all]")
     add(
         "--contender",
         action="append",

@@ -106,7 +106,7 @@ def table_of_speedups(groups: Groups, subject: str) -> str:
 
 
 def tables(records: list[Record], bugs: list[Bug], subject: str) -> str:
-    """Returns the tables of both halves. The last contender replaces a subject without trials."""
+    """Returns the tables of all halves. The last contender replaces a subject without trials."""
     parts = [LEGEND]
     for half in HALVES:
         groups = group(records, bugs, half)
@@ -124,12 +124,14 @@ def bugs_found(trials_by_bug: dict[str, list[Record]], seconds: float) -> float:
 
 
 def plot(records: list[Record], bugs: list[Bug], path: Path) -> None:
-    """Writes an SVG file that shows the bugs found against CPU time, for each half."""
+    """Writes an SVG file with the bugs found against CPU time, for each half with trials."""
     contenders = list(dict.fromkeys(record.contender for record in records))
     start = min(record.seconds for record in records) / 2
-    figure = Figure(figsize=(10, 4), layout="constrained")
+    halves = [half for half in HALVES if group(records, bugs, half)]
+    figure = Figure(figsize=(5 * max(1, len(halves)), 4), layout="constrained")
 
-    for half, axes in zip(HALVES, figure.subplots(1, len(HALVES)), strict=True):
+    for column, half in enumerate(halves, 1):
+        axes = figure.add_subplot(1, len(halves), column)
         for contender, by_bug in group(records, bugs, half).items():
             trials = [trial for trials in by_bug.values() for trial in trials]
             end = max(trial.limit for trial in trials)

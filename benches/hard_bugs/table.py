@@ -12,7 +12,8 @@ from compare.target import TargetError
 
 FOLDER = Path(__file__).resolve().parent
 TABLE = FOLDER / "benchmark.toml"
-HALVES = ("tuning", "held-out")
+# The bugs of `examined` were held out in an earlier measurement.
+HALVES = ("tuning", "examined", "held-out")
 
 
 @dataclass

@@ -116,3 +116,10 @@ def test_the_report_has_the_geometric_mean_and_the_worst_bug():
 def test_the_plot_adds_the_shares_of_trials_with_a_find():
     by_bug = {"B4": trials(1, 60), "B23": trials(5)}
     assert [report.bugs_found(by_bug, seconds) for seconds in (0.5, 1, 60)] == [0, 0.5, 1.5]
+
+
+def test_the_plot_has_only_the_halves_with_trials(tmp_path):
+    report.plot(trials(1) + trials(2, bug="B7"), table.read_bugs([]), tmp_path / "plot.svg")
+
+    text = (tmp_path / "plot.svg").read_text()
+    assert [half for half in table.HALVES if f">{half}<" in text] == ["tuning", "held-out"]
