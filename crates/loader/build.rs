@@ -27,7 +27,7 @@ fn main() {
     rustc
         .args(["src/lib.rs", "--edition=2024", "--target", &target])
         .args(["--crate-type=bin", "--crate-name=loader", "--cfg=program"])
-        .args(["-Copt-level=s", "-Ccodegen-units=1", "-Cpanic=abort"])
+        .args(["-Copt-level=2", "-Ccodegen-units=1", "-Cpanic=abort"])
         .args(["-Crelocation-model=static", "-Cstrip=debuginfo"])
         .args(["-Clink-args=-static -nostdlib", "-o"])
         .arg(out.join("loader"));

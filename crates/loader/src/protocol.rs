@@ -146,8 +146,12 @@ pub enum Command {
     EndPauses,
 
     /// Copies the process. The frame carries the two sockets of the copy. The server does not run,
-    /// and the answer is [`Report::Copied`].
-    Copy,
+    /// and the answer is [`Report::Copied`]. With `can_rewind`, the copy prepares for
+    /// [`Command::Rewind`].
+    Copy { can_rewind: bool },
+    /// Returns a copy to the state in which it was created. Its original must still exist, and must
+    /// not have run. The answer is [`Report::Rewound`].
+    Rewind,
     /// Asks for [`Report::Disk`]. The server does not run.
     SendDisk,
     /// Asks for [`Report::Image`]. The server does not run.
@@ -224,6 +228,8 @@ pub enum Report {
     Ended { now: i64, ending: Ending },
     /// The copy has this real process id. It is a child of the controller.
     Copied { pid: i32 },
+    /// The process is like a new copy. If `is_done` is false, the process is useless instead.
+    Rewound { is_done: bool },
     /// The state of the disk.
     Disk { disk: Box<Disk> },
     /// The threads and mappings of the process that has run last.
@@ -355,11 +361,12 @@ encode_enum!(Command {
     15 => SlowSync { duration },
     16 => RepairDisk {},
     17 => Late { count },
-    18 => Copy {},
+    18 => Copy { can_rewind },
     19 => SendDisk {},
     20 => PauseThread { point, duration },
     21 => CountPoints { counts },
     22 => EndPauses {},
+    23 => Rewind {},
     30 => SendImage {},
     31 => SendMemory { start, end },
     32 => RunTo { address },
@@ -385,6 +392,7 @@ encode_enum!(Report {
     15 => Broken { reason },
     16 => DiskFailed {},
     17 => CannotStart { message },
+    18 => Rewound { is_done },
     30 => Uses { path, is_program },
     31 => Image { image },
     32 => Memory { pages },

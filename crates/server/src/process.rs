@@ -1,6 +1,7 @@
 //! The real processes of the loader. Each process runs until its server waits, and then waits for
 //! commands.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Write};
@@ -9,6 +10,7 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::Stdio;
+use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use modelfuzz_loader::disk::Disk;
@@ -25,6 +27,10 @@ const TIMEOUT: Duration = Duration::from_secs(20 * HANG_SECONDS as u64);
 
 /// The size of the buffer for reports, in bytes.
 const BUFFER_SIZE: usize = 8192;
+
+/// The number of failed rewinds after which a process gets only new copies. Some servers can never
+/// be rewound, and their checkpoints would waste time.
+const ALLOWED_FAILURES: usize = 2;
 
 /// The program of the loader, in a file that exists only in memory.
 #[derive(Debug)]
@@ -102,8 +108,20 @@ pub(crate) struct Process {
     commands: UnixStream,
     /// The socket is buffered, because a frame is read in two parts.
     reports: BufReader<UnixStream>,
-    pub pid: libc::pid_t,
+    pid: libc::pid_t,
     used_files: UsedFiles,
+    /// The state of an original that [reuses its copies](Process::reuse_copies).
+    reuse: Option<Rc<RefCell<Reuse>>>,
+    /// The `reuse` of the original of this process.
+    original: Weak<RefCell<Reuse>>,
+}
+
+/// The last copy of a process, which a rewind turns into the next copy.
+#[derive(Debug)]
+struct Reuse {
+    retired: Option<Process>,
+    /// The number of further rewinds that may fail. Each successful rewind allows one more.
+    allowed_failures: usize,
 }
 
 impl Process {
@@ -113,6 +131,8 @@ impl Process {
             reports: BufReader::with_capacity(BUFFER_SIZE, sockets.reports),
             pid,
             used_files,
+            reuse: None,
+            original: Weak::new(),
         };
         process.reports.get_ref().set_read_timeout(Some(TIMEOUT))?;
         Ok(process)
@@ -159,10 +179,56 @@ impl Process {
         Ok(frame)
     }
 
+    /// Lets [`Process::copy`] rewind retired copies, which is faster than a new process. The server
+    /// of this process must never run again.
+    pub(crate) fn reuse_copies(&mut self) {
+        self.reuse = Some(Rc::new(RefCell::new(Reuse {
+            retired: None,
+            allowed_failures: ALLOWED_FAILURES,
+        })));
+    }
+
+    /// Gives this process back to its original. Ends the process if the original does not reuse it.
+    pub(crate) fn retire(self) {
+        if let Some(reuse) = self.original.upgrade() {
+            reuse.borrow_mut().retired = Some(self);
+        }
+    }
+
+    /// Lists this process and its retired copy.
+    pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> + use<> {
+        let reuse = self.reuse.as_ref().map(|reuse| reuse.borrow());
+        let retired = reuse.and_then(|reuse| Some(reuse.retired.as_ref()?.pid));
+        retired.into_iter().chain([self.pid])
+    }
+
     /// Returns a copy of the process, with its own threads, connections and disk.
     pub(crate) fn copy(&mut self) -> io::Result<Process> {
+        let Some(shared) = self.reuse.clone() else {
+            return self.fork(false);
+        };
+
+        let mut reuse = shared.borrow_mut();
+        if let Some(mut copy) = reuse.retired.take() {
+            if copy.run(&[Command::Rewind])?.pop() == Some(Report::Rewound { is_done: true }) {
+                reuse.allowed_failures += 1;
+                return Ok(copy);
+            }
+            reuse.allowed_failures = reuse.allowed_failures.saturating_sub(1);
+        }
+
+        if reuse.allowed_failures == 0 {
+            return self.fork(false);
+        }
+        let mut copy = self.fork(true)?;
+        copy.original = Rc::downgrade(&shared);
+        Ok(copy)
+    }
+
+    fn fork(&mut self, can_rewind: bool) -> io::Result<Process> {
         let (own, other) = Sockets::pair()?;
-        send_with_sockets(&self.commands, &encode_frame(&[Command::Copy]), &other)?;
+        let frame = encode_frame(&[Command::Copy { can_rewind }]);
+        send_with_sockets(&self.commands, &frame, &other)?;
 
         match self.receive()?.pop() {
             Some(Report::Copied { pid }) if is_child(pid) => {

@@ -64,10 +64,11 @@ impl Restarts {
     }
 
     pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> {
-        self.points.values().filter_map(|point| match point {
-            Point::Paused { process, .. } => Some(process.pid),
+        let processes = self.points.values().filter_map(|point| match point {
+            Point::Paused { process, .. } => Some(process),
             Point::Earlier(_) => None,
-        })
+        });
+        processes.flat_map(Process::pids)
     }
 
     /// Returns a paused server that can continue with `disk`, and its reports so far. `count` is
@@ -116,7 +117,8 @@ impl Restarts {
         launch.now += i64::from(number) * MILLISECOND;
         launch.pause_before = Some(key.last_call);
 
-        let (process, mut reports) = self.loader.start(launch)?;
+        let (mut process, mut reports) = self.loader.start(launch)?;
+        process.reuse_copies();
         self.loader.used_files.look_for_changes();
         Ok(match reports.pop() {
             Some(Report::Paused {

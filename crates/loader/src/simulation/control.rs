@@ -136,7 +136,11 @@ impl Node {
         loop {
             let commands = self.control.receive();
             match commands.as_slice() {
-                [Command::Copy] => self.copy(),
+                &[Command::Copy { can_rewind }] => self.copy(can_rewind),
+                [Command::Rewind] => {
+                    self.rewind();
+                    self.control.send(Report::Rewound { is_done: false });
+                }
                 [Command::SendDisk] => {
                     self.save_all_mappings();
                     self.update_disk_time();
@@ -173,17 +177,21 @@ impl Node {
     }
 
     /// Copies the real process. Only the original answers, and the copy waits for its own commands.
-    fn copy(&mut self) {
+    fn copy(&mut self, can_rewind: bool) {
         let sockets = self.control.sockets.take();
         let sockets = sockets.expect("sockets come with the command");
         self.freeze_children();
+        self.prepare_fork();
 
-        match kernel::fork(true) {
-            Some(pid) => {
-                sockets.close();
-                self.control.send(Report::Copied { pid });
-            }
-            None => sockets.replace_control(),
+        if let Some(pid) = kernel::fork(true) {
+            sockets.close();
+            return self.control.send(Report::Copied { pid });
+        }
+
+        sockets.replace_control();
+        self.forget_checkpoint();
+        if can_rewind && self.make_checkpoint() {
+            self.control.send(Report::Rewound { is_done: true });
         }
     }
 
@@ -238,7 +246,8 @@ impl Node {
             }
 
             Command::Start { .. }
-            | Command::Copy
+            | Command::Copy { .. }
+            | Command::Rewind
             | Command::SendDisk
             | Command::SendImage
             | Command::SendMemory { .. }

@@ -21,6 +21,7 @@ mod paths;
 mod pause;
 mod probe;
 mod process;
+mod rewind;
 mod scheduler;
 mod spin;
 mod thread;
@@ -43,6 +44,7 @@ use open_files::OpenFiles;
 use outside::Outside;
 use pause::Pause;
 use process::{Pid, Process};
+use rewind::Checkpoint;
 use scheduler::Scheduler;
 use thread::{Thread, Wait};
 use thread_pause::ThreadPauses;
@@ -92,6 +94,7 @@ struct Node {
     traces: bool,
     /// The state of a server that is still on the way to its point of restart.
     pause: Option<Pause>,
+    checkpoint: Option<Checkpoint>,
 
     disk: Disk,
     disk_faults: DiskFaults,
@@ -145,6 +148,7 @@ impl Node {
             calls: 0,
             traces: launch.traces,
             pause: launch.pause_before.map(Pause::new),
+            checkpoint: None,
             disk: Disk::default(),
             disk_faults: DiskFaults::default(),
             mapped_files: BTreeSet::new(),

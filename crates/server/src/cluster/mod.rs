@@ -150,9 +150,18 @@ impl Cluster {
         !self.nodes.iter().any(|node| node.has_children)
     }
 
-    /// Ends all processes, which frees their memory for the next copy.
+    /// Lets later copies reuse the processes of earlier copies. This cluster must never run again.
+    pub(crate) fn reuse_copies(&mut self) {
+        for process in self.processes.0.iter_mut().flatten() {
+            process.reuse_copies();
+        }
+    }
+
+    /// Retires all processes, so that the next copy can use them or their memory.
     pub(crate) fn end_processes(&mut self) {
-        self.processes.0.fill_with(|| None);
+        for process in self.processes.0.iter_mut().filter_map(Option::take) {
+            process.retire();
+        }
         self.failed = None;
     }
 
@@ -171,7 +180,7 @@ impl Cluster {
     }
 
     pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> {
-        self.processes.0.iter().flatten().map(|process| process.pid)
+        self.processes.0.iter().flatten().flat_map(Process::pids)
     }
 
     pub(crate) fn is_up(&self, id: NodeId) -> bool {
@@ -289,6 +298,7 @@ impl Cluster {
                 | Report::Memory { .. }
                 | Report::Continued { .. }
                 | Report::Copied { .. }
+                | Report::Rewound { .. }
                 | Report::Disk { .. }
                 | Report::Broken { .. } => {
                     return self
@@ -314,7 +324,9 @@ impl Cluster {
         if let Some(crash) = by_fault.or(is_allowed.then_some(Crash::Keep)) {
             // A schedule could not deliver the last packets before this crash, so they survive.
             // Otherwise no other node would see a confirmation that comes before its sync.
-            self.stop(id, crash);
+            if let Some(process) = self.stop(id, crash) {
+                process.retire();
+            }
             return trace.push(crash.event(id));
         }
 
@@ -334,7 +346,9 @@ impl Cluster {
         }
 
         self.output.finish_line(id);
-        self.stop(id, crash);
+        if let Some(process) = self.stop(id, crash) {
+            process.retire();
+        }
         trace.push(crash.event(id));
     }
 

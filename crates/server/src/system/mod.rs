@@ -71,6 +71,7 @@ impl Servers {
             warn_once(warning);
         }
 
+        start.formed.reuse_copies();
         Ok(Servers {
             file,
             cluster,

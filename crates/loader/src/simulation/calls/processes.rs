@@ -76,6 +76,7 @@ impl Node {
             self.scheduler.yields = false;
         }
 
+        self.prepare_fork();
         let own = self.running;
         if heap::fork(self, own, id, own == self.first_process) {
             // The kernel ignores a wrong address, too.

@@ -93,6 +93,12 @@ pub(super) fn create() {
     unsafe { (*header()).end = HEAP.start as usize + size_of::<Header>() };
 }
 
+/// Returns the number of bytes at the start of the heap that were ever allocated.
+pub(super) fn used() -> u64 {
+    // SAFETY: the header always exists.
+    unsafe { (*header()).end as u64 - HEAP.start }
+}
+
 /// Makes the heap shared or private, without a change of its addresses.
 ///
 /// Processes that still wait for their turn end when the heap becomes private.
@@ -108,9 +114,8 @@ pub(crate) fn set_shared(is_shared: bool) {
         }
 
         let copy = map(HEAP.end, if is_shared { MAP_SHARED } else { MAP_PRIVATE });
-        let used = (*header()).end - HEAP.start as usize;
         let target = ptr::with_exposed_provenance_mut::<u8>(copy as usize);
-        ptr::copy_nonoverlapping(header().cast(), target, used);
+        ptr::copy_nonoverlapping(header().cast(), target, used() as usize);
 
         let flags = (MREMAP_MAYMOVE | MREMAP_FIXED).into();
         call(SYS_MREMAP, [copy, SIZE, SIZE, flags, HEAP.start]).expect("the heap can be replaced");

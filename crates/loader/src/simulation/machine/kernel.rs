@@ -154,7 +154,7 @@ impl Sockets {
 
 /// A real descriptor. It stays open until [`Descriptor::close`], because each process of a node
 /// has its own copy.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Descriptor(pub(super) u64);
 
 impl Descriptor {

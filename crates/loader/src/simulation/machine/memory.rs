@@ -10,7 +10,7 @@ use core::ops::Range;
 use core::{ptr, slice};
 
 use super::kernel::{Descriptor, call};
-use super::{HEAP, KERNEL_AREA, LOADER};
+use super::{BACKUP, HEAP, KERNEL_AREA, LOADER};
 use crate::disk::{InodeId, PAGE};
 use crate::simulation::linux::*;
 
@@ -73,6 +73,10 @@ pub(crate) struct Region {
 }
 
 impl Region {
+    pub(crate) fn is_real_file(&self) -> bool {
+        matches!(self.backing, Backing::Real { .. })
+    }
+
     /// Returns whether the loader reads a new region of a real file instead of mapping the file.
     ///
     /// This pays for large programs. Each copy of the process would map their pages again, in
@@ -90,6 +94,35 @@ impl Region {
 pub(crate) struct Memory {
     /// The regions by their first address.
     regions: BTreeMap<u64, Region>,
+    changes: Changes,
+}
+
+/// The changes of memory other than writes to writable pages. A rewind undoes them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Changes {
+    /// The end of each range whose mapping or content has changed, by its start. Ranges may overlap.
+    ends: BTreeMap<u64, u64>,
+    /// The address and the old bytes of each change of a read-only real file, oldest first.
+    pub patches: Vec<(u64, Vec<u8>)>,
+}
+
+impl Changes {
+    fn add(&mut self, range: &Range<u64>) {
+        let end = self.ends.entry(range.start).or_default();
+        *end = range.end.max(*end);
+    }
+
+    /// Lists the changed addresses as ranges that do not overlap.
+    pub(crate) fn ranges(&self) -> Vec<Range<u64>> {
+        let mut ranges: Vec<Range<u64>> = Vec::new();
+        for (&start, &end) in &self.ends {
+            match ranges.last_mut() {
+                Some(last) if start <= last.end => last.end = last.end.max(end),
+                _ => ranges.push(start..end),
+            }
+        }
+        ranges
+    }
 }
 
 fn overlap(one: &Range<u64>, other: &Range<u64>) -> bool {
@@ -104,6 +137,7 @@ fn is_allowed(range: &Range<u64>) -> bool {
         && range.end <= KERNEL_AREA
         && !overlap(range, &LOADER)
         && !overlap(range, &heap)
+        && !overlap(range, &BACKUP)
 }
 
 impl Memory {
@@ -167,6 +201,7 @@ impl Memory {
         // SAFETY: the loader has nothing at these addresses.
         unsafe { call(SYS_MMAP, arguments) }?;
 
+        self.changes.add(&region.range);
         self.take(start..end);
         self.insert(region.clone());
 
@@ -215,6 +250,8 @@ impl Memory {
         let length = range.end - range.start;
         self.check(range.start, length, PROT_NONE)
             .map_err(|_| ENOMEM)?;
+        self.changes.add(&range);
+
         // SAFETY: the pages belong to the server.
         unsafe { call(SYS_MADVISE, [range.start, length, MADV_DONTNEED.into()]) }?;
         Ok(())
@@ -227,6 +264,11 @@ impl Memory {
         let _ = unsafe { call(SYS_MADVISE, arguments) };
     }
 
+    /// Returns the changes since the last call of this function.
+    pub(crate) fn take_changes(&mut self) -> Changes {
+        core::mem::take(&mut self.changes)
+    }
+
     /// Removes a range from the list of regions, and returns the removed parts.
     fn take(&mut self, range: Range<u64>) -> Vec<Region> {
         self.split(range.start);
@@ -235,6 +277,7 @@ impl Memory {
         let taken: Vec<Region> = self.regions(range).cloned().collect();
         for region in &taken {
             self.regions.remove(&region.range.start);
+            self.changes.add(&region.range);
         }
         taken
     }
@@ -309,6 +352,15 @@ impl Memory {
         self.check(address, bytes.len() as u64, PROT_NONE)?;
         let pages = address / PAGE * PAGE..(address + bytes.len() as u64).next_multiple_of(PAGE);
         protect(&pages, PROT_READ | PROT_WRITE)?;
+
+        if self.regions(pages.clone()).all(Region::is_real_file) {
+            // SAFETY: the memory is readable now.
+            let old = unsafe { slice::from_raw_parts(pointer(address), bytes.len()) };
+            self.changes.patches.push((address, old.to_vec()));
+        } else {
+            self.changes.add(&pages);
+        }
+
         // SAFETY: the memory is writable now, and `bytes` cannot be borrowed from it.
         unsafe { ptr::copy_nonoverlapping(bytes.as_ptr(), pointer(address), bytes.len()) };
 
@@ -317,6 +369,25 @@ impl Memory {
             protect(&part, region.protection).expect("the pages had this protection before");
         }
         Ok(())
+    }
+
+    /// Calls a function with the bytes of a page, even if the server cannot read them.
+    pub(crate) fn with_page(
+        &self,
+        address: u64,
+        function: impl FnOnce(&[u8]) -> Result<(), Errno>,
+    ) -> Result<(), Errno> {
+        if let Ok(bytes) = self.bytes(address, PAGE) {
+            return function(bytes);
+        }
+
+        let protection = self.region(address).ok_or(EFAULT)?.protection;
+        let page = address..address + PAGE;
+        protect(&page, PROT_READ)?;
+        // SAFETY: the page is readable now.
+        let result = function(unsafe { slice::from_raw_parts(pointer(address), PAGE as usize) });
+        protect(&page, protection).expect("the page had this protection before");
+        result
     }
 
     pub(crate) fn get<T: Plain>(&self, address: u64) -> Result<T, Errno> {

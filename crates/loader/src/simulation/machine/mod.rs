@@ -2,6 +2,7 @@
 
 #![allow(unsafe_code)]
 
+pub(super) mod checkpoint;
 pub(super) mod cpu;
 pub(super) mod filter;
 pub(super) mod heap;
@@ -17,6 +18,10 @@ pub(super) const LOADER: Range<u64> = 0x6000_0000..0x6100_0000;
 
 /// The addresses of the loader's heap.
 pub(super) const HEAP: Range<u64> = 0x5020_0000_0000..0x5020_8000_0000;
+
+/// The addresses at which a process saves its checkpoint. Larger servers have no checkpoint,
+/// because each point of restart would need this memory a second time.
+pub(super) const BACKUP: Range<u64> = 0x5021_0000_0000..0x5021_0200_0000;
 
 /// The first address that the kernel may use for the stack of the loader.
 pub(super) const KERNEL_AREA: u64 = 0x6800_0000_0000;

@@ -1,8 +1,9 @@
 //! The parts of a program that the standard library and the C library usually provide.
 
 use core::fmt::{self, Write};
+use core::sync::atomic::Ordering::Relaxed;
 
-use super::{heap, kernel};
+use super::{checkpoint, heap, kernel};
 use crate::protocol::BROKEN;
 
 #[cfg_attr(program, global_allocator)]
@@ -15,6 +16,7 @@ core::arch::global_asm!(
     ".globl _start, memcpy, memmove, memset, memcmp, bcmp",
     ".globl rust_eh_personality, _Unwind_Resume",
     "_start:",
+    "    mov rdi, rsp",
     "    call {start}",
     // The library `alloc` was compiled for unwinding, which never happens here.
     "rust_eh_personality:",
@@ -72,7 +74,8 @@ core::arch::global_asm!(
     start = sym start,
 );
 
-extern "C" fn start() -> ! {
+extern "C" fn start(stack_end: u64) -> ! {
+    checkpoint::STACK_END.store(stack_end, Relaxed);
     heap::create();
     crate::simulation::main()
 }

@@ -1,0 +1,234 @@
+//! Saves the loader itself, and finds the pages that a copy of a process has changed.
+//!
+//! The module [`rewind`](crate::simulation::rewind) uses these parts to reset a process.
+
+use core::arch::naked_asm;
+use core::ops::Range;
+use core::sync::atomic::AtomicU64;
+use core::sync::atomic::Ordering::Relaxed;
+use core::{ptr, slice};
+
+use super::kernel::{Descriptor, address, call};
+use super::{BACKUP, HEAP, heap};
+use crate::disk::PAGE;
+use crate::simulation::linux::*;
+
+/// The room for the stack of the loader at the start of [`BACKUP`], in bytes.
+const STACK_ROOM: u64 = 1 << 16;
+
+/// The first address above the stack of the loader.
+pub(super) static STACK_END: AtomicU64 = AtomicU64::new(0);
+
+/// The stack pointer at the checkpoint.
+static SAVED_STACK: AtomicU64 = AtomicU64::new(0);
+
+/// The address of the saved heap. It follows the saved pages of the server.
+static SAVED_HEAP: AtomicU64 = AtomicU64::new(0);
+
+/// The size of the saved heap, in bytes.
+static SAVED_HEAP_SIZE: AtomicU64 = AtomicU64::new(0);
+
+fn pointer(address: u64) -> *mut u8 {
+    ptr::with_exposed_provenance_mut(address as usize)
+}
+
+/// The memory that a rewind does not change. A process has at most one.
+#[derive(Debug)]
+pub(crate) struct Backup {
+    /// The first unused address.
+    end: u64,
+}
+
+impl Backup {
+    /// Maps an empty backup. Fails if this process or its original has made one before.
+    pub(crate) fn new() -> Result<Backup, Errno> {
+        let length = BACKUP.end - BACKUP.start;
+        let protection = (PROT_READ | PROT_WRITE).into();
+        let flags = (MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED_NOREPLACE).into();
+
+        // SAFETY: the first call replaces no memory, and the advice changes no bytes.
+        unsafe {
+            call(
+                SYS_MMAP,
+                [BACKUP.start, length, protection, flags, u64::MAX, 0],
+            )?;
+            let _ = call(SYS_MADVISE, [BACKUP.start, length, MADV_HUGEPAGE.into()]);
+        }
+        Ok(Backup {
+            end: BACKUP.start + STACK_ROOM,
+        })
+    }
+
+    /// Returns a copy of some bytes. Fails if the backup is full.
+    pub(crate) fn add(&mut self, bytes: &[u8]) -> Result<&'static [u8], Errno> {
+        let copy = pointer(self.reserve(bytes.len() as u64)?);
+        // SAFETY: the memory is never unmapped, and nothing else writes to this part.
+        unsafe {
+            ptr::copy_nonoverlapping(bytes.as_ptr(), copy, bytes.len());
+            Ok(slice::from_raw_parts(copy, bytes.len()))
+        }
+    }
+
+    fn reserve(&mut self, length: u64) -> Result<u64, Errno> {
+        if length > BACKUP.end - self.end {
+            return Err(ENOMEM);
+        }
+
+        self.end += length;
+        Ok(self.end - length)
+    }
+
+    /// Saves the heap, the stack and the registers of the loader. Fails if they do not fit.
+    ///
+    /// Like `fork`, the function returns more than once: first with false, and with true after
+    /// each call of [`restore_loader`].
+    pub(crate) fn save_loader(mut self) -> Result<bool, Errno> {
+        let size = heap::used();
+        SAVED_HEAP.store(self.reserve(size)?, Relaxed);
+        SAVED_HEAP_SIZE.store(size, Relaxed);
+
+        // SAFETY: at each return, the whole state of the loader is equal to the state at the call.
+        // So the caller cannot tell a later return from the first one.
+        Ok(unsafe { save_registers() })
+    }
+}
+
+/// Puts the registers that a function must preserve on the stack, and calls [`save_memory`].
+#[unsafe(naked)]
+unsafe extern "C" fn save_registers() -> bool {
+    naked_asm!(
+        ".irp name, rbp, rbx, r12, r13, r14, r15, rax",
+        "    push \\name",
+        ".endr",
+        "mov rdi, rsp",
+        "call {save_memory}",
+        "add rsp, 7 * 8",
+        "xor eax, eax",
+        "ret",
+        save_memory = sym save_memory,
+    )
+}
+
+extern "C" fn save_memory(stack: u64) {
+    let stack_size = STACK_END.load(Relaxed) - stack;
+    assert!(stack_size <= STACK_ROOM, "the stack of the loader is small");
+    SAVED_STACK.store(stack, Relaxed);
+
+    let (heap, heap_size) = (SAVED_HEAP.load(Relaxed), SAVED_HEAP_SIZE.load(Relaxed));
+    // SAFETY: the backup has room for both parts, and nothing writes to it later.
+    unsafe {
+        ptr::copy_nonoverlapping(pointer(stack), pointer(BACKUP.start), stack_size as usize);
+        ptr::copy_nonoverlapping(pointer(HEAP.start), pointer(heap), heap_size as usize);
+
+        // A wrong pointer of the server must not change later executions.
+        let length = BACKUP.end - BACKUP.start;
+        call(SYS_MPROTECT, [BACKUP.start, length, PROT_READ.into()]).expect("it is mapped");
+    }
+}
+
+/// Lets [`Backup::save_loader`] return again. All children of this process end.
+pub(crate) fn restore_loader() -> ! {
+    let stack = SAVED_STACK.load(Relaxed);
+    assert!(stack != 0, "the loader was saved");
+    heap::set_shared(false);
+
+    let (heap, heap_size) = (SAVED_HEAP.load(Relaxed), SAVED_HEAP_SIZE.load(Relaxed));
+    // SAFETY: no active function continues, so nothing uses the old heap or the old stack.
+    unsafe {
+        ptr::copy_nonoverlapping(pointer(heap), pointer(HEAP.start), heap_size as usize);
+        restore_stack(stack, BACKUP.start, STACK_END.load(Relaxed) - stack)
+    }
+}
+
+/// Copies the saved stack back, and returns from [`save_registers`]. Signals have their own stack.
+#[unsafe(naked)]
+unsafe extern "C" fn restore_stack(stack: u64, saved: u64, size: u64) -> ! {
+    naked_asm!(
+        "mov rsp, rdi",
+        "mov rcx, rdx",
+        "rep movsb",
+        ".irp name, rax, r15, r14, r13, r12, rbx, rbp",
+        "    pop \\name",
+        ".endr",
+        "mov eax, 1",
+        "ret",
+    )
+}
+
+/// The state of a page, as proc_pid_pagemap(5) describes it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PageState(u64);
+
+impl PageState {
+    const EXCLUSIVE: u64 = 1 << 56;
+    const FILE: u64 = 1 << 61;
+    const SWAPPED: u64 = 1 << 62;
+    const PRESENT: u64 = 1 << 63;
+
+    /// Returns whether the page can have other bytes than a new mapping would have.
+    pub(crate) fn has_content(self) -> bool {
+        self.0 & (Self::PRESENT | Self::SWAPPED) != 0 && self.0 & Self::FILE == 0
+    }
+
+    /// Returns whether this process may have written to the page since its last `fork`. The first
+    /// write gives the process a page that it shares with no other process.
+    pub(crate) fn may_be_written(self) -> bool {
+        self.0 & (Self::EXCLUSIVE | Self::SWAPPED) != 0 && self.0 & Self::FILE == 0
+    }
+}
+
+/// The file in which the kernel describes the pages of the process that has opened it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PageMap(Descriptor);
+
+impl PageMap {
+    /// Opens the file. Fails if it does not exist, or does not show written pages.
+    pub(crate) fn open() -> Result<PageMap, Errno> {
+        let map = PageMap(Descriptor::open(b"/proc/self/pagemap")?);
+
+        // This process has just written to its stack.
+        let page = address(&map) / PAGE * PAGE;
+        let mut is_shown = false;
+        let result = map.visit(page..page + PAGE, |_, state| {
+            is_shown = state.may_be_written();
+        });
+
+        if result.is_err() || !is_shown {
+            map.close();
+            return Err(ENOSYS);
+        }
+        Ok(map)
+    }
+
+    pub(crate) fn close(self) {
+        self.0.close();
+    }
+
+    /// Calls a function for the pages of a range. It may leave out pages that were never used.
+    pub(crate) fn visit(
+        self,
+        range: Range<u64>,
+        mut function: impl FnMut(u64, PageState),
+    ) -> Result<(), Errno> {
+        let mut buffer = [0_u64; 1024];
+        for start in range.clone().step_by(buffer.len() * PAGE as usize) {
+            let count = buffer.len().min(((range.end - start) / PAGE) as usize);
+            let states = &mut buffer[..count];
+
+            let (size, offset) = (size_of_val(states) as u64, start / PAGE * 8);
+            let arguments = [self.0.0, address(states.as_mut_ptr()), size, offset];
+            // SAFETY: the kernel writes only to the slice.
+            if unsafe { call(SYS_PREAD64, arguments) }? != size {
+                return Err(EIO);
+            }
+
+            let all = states.iter().fold(0, |all, state| all | state);
+            if all & (PageState::PRESENT | PageState::SWAPPED) != 0 {
+                for (index, state) in (0..).zip(states) {
+                    function(start + index * PAGE, PageState(*state));
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,284 @@
+//! Returns a copy of a process to the state in which it was created.
+//!
+//! A new copy pays a page fault for each page that it writes to, and the kernel must create and
+//! remove its page tables. Most executions write to the same pages. So it is faster to keep the
+//! copy, and to restore these pages.
+//!
+//! A copy first saves its memory in a *checkpoint*. A *rewind* then has three steps:
+//!
+//! 1. It undoes the changes of mappings, which [`Memory`] has recorded.
+//! 2. It restores the written pages. These are the pages that the copy no longer shares with its
+//!    original, so the original must stay alive.
+//! 3. It restores the heap and the stack of the loader, which hold the rest of the node.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use super::Node;
+use super::linux::*;
+use super::machine::checkpoint::{self, Backup, PageMap};
+use super::machine::cpu::Extended;
+use super::machine::kernel::Descriptor;
+use super::machine::memory::{Memory, Region};
+use crate::disk::PAGE;
+
+/// The maximum size of all mappings of a process with a checkpoint, in bytes. The search for used
+/// pages would take too long in a program with a sanitizer, which reserves terabytes.
+const MAX_MAPPED: u64 = 32 << 30;
+
+static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
+
+/// The state of the first process to which a rewind returns.
+pub(super) struct Checkpoint {
+    memory: Memory,
+    /// The writable addresses of `memory`.
+    writable: Vec<Range<u64>>,
+    /// The pages that differ from a new mapping, in the order of their addresses.
+    pages: Vec<SavedPage>,
+    real_files: BTreeMap<Vec<u8>, Descriptor>,
+    page_map: PageMap,
+    /// The pages that were written before a later `fork`, in the order of their addresses.
+    written: Vec<u64>,
+}
+
+struct SavedPage {
+    address: u64,
+    bytes: &'static [u8],
+    /// The offset of the first byte that is not zero.
+    first_used: Option<u16>,
+}
+
+impl Checkpoint {
+    fn new(memory: &Memory, page_map: PageMap, backup: &mut Backup) -> Result<Checkpoint, Errno> {
+        let mut checkpoint = Checkpoint {
+            memory: memory.clone(),
+            writable: Vec::new(),
+            pages: Vec::new(),
+            real_files: BTreeMap::new(),
+            page_map,
+            written: Vec::new(),
+        };
+
+        for region in memory.regions(0..u64::MAX) {
+            let is_writable = region.protection & PROT_WRITE != 0;
+            if is_writable {
+                match checkpoint.writable.last_mut() {
+                    Some(last) if last.end == region.range.start => last.end = region.range.end,
+                    _ => checkpoint.writable.push(region.range.clone()),
+                }
+            }
+
+            // Only patches change the code of a program, and `Memory` records the old bytes.
+            if is_writable || !region.is_real_file() {
+                checkpoint.save_pages(region, backup)?;
+            }
+        }
+        Ok(checkpoint)
+    }
+
+    fn save_pages(&mut self, region: &Region, backup: &mut Backup) -> Result<(), Errno> {
+        let mut result = Ok(());
+        self.page_map.visit(region.range.clone(), |address, state| {
+            if result.is_err() || !state.has_content() {
+                return;
+            }
+
+            result = self.memory.with_page(address, |bytes| {
+                if region.is_real_file() || bytes != ZEROS {
+                    self.pages.push(SavedPage {
+                        address,
+                        bytes: backup.add(bytes)?,
+                        first_used: (0..PAGE as u16).find(|&at| bytes[usize::from(at)] != 0),
+                    });
+                }
+                Ok(())
+            });
+        })?;
+        result
+    }
+
+    /// Lists the saved pages in a range.
+    fn pages_in(&self, range: &Range<u64>) -> &[SavedPage] {
+        let index = |address| self.pages.partition_point(|page| page.address < address);
+        &self.pages[index(range.start)..index(range.end)]
+    }
+
+    /// Adds the pages that the process has written to since its last `fork` to `written`.
+    fn find_written_pages(&mut self) -> Result<(), Errno> {
+        let has_earlier_pages = !self.written.is_empty();
+        for range in &self.writable {
+            self.page_map.visit(range.clone(), |address, state| {
+                if state.may_be_written() {
+                    self.written.push(address);
+                }
+            })?;
+        }
+
+        if has_earlier_pages {
+            self.written.sort();
+            self.written.dedup();
+        }
+        Ok(())
+    }
+
+    /// Gives `memory` the mappings of the checkpoint. Fails if a mapping of a real file has changed.
+    fn restore_mappings(&self, memory: &mut Memory) -> Result<(), Errno> {
+        let changes = memory.take_changes();
+        for range in changes.ranges() {
+            memory.unmap(range.clone());
+
+            for region in self.memory.regions(range.clone()) {
+                if region.is_real_file() {
+                    return Err(ENOSYS);
+                }
+
+                let part = region.range.start.max(range.start)..region.range.end.min(range.end);
+                let pages = self.pages_in(&part);
+                memory.map(
+                    Region {
+                        range: part,
+                        ..region.clone()
+                    },
+                    None,
+                )?;
+                for page in pages {
+                    memory.overwrite(page.address, page.bytes)?;
+                }
+            }
+        }
+
+        for (address, bytes) in changes.patches.iter().rev() {
+            let region = self.memory.region(*address);
+            if region.is_some_and(Region::is_real_file) {
+                memory.overwrite(*address, bytes)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Restores the pages in `written`.
+    fn restore_written_pages(&self, memory: &mut Memory) -> Result<(), Errno> {
+        let mut saved = self.pages.iter().peekable();
+        for &address in &self.written {
+            while saved.next_if(|page| page.address < address).is_some() {}
+
+            if let Some(page) = saved.next_if(|page| page.address == address) {
+                memory.write(address, page.bytes)?;
+            } else if self.memory.region(address).is_some_and(Region::is_real_file) {
+                memory.discard(address..address + PAGE)?;
+            } else {
+                memory.write(address, &ZEROS)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Restores the pages that the server has filled with zeros. If memory is short, the kernel can
+    /// replace such a page by its shared page of zeros, which does not look written.
+    fn restore_cleared_pages(&self, memory: &mut Memory) -> Result<(), Errno> {
+        for range in &self.writable {
+            let bytes = memory.bytes(range.start, range.end - range.start)?;
+            let is_cleared = |page: &&SavedPage| {
+                let start = (page.address - range.start) as usize;
+                page.first_used
+                    .is_some_and(|at| bytes[start + usize::from(at)] == 0)
+            };
+
+            let cleared: Vec<&SavedPage> = self.pages_in(range).iter().filter(is_cleared).collect();
+            for page in cleared {
+                memory.write(page.address, page.bytes)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Closes the real files that are newer than the checkpoint. Fails if an older one is closed.
+    fn restore_files(&self, open: &BTreeMap<Vec<u8>, Descriptor>) -> Result<(), Errno> {
+        for (path, descriptor) in &self.real_files {
+            if open.get(path) != Some(descriptor) {
+                return Err(EBADF);
+            }
+        }
+
+        for (path, descriptor) in open {
+            if !self.real_files.contains_key(path) {
+                descriptor.close();
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Node {
+    /// Makes a checkpoint in a new copy, unless the server is too large or the kernel does not show
+    /// written pages. Returns false, and returns again with true after each rewind.
+    pub(super) fn make_checkpoint(&mut self) -> bool {
+        self.try_checkpoint().unwrap_or_else(|_| {
+            self.forget_checkpoint();
+            false
+        })
+    }
+
+    fn try_checkpoint(&mut self) -> Result<bool, Errno> {
+        let regions = self.memory().regions(0..u64::MAX);
+        let sizes = regions.map(|region| region.range.end - region.range.start);
+        if sizes.sum::<u64>() > MAX_MAPPED {
+            return Err(ENOMEM);
+        }
+
+        self.memory_mut().take_changes();
+        let page_map = PageMap::open()?;
+        let mut backup = Backup::new()?;
+        self.checkpoint = Some(Checkpoint {
+            real_files: self.process().real_files.clone(),
+            ..Checkpoint::new(self.memory(), page_map, &mut backup)?
+        });
+
+        // The processor still has these registers of the last thread.
+        let mut extended = Extended::new();
+        extended.save();
+        let is_rewound = backup.save_loader()?;
+        extended.load();
+        Ok(is_rewound)
+    }
+
+    /// Removes the checkpoint. A copy must not use the checkpoint of its original.
+    pub(super) fn forget_checkpoint(&mut self) {
+        if let Some(checkpoint) = self.checkpoint.take() {
+            checkpoint.page_map.close();
+        }
+    }
+
+    /// Records the written pages before a `fork`, which shares them with the new process.
+    pub(super) fn prepare_fork(&mut self) {
+        if self.running == self.first_process
+            && let Some(checkpoint) = &mut self.checkpoint
+            && checkpoint.find_written_pages().is_err()
+        {
+            self.forget_checkpoint();
+        }
+    }
+
+    /// Continues at the checkpoint. If this function returns, the server must not run again.
+    pub(super) fn rewind(&mut self) {
+        if self.running == self.first_process && self.restore_server().is_ok() {
+            checkpoint::restore_loader();
+        }
+    }
+
+    fn restore_server(&mut self) -> Result<(), Errno> {
+        let mut checkpoint = self.checkpoint.take().ok_or(ENOSYS)?;
+        checkpoint.find_written_pages()?;
+
+        let process = self.process_mut();
+        checkpoint.restore_files(&process.real_files)?;
+        checkpoint.restore_mappings(&mut process.memory)?;
+        checkpoint.restore_written_pages(&mut process.memory)?;
+        checkpoint.restore_cleared_pages(&mut process.memory)?;
+
+        // The rewind replaces the whole heap.
+        core::mem::forget(checkpoint);
+        Ok(())
+    }
+}
