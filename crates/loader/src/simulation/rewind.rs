@@ -20,12 +20,15 @@ use super::linux::*;
 use super::machine::checkpoint::{self, Backup, PageMap};
 use super::machine::cpu::Extended;
 use super::machine::kernel::Descriptor;
-use super::machine::memory::{Memory, Region};
+use super::machine::memory::{Backing, Memory, Region};
 use crate::disk::PAGE;
 
 /// The maximum size of all mappings of a process with a checkpoint, in bytes. The search for used
 /// pages would take too long in a program with a sanitizer, which reserves terabytes.
 const MAX_MAPPED: u64 = 32 << 30;
+
+/// The maximum size of a new part of a heap whose pages a rewind keeps, in bytes.
+const MAX_KEPT: u64 = 16 << 20;
 
 static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
 
@@ -104,6 +107,16 @@ impl Checkpoint {
         &self.pages[index(range.start)..index(range.end)]
     }
 
+    /// Lists the ranges that are inaccessible and contain only zeros.
+    fn reserved(&self) -> Vec<Range<u64>> {
+        let regions = self.memory.regions(0..u64::MAX).filter(|region| {
+            region.backing == Backing::Anonymous
+                && region.protection == PROT_NONE
+                && self.pages_in(&region.range).is_empty()
+        });
+        regions.map(|region| region.range.clone()).collect()
+    }
+
     /// Adds the pages that the process has written to since its last `fork` to `written`.
     fn find_written_pages(&mut self) -> Result<(), Errno> {
         let has_earlier_pages = !self.written.is_empty();
@@ -126,6 +139,9 @@ impl Checkpoint {
     fn restore_mappings(&self, memory: &mut Memory) -> Result<(), Errno> {
         let changes = memory.take_changes();
         for range in changes.ranges() {
+            if self.reserve_again(memory, &range)? {
+                continue;
+            }
             memory.unmap(range.clone());
 
             for region in self.memory.regions(range.clone()) {
@@ -157,6 +173,30 @@ impl Checkpoint {
         Ok(())
     }
 
+    /// Clears a range that was reserved, but keeps its pages. Returns whether this is possible.
+    ///
+    /// Go and the JVM reserve addresses for their heap, and map them when the heap grows. The next
+    /// execution probably uses these pages, too.
+    fn reserve_again(&self, memory: &mut Memory, range: &Range<u64>) -> Result<bool, Errno> {
+        let is_heap = memory.region(range.start).is_some_and(|region| {
+            region.backing == Backing::Anonymous
+                && region.protection & PROT_WRITE != 0
+                && range.end <= region.range.end
+        });
+        if !is_heap || !memory.is_reserved(range) || range.end - range.start > MAX_KEPT {
+            return Ok(false);
+        }
+
+        self.page_map.visit(range.clone(), |address, state| {
+            if state.has_content() {
+                let cleared = memory.clear(address..address + PAGE);
+                cleared.expect("the region is writable");
+            }
+        })?;
+        memory.protect(range.clone(), PROT_NONE)?;
+        Ok(true)
+    }
+
     /// Restores the pages in `written`.
     fn restore_written_pages(&self, memory: &mut Memory) -> Result<(), Errno> {
         let mut saved = self.pages.iter().peekable();
@@ -168,7 +208,7 @@ impl Checkpoint {
             } else if self.memory.region(address).is_some_and(Region::is_real_file) {
                 memory.discard(address..address + PAGE)?;
             } else {
-                memory.write(address, &ZEROS)?;
+                memory.clear(address..address + PAGE)?;
             }
         }
         Ok(())
@@ -228,12 +268,13 @@ impl Node {
         }
 
         self.memory_mut().take_changes();
+        self.memory_mut().reserved.clear();
         let page_map = PageMap::open()?;
         let mut backup = Backup::new()?;
-        self.checkpoint = Some(Checkpoint {
-            real_files: self.process().real_files.clone(),
-            ..Checkpoint::new(self.memory(), page_map, &mut backup)?
-        });
+        let mut checkpoint = Checkpoint::new(self.memory(), page_map, &mut backup)?;
+        checkpoint.real_files = self.process().real_files.clone();
+        self.memory_mut().reserved = checkpoint.reserved();
+        self.checkpoint = Some(checkpoint);
 
         // The processor still has these registers of the last thread.
         let mut extended = Extended::new();

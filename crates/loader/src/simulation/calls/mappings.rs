@@ -10,7 +10,7 @@ use core::ops::Range;
 
 use crate::disk::{Change, InodeId, PAGE};
 use crate::simulation::linux::*;
-use crate::simulation::machine::memory::{Backing, HUGE_PAGE, Region, TOP};
+use crate::simulation::machine::memory::{Backing, Region, TOP};
 use crate::simulation::open_files::Object;
 use crate::simulation::outside::{Device, Source};
 use crate::simulation::paths::Place;
@@ -184,12 +184,6 @@ impl Node {
                     },
                     None,
                 )?;
-
-                // Go and the JVM reserve addresses for their heap, and later map them in this way.
-                // They fill the heap without gaps, so a huge page saves hundreds of page faults.
-                if flags & MAP_FIXED != 0 && protection & PROT_WRITE != 0 && length >= HUGE_PAGE {
-                    self.memory().prefer_huge_pages(&range);
-                }
             }
         }
         Ok(range.start)
@@ -286,7 +280,7 @@ impl Node {
 
     pub(super) fn madvise(&mut self, address: u64, length: u64, advice: u32) -> Outcome {
         let range = pages(address, length)?;
-        // The real kernel does not know the first content of these regions, or of a large program.
+        // The real kernel does not know the first content of these regions.
         let is_copy = |region: &Region| region.backing != Backing::Anonymous;
 
         match advice {

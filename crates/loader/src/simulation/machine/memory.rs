@@ -17,9 +17,6 @@ use crate::simulation::linux::*;
 /// The address below which new mappings are placed. `brk` uses the addresses above it.
 pub(crate) const TOP: u64 = 0x5010_0000_0000;
 
-/// The size of a huge page, in bytes.
-pub(crate) const HUGE_PAGE: u64 = 2 << 20;
-
 /// The lowest address that Linux lets a process map.
 const BOTTOM: u64 = 0x1_0000;
 
@@ -76,17 +73,6 @@ impl Region {
     pub(crate) fn is_real_file(&self) -> bool {
         matches!(self.backing, Backing::Real { .. })
     }
-
-    /// Returns whether the loader reads a new region of a real file instead of mapping the file.
-    ///
-    /// This pays for large programs. Each copy of the process would map their pages again, in
-    /// hundreds of page faults, but it inherits huge pages. The ends of a region have small pages,
-    /// which make each copy slower, so the region must be large.
-    fn is_in_huge_pages(&self) -> bool {
-        let length = self.range.end - self.range.start;
-        (4 * HUGE_PAGE..=32 * HUGE_PAGE).contains(&length)
-            && self.protection & (PROT_READ | PROT_WRITE) == PROT_READ
-    }
 }
 
 /// The mappings of a process.
@@ -95,6 +81,8 @@ pub(crate) struct Memory {
     /// The regions by their first address.
     regions: BTreeMap<u64, Region>,
     changes: Changes,
+    /// The ranges that were inaccessible and had only zeros when `changes` was empty.
+    pub reserved: Vec<Range<u64>>,
 }
 
 /// The changes of memory other than writes to writable pages. A rewind undoes them.
@@ -110,6 +98,11 @@ impl Changes {
     fn add(&mut self, range: &Range<u64>) {
         let end = self.ends.entry(range.start).or_default();
         *end = range.end.max(*end);
+    }
+
+    fn touch(&self, range: &Range<u64>) -> bool {
+        let mut earlier = self.ends.range(..range.end);
+        earlier.any(|(_, &end)| range.start < end)
     }
 
     /// Lists the changed addresses as ranges that do not overlap.
@@ -160,6 +153,11 @@ impl Memory {
         is_allowed(range) && self.regions(range.clone()).next().is_none()
     }
 
+    pub(crate) fn is_reserved(&self, range: &Range<u64>) -> bool {
+        let contains = |own: &Range<u64>| own.start <= range.start && range.end <= own.end;
+        self.reserved.iter().any(contains)
+    }
+
     /// Returns the highest free range with this length that ends at or below `top`.
     pub(crate) fn find_free(&self, length: u64, top: u64) -> Result<Range<u64>, Errno> {
         let mut end = top;
@@ -187,8 +185,8 @@ impl Memory {
         let Range { start, end } = region.range;
         let flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE;
         let (flags, fd, offset) = match file {
-            Some(file) if !region.is_in_huge_pages() => (flags, file.0, region.offset),
-            _ => (flags | MAP_ANONYMOUS, u64::MAX, 0),
+            Some(file) => (flags, file.0, region.offset),
+            None => (flags | MAP_ANONYMOUS, u64::MAX, 0),
         };
         let arguments = [
             start,
@@ -198,29 +196,18 @@ impl Memory {
             fd,
             offset,
         ];
-        // SAFETY: the loader has nothing at these addresses.
-        unsafe { call(SYS_MMAP, arguments) }?;
+        if file.is_none() && self.is_reserved(&region.range) && !self.changes.touch(&region.range) {
+            // A rewind may have left pages of zeros here, which save page faults.
+            protect(&region.range, region.protection)?;
+        } else {
+            // SAFETY: the loader has nothing at these addresses.
+            unsafe { call(SYS_MMAP, arguments) }?;
+        }
 
         self.changes.add(&region.range);
         self.take(start..end);
-        self.insert(region.clone());
-
-        match file {
-            Some(file) if region.is_in_huge_pages() => self.read_into_huge_pages(&region, file),
-            _ => Ok(()),
-        }
-    }
-
-    /// Fills a new region with the bytes of its file.
-    fn read_into_huge_pages(&mut self, region: &Region, file: Descriptor) -> Result<(), Errno> {
-        let Range { start, end } = region.range;
-        self.prefer_huge_pages(&region.range);
-
-        protect(&region.range, PROT_READ | PROT_WRITE)?;
-        // SAFETY: the kernel writes only to the region, which belongs to the server.
-        let result = unsafe { call(SYS_PREAD64, [file.0, start, end - start, region.offset]) };
-        protect(&region.range, region.protection)?;
-        result.map(drop)
+        self.insert(region);
+        Ok(())
     }
 
     pub(crate) fn unmap(&mut self, range: Range<u64>) {
@@ -255,13 +242,6 @@ impl Memory {
         // SAFETY: the pages belong to the server.
         unsafe { call(SYS_MADVISE, [range.start, length, MADV_DONTNEED.into()]) }?;
         Ok(())
-    }
-
-    /// Asks the kernel for huge pages in a mapped range. The server sees no difference.
-    pub(crate) fn prefer_huge_pages(&self, range: &Range<u64>) {
-        let arguments = [range.start, range.end - range.start, MADV_HUGEPAGE.into()];
-        // SAFETY: the advice changes no bytes. It fails if the kernel has no huge pages.
-        let _ = unsafe { call(SYS_MADVISE, arguments) };
     }
 
     /// Returns the changes since the last call of this function.
@@ -340,6 +320,15 @@ impl Memory {
         self.check(address, bytes.len() as u64, PROT_WRITE)?;
         // SAFETY: the memory is writable, and `bytes` cannot be borrowed from it.
         unsafe { ptr::copy_nonoverlapping(bytes.as_ptr(), pointer(address), bytes.len()) };
+        Ok(())
+    }
+
+    /// Fills a range with zeros.
+    pub(crate) fn clear(&mut self, range: Range<u64>) -> Result<(), Errno> {
+        let length = range.end - range.start;
+        self.check(range.start, length, PROT_WRITE)?;
+        // SAFETY: the memory is writable.
+        unsafe { ptr::write_bytes(pointer(range.start), 0, length as usize) };
         Ok(())
     }
 
