@@ -82,6 +82,9 @@ pub struct Launch {
 /// A message to the loader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
+    /// Reads a part of a file for the later copies of a process that has no server. The answer is
+    /// [`Report::Preloaded`].
+    Preload { part: FilePart },
     /// Loads the server.
     Start { launch: Box<Launch> },
     /// Continues after [`Report::Paused`] with another disk. The numbers of new connections start
@@ -226,6 +229,10 @@ pub enum Report {
     },
     /// The server has ended. The loader still answers commands such as [`Command::SendDisk`].
     Ended { now: i64, ending: Ending },
+    /// The server has not started, because it needs this part. Its process ends.
+    Needs { part: FilePart },
+    /// The answer to [`Command::Preload`].
+    Preloaded,
     /// The copy has this real process id. It is a child of the controller.
     Copied { pid: i32 },
     /// The process is like a new copy. If `is_done` is false, the process is useless instead.
@@ -240,6 +247,16 @@ pub enum Report {
     Continued { has_arrived: bool },
     /// The loader itself has failed, and its process ends.
     Broken { reason: String },
+}
+
+/// A large part of a real file, which a server maps only for reading.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FilePart {
+    pub path: Vec<u8>,
+    pub offset: u64,
+    pub length: u64,
+    /// The distance of the mapping from the start of a huge page, in bytes.
+    pub start_in_huge_page: u64,
 }
 
 /// The way in which a server has ended.
@@ -336,6 +353,13 @@ encode_struct!(Launch {
     pause_before
 });
 
+encode_struct!(FilePart {
+    path,
+    offset,
+    length,
+    start_in_huge_page
+});
+
 encode_struct!(Port {
     is_udp,
     address,
@@ -367,6 +391,7 @@ encode_enum!(Command {
     21 => CountPoints { counts },
     22 => EndPauses {},
     23 => Rewind {},
+    24 => Preload { part },
     30 => SendImage {},
     31 => SendMemory { start, end },
     32 => RunTo { address },
@@ -393,6 +418,8 @@ encode_enum!(Report {
     16 => DiskFailed {},
     17 => CannotStart { message },
     18 => Rewound { is_done },
+    19 => Needs { part },
+    20 => Preloaded {},
     30 => Uses { path, is_program },
     31 => Image { image },
     32 => Memory { pages },

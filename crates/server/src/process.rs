@@ -3,6 +3,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::ops::Range;
@@ -32,10 +33,17 @@ const BUFFER_SIZE: usize = 8192;
 /// be rewound, and their checkpoints would waste time.
 const ALLOWED_FAILURES: usize = 2;
 
+/// The number of times that a copy is used. A rewind restores each page that the copy has ever
+/// written to, so old copies are slower.
+const USES_OF_A_COPY: usize = 256;
+
 /// The program of the loader, in a file that exists only in memory.
 #[derive(Debug)]
 pub(crate) struct Loader {
     file: File,
+    /// A process without a server for each program. The servers of the program start in its copies,
+    /// so they share the parts of files that it has preloaded.
+    empty_processes: RefCell<BTreeMap<String, Process>>,
     pub used_files: UsedFiles,
 }
 
@@ -50,14 +58,45 @@ impl Loader {
         // SAFETY: the descriptor is new, so it has no other owner.
         let mut file = unsafe { File::from_raw_fd(fd) };
         file.write_all(modelfuzz_loader::PROGRAM)?;
-        Ok(Loader { file, used_files })
+        Ok(Loader {
+            file,
+            empty_processes: RefCell::default(),
+            used_files,
+        })
+    }
+
+    pub(crate) fn pids(&self) -> Vec<libc::pid_t> {
+        let processes = self.empty_processes.borrow();
+        processes.values().map(|process| process.pid).collect()
     }
 
     /// Starts a server and lets it run until it waits, pauses or ends. Returns its reports.
     pub(crate) fn start(&self, launch: Launch) -> io::Result<(Process, Vec<Report>)> {
+        let mut empty_processes = self.empty_processes.borrow_mut();
+        let empty = match empty_processes.entry(launch.program.clone()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(self.spawn(&launch.program)?),
+        };
+
+        let commands = [Command::Start {
+            launch: Box::new(launch),
+        }];
+        // The loader asks for each part only once, and only for a few parts.
+        loop {
+            let mut process = empty.copy()?;
+            let reports = process.run(&commands)?;
+            let Some(Report::Needs { part }) = reports.last() else {
+                return Ok((process, reports));
+            };
+            empty.run(&[Command::Preload { part: part.clone() }])?;
+        }
+    }
+
+    /// Starts a process without a server. `ps` shows the name of the program.
+    fn spawn(&self, program: &str) -> io::Result<Process> {
         let (own, other) = Sockets::pair()?;
         let child = std::process::Command::new(format!("/proc/self/fd/{}", self.file.as_raw_fd()))
-            .arg0(format!("modelfuzz-loader {}", launch.program))
+            .arg0(format!("modelfuzz-loader {program}"))
             .env_clear()
             .current_dir("/")
             .stdin(OwnedFd::from(other.commands))
@@ -67,11 +106,7 @@ impl Loader {
             .process_group(0)
             .spawn()?;
 
-        let mut process = Process::new(own, child.id().cast_signed(), self.used_files.clone())?;
-        let reports = process.run(&[Command::Start {
-            launch: Box::new(launch),
-        }])?;
-        Ok((process, reports))
+        Process::new(own, child.id().cast_signed(), self.used_files.clone())
     }
 }
 
@@ -122,6 +157,8 @@ struct Reuse {
     retired: Option<Process>,
     /// The number of further rewinds that may fail. Each successful rewind allows one more.
     allowed_failures: usize,
+    /// The number of copies so far.
+    copies: usize,
 }
 
 impl Process {
@@ -185,6 +222,7 @@ impl Process {
         self.reuse = Some(Rc::new(RefCell::new(Reuse {
             retired: None,
             allowed_failures: ALLOWED_FAILURES,
+            copies: 0,
         })));
     }
 
@@ -209,6 +247,11 @@ impl Process {
         };
 
         let mut reuse = shared.borrow_mut();
+        reuse.copies += 1;
+        if reuse.copies.is_multiple_of(USES_OF_A_COPY) {
+            reuse.retired = None;
+        }
+
         if let Some(mut copy) = reuse.retired.take() {
             if copy.run(&[Command::Rewind])?.pop() == Some(Report::Rewound { is_done: true }) {
                 reuse.allowed_failures += 1;

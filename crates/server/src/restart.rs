@@ -68,7 +68,7 @@ impl Restarts {
             Point::Paused { process, .. } => Some(process),
             Point::Earlier(_) => None,
         });
-        processes.flat_map(Process::pids)
+        processes.flat_map(Process::pids).chain(self.loader.pids())
     }
 
     /// Returns a paused server that can continue with `disk`, and its reports so far. `count` is

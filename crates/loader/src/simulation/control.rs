@@ -6,9 +6,11 @@ use alloc::vec::Vec;
 use super::Node;
 use super::machine::cpu;
 use super::machine::kernel::{self, Sockets};
+use super::machine::preload::Preloaded;
 use super::thread::Wait;
 use crate::protocol::{
-    Command, Ending, FRAME_HEADER, MILLISECOND, Report, STANDARD_INPUT, decode_frame, encode_frame,
+    Command, Ending, FRAME_HEADER, FilePart, Launch, MILLISECOND, Report, STANDARD_INPUT,
+    decode_frame, encode_frame,
 };
 
 /// The number of bytes that the loader asks for at the start of a frame.
@@ -29,6 +31,8 @@ pub(super) struct Control {
     pub answered: usize,
     /// The reports about real files for the next frame. They are no reason to send a frame.
     used_files: Vec<Report>,
+    /// Whether the server has caused a frame, which ends its start.
+    pub has_reported: bool,
     /// The time up to which timers fire without the controller.
     timers_until: i64,
     /// The sockets that came with the last frame.
@@ -72,7 +76,7 @@ impl Control {
     }
 
     /// Waits for the next frame. The controller never sends two frames without an answer.
-    pub(super) fn receive(&mut self) -> Vec<Command> {
+    fn receive(&mut self) -> Vec<Command> {
         let mut frame = alloc::vec![0; FIRST_READ];
         let mut received = 0;
         while received < frame.len() {
@@ -85,6 +89,44 @@ impl Control {
             }
         }
         decode_frame(&frame[FRAME_HEADER..]).expect("the controller sends valid commands")
+    }
+
+    /// Carries out the commands of a process without a server, until the server is known.
+    pub(super) fn wait_for_launch(&mut self, preloaded: &mut Preloaded) -> Box<Launch> {
+        loop {
+            match self.receive().pop() {
+                Some(Command::Start { launch }) => return launch,
+                Some(Command::Copy { .. }) => {
+                    self.fork();
+                }
+                Some(Command::Preload { part }) => {
+                    preloaded.add(part);
+                    self.send(Report::Preloaded);
+                }
+                _ => panic!("this command needs a server"),
+            }
+        }
+    }
+
+    /// Asks the controller to preload a part of a file, and ends this process.
+    pub(super) fn ask_for(&mut self, part: FilePart) -> ! {
+        self.send(Report::Needs { part });
+        kernel::exit()
+    }
+
+    /// Copies the real process. Returns true in the copy, which waits for its own commands. Only
+    /// the original answers.
+    fn fork(&mut self) -> bool {
+        let sockets = self.sockets.take();
+        let sockets = sockets.expect("sockets come with the command");
+
+        let Some(pid) = kernel::fork(true) else {
+            sockets.replace_control();
+            return true;
+        };
+        sockets.close();
+        self.send(Report::Copied { pid });
+        false
     }
 }
 
@@ -132,6 +174,7 @@ impl Node {
     /// Sends all reports, and carries out commands until the server may run again.
     pub(super) fn hand_over(&mut self, last: Report) {
         self.control.send(last);
+        self.control.has_reported = true;
 
         loop {
             let commands = self.control.receive();
@@ -176,19 +219,13 @@ impl Node {
         }
     }
 
-    /// Copies the real process. Only the original answers, and the copy waits for its own commands.
     fn copy(&mut self, can_rewind: bool) {
-        let sockets = self.control.sockets.take();
-        let sockets = sockets.expect("sockets come with the command");
         self.freeze_children();
         self.prepare_fork();
-
-        if let Some(pid) = kernel::fork(true) {
-            sockets.close();
-            return self.control.send(Report::Copied { pid });
+        if !self.control.fork() {
+            return;
         }
 
-        sockets.replace_control();
         self.forget_checkpoint();
         if can_rewind && self.make_checkpoint() {
             self.control.send(Report::Rewound { is_done: true });
@@ -247,6 +284,7 @@ impl Node {
 
             Command::Start { .. }
             | Command::Copy { .. }
+            | Command::Preload { .. }
             | Command::Rewind
             | Command::SendDisk
             | Command::SendImage

@@ -39,6 +39,7 @@ use control::Control;
 use disk_faults::DiskFaults;
 use linux::{EINVAL, Errno};
 use machine::memory::Memory;
+use machine::preload::Preloaded;
 use machine::{cpu, filter};
 use open_files::OpenFiles;
 use outside::Outside;
@@ -50,7 +51,7 @@ use thread::{Thread, Wait};
 use thread_pause::ThreadPauses;
 
 use crate::disk::{Disk, InodeId};
-use crate::protocol::{Command, Launch, Report};
+use crate::protocol::{Launch, Report};
 use crate::random::Random;
 
 /// The id of the user and of the group that a server sees.
@@ -102,6 +103,7 @@ struct Node {
     mapped_files: BTreeSet<InodeId>,
     locks: Vec<Lock>,
     outside: Outside,
+    preloaded: Preloaded,
     files: OpenFiles,
     network: Network,
     probes: Vec<String>,
@@ -125,18 +127,17 @@ fn main() -> ! {
     filter::confine();
 
     let mut control = Control::default();
-    let Some(Command::Start { launch }) = control.receive().pop() else {
-        panic!("the first command must start the server");
-    };
+    let mut preloaded = Preloaded::default();
+    let launch = control.wait_for_launch(&mut preloaded);
 
     // The processes of a node share only the heap, so the node must not be on the stack.
-    let mut node = alloc::boxed::Box::new(Node::new(&launch, control));
+    let mut node = alloc::boxed::Box::new(Node::new(&launch, control, preloaded));
     node.start(*launch);
     node.run()
 }
 
 impl Node {
-    fn new(launch: &Launch, control: Control) -> Node {
+    fn new(launch: &Launch, control: Control, preloaded: Preloaded) -> Node {
         let pid = 1000 * (Pid::from(launch.node) + 1) + 100;
         Node {
             index: launch.node,
@@ -154,6 +155,7 @@ impl Node {
             mapped_files: BTreeSet::new(),
             locks: Vec::new(),
             outside: Outside::new(launch.mounts.clone()),
+            preloaded,
             files: OpenFiles::default(),
             network: Network::new(launch.node, launch.first_connection),
             probes: launch.probes.clone(),

@@ -19,16 +19,22 @@ use super::Node;
 use super::linux::*;
 use super::machine::checkpoint::{self, Backup, PageMap};
 use super::machine::cpu::Extended;
+use super::machine::heap;
 use super::machine::kernel::Descriptor;
 use super::machine::memory::{Backing, Memory, Region};
+use super::process::Process;
 use crate::disk::PAGE;
 
 /// The maximum size of all mappings of a process with a checkpoint, in bytes. The search for used
 /// pages would take too long in a program with a sanitizer, which reserves terabytes.
 const MAX_MAPPED: u64 = 32 << 30;
 
+/// The maximum size of the used pages of a server and of the loader in a checkpoint, in bytes. Each
+/// point of restart needs this memory a second time.
+const MAX_SAVED: u64 = 32 << 20;
+
 /// The maximum size of a new part of a heap whose pages a rewind keeps, in bytes.
-const MAX_KEPT: u64 = 16 << 20;
+const MAX_KEPT: u64 = 64 << 20;
 
 static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
 
@@ -41,64 +47,81 @@ pub(super) struct Checkpoint {
     pages: Vec<SavedPage>,
     real_files: BTreeMap<Vec<u8>, Descriptor>,
     page_map: PageMap,
-    /// The pages that were written before a later `fork`, in the order of their addresses.
+    /// The pages that are known to be written, in the order of their addresses.
     written: Vec<u64>,
 }
 
 struct SavedPage {
     address: u64,
     bytes: &'static [u8],
-    /// The offset of the first byte that is not zero.
-    first_used: Option<u16>,
+}
+
+/// Lists the pages that a checkpoint must save. Fails if the server is too large.
+fn used_pages(memory: &Memory, page_map: PageMap) -> Result<Vec<u64>, Errno> {
+    let regions = memory.regions(0..u64::MAX);
+    let sizes = regions.map(|region| region.range.end - region.range.start);
+    if sizes.sum::<u64>() > MAX_MAPPED {
+        return Err(ENOMEM);
+    }
+
+    let mut pages = Vec::new();
+    for region in memory.regions(0..u64::MAX) {
+        // Only patches change the code of a program, and `Memory` records the old bytes.
+        if region.is_real_file() && !region.is_writable() {
+            continue;
+        }
+
+        page_map.visit(region.range.clone(), |address, state| {
+            if state.has_content() {
+                pages.push(address);
+            }
+        })?;
+        if pages.len() as u64 * PAGE + heap::used() > MAX_SAVED {
+            return Err(ENOMEM);
+        }
+    }
+    Ok(pages)
 }
 
 impl Checkpoint {
-    fn new(memory: &Memory, page_map: PageMap, backup: &mut Backup) -> Result<Checkpoint, Errno> {
-        let mut checkpoint = Checkpoint {
-            memory: memory.clone(),
-            writable: Vec::new(),
-            pages: Vec::new(),
-            real_files: BTreeMap::new(),
-            page_map,
-            written: Vec::new(),
-        };
-
-        for region in memory.regions(0..u64::MAX) {
-            let is_writable = region.protection & PROT_WRITE != 0;
-            if is_writable {
-                match checkpoint.writable.last_mut() {
-                    Some(last) if last.end == region.range.start => last.end = region.range.end,
-                    _ => checkpoint.writable.push(region.range.clone()),
-                }
-            }
-
-            // Only patches change the code of a program, and `Memory` records the old bytes.
-            if is_writable || !region.is_real_file() {
-                checkpoint.save_pages(region, backup)?;
+    fn new(process: &Process, page_map: PageMap) -> Checkpoint {
+        let mut writable: Vec<Range<u64>> = Vec::new();
+        let regions = process.memory.regions(0..u64::MAX);
+        for region in regions.filter(|region| region.is_writable()) {
+            match writable.last_mut() {
+                Some(last) if last.end == region.range.start => last.end = region.range.end,
+                _ => writable.push(region.range.clone()),
             }
         }
-        Ok(checkpoint)
+
+        Checkpoint {
+            memory: process.memory.clone(),
+            writable,
+            pages: Vec::new(),
+            real_files: process.real_files.clone(),
+            page_map,
+            written: Vec::new(),
+        }
     }
 
-    fn save_pages(&mut self, region: &Region, backup: &mut Backup) -> Result<(), Errno> {
-        let mut result = Ok(());
-        self.page_map.visit(region.range.clone(), |address, state| {
-            if result.is_err() || !state.has_content() {
-                return;
-            }
+    /// Saves the pages of the server. Returns the backup that has them.
+    fn save_pages(&mut self) -> Result<Backup, Errno> {
+        let pages = used_pages(&self.memory, self.page_map)?;
+        let mut backup = Backup::new()?;
 
-            result = self.memory.with_page(address, |bytes| {
+        for address in pages {
+            let region = self.memory.region(address).expect("the page is mapped");
+            self.memory.with_page(address, |bytes| {
                 if region.is_real_file() || bytes != ZEROS {
-                    self.pages.push(SavedPage {
-                        address,
-                        bytes: backup.add(bytes)?,
-                        first_used: (0..PAGE as u16).find(|&at| bytes[usize::from(at)] != 0),
-                    });
+                    let bytes = backup.add(bytes)?;
+                    self.pages.push(SavedPage { address, bytes });
                 }
                 Ok(())
-            });
-        })?;
-        result
+            })?;
+        }
+
+        self.memory.reserved = self.reserved();
+        Ok(backup)
     }
 
     /// Lists the saved pages in a range.
@@ -119,7 +142,6 @@ impl Checkpoint {
 
     /// Adds the pages that the process has written to since its last `fork` to `written`.
     fn find_written_pages(&mut self) -> Result<(), Errno> {
-        let has_earlier_pages = !self.written.is_empty();
         for range in &self.writable {
             self.page_map.visit(range.clone(), |address, state| {
                 if state.may_be_written() {
@@ -128,16 +150,16 @@ impl Checkpoint {
             })?;
         }
 
-        if has_earlier_pages {
-            self.written.sort();
-            self.written.dedup();
-        }
+        self.written.sort_unstable();
+        self.written.dedup();
         Ok(())
     }
 
     /// Gives `memory` the mappings of the checkpoint. Fails if a mapping of a real file has changed.
     fn restore_mappings(&self, memory: &mut Memory) -> Result<(), Errno> {
         let changes = memory.take_changes();
+        memory.reserved.clear();
+
         for range in changes.ranges() {
             if self.reserve_again(memory, &range)? {
                 continue;
@@ -180,17 +202,17 @@ impl Checkpoint {
     fn reserve_again(&self, memory: &mut Memory, range: &Range<u64>) -> Result<bool, Errno> {
         let is_heap = memory.region(range.start).is_some_and(|region| {
             region.backing == Backing::Anonymous
-                && region.protection & PROT_WRITE != 0
+                && region.is_writable()
                 && range.end <= region.range.end
         });
-        if !is_heap || !memory.is_reserved(range) || range.end - range.start > MAX_KEPT {
+        if !is_heap || !self.memory.is_reserved(range) || range.end - range.start > MAX_KEPT {
             return Ok(false);
         }
 
+        let bytes = memory.bytes_mut(range.start, range.end - range.start)?;
         self.page_map.visit(range.clone(), |address, state| {
             if state.has_content() {
-                let cleared = memory.clear(address..address + PAGE);
-                cleared.expect("the region is writable");
+                bytes[(address - range.start) as usize..][..PAGE as usize].fill(0);
             }
         })?;
         memory.protect(range.clone(), PROT_NONE)?;
@@ -199,35 +221,30 @@ impl Checkpoint {
 
     /// Restores the pages in `written`.
     fn restore_written_pages(&self, memory: &mut Memory) -> Result<(), Errno> {
-        let mut saved = self.pages.iter().peekable();
-        for &address in &self.written {
-            while saved.next_if(|page| page.address < address).is_some() {}
-
-            if let Some(page) = saved.next_if(|page| page.address == address) {
-                memory.write(address, page.bytes)?;
-            } else if self.memory.region(address).is_some_and(Region::is_real_file) {
-                memory.discard(address..address + PAGE)?;
-            } else {
-                memory.clear(address..address + PAGE)?;
+        for region in self.memory.regions(0..u64::MAX) {
+            let Range { start, end } = region.range;
+            let index = |address| self.written.partition_point(|&page| page < address);
+            let written = &self.written[index(start)..index(end)];
+            if written.is_empty() {
+                continue;
             }
-        }
-        Ok(())
-    }
 
-    /// Restores the pages that the server has filled with zeros. If memory is short, the kernel can
-    /// replace such a page by its shared page of zeros, which does not look written.
-    fn restore_cleared_pages(&self, memory: &mut Memory) -> Result<(), Errno> {
-        for range in &self.writable {
-            let bytes = memory.bytes(range.start, range.end - range.start)?;
-            let is_cleared = |page: &&SavedPage| {
-                let start = (page.address - range.start) as usize;
-                page.first_used
-                    .is_some_and(|at| bytes[start + usize::from(at)] == 0)
-            };
+            let mut saved = self.pages_in(&region.range).iter().peekable();
+            let mut from_file = Vec::new();
+            let bytes = memory.bytes_mut(start, end - start)?;
+            for &address in written {
+                while saved.next_if(|page| page.address < address).is_some() {}
 
-            let cleared: Vec<&SavedPage> = self.pages_in(range).iter().filter(is_cleared).collect();
-            for page in cleared {
-                memory.write(page.address, page.bytes)?;
+                let target = &mut bytes[(address - start) as usize..][..PAGE as usize];
+                match saved.next_if(|page| page.address == address) {
+                    Some(page) => target.copy_from_slice(page.bytes),
+                    None if region.is_real_file() => from_file.push(address),
+                    None => target.fill(0),
+                }
+            }
+
+            for address in from_file {
+                memory.discard(address..address + PAGE)?;
             }
         }
         Ok(())
@@ -261,20 +278,13 @@ impl Node {
     }
 
     fn try_checkpoint(&mut self) -> Result<bool, Errno> {
-        let regions = self.memory().regions(0..u64::MAX);
-        let sizes = regions.map(|region| region.range.end - region.range.start);
-        if sizes.sum::<u64>() > MAX_MAPPED {
-            return Err(ENOMEM);
-        }
+        let checkpoint = Checkpoint::new(self.process(), PageMap::open()?);
+        let checkpoint = self.checkpoint.insert(checkpoint);
+        let backup = checkpoint.save_pages()?;
 
+        let reserved = checkpoint.memory.reserved.clone();
+        self.memory_mut().reserved = reserved;
         self.memory_mut().take_changes();
-        self.memory_mut().reserved.clear();
-        let page_map = PageMap::open()?;
-        let mut backup = Backup::new()?;
-        let mut checkpoint = Checkpoint::new(self.memory(), page_map, &mut backup)?;
-        checkpoint.real_files = self.process().real_files.clone();
-        self.memory_mut().reserved = checkpoint.reserved();
-        self.checkpoint = Some(checkpoint);
 
         // The processor still has these registers of the last thread.
         let mut extended = Extended::new();
@@ -315,11 +325,6 @@ impl Node {
         let process = self.process_mut();
         checkpoint.restore_files(&process.real_files)?;
         checkpoint.restore_mappings(&mut process.memory)?;
-        checkpoint.restore_written_pages(&mut process.memory)?;
-        checkpoint.restore_cleared_pages(&mut process.memory)?;
-
-        // The rewind replaces the whole heap.
-        core::mem::forget(checkpoint);
-        Ok(())
+        checkpoint.restore_written_pages(&mut process.memory)
     }
 }

@@ -298,6 +298,8 @@ impl Cluster {
                 | Report::Memory { .. }
                 | Report::Continued { .. }
                 | Report::Copied { .. }
+                | Report::Needs { .. }
+                | Report::Preloaded
                 | Report::Rewound { .. }
                 | Report::Disk { .. }
                 | Report::Broken { .. } => {

@@ -109,15 +109,16 @@ impl System for Servers {
     }
 
     fn reset(&mut self, trace: &mut Trace) {
+        self.snapshot = None;
+        self.cluster.end_processes();
+
         if let Some(affinity) = &self.affinity
             && self.executions.is_multiple_of(EXECUTIONS_PER_PROCESSOR)
         {
-            // The processes of executions are copies of these, so they inherit the processor.
+            // The lists include the retired copies, and new copies inherit the processor.
             affinity.share_processor(self.start.restarts.pids().chain(self.start.formed.pids()));
         }
         self.executions += 1;
-        self.snapshot = None;
-        self.cluster.end_processes();
 
         let watches_messages = self.cluster.movements.is_some();
         match self.start.formed.copy() {

@@ -17,6 +17,7 @@ mod network;
 mod pauses;
 mod processes;
 mod python;
+mod rewinds;
 mod runtimes;
 mod schedules;
 mod snapshots;

@@ -11,6 +11,7 @@ use core::ops::Range;
 use crate::disk::{Change, InodeId, PAGE};
 use crate::simulation::linux::*;
 use crate::simulation::machine::memory::{Backing, Region, TOP};
+use crate::simulation::machine::preload::{Pages, Preloaded};
 use crate::simulation::open_files::Object;
 use crate::simulation::outside::{Device, Source};
 use crate::simulation::paths::Place;
@@ -79,15 +80,16 @@ impl Node {
                 let backing = Backing::Real {
                     path: entry.path.as_slice().into(),
                 };
-                return Ok(self.memory_mut().map(
-                    Region {
-                        range,
-                        protection,
-                        backing,
-                        offset,
-                    },
-                    Some(file),
-                )?);
+                let region = Region {
+                    range,
+                    protection,
+                    backing,
+                    offset,
+                };
+                return Ok(match self.preloaded_pages(path, &region) {
+                    Some(pages) => self.memory_mut().map_pages(region, pages),
+                    None => self.memory_mut().map(region, Some(file)),
+                }?);
             }
         };
 
@@ -120,6 +122,21 @@ impl Node {
                 .write(range.start + (start - offset), bytes)?;
         }
         Ok(process.memory.protect(range, protection)?)
+    }
+
+    /// Returns the preloaded pages for a mapping of a real file. If a starting server lacks them,
+    /// the controller preloads them and starts the server again.
+    fn preloaded_pages(&mut self, path: &[u8], region: &Region) -> Option<Pages> {
+        // A rewind would not move the pages back, and the first process needs them most.
+        if self.checkpoint.is_some() || self.running != self.first_process {
+            return None;
+        }
+
+        let part = Preloaded::part_for(path, region.offset, &region.range, region.protection)?;
+        if !self.control.has_reported && self.preloaded.can_add(&part) {
+            self.control.ask_for(part);
+        }
+        self.preloaded.take(&part)
     }
 
     pub(super) fn mmap(
@@ -280,7 +297,7 @@ impl Node {
 
     pub(super) fn madvise(&mut self, address: u64, length: u64, advice: u32) -> Outcome {
         let range = pages(address, length)?;
-        // The real kernel does not know the first content of these regions.
+        // The real kernel does not know the first content of these regions, or of a large program.
         let is_copy = |region: &Region| region.backing != Backing::Anonymous;
 
         match advice {

@@ -128,6 +128,10 @@ pub(crate) fn confine() {
         let name = address(c"modelfuzz-node".as_ptr());
         call(SYS_PRCTL, [PR_SET_NAME.into(), name]).expect("the name is valid");
 
+        // A rewind would miss a written page that the kernel has merged with an equal page. The
+        // call fails if the kernel cannot merge all pages of a process.
+        let _ = call(SYS_PRCTL, [PR_SET_MEMORY_MERGE.into(), 0]);
+
         // The calls fail if the user has set a lower limit, which then stays.
         let _ = call(SYS_SETRLIMIT, [RLIMIT_CORE.into(), address(&[0_u64; 2])]);
         let _ = call(

@@ -94,7 +94,7 @@ pub(super) fn create() {
 }
 
 /// Returns the number of bytes at the start of the heap that were ever allocated.
-pub(super) fn used() -> u64 {
+pub(crate) fn used() -> u64 {
     // SAFETY: the header always exists.
     unsafe { (*header()).end as u64 - HEAP.start }
 }

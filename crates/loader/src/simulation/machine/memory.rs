@@ -10,7 +10,8 @@ use core::ops::Range;
 use core::{ptr, slice};
 
 use super::kernel::{Descriptor, call};
-use super::{BACKUP, HEAP, KERNEL_AREA, LOADER};
+use super::preload::Pages;
+use super::{BACKUP, HEAP, KERNEL_AREA, LOADER, PRELOADED};
 use crate::disk::{InodeId, PAGE};
 use crate::simulation::linux::*;
 
@@ -70,6 +71,10 @@ pub(crate) struct Region {
 }
 
 impl Region {
+    pub(crate) fn is_writable(&self) -> bool {
+        self.protection & PROT_WRITE != 0
+    }
+
     pub(crate) fn is_real_file(&self) -> bool {
         matches!(self.backing, Backing::Real { .. })
     }
@@ -100,7 +105,7 @@ impl Changes {
         *end = range.end.max(*end);
     }
 
-    fn touch(&self, range: &Range<u64>) -> bool {
+    fn overlaps(&self, range: &Range<u64>) -> bool {
         let mut earlier = self.ends.range(..range.end);
         earlier.any(|(_, &end)| range.start < end)
     }
@@ -131,6 +136,7 @@ fn is_allowed(range: &Range<u64>) -> bool {
         && !overlap(range, &LOADER)
         && !overlap(range, &heap)
         && !overlap(range, &BACKUP)
+        && !overlap(range, &PRELOADED)
 }
 
 impl Memory {
@@ -183,7 +189,9 @@ impl Memory {
         }
 
         let Range { start, end } = region.range;
-        let flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE;
+        // `MAP_STACK` prevents huge pages. A rewind would restore all bytes of a huge page. The
+        // kernel can also replace its cleared parts by a shared page, which does not look written.
+        let flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE | MAP_STACK;
         let (flags, fd, offset) = match file {
             Some(file) => (flags, file.0, region.offset),
             None => (flags | MAP_ANONYMOUS, u64::MAX, 0),
@@ -196,7 +204,10 @@ impl Memory {
             fd,
             offset,
         ];
-        if file.is_none() && self.is_reserved(&region.range) && !self.changes.touch(&region.range) {
+        if file.is_none()
+            && self.is_reserved(&region.range)
+            && !self.changes.overlaps(&region.range)
+        {
             // A rewind may have left pages of zeros here, which save page faults.
             protect(&region.range, region.protection)?;
         } else {
@@ -208,6 +219,14 @@ impl Memory {
         self.take(start..end);
         self.insert(region);
         Ok(())
+    }
+
+    /// Works like [`Memory::map`], but the region gets these pages.
+    pub(crate) fn map_pages(&mut self, region: Region, pages: Pages) -> Result<(), Errno> {
+        self.map(region.clone(), None)?;
+        // SAFETY: the range belongs to the server now.
+        unsafe { pages.move_to(&region.range) }?;
+        protect(&region.range, region.protection)
     }
 
     pub(crate) fn unmap(&mut self, range: Range<u64>) {
@@ -323,13 +342,12 @@ impl Memory {
         Ok(())
     }
 
-    /// Fills a range with zeros.
-    pub(crate) fn clear(&mut self, range: Range<u64>) -> Result<(), Errno> {
-        let length = range.end - range.start;
-        self.check(range.start, length, PROT_WRITE)?;
-        // SAFETY: the memory is writable.
-        unsafe { ptr::write_bytes(pointer(range.start), 0, length as usize) };
-        Ok(())
+    /// Returns writable bytes of the server. The length must not be 0.
+    pub(crate) fn bytes_mut(&mut self, address: u64, length: u64) -> Result<&mut [u8], Errno> {
+        assert!(length > 0, "an empty slice would need another address");
+        self.check(address, length, PROT_WRITE)?;
+        // SAFETY: the bytes are writable, and the borrow prevents any other access.
+        Ok(unsafe { slice::from_raw_parts_mut(pointer(address), length as usize) })
     }
 
     /// Writes bytes even if their pages are read-only.

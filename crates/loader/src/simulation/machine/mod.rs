@@ -8,6 +8,7 @@ pub(super) mod filter;
 pub(super) mod heap;
 pub(super) mod kernel;
 pub(super) mod memory;
+pub(super) mod preload;
 #[cfg(any(program, clippy))]
 mod runtime;
 
@@ -19,9 +20,11 @@ pub(super) const LOADER: Range<u64> = 0x6000_0000..0x6100_0000;
 /// The addresses of the loader's heap.
 pub(super) const HEAP: Range<u64> = 0x5020_0000_0000..0x5020_8000_0000;
 
-/// The addresses at which a process saves its checkpoint. Larger servers have no checkpoint,
-/// because each point of restart would need this memory a second time.
-pub(super) const BACKUP: Range<u64> = 0x5021_0000_0000..0x5021_0200_0000;
+/// The addresses at which a process saves its [checkpoint].
+pub(super) const BACKUP: Range<u64> = 0x5021_0000_0000..0x5021_0400_0000;
+
+/// The addresses of the [preloaded](preload) parts of files.
+pub(super) const PRELOADED: Range<u64> = 0x5022_0000_0000..0x5022_8000_0000;
 
 /// The first address that the kernel may use for the stack of the loader.
 pub(super) const KERNEL_AREA: u64 = 0x6800_0000_0000;

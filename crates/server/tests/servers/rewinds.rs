@@ -1,0 +1,93 @@
+//! Tests that executions reuse processes, and that no execution sees the changes of an earlier one.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use crate::{Running, Setup, output};
+
+/// The lines of `programs/memory.c` before and after its changes.
+const LINES: [&str; 2] = [
+    "n1: 2 1 2 0 3 4 5 6 0 0 7 1f80 1000",
+    "n1: 9 9 9 9 9 0 9 9 0 0 7 5f80 1000",
+];
+
+const SCHEDULE: &str = "timeout n1\ntimeout n1";
+
+fn start(action: &str) -> Running {
+    let setup = Setup::new();
+    setup.compile("memory", &[]);
+    setup.write(
+        "cluster.toml",
+        format!("nodes = 1\nsettle = 0\ncommand = ['{{here}}/memory', '{action}']"),
+    );
+    setup.start()
+}
+
+/// Lists the real processes of the servers of this test.
+fn processes() -> BTreeSet<String> {
+    let children = fs::read_to_string("/proc/thread-self/children").unwrap();
+    children.split_whitespace().map(str::to_owned).collect()
+}
+
+/// Checks that a schedule has the same output and the same processes in several executions.
+#[track_caller]
+fn assert_rewinds(system: &mut Running, schedule: &str, expected: &[&str]) {
+    assert_eq!(output(&mut **system, schedule), expected);
+    let first = (processes(), system.digest());
+
+    for _ in 0..4 {
+        assert_eq!(output(&mut **system, schedule), expected);
+        assert_eq!((processes(), system.digest()), first);
+    }
+}
+
+#[test]
+fn a_rewind_restores_pages_mappings_files_and_registers() {
+    assert_rewinds(&mut start("nothing"), SCHEDULE, &LINES);
+}
+
+#[test]
+fn a_rewind_restores_pages_that_a_child_shares() {
+    assert_rewinds(&mut start("fork"), "timeout n1", &LINES[..1]);
+}
+
+#[test]
+fn a_crashed_process_and_a_restarted_process_are_rewound() {
+    let schedule = "timeout n1\ncrash n1 keep\nrestart n1\ntimeout n1\ntimeout n1";
+    let expected = [LINES[0], LINES[0], LINES[1]];
+    assert_rewinds(&mut start("nothing"), schedule, &expected);
+}
+
+#[test]
+fn a_process_is_rewound_after_a_snapshot() {
+    let mut system = start("nothing");
+    for _ in 0..3 {
+        assert_eq!(output(&mut *system, SCHEDULE), LINES);
+        assert!(system.save_snapshot());
+        system.restore_snapshot();
+    }
+}
+
+#[test]
+fn a_process_that_cannot_be_rewound_is_replaced() {
+    let mut system = start("exec");
+    for _ in 0..5 {
+        assert_eq!(output(&mut *system, SCHEDULE), [LINES[0]; 2]);
+    }
+}
+
+#[test]
+fn all_processes_share_the_large_parts_of_a_program() {
+    let mut system = start("nothing");
+    output(&mut *system, "crash n1 keep\nrestart n1");
+
+    // The array of 12 MiB is not mapped from its file, and no process has a copy of its own.
+    for process in processes() {
+        let text = fs::read_to_string(format!("/proc/{process}/smaps_rollup")).unwrap();
+        let kilobytes = |name: &str| -> u32 {
+            let line = text.lines().find(|line| line.starts_with(name)).unwrap();
+            line.split_whitespace().nth(1).unwrap().parse().unwrap()
+        };
+        assert!(kilobytes("Shared_Dirty:") >= 12 << 10, "{text}");
+    }
+}
