@@ -10,15 +10,13 @@ use core::ops::Range;
 use core::{ptr, slice};
 
 use super::kernel::{Descriptor, call};
-use super::{HEAP, KERNEL_AREA, LOADER};
+use super::preload::Pages;
+use super::{BACKUP, HEAP, KERNEL_AREA, LOADER, PRELOADED};
 use crate::disk::{InodeId, PAGE};
 use crate::simulation::linux::*;
 
 /// The address below which new mappings are placed. `brk` uses the addresses above it.
 pub(crate) const TOP: u64 = 0x5010_0000_0000;
-
-/// The size of a huge page, in bytes.
-pub(crate) const HUGE_PAGE: u64 = 2 << 20;
 
 /// The lowest address that Linux lets a process map.
 const BOTTOM: u64 = 0x1_0000;
@@ -73,15 +71,12 @@ pub(crate) struct Region {
 }
 
 impl Region {
-    /// Returns whether the loader reads a new region of a real file instead of mapping the file.
-    ///
-    /// This pays for large programs. Each copy of the process would map their pages again, in
-    /// hundreds of page faults, but it inherits huge pages. The ends of a region have small pages,
-    /// which make each copy slower, so the region must be large.
-    fn is_in_huge_pages(&self) -> bool {
-        let length = self.range.end - self.range.start;
-        (4 * HUGE_PAGE..=32 * HUGE_PAGE).contains(&length)
-            && self.protection & (PROT_READ | PROT_WRITE) == PROT_READ
+    pub(crate) fn is_writable(&self) -> bool {
+        self.protection & PROT_WRITE != 0
+    }
+
+    pub(crate) fn is_real_file(&self) -> bool {
+        matches!(self.backing, Backing::Real { .. })
     }
 }
 
@@ -90,6 +85,42 @@ impl Region {
 pub(crate) struct Memory {
     /// The regions by their first address.
     regions: BTreeMap<u64, Region>,
+    changes: Changes,
+    /// The ranges that were inaccessible and had only zeros when `changes` was empty.
+    pub reserved: Vec<Range<u64>>,
+}
+
+/// The changes of memory other than writes to writable pages. A rewind undoes them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Changes {
+    /// The end of each range whose mapping or content has changed, by its start. Ranges may overlap.
+    ends: BTreeMap<u64, u64>,
+    /// The address and the old bytes of each change of a read-only real file, oldest first.
+    pub patches: Vec<(u64, Vec<u8>)>,
+}
+
+impl Changes {
+    fn add(&mut self, range: &Range<u64>) {
+        let end = self.ends.entry(range.start).or_default();
+        *end = range.end.max(*end);
+    }
+
+    fn overlaps(&self, range: &Range<u64>) -> bool {
+        let mut earlier = self.ends.range(..range.end);
+        earlier.any(|(_, &end)| range.start < end)
+    }
+
+    /// Lists the changed addresses as ranges that do not overlap.
+    pub(crate) fn ranges(&self) -> Vec<Range<u64>> {
+        let mut ranges: Vec<Range<u64>> = Vec::new();
+        for (&start, &end) in &self.ends {
+            match ranges.last_mut() {
+                Some(last) if start <= last.end => last.end = last.end.max(end),
+                _ => ranges.push(start..end),
+            }
+        }
+        ranges
+    }
 }
 
 fn overlap(one: &Range<u64>, other: &Range<u64>) -> bool {
@@ -104,6 +135,8 @@ fn is_allowed(range: &Range<u64>) -> bool {
         && range.end <= KERNEL_AREA
         && !overlap(range, &LOADER)
         && !overlap(range, &heap)
+        && !overlap(range, &BACKUP)
+        && !overlap(range, &PRELOADED)
 }
 
 impl Memory {
@@ -124,6 +157,11 @@ impl Memory {
 
     pub(crate) fn is_free(&self, range: &Range<u64>) -> bool {
         is_allowed(range) && self.regions(range.clone()).next().is_none()
+    }
+
+    pub(crate) fn is_reserved(&self, range: &Range<u64>) -> bool {
+        let contains = |own: &Range<u64>| own.start <= range.start && range.end <= own.end;
+        self.reserved.iter().any(contains)
     }
 
     /// Returns the highest free range with this length that ends at or below `top`.
@@ -151,10 +189,12 @@ impl Memory {
         }
 
         let Range { start, end } = region.range;
-        let flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE;
+        // `MAP_STACK` prevents huge pages. A rewind would restore all bytes of a huge page. The
+        // kernel can also replace its cleared parts by a shared page, which does not look written.
+        let flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE | MAP_STACK;
         let (flags, fd, offset) = match file {
-            Some(file) if !region.is_in_huge_pages() => (flags, file.0, region.offset),
-            _ => (flags | MAP_ANONYMOUS, u64::MAX, 0),
+            Some(file) => (flags, file.0, region.offset),
+            None => (flags | MAP_ANONYMOUS, u64::MAX, 0),
         };
         let arguments = [
             start,
@@ -164,28 +204,29 @@ impl Memory {
             fd,
             offset,
         ];
-        // SAFETY: the loader has nothing at these addresses.
-        unsafe { call(SYS_MMAP, arguments) }?;
-
-        self.take(start..end);
-        self.insert(region.clone());
-
-        match file {
-            Some(file) if region.is_in_huge_pages() => self.read_into_huge_pages(&region, file),
-            _ => Ok(()),
+        if file.is_none()
+            && self.is_reserved(&region.range)
+            && !self.changes.overlaps(&region.range)
+        {
+            // A rewind may have left pages of zeros here, which save page faults.
+            protect(&region.range, region.protection)?;
+        } else {
+            // SAFETY: the loader has nothing at these addresses.
+            unsafe { call(SYS_MMAP, arguments) }?;
         }
+
+        self.changes.add(&region.range);
+        self.take(start..end);
+        self.insert(region);
+        Ok(())
     }
 
-    /// Fills a new region with the bytes of its file.
-    fn read_into_huge_pages(&mut self, region: &Region, file: Descriptor) -> Result<(), Errno> {
-        let Range { start, end } = region.range;
-        self.prefer_huge_pages(&region.range);
-
-        protect(&region.range, PROT_READ | PROT_WRITE)?;
-        // SAFETY: the kernel writes only to the region, which belongs to the server.
-        let result = unsafe { call(SYS_PREAD64, [file.0, start, end - start, region.offset]) };
-        protect(&region.range, region.protection)?;
-        result.map(drop)
+    /// Works like [`Memory::map`], but the region gets these pages.
+    pub(crate) fn map_pages(&mut self, region: Region, pages: Pages) -> Result<(), Errno> {
+        self.map(region.clone(), None)?;
+        // SAFETY: the range belongs to the server now.
+        unsafe { pages.move_to(&region.range) }?;
+        protect(&region.range, region.protection)
     }
 
     pub(crate) fn unmap(&mut self, range: Range<u64>) {
@@ -215,16 +256,16 @@ impl Memory {
         let length = range.end - range.start;
         self.check(range.start, length, PROT_NONE)
             .map_err(|_| ENOMEM)?;
+        self.changes.add(&range);
+
         // SAFETY: the pages belong to the server.
         unsafe { call(SYS_MADVISE, [range.start, length, MADV_DONTNEED.into()]) }?;
         Ok(())
     }
 
-    /// Asks the kernel for huge pages in a mapped range. The server sees no difference.
-    pub(crate) fn prefer_huge_pages(&self, range: &Range<u64>) {
-        let arguments = [range.start, range.end - range.start, MADV_HUGEPAGE.into()];
-        // SAFETY: the advice changes no bytes. It fails if the kernel has no huge pages.
-        let _ = unsafe { call(SYS_MADVISE, arguments) };
+    /// Returns the changes since the last call of this function.
+    pub(crate) fn take_changes(&mut self) -> Changes {
+        core::mem::take(&mut self.changes)
     }
 
     /// Removes a range from the list of regions, and returns the removed parts.
@@ -235,6 +276,7 @@ impl Memory {
         let taken: Vec<Region> = self.regions(range).cloned().collect();
         for region in &taken {
             self.regions.remove(&region.range.start);
+            self.changes.add(&region.range);
         }
         taken
     }
@@ -300,6 +342,14 @@ impl Memory {
         Ok(())
     }
 
+    /// Returns writable bytes of the server. The length must not be 0.
+    pub(crate) fn bytes_mut(&mut self, address: u64, length: u64) -> Result<&mut [u8], Errno> {
+        assert!(length > 0, "an empty slice would need another address");
+        self.check(address, length, PROT_WRITE)?;
+        // SAFETY: the bytes are writable, and the borrow prevents any other access.
+        Ok(unsafe { slice::from_raw_parts_mut(pointer(address), length as usize) })
+    }
+
     /// Writes bytes even if their pages are read-only.
     pub(crate) fn overwrite(&mut self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
         if self.write(address, bytes).is_ok() {
@@ -309,6 +359,15 @@ impl Memory {
         self.check(address, bytes.len() as u64, PROT_NONE)?;
         let pages = address / PAGE * PAGE..(address + bytes.len() as u64).next_multiple_of(PAGE);
         protect(&pages, PROT_READ | PROT_WRITE)?;
+
+        if self.regions(pages.clone()).all(Region::is_real_file) {
+            // SAFETY: the memory is readable now.
+            let old = unsafe { slice::from_raw_parts(pointer(address), bytes.len()) };
+            self.changes.patches.push((address, old.to_vec()));
+        } else {
+            self.changes.add(&pages);
+        }
+
         // SAFETY: the memory is writable now, and `bytes` cannot be borrowed from it.
         unsafe { ptr::copy_nonoverlapping(bytes.as_ptr(), pointer(address), bytes.len()) };
 
@@ -317,6 +376,25 @@ impl Memory {
             protect(&part, region.protection).expect("the pages had this protection before");
         }
         Ok(())
+    }
+
+    /// Calls a function with the bytes of a page, even if the server cannot read them.
+    pub(crate) fn with_page(
+        &self,
+        address: u64,
+        function: impl FnOnce(&[u8]) -> Result<(), Errno>,
+    ) -> Result<(), Errno> {
+        if let Ok(bytes) = self.bytes(address, PAGE) {
+            return function(bytes);
+        }
+
+        let protection = self.region(address).ok_or(EFAULT)?.protection;
+        let page = address..address + PAGE;
+        protect(&page, PROT_READ)?;
+        // SAFETY: the page is readable now.
+        let result = function(unsafe { slice::from_raw_parts(pointer(address), PAGE as usize) });
+        protect(&page, protection).expect("the page had this protection before");
+        result
     }
 
     pub(crate) fn get<T: Plain>(&self, address: u64) -> Result<T, Errno> {
