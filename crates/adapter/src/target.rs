@@ -223,7 +223,8 @@ pub trait Target {
 
     /// Returns whether the system takes longer than its model.
     ///
-    /// If so, the search computes features for all schedules, because they take little of the time.
+    /// If so, the search computes features after each choice of each schedule, because they take
+    /// little of the time.
     fn is_slow(&self) -> bool {
         false
     }

@@ -333,4 +333,27 @@ mod tests {
             ["reorder n1->n2 2", "deliver n1->n2 1"]
         );
     }
+
+    /// Counts the groups of each size among 1,000 groups in a cluster of five nodes.
+    fn group_sizes(complete_percent: u8) -> [usize; 6] {
+        let mut rng = Rng::new(1);
+        let mut rounds = Rounds::new(5, &[]);
+        rounds.settings.complete_percent = complete_percent;
+
+        let mut counts = [0; 6];
+        for _ in 0..1000 {
+            rounds.draw_group(NodeId(0), &mut rng);
+            counts[rounds.round.group.len()] += 1;
+        }
+        counts
+    }
+
+    #[test]
+    fn most_groups_are_the_smallest_majority_and_some_plans_have_more_complete_groups() {
+        let usual = group_sizes(0);
+        assert!(usual[3] > 800 && usual[5] < 100, "{usual:?}");
+
+        let complete = group_sizes(30);
+        assert!(complete[3] > 500 && complete[5] > 280, "{complete:?}");
+    }
 }

@@ -125,6 +125,59 @@ fn the_features_of_a_schedule_do_not_depend_on_earlier_executions() {
     assert_eq!(features(schedule, 300), features(schedule, 0));
 }
 
+/// Returns ten choices. Only the state after `position` choices has `read = sum`.
+fn one_read(position: usize) -> Schedule {
+    let mut lines = vec!["write n1 1"; 10];
+    lines[position - 1] = "read n1";
+    lines.join("\n").parse().unwrap()
+}
+
+/// Returns the positions of a read at which a search notices that `read = sum`.
+fn noticed_reads(target: &Sum, is_from_corpus: bool) -> Vec<usize> {
+    let mut noticed = Vec::new();
+    for position in 2..=10 {
+        let (mut search, mut execution) = search(target, 0).unwrap();
+        let schedule = one_read(position);
+
+        let result = if is_from_corpus {
+            search.add(&mut execution, &schedule, &mut |_, _| {})
+        } else {
+            let mut plan = Plan {
+                decided: schedule.0.len(),
+                schedule,
+                strategy: Strategy::New,
+                scheduler: 0,
+                rng: Rng::new(1),
+            };
+            search.run(&mut execution, &mut plan, &mut |_, _| {})
+        };
+        result.unwrap();
+
+        let equal = features("write n1 1\nread n1", 0);
+        if equal.iter().all(|one| search.features().contains(one)) {
+            noticed.push(position);
+        }
+    }
+    noticed
+}
+
+#[test]
+fn a_plan_has_features_for_its_first_choices_each_fourth_choice_and_its_end() {
+    assert_eq!(noticed_reads(&Sum::default(), false), [2, 3, 4, 8, 10]);
+}
+
+#[test]
+fn a_corpus_and_a_slow_system_have_features_for_all_choices() {
+    let all: Vec<usize> = (2..=10).collect();
+    assert_eq!(noticed_reads(&Sum::default(), true), all);
+
+    let slow = Sum {
+        is_slow: true,
+        ..Sum::default()
+    };
+    assert_eq!(noticed_reads(&slow, false), all);
+}
+
 #[test]
 fn a_checkpoint_causes_no_failure_in_a_system_that_is_not_deterministic() {
     let (search, _) = search(
