@@ -149,9 +149,9 @@ pub enum Command {
     EndPauses,
 
     /// Copies the process. The frame carries the two sockets of the copy. The server does not run,
-    /// and the answer is [`Report::Copied`]. With `can_rewind`, the copy prepares for
-    /// [`Command::Rewind`].
-    Copy { can_rewind: bool },
+    /// and the answer is [`Report::Copied`]. The copy prepares for [`Command::Rewind`] if its used
+    /// pages have at most `max_saved` bytes.
+    Copy { max_saved: Option<u64> },
     /// Returns a copy to the state in which it was created. Its original must still exist, and must
     /// not have run. The answer is [`Report::Rewound`].
     Rewind,
@@ -385,7 +385,7 @@ encode_enum!(Command {
     15 => SlowSync { duration },
     16 => RepairDisk {},
     17 => Late { count },
-    18 => Copy { can_rewind },
+    18 => Copy { max_saved },
     19 => SendDisk {},
     20 => PauseThread { point, duration },
     21 => CountPoints { counts },

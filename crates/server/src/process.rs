@@ -155,6 +155,8 @@ pub(crate) struct Process {
 #[derive(Debug)]
 struct Reuse {
     retired: Option<Process>,
+    /// The maximum size of the checkpoint of a copy, in bytes.
+    max_saved: u64,
     /// The number of further rewinds that may fail. Each successful rewind allows one more.
     allowed_failures: usize,
     /// The number of copies so far.
@@ -218,9 +220,13 @@ impl Process {
 
     /// Lets [`Process::copy`] rewind retired copies, which is faster than a new process. The server
     /// of this process must never run again.
-    pub(crate) fn reuse_copies(&mut self) {
+    ///
+    /// A copy needs the used pages of the server a second time. It is not reused if these pages
+    /// have more than `max_saved` bytes.
+    pub(crate) fn reuse_copies(&mut self, max_saved: u64) {
         self.reuse = Some(Rc::new(RefCell::new(Reuse {
             retired: None,
+            max_saved,
             allowed_failures: ALLOWED_FAILURES,
             copies: 0,
         })));
@@ -243,7 +249,7 @@ impl Process {
     /// Returns a copy of the process, with its own threads, connections and disk.
     pub(crate) fn copy(&mut self) -> io::Result<Process> {
         let Some(shared) = self.reuse.clone() else {
-            return self.fork(false);
+            return self.fork(None);
         };
 
         let mut reuse = shared.borrow_mut();
@@ -261,16 +267,16 @@ impl Process {
         }
 
         if reuse.allowed_failures == 0 {
-            return self.fork(false);
+            return self.fork(None);
         }
-        let mut copy = self.fork(true)?;
+        let mut copy = self.fork(Some(reuse.max_saved))?;
         copy.original = Rc::downgrade(&shared);
         Ok(copy)
     }
 
-    fn fork(&mut self, can_rewind: bool) -> io::Result<Process> {
+    fn fork(&mut self, max_saved: Option<u64>) -> io::Result<Process> {
         let (own, other) = Sockets::pair()?;
-        let frame = encode_frame(&[Command::Copy { can_rewind }]);
+        let frame = encode_frame(&[Command::Copy { max_saved }]);
         send_with_sockets(&self.commands, &frame, &other)?;
 
         match self.receive()?.pop() {

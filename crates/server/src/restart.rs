@@ -16,6 +16,10 @@ use crate::process::{Loader, Process};
 /// on. Servers draw ids before they pause, and other nodes notice a restart by the new id.
 pub(crate) const GENERATIONS: u32 = 4;
 
+/// The maximum size of the checkpoint of a point of restart, in bytes. The limit is low, because
+/// each node has several points.
+const MAX_SAVED: u64 = 32 << 20;
+
 /// The points of restart. Each is prepared when an execution first needs it.
 #[derive(Debug)]
 pub(crate) struct Restarts {
@@ -118,7 +122,7 @@ impl Restarts {
         launch.pause_before = Some(key.last_call);
 
         let (mut process, mut reports) = self.loader.start(launch)?;
-        process.reuse_copies();
+        process.reuse_copies(MAX_SAVED);
         self.loader.used_files.look_for_changes();
         Ok(match reports.pop() {
             Some(Report::Paused {

@@ -179,7 +179,7 @@ impl Node {
         loop {
             let commands = self.control.receive();
             match commands.as_slice() {
-                &[Command::Copy { can_rewind }] => self.copy(can_rewind),
+                &[Command::Copy { max_saved }] => self.copy(max_saved),
                 [Command::Rewind] => {
                     self.rewind();
                     self.control.send(Report::Rewound { is_done: false });
@@ -219,7 +219,7 @@ impl Node {
         }
     }
 
-    fn copy(&mut self, can_rewind: bool) {
+    fn copy(&mut self, max_saved: Option<u64>) {
         self.freeze_children();
         self.prepare_fork();
         if !self.control.fork() {
@@ -227,7 +227,7 @@ impl Node {
         }
 
         self.forget_checkpoint();
-        if can_rewind && self.make_checkpoint() {
+        if max_saved.is_some_and(|size| self.make_checkpoint(size)) {
             self.control.send(Report::Rewound { is_done: true });
         }
     }

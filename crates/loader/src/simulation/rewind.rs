@@ -29,10 +29,6 @@ use crate::disk::PAGE;
 /// pages would take too long in a program with a sanitizer, which reserves terabytes.
 const MAX_MAPPED: u64 = 32 << 30;
 
-/// The maximum size of the used pages of a server and of the loader in a checkpoint, in bytes. Each
-/// point of restart needs this memory a second time.
-const MAX_SAVED: u64 = 32 << 20;
-
 /// The maximum size of a new part of a heap whose pages a rewind keeps, in bytes.
 const MAX_KEPT: u64 = 64 << 20;
 
@@ -56,8 +52,9 @@ struct SavedPage {
     bytes: &'static [u8],
 }
 
-/// Lists the pages that a checkpoint must save. Fails if the server is too large.
-fn used_pages(memory: &Memory, page_map: PageMap) -> Result<Vec<u64>, Errno> {
+/// Lists the pages that a checkpoint must save. Fails if these pages and the heap of the loader
+/// have more than `max_saved` bytes.
+fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<u64>, Errno> {
     let regions = memory.regions(0..u64::MAX);
     let sizes = regions.map(|region| region.range.end - region.range.start);
     if sizes.sum::<u64>() > MAX_MAPPED {
@@ -76,7 +73,7 @@ fn used_pages(memory: &Memory, page_map: PageMap) -> Result<Vec<u64>, Errno> {
                 pages.push(address);
             }
         })?;
-        if pages.len() as u64 * PAGE + heap::used() > MAX_SAVED {
+        if pages.len() as u64 * PAGE + heap::used() > max_saved {
             return Err(ENOMEM);
         }
     }
@@ -105,8 +102,8 @@ impl Checkpoint {
     }
 
     /// Saves the pages of the server. Returns the backup that has them.
-    fn save_pages(&mut self) -> Result<Backup, Errno> {
-        let pages = used_pages(&self.memory, self.page_map)?;
+    fn save_pages(&mut self, max_saved: u64) -> Result<Backup, Errno> {
+        let pages = used_pages(&self.memory, self.page_map, max_saved)?;
         let mut backup = Backup::new()?;
 
         for address in pages {
@@ -270,17 +267,17 @@ impl Checkpoint {
 impl Node {
     /// Makes a checkpoint in a new copy, unless the server is too large or the kernel does not show
     /// written pages. Returns false, and returns again with true after each rewind.
-    pub(super) fn make_checkpoint(&mut self) -> bool {
-        self.try_checkpoint().unwrap_or_else(|_| {
+    pub(super) fn make_checkpoint(&mut self, max_saved: u64) -> bool {
+        self.try_checkpoint(max_saved).unwrap_or_else(|_| {
             self.forget_checkpoint();
             false
         })
     }
 
-    fn try_checkpoint(&mut self) -> Result<bool, Errno> {
+    fn try_checkpoint(&mut self, max_saved: u64) -> Result<bool, Errno> {
         let checkpoint = Checkpoint::new(self.process(), PageMap::open()?);
         let checkpoint = self.checkpoint.insert(checkpoint);
-        let backup = checkpoint.save_pages()?;
+        let backup = checkpoint.save_pages(max_saved)?;
 
         let reserved = checkpoint.memory.reserved.clone();
         self.memory_mut().reserved = reserved;

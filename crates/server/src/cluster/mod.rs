@@ -31,6 +31,9 @@ use crate::restart::{GENERATIONS, Restarts};
 /// wait until time passes.
 const MAX_ANSWERS: usize = 100;
 
+/// The maximum size of the checkpoint of a node, in bytes. A small server on the JVM has 80 MB.
+const MAX_SAVED: u64 = 128 << 20;
+
 /// The state of a node outside of its process.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Node {
@@ -153,7 +156,7 @@ impl Cluster {
     /// Lets later copies reuse the processes of earlier copies. This cluster must never run again.
     pub(crate) fn reuse_copies(&mut self) {
         for process in self.processes.0.iter_mut().flatten() {
-            process.reuse_copies();
+            process.reuse_copies(MAX_SAVED);
         }
     }
 

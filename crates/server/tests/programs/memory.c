@@ -1,10 +1,11 @@
 /* A server for the tests. Each second, it prints the state of its memory and then changes it.
  *
- * Usage: memory ACTION */
+ * Usage: memory nothing|fork|exec|MEGABYTES */
 #define _GNU_SOURCE
 #include <assert.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -22,6 +23,7 @@ static const char constants[12 << 20] = {[7 << 20] = 7};
 static volatile int middle = 7 << 20;
 
 static char *removed, *discarded, *hidden, *reserved, *new_page, *of_disk;
+static char *volatile ballast;
 static int file;
 
 static char *map(char *address, int protection, int flags) {
@@ -69,6 +71,9 @@ static void print_and_change(void) {
 
 int main(int count, char **arguments) {
     prepare();
+
+    size_t size = (size_t)atoi(arguments[1]) << 20;
+    ballast = memset(malloc(size + 1), 1, size);
 
     for (;;) {
         sleep(1);

@@ -77,6 +77,22 @@ fn a_process_that_cannot_be_rewound_is_replaced() {
 }
 
 #[test]
+fn a_server_with_100_megabytes_is_rewound() {
+    assert_rewinds(&mut start("100"), SCHEDULE, &LINES);
+}
+
+#[test]
+fn a_server_with_200_megabytes_gets_a_new_process_for_each_execution() {
+    let mut system = start("200");
+    let mut earlier = processes();
+
+    for _ in 0..5 {
+        assert_eq!(output(&mut *system, SCHEDULE), LINES);
+        assert_ne!(std::mem::replace(&mut earlier, processes()), earlier);
+    }
+}
+
+#[test]
 fn all_processes_share_the_large_parts_of_a_program() {
     let mut system = start("nothing");
     output(&mut *system, "crash n1 keep\nrestart n1");

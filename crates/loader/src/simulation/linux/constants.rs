@@ -157,12 +157,12 @@ pub(crate) const MADV_PAGEOUT: u32 = 21;
 
 pub(crate) const MAP_SHARED: u32 = 1;
 pub(crate) const MAP_PRIVATE: u32 = 2;
-pub(crate) const MAP_STACK: u32 = 0x20000;
 pub(crate) const MAP_TYPE: u32 = 15;
 pub(crate) const MAP_FIXED: u32 = 16;
 pub(crate) const MAP_ANONYMOUS: u32 = 32;
 pub(crate) const MAP_32BIT: u32 = 64;
 pub(crate) const MAP_NORESERVE: u32 = 0x4000;
+pub(crate) const MAP_STACK: u32 = 0x20000;
 pub(crate) const MAP_FIXED_NOREPLACE: u32 = 0x10_0000;
 
 pub(crate) const MREMAP_MAYMOVE: u32 = 1;
@@ -227,8 +227,8 @@ pub(crate) const PR_SET_TSC: u32 = 26;
 pub(crate) const PR_SET_TIMERSLACK: u32 = 29;
 pub(crate) const PR_SET_NO_NEW_PRIVS: u32 = 38;
 pub(crate) const PR_SET_THP_DISABLE: u32 = 41;
-pub(crate) const PR_SET_MEMORY_MERGE: u32 = 67;
 pub(crate) const PR_GET_THP_DISABLE: u32 = 42;
+pub(crate) const PR_SET_MEMORY_MERGE: u32 = 67;
 
 pub(crate) const PROT_NONE: u32 = 0;
 pub(crate) const PROT_READ: u32 = 1;

@@ -21,7 +21,7 @@ pub(super) const LOADER: Range<u64> = 0x6000_0000..0x6100_0000;
 pub(super) const HEAP: Range<u64> = 0x5020_0000_0000..0x5020_8000_0000;
 
 /// The addresses at which a process saves its [checkpoint].
-pub(super) const BACKUP: Range<u64> = 0x5021_0000_0000..0x5021_0400_0000;
+pub(super) const BACKUP: Range<u64> = 0x5021_0000_0000..0x5021_1000_0000;
 
 /// The addresses of the [preloaded](preload) parts of files.
 pub(super) const PRELOADED: Range<u64> = 0x5022_0000_0000..0x5022_8000_0000;
