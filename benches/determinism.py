@@ -7,6 +7,9 @@ The script runs the same random schedules twice, with all optional choices that 
 allows. The second run is by the user `nobody`, in a copy of the folder of the cluster file, with
 another environment, and beside a busy process. Both runs must have the same events, results and
 hashes of all system calls. The script needs root to change the user.
+
+With `--earlier`, another build makes the first run. This shows that a change of modelfuzz has no
+effect on executions.
 """
 
 import argparse
@@ -73,6 +76,7 @@ def main():
     parser.add_argument("program", type=pathlib.Path, help="the binary of the target `server`")
     parser.add_argument("cluster", type=pathlib.Path, help="the cluster file")
     parser.add_argument("--runs", type=int, default=100, help="the number of schedules")
+    parser.add_argument("--earlier", type=pathlib.Path, help="the binary for the first run")
     arguments, options = parser.parse_known_args()
     options.append(f"--runs={arguments.runs}")
 
@@ -83,7 +87,8 @@ def main():
         other = copy_cluster(arguments.cluster.resolve(), root / "another folder" / "below")
         subprocess.run(["chmod", "-R", "a+rX", root], check=True)
 
-        first = observe(program, one, options)
+        earlier = arguments.earlier.resolve() if arguments.earlier else program
+        first = observe(earlier, one, options)
         second = observe_as_stranger(program, other, options)
 
     if len(first) != arguments.runs:
