@@ -50,6 +50,10 @@ struct Settings {
     partial_percent: u8,
     /// The percentage of groups that have all nodes. In these rounds, outdated nodes catch up.
     complete_percent: u8,
+    /// The percentage of deliveries that first duplicate their message.
+    duplicate_percent: u8,
+    /// The percentage of writes that go to any node of the group. This node may forward the write.
+    forward_percent: u8,
     max_deliveries_per_peer: usize,
     /// The same limit for rounds that begin with the timeout of another node.
     max_election_deliveries_per_peer: usize,
@@ -112,6 +116,12 @@ impl Settings {
             stay_percent: one_of([20, 35, 50, 70], rng),
             partial_percent: one_of([0, 30, 70], rng),
             complete_percent: one_of([0, 15, 30], rng),
+            duplicate_percent: if kinds.contains(&Kind::Duplicate) {
+                one_of([0, 0, 5, 25], rng)
+            } else {
+                0
+            },
+            forward_percent: one_of([0, 0, 50], rng),
             max_deliveries_per_peer: one_of([3, 3, 5, 8], rng),
             max_election_deliveries_per_peer: one_of([3, 5, 8, 8], rng),
             max_writes: one_of([1, 2, 4, 8], rng),
@@ -231,7 +241,12 @@ impl Rounds {
                 variants::push_reversed(&mut self.rest, restart, &self.kinds, rng);
             }
             Kind::Duplicate | Kind::Reorder => operand = rng.byte(),
-            Kind::Write => small = rng.below(self.settings.max_writes) as u8,
+            Kind::Write => {
+                small = rng.below(self.settings.max_writes) as u8;
+                if rng.percent(self.settings.forward_percent) {
+                    operand = rng.pick(&self.round.group).expect("a group has nodes").0;
+                }
+            }
             _ => {}
         }
         let choice = Choice::from_parts(kind, small, operand);
@@ -261,6 +276,9 @@ impl Rounds {
             link,
             count: count as u8,
         });
+        if rng.percent(self.settings.duplicate_percent) {
+            self.rest.push(Choice::Duplicate { link });
+        }
 
         for dropped in pending.messages[..skipped].chunks(MAX_COUNT) {
             self.rest.push(Choice::Drop {
@@ -332,6 +350,48 @@ mod tests {
             deliveries(OldMessages::Overtake),
             ["reorder n1->n2 2", "deliver n1->n2 1"]
         );
+    }
+
+    #[test]
+    fn a_round_can_duplicate_its_own_messages_if_the_target_has_duplicates() {
+        let links = pending(&[(0, 1, &[1])]);
+        let duplicates = |unused: &[Kind]| {
+            let mut rng = Rng::new(1);
+            let mut rounds = Rounds::new(3, unused);
+
+            let mut count = 0;
+            for _ in 0..1000 {
+                rounds.begin(0, &mut rng);
+                rounds.round.deliveries_left = 1;
+                rounds.deliver(&links[0], &mut rng);
+                count += usize::from(rounds.rest.last().unwrap().to_string() == "duplicate n1->n2");
+            }
+            count
+        };
+
+        assert!((50..100).contains(&duplicates(&[])));
+        assert_eq!(duplicates(&[Kind::Duplicate]), 0);
+    }
+
+    #[test]
+    fn a_write_goes_to_the_acting_node_or_to_another_node_of_its_group() {
+        let mut rng = Rng::new(1);
+        let mut rounds = Rounds::new(5, &Kind::OPTIONAL);
+
+        let mut writes = [0; 5];
+        for _ in 0..1000 {
+            rounds.begin(0, &mut rng);
+            rounds.round.group = vec![NodeId(3), NodeId(1)];
+            rounds.act(Kind::Write, &mut rng);
+
+            let Some(Choice::Write { node, .. }) = rounds.rest.pop() else {
+                panic!("the round must begin with the write");
+            };
+            writes[usize::from(node.0)] += 1;
+        }
+
+        assert!((50..120).contains(&writes[1]), "{writes:?}");
+        assert_eq!(writes[1] + writes[3], 1000);
     }
 
     /// Counts the groups of each size among 1,000 groups in a cluster of five nodes.
