@@ -220,6 +220,10 @@ fn the_search_finds_a_crash_between_two_disk_operations() {
 
 /// Returns the choices of 200 schedules, for each scheduler.
 fn drawn(optional: &[Kind]) -> Vec<Vec<Choice>> {
+    drawn_in(200, optional)
+}
+
+fn drawn_in(schedules: usize, optional: &[Kind]) -> Vec<Vec<Choice>> {
     let target = servers(Bug::None, optional);
     let unused = unused(&target, &target.defaults());
     let choosers: [Box<dyn Chooser>; 4] = [
@@ -242,7 +246,7 @@ fn drawn(optional: &[Kind]) -> Vec<Vec<Choice>> {
     schedulers
         .iter_mut()
         .map(|scheduler| {
-            (0..200)
+            (0..schedules)
                 .flat_map(|_| scheduler.schedule(rng, 60).0)
                 .collect()
         })
@@ -307,8 +311,9 @@ fn variants_of_crashes_cause_few_additional_restarts() {
         restarts
     };
 
-    let with_variants = drawn(&[Kind::CrashAt, Kind::Tear, Kind::Upgrade]);
-    for (plain, varied) in drawn(&[]).iter().zip(&with_variants) {
+    // Only some schedules have crashes, so a stable count needs many schedules.
+    let with_variants = drawn_in(1500, &[Kind::CrashAt, Kind::Tear, Kind::Upgrade]);
+    for (plain, varied) in drawn_in(1500, &[]).iter().zip(&with_variants) {
         let (plain, varied) = (restarts(plain), restarts(varied));
         println!("restarts: {varied} instead of {plain}");
         assert!(4 * varied < 5 * plain, "{varied} instead of {plain}");

@@ -76,7 +76,7 @@ impl Node for Replica {
             Bug::GlobalCounter => {
                 cx.emit(Event::new("Count").with("n", WRITES.fetch_add(1, Ordering::Relaxed)));
             }
-            Bug::FailsOnce => self.went_back = CHANCES.fetch_add(1, Ordering::Relaxed) == 0,
+            Bug::FailsOnce => self.went_back |= CHANCES.fetch_add(1, Ordering::Relaxed) == 0,
             Bug::OtherThreadPanics if value == 1 => std::thread::scope(|scope| {
                 scope.spawn(|| panic!("another test")).join().unwrap_err();
             }),

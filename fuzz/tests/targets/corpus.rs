@@ -20,20 +20,24 @@ fn a_new_process_has_the_features_of_the_last_run() {
     folder.create("corpus");
 
     let first = features(&folder, "-runs=100 -seed=1 corpus");
-    assert_eq!(features(&folder, "-runs=0 corpus"), first);
+
+    // A run skips the features of some states, but a corpus has the features of all its states.
+    let loaded = features(&folder, "-runs=0 corpus");
+    assert!(loaded >= first, "{loaded} of {first}");
 
     let report = folder.micro_raft("coverage --choices=20 --format=json corpus", SUCCESS);
     let report: serde_json::Value = serde_json::from_str(&report.stdout).unwrap();
-    assert_eq!(report["features"], first);
+    assert_eq!(report["features"], loaded);
 
-    assert!(features(&folder, "-runs=200 -seed=2 corpus") > first);
+    assert!(features(&folder, "-runs=200 -seed=2 corpus") > loaded);
 }
 
 #[test]
 fn merge_keeps_all_features_in_fewer_schedules() {
     let folder = Folder::new();
     folder.create("corpus");
-    let all = features(&folder, "-runs=100 -seed=1 corpus");
+    features(&folder, "-runs=100 -seed=1 corpus");
+    let all = features(&folder, "-runs=0 corpus");
 
     folder.micro_raft(
         "merge --choices=20 --max-schedules=3 pruned corpus",
@@ -78,7 +82,8 @@ fn merge_reports_a_schedule_that_fails() {
 fn the_merges_of_libfuzzer_keep_nearly_all_features() {
     let folder = Folder::new();
     folder.create("corpus");
-    let all = features(&folder, "-runs=100 -seed=1 corpus");
+    features(&folder, "-runs=100 -seed=1 corpus");
+    let all = features(&folder, "-runs=0 corpus");
 
     for mode in ["merge", "set_cover_merge"] {
         folder.create(mode);

@@ -127,7 +127,7 @@ fn the_features_of_a_schedule_do_not_depend_on_earlier_executions() {
 
 /// Returns ten choices. Only the state after `position` choices has `read = sum`.
 fn one_read(position: usize) -> Schedule {
-    let mut lines = vec!["write n1 1"; 10];
+    let mut lines = ["write n1 1"; 10];
     lines[position - 1] = "read n1";
     lines.join("\n").parse().unwrap()
 }
