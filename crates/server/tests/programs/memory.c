@@ -14,7 +14,7 @@
 #define PAGE 4096
 #define READ_WRITE (PROT_READ | PROT_WRITE)
 
-/* The server writes to the first page of each array before the checkpoint, and to the last after it. */
+/* The server writes to the first page of an array before the checkpoint, and later to the last. */
 static char data[4 * PAGE] = {[0 ... 4 * PAGE - 1] = 1};
 static char zeros[4 * PAGE];
 
@@ -70,6 +70,7 @@ static void print_and_change(void) {
 }
 
 int main(int count, char **arguments) {
+    assert(count == 2);
     prepare();
 
     size_t size = (size_t)atoi(arguments[1]) << 20;
