@@ -33,6 +33,17 @@ fn a_new_process_has_the_features_of_the_last_run() {
 }
 
 #[test]
+fn a_corpus_loses_no_feature_of_a_run() {
+    let folder = Folder::new();
+    folder.create("corpus");
+
+    // A run computes the view after each choice, so the corpus has no further features.
+    let first = features(&folder, "--coverage=view -runs=100 -seed=1 corpus");
+    assert!(first > 100, "{first}");
+    assert_eq!(features(&folder, "--coverage=view -runs=0 corpus"), first);
+}
+
+#[test]
 fn merge_keeps_all_features_in_fewer_schedules() {
     let folder = Folder::new();
     folder.create("corpus");
