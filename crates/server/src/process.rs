@@ -179,10 +179,24 @@ impl Process {
 
     /// Sends commands and returns the answer.
     pub(crate) fn run(&mut self, commands: &[Command]) -> io::Result<Vec<Report>> {
-        // If the loader has failed, its last frame explains more than the error of the write.
         let sent = self.commands.write_all(&encode_frame(commands));
-        let reports = self.receive()?;
-        sent.map(|()| reports)
+        self.answer(sent)
+    }
+
+    /// Returns the answer to a frame. `sent` is the result of sending the frame.
+    fn answer(&mut self, sent: io::Result<()>) -> io::Result<Vec<Report>> {
+        let Err(error) = sent else {
+            return self.receive();
+        };
+
+        // If the loader has ended, its last frame explains more than the error of the write.
+        if matches!(
+            error.kind(),
+            ErrorKind::BrokenPipe | ErrorKind::ConnectionReset
+        ) {
+            self.receive()?;
+        }
+        Err(error)
     }
 
     fn receive(&mut self) -> io::Result<Vec<Report>> {
@@ -277,9 +291,9 @@ impl Process {
     fn fork(&mut self, max_saved: Option<u64>) -> io::Result<Process> {
         let (own, other) = Sockets::pair()?;
         let frame = encode_frame(&[Command::Copy { max_saved }]);
-        send_with_sockets(&self.commands, &frame, &other)?;
+        let sent = send_with_sockets(&self.commands, &frame, &other);
 
-        match self.receive()?.pop() {
+        match self.answer(sent)?.pop() {
             Some(Report::Copied { pid }) if is_child(pid) => {
                 Process::new(own, pid, self.used_files.clone())
             }
@@ -368,4 +382,46 @@ fn send_with_sockets(stream: &UnixStream, frame: &[u8], sockets: &Sockets) -> io
         return Err(io::Error::last_os_error());
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a process whose loader has ended after it sent these reports.
+    fn ended_process(reports: &[Report]) -> Process {
+        let (own, mut other) = Sockets::pair().unwrap();
+        if !reports.is_empty() {
+            other.reports.write_all(&encode_frame(reports)).unwrap();
+        }
+
+        // Closing is not enough, because the child of another test may have a copy of the sockets.
+        other.commands.shutdown(std::net::Shutdown::Both).unwrap();
+        other.reports.shutdown(std::net::Shutdown::Both).unwrap();
+
+        #[expect(clippy::zombie_processes, reason = "`Process` waits for its child")]
+        let child = std::process::Command::new("true").spawn().unwrap();
+        Process::new(own, child.id().cast_signed(), UsedFiles::default()).unwrap()
+    }
+
+    #[test]
+    fn each_request_to_an_ended_loader_says_why_it_has_ended() {
+        let broken = Report::Broken {
+            reason: "no seccomp".to_owned(),
+        };
+        let cases = [
+            (vec![broken], "the loader failed: no seccomp"),
+            (vec![], "its process was killed"),
+        ];
+
+        for (reports, expected) in cases {
+            let errors = [
+                ended_process(&reports).run(&[]).unwrap_err(),
+                ended_process(&reports).copy().unwrap_err(),
+            ];
+            for error in errors {
+                assert!(error.to_string().contains(expected), "{error}");
+            }
+        }
+    }
 }
