@@ -12,7 +12,7 @@ use super::relations::Group;
 use super::scalar::Units;
 use super::state::StateReader;
 use super::traffic::Traffic;
-use super::{CoverageSource, Feature, Sink};
+use super::{CoverageSource, Feature, Place, Sink};
 use crate::model::Model;
 use crate::observer::{ModelState, Observer, Visit};
 
@@ -136,6 +136,7 @@ impl Extractor {
 
     /// Reports the features of the current state. An execution reports each pair only once.
     pub fn report(&mut self, state: Option<ModelState<'_>>, sink: &mut dyn Sink) {
+        sink.set_place(None);
         for hash in self.hashes.drain(..) {
             sink.add(Feature::from_hash(hash));
         }
@@ -227,6 +228,10 @@ impl Extractor {
         }
 
         std::mem::swap(&mut self.set, &mut self.holding[node]);
+        sink.set_place(Some(Place {
+            node: NodeId(node as u8),
+            sender: None,
+        }));
         self.node_table
             .report_pairs(&self.holding[node], self.round, sink);
         true
@@ -238,6 +243,11 @@ impl Extractor {
         let receiver = (&self.node_table, &self.holding[node]);
 
         for (sender, link) in (0..).zip(&mut self.traffic.inboxes[node]) {
+            let place = Place {
+                node: NodeId(node as u8),
+                sender: Some(NodeId(sender)),
+            };
+
             for message in link.iter_mut().take(MESSAGES_PER_LINK) {
                 if message.is_covered && !is_changed {
                     continue;
@@ -255,6 +265,8 @@ impl Extractor {
 
                 let table = self.tables.entry(message.kind).or_default();
                 table.collect(message.kind, relations, &mut self.set);
+
+                sink.set_place(Some(place));
                 table.report_pairs(&self.set, self.round, sink);
                 table.report_pairs_with_node(&self.set, receiver, self.round, sink);
             }

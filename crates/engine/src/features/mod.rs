@@ -28,12 +28,26 @@ mod state;
 mod tests;
 mod traffic;
 
+use modelfuzz_adapter::node::NodeId;
+
 pub use counters::{COUNTERS, Counters, Feature, SIZE};
 pub(crate) use extractor::Extractor;
 pub use source::CoverageSource;
 
+/// The node or the message that has a feature.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Place {
+    /// The node, or the receiver of the message.
+    pub node: NodeId,
+    /// The sender, if a message has the feature.
+    pub sender: Option<NodeId>,
+}
+
 /// A receiver of features.
 pub(crate) trait Sink {
+    /// Sets the place of the next features. Some features belong to no node.
+    fn set_place(&mut self, _: Option<Place>) {}
+
     /// Adds a feature. Returns whether the feature is so common that later executions may skip it.
     fn add(&mut self, feature: Feature) -> bool;
 }

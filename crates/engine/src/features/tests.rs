@@ -50,6 +50,17 @@ fn features(
     values: &[(&str, &str)],
     observe: impl FnOnce(&mut Extractor),
 ) -> BTreeSet<Feature> {
+    let mut features = BTreeSet::new();
+    report(source, values, observe, &mut features);
+    features
+}
+
+fn report(
+    source: CoverageSource,
+    values: &[(&str, &str)],
+    observe: impl FnOnce(&mut Extractor),
+    sink: &mut dyn Sink,
+) {
     let mut spec = SPEC.to_owned();
     for (name, value) in values.iter().chain(&DEFAULTS) {
         spec = spec.replace(name, value);
@@ -68,10 +79,7 @@ fn features(
     let mut extractor = Extractor::new(source, Some(&model), 2);
     extractor.begin(true);
     observe(&mut extractor);
-
-    let mut features = BTreeSet::new();
-    extractor.report(model.initial_state(), &mut features);
-    features
+    extractor.report(model.initial_state(), sink);
 }
 
 fn of_state(values: &[(&str, &str)]) -> BTreeSet<Feature> {
@@ -99,6 +107,46 @@ fn sent(term: i64) -> Moved {
         content,
         waits: false,
     }
+}
+
+/// A sink that lists the places with features.
+#[derive(Default)]
+struct Places {
+    current: Option<Place>,
+    with_features: Vec<Option<Place>>,
+}
+
+impl Sink for Places {
+    fn set_place(&mut self, place: Option<Place>) {
+        self.current = place;
+    }
+
+    fn add(&mut self, _: Feature) -> bool {
+        if !self.with_features.contains(&self.current) {
+            self.with_features.push(self.current);
+        }
+        false
+    }
+}
+
+#[test]
+fn each_feature_has_the_place_of_its_node_or_message() {
+    let (n1, n2) = (NodeId(0), NodeId(1));
+    let send = |extractor: &mut Extractor| {
+        extractor.movement(&Movement {
+            message: 1,
+            from: n1,
+            to: n2,
+            what: sent(5),
+        });
+    };
+
+    let mut places = Places::default();
+    report(CoverageSource::Model, &[("TERM2", "9")], send, &mut places);
+
+    let place = |node, sender| Some(Place { node, sender });
+    let expected = [None, place(n1, None), place(n2, None), place(n2, Some(n1))];
+    assert_eq!(places.with_features, expected);
 }
 
 #[test]

@@ -9,6 +9,7 @@ use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_adapter::trace::Event;
 
 use super::{Chooser, Scheduler};
+use crate::features::Place;
 
 /// The maximum number of draws in a row, because a target could leave out everything.
 const MAX_DRAWS: usize = 100;
@@ -67,6 +68,10 @@ impl Scheduler for Allowed<Box<dyn Scheduler>> {
 impl Chooser for Allowed<Box<dyn Chooser>> {
     fn begin(&mut self, choices: usize, rng: &mut Rng) {
         self.inner.begin(choices, rng);
+    }
+
+    fn focus(&mut self, place: Place) {
+        self.inner.focus(place);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {

@@ -15,6 +15,7 @@ use modelfuzz_adapter::trace::Event;
 
 use super::recovery::{self, Recovery};
 use super::{Chooser, Scheduler, one_of};
+use crate::features::Place;
 
 /// The factors for the weight of an operation in one execution. As in swarm testing, some
 /// executions leave out an operation that would hide the effects of other operations.
@@ -185,6 +186,10 @@ impl Chooser for WithCalls<Box<dyn Chooser>> {
         self.rest.clear();
         self.calls.draw_weights(rng);
         self.inner.begin(choices, rng);
+    }
+
+    fn focus(&mut self, place: Place) {
+        self.inner.focus(place);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {

@@ -33,6 +33,8 @@ use modelfuzz_adapter::cluster::{Applied, Movement, System};
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 
+use crate::features::Place;
+
 /// Draws schedules.
 pub trait Scheduler {
     /// Draws a schedule of exactly `choices` choices. It depends only on the settings of the
@@ -51,6 +53,12 @@ pub trait Scheduler {
 pub trait Chooser {
     /// Starts an execution of `choices` choices.
     fn begin(&mut self, choices: usize, rng: &mut Rng);
+
+    /// Reports the place of the rare feature that the choices before [`Chooser::begin`] have
+    /// reached. The search calls this method at most once, before the first choice.
+    fn focus(&mut self, place: Place) {
+        let _ = place;
+    }
 
     /// Returns the next choice for the current state of the system.
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice;

@@ -23,6 +23,7 @@ use modelfuzz_adapter::schedule::{Choice, NodeRef, Rng};
 use modelfuzz_adapter::trace::{Event, Fields, OBSERVATION};
 
 use super::{Chooser, one_of};
+use crate::features::Place;
 
 /// The numbers of calls in a row without a success, after which an execution adds choices. Some
 /// executions never add choices before their end, because some bugs need a long outage.
@@ -140,6 +141,10 @@ impl Chooser for Recovery {
         self.has_waited = false;
         self.rest.clear();
         self.inner.begin(choices, rng);
+    }
+
+    fn focus(&mut self, place: Place) {
+        self.inner.focus(place);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {

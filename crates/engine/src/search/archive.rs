@@ -11,7 +11,7 @@ use std::rc::Rc;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_tla::hash::Map;
 
-use crate::features::{Feature, SIZE, Sink};
+use crate::features::{Feature, Place, SIZE, Sink};
 
 /// In long runs, a feature is common if one of this many executions has reached the feature.
 const COMMON_RATIO: u64 = 512;
@@ -46,6 +46,8 @@ struct Record {
     /// The cost and the index of the cheapest prefix.
     cost: u32,
     prefix: u32,
+    /// The place of the feature at the end of this prefix.
+    place: Option<Place>,
     /// Whether an execution without a failure has reported the feature, so that a corpus has it.
     is_stored: bool,
 }
@@ -73,6 +75,8 @@ struct Current {
     /// The index of its first prefix.
     first_prefix: usize,
     cost: u32,
+    /// The place of the features that it reports now.
+    place: Option<Place>,
     /// The features for which its choices so far are the cheapest prefix.
     won: Vec<Feature>,
     /// The number of features that its last choice has reported.
@@ -188,6 +192,13 @@ impl Archive {
         &[]
     }
 
+    /// Returns the place of the rarest feature of the prefix that [`Archive::pick`] returned last.
+    pub fn picked_place(&self) -> Option<Place> {
+        let features = &self.prefixes.get(self.picked)?.features;
+        let records = features.iter().map(|feature| &self.records[feature]);
+        records.min_by_key(|record| record.hits)?.place
+    }
+
     /// Returns the indices of the prefixes that the last execution has added.
     pub fn new_prefixes(&self) -> Range<usize> {
         self.current.first_prefix..self.prefixes.len()
@@ -246,6 +257,10 @@ impl Archive {
 }
 
 impl Sink for Archive {
+    fn set_place(&mut self, place: Option<Place>) {
+        self.current.place = place;
+    }
+
     fn add(&mut self, feature: Feature) -> bool {
         let current = &mut self.current;
         current.hits += 1;
@@ -255,6 +270,7 @@ impl Sink for Archive {
             hits: 0,
             cost: current.cost,
             prefix: next,
+            place: current.place,
             is_stored: false,
         });
 
@@ -272,6 +288,7 @@ impl Sink for Archive {
 
             record.cost = current.cost;
             record.prefix = next;
+            record.place = current.place;
             current.won.push(feature);
         }
 
@@ -311,6 +328,29 @@ mod tests {
             reach(&mut archive, 1, length);
         }
         assert_eq!(picks(&mut archive, 10), [4; 10]);
+    }
+
+    #[test]
+    fn a_prefix_has_the_place_of_its_rarest_feature() {
+        let place = |node| Place {
+            node: modelfuzz_adapter::node::NodeId(node),
+            sender: None,
+        };
+
+        // Only feature 2 occurs in a single execution.
+        let mut archive = Archive::new(COMMON_HITS);
+        for features in [&[1, 2, 3][..], &[1, 3]] {
+            archive.begin(false);
+            archive.add_prefix(&[Choice::Heal], 1, |sink| {
+                for feature in features {
+                    sink.set_place(Some(place(*feature)));
+                    sink.add(Feature::from_hash(u64::from(*feature)));
+                }
+            });
+        }
+
+        archive.pick();
+        assert_eq!(archive.picked_place(), Some(place(2)));
     }
 
     #[test]

@@ -18,9 +18,9 @@ pub enum Strategy {
 /// The share of each strategy, in per cent. The archive is several times better for some bugs, and
 /// new schedules are several times better for others.
 const SHARES: [(Strategy, u64); 4] = [
-    (Strategy::New, 7),
-    (Strategy::CheckOnly, 45),
-    (Strategy::Archive, 46),
+    (Strategy::New, 6),
+    (Strategy::CheckOnly, 44),
+    (Strategy::Archive, 48),
     (Strategy::Input, 2),
 ];
 

@@ -1,5 +1,7 @@
 //! Runs the schedules of the search, and records their features and their cost.
 
+use std::ops::Range;
+
 use modelfuzz_adapter::cluster::Movement;
 use modelfuzz_adapter::schedule::{Choice, Rng};
 use modelfuzz_adapter::trace::Event;
@@ -20,6 +22,10 @@ const START_COST: u32 = 10;
 /// The number of choices between two computations of costly features. Most relations hold for
 /// several choices, so the search finds nearly the same features in much less time.
 const FEATURE_INTERVAL: usize = 4;
+
+/// The number of choices after a prefix that get costly features. The rest of the tail is only
+/// checked, and gives a rare state the time to do harm.
+const TAIL_FEATURE_CHOICES: usize = 32;
 
 /// The hits after which a feature is common at the start of a run. Each hit takes time, so the limit
 /// is lower for costly features.
@@ -98,7 +104,8 @@ impl Feedback {
     /// Runs a schedule and adds the features of its states to the archive.
     pub fn run(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         run.begin(&mut self.extractor)?;
-        self.run_from(run, 0, 0)
+        self.run_with_features(run, 0..run.choices.len(), 0)?;
+        self.finish(run, run.choices.len())
     }
 
     /// Runs a schedule whose first `length` choices have no new features.
@@ -120,23 +127,32 @@ impl Feedback {
         if length > 0 {
             self.add_features(run, length, self.prefix_cost);
         }
-        self.run_from(run, length, self.prefix_cost)
+
+        let mut end = run.choices.len();
+        if self.has_costly_features {
+            end = end.min(length + TAIL_FEATURE_CHOICES);
+        }
+        self.run_with_features(run, length..end, self.prefix_cost)?;
+        self.finish(run, end)
     }
 
     /// Runs and checks a schedule, but computes no features.
     pub fn run_without_features(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         run.begin(&mut ())?;
-        for index in 0..run.choices.len() {
+        self.finish(run, 0)
+    }
+
+    /// Runs the choices from `start` on without features, and ends the execution.
+    fn finish(&mut self, run: &mut Run<'_>, start: usize) -> Result<(), Failure> {
+        for index in start..run.choices.len() {
             let steps = run.step(index, &mut ())?;
             self.spend(Work::Model, steps);
         }
 
-        self.end(run)
-    }
-
-    fn end(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
         self.has_run_all_choices = true;
-        run.execution.end(run.choices.len(), run.totals)
+        run.execution.end(run.choices.len(), run.totals)?;
+        self.archive.mark_stored();
+        Ok(())
     }
 
     fn run_prefix(&mut self, run: &mut Run<'_>, length: usize) -> Result<(), Failure> {
@@ -153,20 +169,23 @@ impl Feedback {
         Ok(())
     }
 
-    /// Runs the choices from `start` on. The earlier choices had this `cost`.
-    fn run_from(&mut self, run: &mut Run<'_>, start: usize, mut cost: u32) -> Result<(), Failure> {
-        for index in start..run.choices.len() {
+    /// Runs the choices with these indices. The earlier choices had this `cost`.
+    fn run_with_features(
+        &mut self,
+        run: &mut Run<'_>,
+        indices: Range<usize>,
+        mut cost: u32,
+    ) -> Result<(), Failure> {
+        let Range { start, end } = indices;
+        for index in start..end {
             let steps = run.step(index, &mut self.extractor)?;
             self.spend(Work::Features, steps);
 
             cost += steps;
-            if index + 1 == run.choices.len() || self.needs_features(index + 1 - start) {
+            if index + 1 == end || self.needs_features(index + 1 - start) {
                 self.add_features(run, index + 1, cost);
             }
         }
-
-        self.end(run)?;
-        self.archive.mark_stored();
         Ok(())
     }
 

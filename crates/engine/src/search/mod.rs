@@ -40,15 +40,12 @@ use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_adapter::{LeftOut, Options, Target, unused};
 
 use crate::execution::Execution;
-use crate::features::{CoverageSource, Extractor, Feature};
+use crate::features::{CoverageSource, Extractor, Feature, Place};
 use crate::oracle::Failure;
 use crate::scheduler::{Allowed, Calls, Chooser, NoveltyScheduler, Outages, Rounds, Swarm, one_of};
 use crate::totals::Totals;
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
-
-/// The number of tails that continue a prefix in a row. They share the work for the prefix.
-const TAILS_PER_PREFIX: usize = 4;
 
 /// The number of choices that a long prefix leaves for its tail, unless schedules are very short.
 const MIN_TAIL_LENGTH: usize = 20;
@@ -56,6 +53,8 @@ const MIN_TAIL_LENGTH: usize = 20;
 /// The probabilities with which a plan gets its length and its scheduler.
 #[derive(Clone, Copy, Debug)]
 struct Mix {
+    /// The number of tails that continue a prefix in a row. They share the work for the prefix.
+    tails_per_prefix: usize,
     /// The lengths of tails, in choices. Short tails try more prefixes, and long tails reach bugs
     /// whose last steps have no rare features.
     tail_lengths: [usize; 4],
@@ -67,12 +66,14 @@ struct Mix {
 
 /// Rounds get most plans, because they reach rare states more often than the other schedulers.
 const MIX_WITH_ROUNDS: Mix = Mix {
-    tail_lengths: [24, 40, 64, 160],
-    tail_schedulers: [25, 65, 10],
-    new_schedulers: [20, 70, 10],
+    tails_per_prefix: 6,
+    tail_lengths: [64, 96, 160, 160],
+    tail_schedulers: [20, 77, 3],
+    new_schedulers: [17, 77, 6],
 };
 
 const MIX_WITH_OUTAGES: Mix = Mix {
+    tails_per_prefix: 4,
     tail_lengths: [20, 28, 40, 100],
     tail_schedulers: [50, 35, 15],
     new_schedulers: [25, 50, 25],
@@ -124,6 +125,8 @@ pub struct Search {
     max_choices: usize,
     /// The prefix of the archive that the next `tails_left` plans continue.
     prefix: Vec<Choice>,
+    /// The place of its rarest feature.
+    place: Option<Place>,
     tails_left: usize,
     prefix_check: PrefixCheck,
     /// The number of choices that the last execution took from `prefix`.
@@ -192,6 +195,7 @@ impl Search {
             mix,
             max_choices: options.choices,
             prefix: Vec::new(),
+            place: None,
             tails_left: 0,
             prefix_check: PrefixCheck::Unneeded,
             used_prefix: 0,
@@ -269,7 +273,8 @@ impl Search {
     fn next_prefix(&mut self) -> &[Choice] {
         if self.tails_left == 0 {
             self.prefix = self.feedback.archive.pick().to_vec();
-            self.tails_left = TAILS_PER_PREFIX;
+            self.place = self.feedback.archive.picked_place();
+            self.tails_left = self.mix.tails_per_prefix;
             self.prefix_check = PrefixCheck::Unneeded;
         }
 
@@ -297,6 +302,11 @@ impl Search {
 
         let chooser = &mut *self.schedulers[plan.scheduler];
         chooser.begin(plan.schedule.0.len() - plan.decided, &mut plan.rng);
+        if plan.strategy == Strategy::Archive
+            && let Some(place) = self.place
+        {
+            chooser.focus(place);
+        }
 
         let run = &mut Run {
             execution,

@@ -1,4 +1,8 @@
+use std::cell::Cell;
+use std::rc::Rc;
+
 use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_adapter::{CheckError, SpecFiles, TargetError};
 
@@ -176,6 +180,86 @@ fn a_corpus_and_a_slow_system_have_features_for_all_choices() {
         ..Sum::default()
     };
     assert_eq!(noticed_reads(&slow, false), all);
+}
+
+/// A chooser that makes given choices and stores its focus.
+struct Script {
+    choices: std::vec::IntoIter<Choice>,
+    focus: Rc<Cell<Option<Place>>>,
+}
+
+impl Chooser for Script {
+    fn begin(&mut self, _: usize, _: &mut Rng) {}
+
+    fn focus(&mut self, place: Place) {
+        self.focus.set(Some(place));
+    }
+
+    fn next(&mut self, _: &dyn System, _: &mut Rng) -> Choice {
+        self.choices.next().unwrap()
+    }
+}
+
+/// Runs a write as the prefix, and then a tail. Returns the focus of the scheduler.
+fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Option<Place> {
+    let schedule: Schedule = format!("write n1 1\n{}", tail.join("\n")).parse().unwrap();
+    let focus = Rc::default();
+    search.schedulers[0] = Box::new(Script {
+        choices: Vec::from(&schedule.0[1..]).into_iter(),
+        focus: Rc::clone(&focus),
+    });
+
+    let mut plan = Plan {
+        schedule,
+        decided: 1,
+        strategy: Strategy::Archive,
+        scheduler: 0,
+        rng: Rng::new(1),
+    };
+    search.run(execution, &mut plan, &mut |_, _| {}).unwrap();
+    focus.get()
+}
+
+#[test]
+fn the_end_of_a_long_tail_is_checked_but_has_no_features() {
+    let equal = features("write n1 1\nread n1", 0);
+
+    for (position, is_noticed) in [(32, true), (36, false), (40, false)] {
+        let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
+        let mut tail = ["write n1 1"; 40];
+        tail[position - 1] = "read n1";
+        run_tail(&mut search, &mut execution, &tail);
+
+        let has_all = equal.iter().all(|one| search.features().contains(one));
+        assert_eq!(has_all, is_noticed, "{position}");
+
+        let model = execution.model().unwrap();
+        let state = model.frontier().next().unwrap();
+        assert_eq!(state.values()[0].to_string(), "40");
+    }
+}
+
+#[test]
+fn the_scheduler_of_a_tail_gets_the_place_of_the_prefix() {
+    const PLACE: Place = Place {
+        node: NodeId(0),
+        sender: None,
+    };
+
+    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
+    search
+        .feedback
+        .archive
+        .add_prefix(&[Choice::Heal], 1, |sink| {
+            sink.set_place(Some(PLACE));
+            sink.add(Feature::from_hash(1));
+        });
+
+    search.next_prefix();
+    assert_eq!(
+        run_tail(&mut search, &mut execution, &["read n1"]),
+        Some(PLACE)
+    );
 }
 
 #[test]

@@ -1,0 +1,133 @@
+//! The probabilities of the scheduler `rounds`.
+//!
+//! Each execution draws its probabilities again, as in swarm testing. So some executions have many
+//! duplicates or crashes, and other executions have none.
+
+use modelfuzz_adapter::schedule::{Kind, Rng};
+
+use crate::scheduler::{one_of, variants};
+
+/// The probabilities during one execution.
+#[derive(Clone, Debug, Default)]
+pub struct Settings {
+    /// Whether the first round lasts until its group is quiet. Such a round usually elects a leader.
+    pub has_long_start: bool,
+    /// The percentage of rounds in which the same node acts again.
+    pub stay_percent: u8,
+    /// The percentage of the other rounds in which the previous node acts again. This node may be
+    /// a leader that does not know about its successor.
+    pub return_percent: u8,
+    /// The percentage of groups that have all nodes. In these rounds, outdated nodes catch up.
+    pub complete_percent: u8,
+
+    /// The percentage of rounds that begin with a timeout if another node acts.
+    pub timeout_percent: u8,
+    /// The percentage of these timeouts that follow a crash and a restart of the node.
+    pub restart_percent: u8,
+    /// The weight with which each supported kind begins the other rounds.
+    pub weights: Vec<u32>,
+    pub max_writes: usize,
+    /// The percentage of writes that go to any node of the group. This node may forward the write.
+    pub forward_write_percent: u8,
+    /// The same percentage for reads.
+    pub forward_read_percent: u8,
+    pub crashes: Crashes,
+
+    pub max_deliveries_per_peer: usize,
+    /// The same limit for rounds that begin with the timeout of another node.
+    pub max_election_deliveries_per_peer: usize,
+    /// The weights of [`OldMessages::ALL`](super::OldMessages::ALL).
+    pub old_weights: [u32; 3],
+    pub faults: DeliveryFaults,
+}
+
+/// The nodes that crash if a round begins with a crash.
+#[derive(Clone, Copy, Debug, Default)]
+pub enum Crashes {
+    /// The node that acts, or any node of the cluster.
+    #[default]
+    AnyNode,
+    OneOfGroup,
+    /// All nodes of the group, which then have only the data on their disks.
+    WholeGroup,
+}
+
+/// The percentages of the deliveries that have a fault.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DeliveryFaults {
+    /// The delivery may leave messages in its link.
+    pub partial: u8,
+    /// One message overtakes the other messages of the round in its link.
+    pub reorder: u8,
+    /// The first message gets a copy, which arrives in the same round.
+    pub duplicate: u8,
+    /// The first message gets a copy, which waits for a later round.
+    pub late_duplicate: u8,
+    /// The receiver crashes after the delivery, and restarts.
+    pub crash: u8,
+}
+
+impl Settings {
+    /// Draws the settings for a target that supports these kinds of choice.
+    pub fn draw(kinds: &[Kind], rng: &mut Rng) -> Settings {
+        let only_with = |kind, percent| if kinds.contains(&kind) { percent } else { 0 };
+
+        Settings {
+            has_long_start: rng.percent(50),
+            stay_percent: one_of([20, 35, 50, 70], rng),
+            return_percent: one_of([0, 50], rng),
+            complete_percent: one_of([0, 15, 30], rng),
+
+            timeout_percent: one_of([25, 50, 50], rng),
+            restart_percent: only_with(Kind::Crash, one_of([0, 0, 30], rng)),
+            weights: kinds.iter().map(|kind| draw_weight(*kind, rng)).collect(),
+            max_writes: one_of([1, 2, 4, 8], rng),
+            forward_write_percent: one_of([0, 0, 50], rng),
+            forward_read_percent: one_of([0, 0, 30], rng),
+            crashes: one_of(
+                [
+                    Crashes::AnyNode,
+                    Crashes::AnyNode,
+                    Crashes::OneOfGroup,
+                    Crashes::WholeGroup,
+                ],
+                rng,
+            ),
+
+            max_deliveries_per_peer: one_of([3, 5, 8], rng),
+            max_election_deliveries_per_peer: one_of([3, 5, 5, 8, 8], rng),
+            old_weights: [
+                one_of([0, 2, 2, 8], rng),
+                one_of([0, 0, 3, 6], rng),
+                one_of([0, 2, 8], rng),
+            ],
+            faults: DeliveryFaults {
+                partial: one_of([0, 0, 30, 70], rng),
+                reorder: only_with(Kind::Reorder, one_of([0, 30], rng)),
+                duplicate: only_with(Kind::Duplicate, one_of([0, 10, 25], rng)),
+                late_duplicate: only_with(Kind::Duplicate, one_of([0, 10], rng)),
+                crash: only_with(Kind::Crash, one_of([0, 0, 0, 4], rng)),
+            },
+        }
+    }
+}
+
+/// Draws the weight with which a kind of choice begins a round.
+fn draw_weight(kind: Kind, rng: &mut Rng) -> u32 {
+    match kind {
+        Kind::Timeout => one_of([5, 10, 20, 40], rng),
+        Kind::Write => one_of([20, 40, 80, 160], rng),
+        Kind::Read => one_of([0, 10, 20, 40, 80, 80], rng),
+        Kind::Deliver => one_of([2, 5, 10, 20], rng),
+        Kind::Tick => one_of([0, 0, 0, 10, 40], rng),
+        Kind::Crash => one_of([0, 0, 5, 10, 20], rng),
+        Kind::Heal => 1,
+
+        // The groups replace partitions and drops, and each crash includes its restart.
+        Kind::Drop | Kind::Partition | Kind::Restart => 0,
+        // These faults are parts of deliveries.
+        Kind::Duplicate | Kind::Reorder => 0,
+        _ if variants::KINDS.contains(&kind) => 0,
+        _ => one_of([0, 0, 0, 0, 2, 5, 10, 20], rng),
+    }
+}
