@@ -69,4 +69,40 @@ ReadDoneWithLeavers(i, r, result) ==
   /\ reads' = [reads EXCEPT ![i] = Tail(@)]
   /\ UNCHANGED <<messages, diskVars, state, votesGranted, matchIndex, commitVars>>
 
+-----------------------------------------------------------------------------
+\* reads_kept: a leader that steps down keeps the reads that wait.
+BecomeFollowerWithReads(i) ==
+  /\ state' = Set(state, i, "Follower")
+  /\ votesGranted' = Set(votesGranted, i, {})
+  /\ matchIndex' = Set(matchIndex, i, Nobody)
+  /\ UNCHANGED reads
+
+-----------------------------------------------------------------------------
+\* quorum_cached: a leader commits with the size of the quorum that it had when it was elected.
+MembersAtElection(i) == MembersAt(log[i], Cardinality({k \in 1..Len(log[i]) : log[i][k].term < currentTerm[i]}))
+
+AdvanceCommitWithOldQuorum(i, c) ==
+  /\ state[i] = "Leader"
+  /\ c > commitIndex[i]
+  /\ c <= Len(log[i])
+  /\ log[i][c].term = currentTerm[i]
+  /\ Cardinality({j \in Members(i) : j = i \/ matchIndex[i][j] >= c}) * 2 > Cardinality(MembersAtElection(i))
+  /\ CommitUpTo(i, c)
+  /\ UNCHANGED <<messages, diskVars, roleVars, applied>>
+
+-----------------------------------------------------------------------------
+\* earlier_reply: a leader accepts replies of earlier terms. If a match index is beyond the end of its log, it sends its
+\* snapshot, which may be empty.
+LearnEarlierMatch(m) ==
+  LET i == m.mdest
+      j == m.msource
+  IN /\ state[i] = "Leader"
+     /\ matchIndex' = IF m.msuccess /\ m.mindex > matchIndex[i][j]
+                      THEN [matchIndex EXCEPT ![i][j] = m.mindex]
+                      ELSE matchIndex
+     /\ reads' = IF reads[i] = <<>> THEN reads ELSE Set(reads, i, Confirm(i, j, m.mread))
+     /\ UNCHANGED <<messages, diskVars, state, votesGranted, commitVars>>
+
+IsAnySnapshot(i, m) == m = SnapshotRequest(i, m.mdest)
+
 =============================================================================

@@ -100,6 +100,7 @@ impl MicroRaft {
         self.role = Role::Leader;
         self.leader = Some(self.id);
         self.votes = Nodes::default();
+        self.electorate = self.log.members().count();
 
         // The leader assumes that all logs equal its own, until a node rejects entries.
         let next = self.log.last() + 1;

@@ -63,4 +63,6 @@ modelfuzz_adapter::injected_bugs! {
     BatchTrusted("batch_trusted", "a follower assumes that all entries after a matching one match"),
     DuplicatesAfterSnapshot("duplicates_after_snapshot",
         "a node that installs a snapshot forgets the requests in it"),
+    QuorumCached("quorum_cached",
+        "a leader commits with the size of the quorum that it had when it was elected"),
 }

@@ -224,6 +224,10 @@ impl MicroRaft {
                 storing = storing.with(node);
             }
         }
+
+        if self.has(Bug::QuorumCached) {
+            return 2 * storing.count() > self.electorate;
+        }
         self.is_quorum(storing)
     }
 

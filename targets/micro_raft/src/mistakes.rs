@@ -15,7 +15,7 @@ pub(crate) const MODULE: (&str, &str) = (
 );
 
 /// The injected bugs that the spec can allow, and the definitions that each bug replaces.
-const REPLACEMENTS: [(&str, &str); 5] = [
+const REPLACEMENTS: [(&str, &str); 8] = [
     (
         "change_before_commit",
         "ChangeMembers <- ChangeMembersEarly",
@@ -31,6 +31,15 @@ const REPLACEMENTS: [(&str, &str); 5] = [
         "AdvanceCommit <- AdvanceCommitWithLeavers \
          ReadDone <- ReadDoneWithLeavers",
     ),
+    (
+        "earlier_reply",
+        "LearnMatch <- LearnEarlierMatch IsSnapshot <- IsAnySnapshot",
+    ),
+    (
+        "quorum_cached",
+        "AdvanceCommit <- AdvanceCommitWithOldQuorum",
+    ),
+    ("reads_kept", "BecomeFollower <- BecomeFollowerWithReads"),
     ("stale_read_reply", "Confirm <- ConfirmAll"),
     ("term_not_persisted", "Restarted <- RestartedInEarlierTerm"),
 ];

@@ -80,6 +80,8 @@ pub struct MicroRaft {
     pub(crate) machine: Vec<u64>,
     /// The nodes that voted for this candidate.
     pub(crate) votes: Nodes,
+    /// The number of members when this leader was elected. Only an injected bug uses it.
+    pub(crate) electorate: u32,
     /// For each node, the index of the next entry to send.
     pub(crate) next: Vec<u64>,
     /// For each node, the last index at which its log is known to match the leader's log.
@@ -128,6 +130,7 @@ impl Node for MicroRaft {
             },
             machine,
             votes: Nodes::default(),
+            electorate: 0,
             next: vec![0; usize::from(nodes)],
             matched: vec![0; usize::from(nodes)],
             reads: VecDeque::new(),

@@ -1,0 +1,46 @@
+//! Schedules that show the harm of injected bugs that a search rarely finds.
+
+#![allow(clippy::unwrap_used, reason = "tests panic to fail")]
+
+use micro_raft_target::MicroRaft;
+use modelfuzz_testkit::{failure, options};
+
+/// Checks that a schedule passes with the options `correct`, and fails if `bug` is added to them.
+#[track_caller]
+fn check(schedule: &str, correct: &[&str], bug: &[&str], expected: &str) {
+    let schedule = schedule.parse().unwrap();
+    let class = |changes: &[&str]| failure(&MicroRaft, &schedule, &options(&MicroRaft, changes));
+
+    assert_eq!(class(correct), None);
+    assert_eq!(class(&[correct, bug].concat()).as_deref(), Some(expected));
+}
+
+#[test]
+fn a_former_leader_answers_an_old_read() {
+    check(
+        include_str!("../../../benches/hard_bugs/schedules/reads_kept.txt"),
+        &[],
+        &["inject=reads_kept", "harm-only=on"],
+        "conformance: ReadDone needs applied[i] >= read.floor",
+    );
+}
+
+#[test]
+fn an_old_quorum_loses_a_committed_entry() {
+    check(
+        include_str!("../../../benches/hard_bugs/schedules/quorum_cached.txt"),
+        &["nodes=5"],
+        &["inject=quorum_cached", "harm-only=on"],
+        "invariant: LeaderCompleteness",
+    );
+}
+
+#[test]
+fn a_reply_of_an_earlier_term_loses_a_committed_entry() {
+    check(
+        include_str!("../../../benches/hard_bugs/schedules/earlier_reply.txt"),
+        &[],
+        &["inject=earlier_reply", "harm-only=on"],
+        "invariant: LeaderCompleteness",
+    );
+}
