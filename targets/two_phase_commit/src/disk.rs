@@ -15,6 +15,8 @@ pub enum Record {
     /// The transaction manager no longer needs a transaction, because all resource managers
     /// acknowledged it.
     Forgotten(u64),
+    /// The transaction manager removed all its commits. Only an injected bug writes this record.
+    Cleared,
 }
 
 /// The state of a resource manager.
@@ -69,7 +71,7 @@ impl Ledger {
                 self.aborted.push(txn);
                 self.resolve(txn);
             }
-            Record::Decided(_) | Record::Forgotten(_) => {}
+            Record::Decided(_) | Record::Forgotten(_) | Record::Cleared => {}
         }
     }
 
@@ -90,6 +92,7 @@ impl Decisions {
                 self.count += 1;
             }
             Record::Forgotten(txn) => self.commits.retain(|commit| *commit != txn),
+            Record::Cleared => self.commits.clear(),
             Record::Prepared(_) | Record::Committed(_) | Record::Aborted(_) => {}
         }
     }

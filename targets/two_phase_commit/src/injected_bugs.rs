@@ -42,4 +42,8 @@ modelfuzz_adapter::injected_bugs! {
         "a resource manager in doubt accepts the outcome of any transaction"),
     LockNotHeld("lock_not_held",
         "a resource manager in doubt accepts another transaction and forgets the first"),
+    EndClearsLog("end_clears_log",
+        "the manager clears its whole log when one commit is acknowledged"),
+    AckForOldest("ack_for_oldest",
+        "the manager counts each acknowledgement for its oldest commit"),
 }

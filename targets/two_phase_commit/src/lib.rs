@@ -12,6 +12,7 @@ mod disk;
 mod injected_bugs;
 mod manager;
 mod message;
+mod mistakes;
 mod node;
 mod observe;
 mod report;
@@ -36,13 +37,35 @@ impl Target for TwoPhaseCommit {
         "two_phase_commit"
     }
 
+    fn defaults(&self) -> Options {
+        Options {
+            extra: [(mistakes::OPTION.to_owned(), "off".to_owned())].into(),
+            ..Options::default()
+        }
+    }
+
+    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
+        &[mistakes::HELP]
+    }
+
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
         injected_bugs::DESCRIPTIONS
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let module = ("TwoPhaseCommit.tla", include_str!("../TwoPhaseCommit.tla"));
-        SpecFiles::new([module], module.0, CONFIG).with_nodes("RM", options.nodes)
+        let files = if options.is_on(mistakes::OPTION)? {
+            let config = mistakes::configure(CONFIG.1, options.injected_bug.as_deref())?;
+            SpecFiles::new(
+                [module, mistakes::MODULE],
+                mistakes::MODULE.0,
+                (CONFIG.0, &config),
+            )
+        } else {
+            SpecFiles::new([module], module.0, CONFIG)
+        };
+
+        files.with_nodes("RM", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time.

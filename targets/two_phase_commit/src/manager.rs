@@ -207,7 +207,11 @@ impl Manager {
     }
 
     fn handle_ack(&mut self, message: &Message, cx: &mut Cx<'_>) {
-        let txn = message.txn;
+        let txn = match self.decisions.commits.first() {
+            Some(oldest) if self.settings.has(Bug::AckForOldest) => *oldest,
+            _ => message.txn,
+        };
+
         // A late acknowledgement of a forgotten transaction is not stored.
         if self.decisions.commits.contains(&txn) {
             self.acks.push((txn, message.from));
@@ -219,6 +223,9 @@ impl Manager {
             self.decisions.apply(Record::Forgotten(txn));
             // The record needs no sync. After a crash, the manager sends the decision again.
             cx.disk.write(Record::Forgotten(txn));
+            if self.settings.has(Bug::EndClearsLog) {
+                cx.disk.write(Record::Cleared);
+            }
             cx.emit(report::forgotten(txn));
         }
     }
