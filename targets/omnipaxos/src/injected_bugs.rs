@@ -7,4 +7,6 @@ modelfuzz_adapter::injected_bugs! {
         "the ballot in which a log was accepted is not written to the disk"),
     LastEntry("last_entry_not_persisted", "the last entry of a write does not reach the disk"),
     Decided("decided_not_persisted", "the number of decided entries is not written to the disk"),
+    RoundNeedsEntries("round_needs_entries",
+        "the ballot in which a log was accepted reaches the disk only together with entries"),
 }

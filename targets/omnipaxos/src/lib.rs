@@ -10,6 +10,7 @@
 
 mod injected_bugs;
 mod message;
+mod mistakes;
 mod node;
 mod observe;
 mod report;
@@ -49,12 +50,31 @@ impl Target for OmniPaxos {
         "omnipaxos"
     }
 
+    fn defaults(&self) -> Options {
+        Options {
+            extra: [(mistakes::OPTION.to_owned(), "off".to_owned())].into(),
+            ..Options::default()
+        }
+    }
+
+    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
+        &[mistakes::HELP]
+    }
+
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
         injected_bugs::DESCRIPTIONS
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        SpecFiles::new(MODULES, "OmniPaxos.tla", CONFIG).with_nodes("Server", options.nodes)
+        let files = if options.is_on(mistakes::OPTION)? {
+            let config = mistakes::configure(CONFIG.1, options.injected_bug.as_deref())?;
+            let modules = MODULES.into_iter().chain([mistakes::MODULE]);
+            SpecFiles::new(modules, mistakes::MODULE.0, (CONFIG.0, &config))
+        } else {
+            SpecFiles::new(MODULES, "OmniPaxos.tla", CONFIG)
+        };
+
+        files.with_nodes("Server", options.nodes)
     }
 
     /// These events are only for the oracles that need no spec.

@@ -143,6 +143,14 @@ impl Server {
         for write in self.storage.take_writes() {
             if let Write::Log(from, entries) = &write {
                 cx.emit(report::wrote(self.id, *from, entries));
+
+                // With this bug, the ballot is a field of the entries on the disk.
+                if self.settings.bug == Some(Bug::RoundNeedsEntries)
+                    && !entries.is_empty()
+                    && let Some(ballot) = self.storage.contents().accepted
+                {
+                    cx.disk.write(Write::Accepted(ballot));
+                }
             }
             if let Some(write) = surviving(write, self.settings.bug) {
                 cx.disk.write(write);

@@ -100,7 +100,7 @@ impl Memory {
 pub fn surviving(write: Write, bug: Option<Bug>) -> Option<Write> {
     match (write, bug) {
         (Write::Promise(_), Some(Bug::Promise))
-        | (Write::Accepted(_), Some(Bug::Round))
+        | (Write::Accepted(_), Some(Bug::Round | Bug::RoundNeedsEntries))
         | (Write::Decided(_), Some(Bug::Decided)) => None,
         (Write::Log(from, mut entries), Some(Bug::LastEntry)) => {
             entries.pop();
