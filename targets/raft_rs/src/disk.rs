@@ -148,6 +148,8 @@ pub enum Write {
         /// The commit index.
         commit: u64,
     },
+    /// Does the same as `State`, unless only the vote changes. Only an injected bug writes this.
+    StateUnlessVote { term: u64, vote: u64, commit: u64 },
     /// Replaces the entries up to an index by a snapshot.
     Compact {
         /// The index.
@@ -157,6 +159,9 @@ pub enum Write {
     },
     /// Replaces the log by the snapshot of another node.
     Restore(Base),
+    /// Replaces only the entries that the snapshot of another node covers. Only an injected bug
+    /// writes this.
+    RestoreBeforeTail(Base),
 }
 
 /// The contents of a disk.
@@ -186,6 +191,16 @@ impl Durable for Contents {
                 self.term = *term;
                 self.vote = *vote;
                 self.commit = *commit;
+            }
+            &Write::StateUnlessVote { term, vote, commit } => {
+                if (term, commit) != (self.term, self.commit) {
+                    self.apply(&Write::State { term, vote, commit });
+                }
+            }
+            Write::RestoreBeforeTail(base) => {
+                let count = self.base.position(base.last + 1).min(self.log.len());
+                self.log.drain(..count);
+                self.base = base.clone();
             }
             Write::Compact { last, members } => {
                 // With an index one higher, the position is the number of entries up to `last`.

@@ -12,6 +12,7 @@ mod change;
 mod disk;
 mod injected_bugs;
 mod message;
+mod mistakes;
 mod node;
 mod ready;
 mod report;
@@ -37,7 +38,7 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndexNotAboveMatch")];
 
 /// One line of help for each option that only this target has.
-const OPTION_HELP: [(&str, &str); 6] = {
+const OPTION_HELP: [(&str, &str); 7] = {
     let [retry_reads, pre_vote, transfer, snapshots, membership] = Parts::HELP;
     [
         known_bugs::HELP,
@@ -46,6 +47,7 @@ const OPTION_HELP: [(&str, &str); 6] = {
         transfer,
         snapshots,
         membership,
+        mistakes::HELP,
     ]
 };
 
@@ -57,6 +59,7 @@ impl Target for RaftRs {
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
         extra.extend(Parts::defaults());
+        extra.insert(mistakes::OPTION.to_owned(), "off".to_owned());
         Options {
             extra,
             ..Options::default()
@@ -74,8 +77,13 @@ impl Target for RaftRs {
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let config = configuration(options)?;
         let parts = Parts::from_options(options)?.modules();
-        let root = if parts.is_empty() { EVENTS } else { WITH_PARTS };
-        let modules = [&RAFT[..], &[EVENTS], parts].concat();
+        let mut root = if parts.is_empty() { EVENTS } else { WITH_PARTS };
+        let mut modules = [&RAFT[..], &[EVENTS], parts].concat();
+
+        if options.is_on(mistakes::OPTION)? {
+            root = mistakes::MODULE;
+            modules.push(root);
+        }
 
         SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
@@ -110,5 +118,17 @@ impl Target for RaftRs {
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
-    Ok(Parts::from_options(options)?.configure(&config, RETRIED_READS))
+    let parts = Parts::from_options(options)?;
+    let config = parts.configure(&config, RETRIED_READS);
+    if !options.is_on(mistakes::OPTION)? {
+        return Ok(config);
+    }
+
+    if !parts.modules().is_empty() {
+        let option = mistakes::OPTION;
+        return Err(
+            format!("`--{option}` supports no optional part of Raft: turn them off").into(),
+        );
+    }
+    mistakes::configure(&config, options.injected_bug.as_deref())
 }

@@ -91,7 +91,7 @@ impl RaftNode {
     fn handle_ready(&mut self, disk: &mut Disk<Contents>, outcome: &mut Outcome) {
         let raft = self.raft.as_mut().expect("the crate has started");
         let mut ready = raft.ready();
-        write(raft, &mut ready, disk);
+        write(raft, &mut ready, disk, self.bug);
 
         // If there are no entries, term or vote to sync, the crate continues as if the disk had
         // been synced.
@@ -188,10 +188,13 @@ fn apply_change(raft: &mut RawNode<Log>, entry: &Entry, bug: Option<Bug>) {
 }
 
 /// Writes the data of a `Ready` to the disk. The crate can read the data immediately.
-fn write(raft: &mut RawNode<Log>, ready: &mut Ready, disk: &mut Disk<Contents>) {
+fn write(raft: &mut RawNode<Log>, ready: &mut Ready, disk: &mut Disk<Contents>, bug: Option<Bug>) {
     if !ready.snapshot().is_empty() {
         let base = Base::of(ready.snapshot());
-        disk.write(Write::Restore(base.clone()));
+        disk.write(match bug {
+            Some(Bug::RestoreKeepsTail) => Write::RestoreBeforeTail(base.clone()),
+            _ => Write::Restore(base.clone()),
+        });
         raft.mut_store().restore(base);
     }
 
@@ -205,10 +208,10 @@ fn write(raft: &mut RawNode<Log>, ready: &mut Ready, disk: &mut Disk<Contents>) 
     }
 
     if let Some(state) = ready.hs() {
-        disk.write(Write::State {
-            term: state.term,
-            vote: state.vote,
-            commit: state.commit,
+        let (term, vote, commit) = (state.term, state.vote, state.commit);
+        disk.write(match bug {
+            Some(Bug::LoneVoteNotPersisted) => Write::StateUnlessVote { term, vote, commit },
+            _ => Write::State { term, vote, commit },
         });
     }
 }

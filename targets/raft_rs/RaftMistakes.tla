@@ -1,0 +1,23 @@
+---------------------------- MODULE RaftMistakes ----------------------------
+(***************************************************************************)
+(* Definitions that allow the mistakes of injected bugs. With the option   *)
+(* --harm-only, they replace the correct definitions, so only the harm of  *)
+(* a bug is a failure. src/mistakes.rs lists the replacements.             *)
+(***************************************************************************)
+EXTENDS RaftEvents
+
+\* lone_vote_not_persisted: a server may restart without its vote.
+RestartedWithoutVote(i, term, vote, last, lastTerm, commit) ==
+  /\ state[i] = "Down"
+  /\ currentTerm[i] = term
+  /\ vote \in {votedFor[i], Nil}
+  /\ Len(log[i]) = last
+  /\ LastTerm(log[i]) = lastTerm
+  /\ commit \in 0..commitIndex[i]
+  /\ state' = [state EXCEPT ![i] = "Follower"]
+  /\ votedFor' = Set(votedFor, i, vote)
+  /\ durable' = [durable EXCEPT ![i].vote = vote]
+  /\ commitIndex' = Set(commitIndex, i, commit)
+  /\ UNCHANGED <<currentTerm, leader, candidateVars, leaderVars, log, committed, networkVars>>
+
+=============================================================================
