@@ -16,7 +16,7 @@ from compare.trial import Budget, Trial
 
 from . import binaries, results, table
 from .results import Record
-from .table import Bug, Contender
+from .table import Bug, Contender, Source
 
 DESCRIPTION = """\
 Measures the CPU time that the search needs to find hard bugs.
@@ -125,9 +125,9 @@ def check_schedule(folder: Path, bug: Bug) -> None:
     raise TargetError(f"`{' '.join(command)}` does not show the bug {bug.name}\n{done.stderr}")
 
 
-def prepare(bugs: list[Bug], commit: str | None, args: argparse.Namespace) -> Path:
+def prepare(bugs: list[Bug], source: Source, args: argparse.Namespace) -> Path:
     """Returns a folder with binaries that have the bugs."""
-    folder = args.binaries or binaries.build(bugs, commit)
+    folder = args.binaries or binaries.build(bugs, source)
     for bug in bugs:
         check_schedule(folder, bug)
     return folder
@@ -165,14 +165,14 @@ def run_trials(bugs: list[Bug], args: argparse.Namespace) -> None:
             tasks += missing_trials(contender, bug, args)
 
     folders = {}
-    for commit in {task.contender.commit for task in tasks}:
-        needed = {task.bug.name: task.bug for task in tasks if task.contender.commit == commit}
-        folders[commit] = prepare(list(needed.values()), commit, args)
+    for source in {task.contender.source() for task in tasks}:
+        needed = {task.bug.name: task.bug for task in tasks if task.contender.source() == source}
+        folders[source] = prepare(list(needed.values()), source, args)
 
     # In this order, a change of the machine's load affects all contenders alike.
     tasks.sort(key=lambda task: task.seed)
     for number, task in enumerate(tasks, 1):
-        record = run_trial(task, folders[task.contender.commit])
+        record = run_trial(task, folders[task.contender.source()])
         append(args.results, record)
         print(
             f"[{number}/{len(tasks)}] {record.bug}, {record.contender}, seed {record.seed}: "
@@ -207,7 +207,7 @@ def main(arguments: list[str] | None = None) -> int:
         bugs = table.read_bugs(args.bugs)
         with contextlib.chdir(PROJECT):
             if args.replay:
-                folder = prepare(bugs, None, args)
+                folder = prepare(bugs, Source(), args)
                 print(f"Each schedule shows its bug. The binaries are in {folder}.")
                 return 0
 

@@ -12,7 +12,7 @@ from compare.target import TargetError
 
 FOLDER = Path(__file__).resolve().parent
 TABLE = FOLDER / "benchmark.toml"
-# The bugs of `examined` were held out in an earlier measurement.
+# The bugs of `examined` were held out in earlier measurements.
 HALVES = ("tuning", "examined", "held-out")
 
 
@@ -42,6 +42,14 @@ class Bug:
         return None
 
 
+@dataclass(frozen=True)
+class Source:
+    """A version of the source code: a commit with an optional patch, or the working tree."""
+
+    commit: str | None = None
+    patch: str | None = None
+
+
 @dataclass
 class Contender:
     """A version and a configuration of the search."""
@@ -50,6 +58,12 @@ class Contender:
     options: list[str] = field(default_factory=list)
     # The commit of the binaries, or `None` for the working tree.
     commit: str | None = None
+    # A file that adds newer bugs to the commit, relative to the root of the project.
+    patch: str | None = None
+
+    def source(self) -> Source:
+        """Returns the source code of the contender's binaries."""
+        return Source(self.commit, self.patch)
 
     def can_detect(self, bug: Bug) -> bool:
         """Returns whether the contender has a check that fails for the bug."""

@@ -1,9 +1,9 @@
 """Runs the benchmark with a shell script in place of a fuzz binary, and checks its statistics."""
 
 import pytest
-from compare.target import PROJECT
+from compare.target import PROJECT, output_of
 
-from hard_bugs import cli, report, results, table
+from hard_bugs import binaries, cli, report, results, table
 from hard_bugs.results import Record
 from hard_bugs.speedup import speedup
 
@@ -48,6 +48,36 @@ def test_the_table_is_complete():
     for bug in table.read_bugs([]):
         assert (PROJECT / bug.schedule).is_file(), bug.name
         assert bug.known_bug() or (PROJECT / f"fuzz/fuzz_targets/{bug.binary}.rs").is_file()
+
+
+def test_the_patch_of_the_baseline_changes_only_targets():
+    (baseline,) = table.read_contenders(["baseline"])
+
+    lines = (PROJECT / baseline.patch).read_text().splitlines()
+    files = [line for line in lines if line.startswith("diff --git ")]
+    assert files
+    assert all(line.startswith("diff --git a/targets/") for line in files)
+
+
+def test_a_changed_patch_causes_a_new_build(tmp_path, monkeypatch):
+    project = tmp_path / "project"
+    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
+    output_of([*git, "init", "--quiet", project])
+    output_of([*git, "commit", "--quiet", "--allow-empty", "--message=first"], project)
+    source = table.Source(output_of([*git, "rev-parse", "HEAD"], project), "bugs.patch")
+
+    # The binary is the file that the patch adds.
+    monkeypatch.setattr(binaries, "PROJECT", project)
+    monkeypatch.setattr(binaries, "OUTPUT", tmp_path / "output")
+    monkeypatch.setattr(binaries, "build_binary", lambda _, code: binaries.check_out(code) / "bug")
+
+    (bug,) = table.read_bugs(["B4"])
+    for text in ("first", "second"):
+        (project / source.patch).write_text(f"--- /dev/null\n+++ b/bug\n@@ -0,0 +1 @@\n+{text}\n")
+        folder = binaries.build([bug], source)
+
+        assert (folder / bug.binary).read_text() == f"{text}\n"
+        assert binaries.commit_of(folder) == source.commit
 
 
 def test_a_contender_without_the_spec_uses_other_checks():
@@ -122,4 +152,4 @@ def test_the_plot_has_only_the_halves_with_trials(tmp_path):
     report.plot(trials(1) + trials(2, bug="B7"), table.read_bugs([]), tmp_path / "plot.svg")
 
     text = (tmp_path / "plot.svg").read_text()
-    assert [half for half in table.HALVES if f">{half}<" in text] == ["tuning", "held-out"]
+    assert [half for half in table.HALVES if f">{half}<" in text] == ["tuning", "examined"]
