@@ -97,6 +97,7 @@
 mod api;
 pub mod cluster;
 mod error;
+pub mod harm_only;
 mod injected_bug;
 mod left_out;
 pub mod node;

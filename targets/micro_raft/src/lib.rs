@@ -22,7 +22,7 @@ mod report;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError, harm_only};
 
 use injected_bugs::Bug;
 use node::{MicroRaft as Node, Settings};
@@ -57,16 +57,13 @@ impl Target for MicroRaft {
 
     fn defaults(&self) -> Options {
         Options {
-            extra: [(mistakes::OPTION.to_owned(), "off".to_owned())].into(),
+            extra: [(harm_only::OPTION.to_owned(), "off".to_owned())].into(),
             ..Options::default()
         }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &[(
-            mistakes::OPTION,
-            "the spec allows the injected bug, so only its harm is a failure",
-        )]
+        &[harm_only::HELP]
     }
 
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
@@ -75,8 +72,8 @@ impl Target for MicroRaft {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let modules = raft_spec::SHARED.into_iter().chain(MODULES);
-        let files = if options.is_on(mistakes::OPTION)? {
-            let config = mistakes::configure(CONFIG.1, options.injected_bug.as_deref())?;
+        let files = if options.is_on(harm_only::OPTION)? {
+            let config = harm_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
             let modules = modules.chain([mistakes::MODULE]);
             SpecFiles::new(modules, mistakes::MODULE.0, (CONFIG.0, &config))
         } else {

@@ -19,7 +19,7 @@ mod storage;
 use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError, harm_only};
 
 use injected_bugs::Bug;
 use node::{Server, Settings};
@@ -52,13 +52,13 @@ impl Target for OmniPaxos {
 
     fn defaults(&self) -> Options {
         Options {
-            extra: [(mistakes::OPTION.to_owned(), "off".to_owned())].into(),
+            extra: [(harm_only::OPTION.to_owned(), "off".to_owned())].into(),
             ..Options::default()
         }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &[mistakes::HELP]
+        &[harm_only::HELP]
     }
 
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
@@ -66,8 +66,8 @@ impl Target for OmniPaxos {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let files = if options.is_on(mistakes::OPTION)? {
-            let config = mistakes::configure(CONFIG.1, options.injected_bug.as_deref())?;
+        let files = if options.is_on(harm_only::OPTION)? {
+            let config = harm_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
             let modules = MODULES.into_iter().chain([mistakes::MODULE]);
             SpecFiles::new(modules, mistakes::MODULE.0, (CONFIG.0, &config))
         } else {

@@ -21,7 +21,7 @@ mod storage;
 
 use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError, harm_only};
 use raft_spec::{EVENTS, Parts, RAFT, RETRIED_READS, WITH_PARTS, known_bugs};
 use slog::{Discard, Logger};
 
@@ -47,7 +47,7 @@ const OPTION_HELP: [(&str, &str); 7] = {
         transfer,
         snapshots,
         membership,
-        mistakes::HELP,
+        harm_only::HELP,
     ]
 };
 
@@ -59,7 +59,7 @@ impl Target for RaftRs {
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
         extra.extend(Parts::defaults());
-        extra.insert(mistakes::OPTION.to_owned(), "off".to_owned());
+        extra.insert(harm_only::OPTION.to_owned(), "off".to_owned());
         Options {
             extra,
             ..Options::default()
@@ -80,7 +80,7 @@ impl Target for RaftRs {
         let mut root = if parts.is_empty() { EVENTS } else { WITH_PARTS };
         let mut modules = [&RAFT[..], &[EVENTS], parts].concat();
 
-        if options.is_on(mistakes::OPTION)? {
+        if options.is_on(harm_only::OPTION)? {
             root = mistakes::MODULE;
             modules.push(root);
         }
@@ -120,15 +120,15 @@ fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
     let parts = Parts::from_options(options)?;
     let config = parts.configure(&config, RETRIED_READS);
-    if !options.is_on(mistakes::OPTION)? {
+    if !options.is_on(harm_only::OPTION)? {
         return Ok(config);
     }
 
     if !parts.modules().is_empty() {
-        let option = mistakes::OPTION;
+        let option = harm_only::OPTION;
         return Err(
             format!("`--{option}` supports no optional part of Raft: turn them off").into(),
         );
     }
-    mistakes::configure(&config, options.injected_bug.as_deref())
+    harm_only::configure(&config, options, &mistakes::REPLACEMENTS)
 }

@@ -21,7 +21,7 @@ mod resource;
 use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError, harm_only};
 
 use injected_bugs::Bug;
 use node::{Settings, TwoPhaseCommit as Node};
@@ -39,13 +39,13 @@ impl Target for TwoPhaseCommit {
 
     fn defaults(&self) -> Options {
         Options {
-            extra: [(mistakes::OPTION.to_owned(), "off".to_owned())].into(),
+            extra: [(harm_only::OPTION.to_owned(), "off".to_owned())].into(),
             ..Options::default()
         }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &[mistakes::HELP]
+        &[harm_only::HELP]
     }
 
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
@@ -54,8 +54,8 @@ impl Target for TwoPhaseCommit {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let module = ("TwoPhaseCommit.tla", include_str!("../TwoPhaseCommit.tla"));
-        let files = if options.is_on(mistakes::OPTION)? {
-            let config = mistakes::configure(CONFIG.1, options.injected_bug.as_deref())?;
+        let files = if options.is_on(harm_only::OPTION)? {
+            let config = harm_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
             SpecFiles::new(
                 [module, mistakes::MODULE],
                 mistakes::MODULE.0,

@@ -8,7 +8,7 @@ pub enum Strategy {
     /// Draws a new schedule and only checks it. Without features, an execution takes about two thirds
     /// of the time.
     CheckOnly,
-    /// Continues a prefix of the archive with a short tail.
+    /// Continues a prefix of the archive with a tail.
     Archive,
     /// Continues a random prefix of the input that the caller selected. This lets the code coverage
     /// of libFuzzer guide the search, too.

@@ -1,0 +1,50 @@
+//! The option `harm-only`: the spec allows the mistake of the injected bug.
+//!
+//! The correct spec rejects most injected bugs at their first wrong step. With this option, a
+//! search must reach the harm of the bug, as it must for a mistake in the design of a protocol.
+
+use crate::{Options, TargetError};
+
+/// The name of the option.
+pub const OPTION: &str = "harm-only";
+
+/// The name of the option and its line of help.
+pub const HELP: (&str, &str) = (
+    OPTION,
+    "the spec allows the injected bug, so only its harm is a failure",
+);
+
+/// Adds the replacements that allow the injected bug to a configuration.
+///
+/// ```
+/// use modelfuzz_adapter::{Options, harm_only};
+///
+/// let replacements = [("vote_twice", "Vote <- VoteAgain")];
+/// let mut options = Options::default();
+/// assert!(harm_only::configure("NEXT Next\n", &options, &replacements).is_err());
+///
+/// options.injected_bug = Some("vote_twice".to_owned());
+/// let config = harm_only::configure("NEXT Next\n", &options, &replacements).unwrap();
+/// assert_eq!(config, "NEXT Next\nCONSTANTS Vote <- VoteAgain\n");
+/// ```
+///
+/// `replacements` has the bugs that the spec can allow, and the definitions that each bug replaces.
+///
+/// # Errors
+///
+/// Returns a message for the user if no bug is injected, or if the spec cannot allow the bug.
+pub fn configure(
+    config: &str,
+    options: &Options,
+    replacements: &[(&str, &str)],
+) -> Result<String, TargetError> {
+    for (bug, definitions) in replacements {
+        if options.injected_bug.as_deref() == Some(bug) {
+            return Ok(format!("{config}CONSTANTS {definitions}\n"));
+        }
+    }
+
+    let bugs: Vec<&str> = replacements.iter().map(|(bug, _)| *bug).collect();
+    let bugs = bugs.join(", ");
+    Err(format!("`--{OPTION}` needs `--inject` with one of these bugs: {bugs}").into())
+}
