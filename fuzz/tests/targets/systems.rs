@@ -369,23 +369,22 @@ fn c_raft() {
         "--ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
     check("c_raft", &format!("{patched} {ignored}"));
 
-    for (arguments, failure) in [
-        (
-            format!("-runs=5000 -seed=1 {ignored}"),
-            "reply.mindex <= Vouched(m)",
-        ),
-        (
-            format!("-runs=20000 -seed=1 {patched}"),
-            "log[i][c].term = currentTerm[i]",
-        ),
+    for (options, failure) in [
+        (ignored.to_owned(), "reply.mindex <= Vouched(m)"),
+        (patched.to_owned(), "log[i][c].term = currentTerm[i]"),
         // Figure 8 of the Raft paper: a leader commits an entry of an earlier term, and the entry
-        // is lost. Other seeds find the invariant CommittedIsDurable first.
+        // is lost.
         (
-            format!("-runs=20000 -seed=2 -reload=0 {patched} {ignored}"),
+            format!("{patched} {ignored}"),
             "invariant: LeaderCompleteness",
         ),
     ] {
-        let output = Folder::new().run("c_raft", &arguments, CRASH);
-        assert!(output.failure().contains(failure), "{output:#?}");
+        // The harm of another known bug can end a run first, so the test tries several seeds.
+        let is_found = (1..=8).any(|seed| {
+            let arguments = format!("-runs=50000 -seed={seed} -reload=0 {options}");
+            let output = Folder::new().run("c_raft", &arguments, CRASH);
+            output.failure().contains(failure)
+        });
+        assert!(is_found, "{failure}");
     }
 }
