@@ -58,6 +58,22 @@ pub fn options(target: &dyn Target, changes: &[&str]) -> Options {
     options
 }
 
+/// Checks that a schedule passes with the options `correct`, and fails if `bug` is added to them.
+#[track_caller]
+pub fn check_bug(
+    target: &dyn Target,
+    schedule: &str,
+    correct: &[&str],
+    bug: &[&str],
+    expected: &str,
+) {
+    let schedule = schedule.parse().unwrap();
+    let class = |changes: &[&str]| failure(target, &schedule, &options(target, changes));
+
+    assert_eq!(class(correct), None);
+    assert_eq!(class(&[correct, bug].concat()).as_deref(), Some(expected));
+}
+
 /// Runs a schedule and returns the class of its failure, if there is one.
 pub fn failure(target: &dyn Target, schedule: &Schedule, options: &Options) -> Option<String> {
     let mut execution = Execution::new(target, options).unwrap_or_else(|error| panic!("{error}"));

@@ -1,23 +1,12 @@
 //! Schedules that show the harm of injected bugs that a search rarely finds.
 
-#![allow(clippy::unwrap_used, reason = "tests panic to fail")]
-
 use micro_raft_target::MicroRaft;
-use modelfuzz_testkit::{failure, options};
-
-/// Checks that a schedule passes with the options `correct`, and fails if `bug` is added to them.
-#[track_caller]
-fn check(schedule: &str, correct: &[&str], bug: &[&str], expected: &str) {
-    let schedule = schedule.parse().unwrap();
-    let class = |changes: &[&str]| failure(&MicroRaft, &schedule, &options(&MicroRaft, changes));
-
-    assert_eq!(class(correct), None);
-    assert_eq!(class(&[correct, bug].concat()).as_deref(), Some(expected));
-}
+use modelfuzz_testkit::check_bug;
 
 #[test]
 fn a_former_leader_answers_an_old_read() {
-    check(
+    check_bug(
+        &MicroRaft,
         include_str!("../../../benches/hard_bugs/schedules/reads_kept.txt"),
         &[],
         &["inject=reads_kept", "harm-only=on"],
@@ -27,7 +16,8 @@ fn a_former_leader_answers_an_old_read() {
 
 #[test]
 fn an_old_quorum_loses_a_committed_entry() {
-    check(
+    check_bug(
+        &MicroRaft,
         include_str!("../../../benches/hard_bugs/schedules/quorum_cached.txt"),
         &["nodes=5"],
         &["inject=quorum_cached", "harm-only=on"],
@@ -37,7 +27,8 @@ fn an_old_quorum_loses_a_committed_entry() {
 
 #[test]
 fn a_reply_of_an_earlier_term_loses_a_committed_entry() {
-    check(
+    check_bug(
+        &MicroRaft,
         include_str!("../../../benches/hard_bugs/schedules/earlier_reply.txt"),
         &[],
         &["inject=earlier_reply", "harm-only=on"],
