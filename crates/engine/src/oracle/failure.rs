@@ -97,7 +97,8 @@ impl fmt::Display for Failure {
 pub const CRASH: &str = "crash";
 
 /// Converts a panic to a failure. The class contains the name of the file without its folder, so
-/// that it is the same on every machine.
+/// that it is the same on every machine. The class has `#` for each number in the message, because
+/// one assertion can fail with many values.
 pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
     // A formatted message is a `String`, and a literal message is a `&str`.
     let payload = info.payload();
@@ -124,13 +125,26 @@ pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
 }
 
 fn panic_class(message: &str, place: Option<(&str, u32)>) -> String {
-    let first = message.lines().next().unwrap_or("");
+    let first = without_numbers(message.lines().next().unwrap_or(""));
     let Some((file, line)) = place else {
         return format!("panic: {first}");
     };
 
     let name = file.rsplit(['/', '\\']).next().unwrap_or(file);
     format!("panic at {name}:{line}: {first}")
+}
+
+/// Replaces each sequence of digits by `#`.
+fn without_numbers(text: &str) -> String {
+    let mut result = String::new();
+    for character in text.chars() {
+        if !character.is_ascii_digit() {
+            result.push(character);
+        } else if !result.ends_with('#') {
+            result.push('#');
+        }
+    }
+    result
 }
 
 /// The name of the oracle for conditions that must become true after the cluster has healed.
@@ -182,5 +196,13 @@ mod tests {
     fn the_class_of_a_panic_has_no_folder() {
         let class = panic_class("no leader\nterm 3", Some(("src/raft/node.rs", 7)));
         assert_eq!(class, "panic at node.rs:7: no leader");
+    }
+
+    #[test]
+    fn the_class_of_a_panic_does_not_depend_on_its_numbers() {
+        for message in ["n1 has no entry 9", "n3 has no entry 10"] {
+            let class = panic_class(message, Some(("v2.rs", 7)));
+            assert_eq!(class, "panic at v2.rs:7: n# has no entry #");
+        }
     }
 }
