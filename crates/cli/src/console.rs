@@ -62,6 +62,11 @@ const INTERVAL: Duration = Duration::from_millis(250);
 /// The escape sequence that erases the current line of a terminal.
 const CLEAR_LINE: &str = "\r\x1b[K";
 
+/// The escape sequences that turn the wrapping of long lines off and on. [`CLEAR_LINE`] would erase
+/// only the last part of a wrapped line.
+const WRAP_OFF: &str = "\x1b[?7l";
+const WRAP_ON: &str = "\x1b[?7h";
+
 impl Progress {
     /// Creates a status line that is not shown yet.
     #[expect(clippy::disallowed_methods, reason = "progress is shown at intervals")]
@@ -82,7 +87,8 @@ impl Progress {
     pub fn update(&mut self, text: &str) {
         if self.is_terminal {
             self.is_shown = true;
-            print_message(format_args!("{CLEAR_LINE}{text}"));
+            // The text is written at once, so that an interruption cannot leave the wrapping off.
+            print_message(format!("{CLEAR_LINE}{WRAP_OFF}{text}{WRAP_ON}"));
         } else {
             print_message(format_args!("{text}\n"));
         }

@@ -27,7 +27,9 @@ static REPLACED: OnceLock<[Option<libc::sigaction>; SIGNALS.len()]> = OnceLock::
 /// The signal that was received, or 0.
 static RECEIVED: AtomicI32 = AtomicI32::new(0);
 
-const MESSAGE: &str = "modelfuzz: stopping after this execution; press Ctrl-C again to stop now\n";
+/// The message starts a new line, because the status and `^C` may be in the current line.
+const MESSAGE: &str =
+    "\nmodelfuzz: stopping after this execution; press Ctrl-C again to stop now\n";
 
 /// Ends the process if a signal was received. Call this before each execution: libFuzzer has then
 /// installed its handlers and kept the previous input.
