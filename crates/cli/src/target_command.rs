@@ -29,8 +29,18 @@ pub enum TargetCommand {
     Verdict(VerdictArgs),
 }
 
+/// The help for the flags of libFuzzer that most runs need.
+const LIBFUZZER_FLAGS: &str = "\
+Common flags of libFuzzer, with one dash:
+  -max_total_time=SECONDS  Stop after this time
+  -runs=N                  Stop after this number of executions
+  -seed=N                  Repeat a run that had this seed and the same corpus
+  -verbosity=1             Print a line for each new input
+  -help=1                  List all flags";
+
 /// Arguments of a fuzz run. libFuzzer parses the flags with one dash, such as `-runs=1000`.
 #[derive(Args, Clone, Debug, Default)]
+#[command(after_help = LIBFUZZER_FLAGS)]
 pub struct FuzzArgs {
     /// Folders with schedules; new schedules are added to the first one
     pub corpus: Vec<PathBuf>,

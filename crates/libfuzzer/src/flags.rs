@@ -6,6 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use clap::error::{ContextKind, ErrorKind};
 use clap::{Args, Command, FromArgMatches};
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
@@ -91,7 +92,7 @@ impl CommandLine {
             Ok(matches) => matches,
             // clap returns the help as an error.
             Err(help) if !help.use_stderr() => return Ok(Parsed::Help(help.to_string())),
-            Err(error) => return Err(CommandError::usage(error.to_string())),
+            Err(error) => return Err(usage_error(&error)),
         };
 
         let args = FuzzArgs::from_arg_matches(&matches);
@@ -165,6 +166,25 @@ impl CommandLine {
     pub(crate) fn is_quiet(&self) -> bool {
         self.number("verbosity") == Some(0)
     }
+}
+
+/// Converts an error of clap. If the user has passed an option of `random`, the error names the flag
+/// of libFuzzer with the same purpose.
+fn usage_error(error: &clap::Error) -> CommandError {
+    let option = match error.get(ContextKind::InvalidArg) {
+        Some(option) if error.kind() == ErrorKind::UnknownArgument => option.to_string(),
+        _ => return CommandError::usage(error.to_string()),
+    };
+
+    let flag = match option.as_str() {
+        "--seed" => "-seed=N",
+        "--runs" => "-runs=N",
+        "--seconds" | "--max_total_time" => "-max_total_time=SECONDS",
+        _ => return CommandError::usage(error.to_string()),
+    };
+    CommandError::usage(format!(
+        "unexpected argument '{option}': a fuzz run takes libFuzzer's flag '{flag}', with one dash"
+    ))
 }
 
 /// Rejects options about the view that would have no effect.
@@ -394,6 +414,19 @@ mod tests {
     }
 
     #[test]
+    fn options_of_random_get_the_name_of_their_flag() {
+        for (option, expected) in [
+            ("--seed=7", "'-seed=N'"),
+            ("--runs 7", "'-runs=N'"),
+            ("--seconds=7", "'-max_total_time=SECONDS'"),
+            ("--node=7", "'--nodes'"),
+        ] {
+            let error = parse(&format!("canary {option}"), "").unwrap_err();
+            assert!(error.to_string().contains(expected), "{error}");
+        }
+    }
+
+    #[test]
     fn flags_that_would_stop_the_search_are_rejected() {
         for flag in ["-only_ascii=1", "-data_flow_trace=traces", "-max_len=1"] {
             assert!(parse(&format!("canary {flag}"), "").is_err(), "{flag}");
@@ -532,8 +565,8 @@ mod tests {
                 "error: invalid value '0' for '--choices <N>': expected a number from 1 to 1048576",
             ),
             (
-                "canary --runs=5",
-                "error: unexpected argument '--runs' found",
+                "canary --rounds=5",
+                "error: unexpected argument '--rounds' found",
             ),
             (
                 "canary --choices",
