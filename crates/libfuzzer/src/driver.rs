@@ -281,11 +281,11 @@ impl Driver {
             .collect()
     }
 
-    /// Prints the totals. A job also writes them to a file for its parent.
+    /// Prints the totals and their warnings. A job also writes the totals to a file for its parent.
     fn report_totals(&mut self) {
-        let text = self.search.totals().text() + &self.warnings();
+        let text = self.search.totals().text();
         self.status.clear();
-        print_message(&text);
+        print_message(format_args!("{text}{}", self.warnings()));
 
         if let Some(path) = &self.totals_path
             && !text.is_empty()

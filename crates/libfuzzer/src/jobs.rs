@@ -5,6 +5,7 @@
 //! spends most of the time on starting and merging: in 20 seconds on two cores it did a third of
 //! the executions that two jobs did.
 
+use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -19,6 +20,7 @@ use modelfuzz_commands::log;
 use modelfuzz_engine::search::Statistics;
 
 use crate::input_recorder::recover;
+use crate::job_warnings::Output;
 use crate::keep_going::{self, Causes};
 use crate::shutdown;
 use crate::status::Status;
@@ -82,6 +84,10 @@ pub(crate) fn run(
         };
         return Ok(ExitCode::from(code as u8));
     };
+
+    if failure_code.is_some() {
+        write!(console.err, "{}", keep_going::INCOMPLETE_LIST)?;
+    }
     match status.code() {
         Some(code) => Ok(ExitCode::from(code as u8)),
         // A signal has killed the job, so there is no verdict.
@@ -118,6 +124,7 @@ fn watch(
 ) -> Result<(), CommandError> {
     let mut status = Status::new(true);
     let mut has_setup_error = false;
+    let mut shown_warnings = BTreeSet::new();
 
     while jobs.iter().any(|job| job.ended.is_none()) {
         std::thread::sleep(POLL_INTERVAL);
@@ -128,6 +135,11 @@ fn watch(
             }
 
             job.poll()?;
+            for warning in job.new_warnings(&mut shown_warnings)? {
+                status.clear();
+                write!(console.err, "job {}: {warning}", job.number)?;
+            }
+
             if let Some(exit) = job.failure() {
                 has_setup_error |= exit.code() == Some(Exit::Usage as i32);
                 status.clear();
@@ -170,6 +182,7 @@ struct Job {
     child: Child,
     log: PathBuf,
     output: PathBuf,
+    unread_output: Output,
     ended: Option<ExitStatus>,
     /// Whether the job was asked to end.
     is_stopped: bool,
@@ -188,6 +201,7 @@ impl Job {
         let copy = file
             .try_clone()
             .map_err(|error| unwritable(&output, &error))?;
+        let unread_output = Output::open(&output).map_err(|error| unreadable(&output, &error))?;
 
         let mut command = Command::new(binary);
         for argument in arguments {
@@ -207,6 +221,7 @@ impl Job {
             child,
             log,
             output,
+            unread_output,
             ended: None,
             is_stopped: false,
         })
@@ -225,6 +240,12 @@ impl Job {
             CommandError::Internal(format!("could not wait for job {}: {error}", self.number))
         })?;
         Ok(())
+    }
+
+    /// Returns the new warnings of the job that no job has shown yet.
+    fn new_warnings(&mut self, shown: &mut BTreeSet<String>) -> Result<Vec<String>, CommandError> {
+        let warnings = self.unread_output.new_warnings(shown);
+        warnings.map_err(|error| unreadable(&self.output, &error))
     }
 
     /// Returns the status of a job that has ended without success, unless the job was stopped.
@@ -279,6 +300,10 @@ impl Job {
 
 fn unwritable(path: &Path, error: &io::Error) -> CommandError {
     CommandError::usage(format!("could not write {}: {error}", path.display()))
+}
+
+fn unreadable(path: &Path, error: &io::Error) -> CommandError {
+    CommandError::usage(format!("could not read {}: {error}", path.display()))
 }
 
 /// Writes the inputs of jobs that were killed, and prints where they are.

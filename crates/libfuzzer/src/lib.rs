@@ -28,6 +28,7 @@ mod exit_hook;
 mod flags;
 mod input_recorder;
 mod internal_error;
+mod job_warnings;
 mod jobs;
 mod keep_going;
 mod report;

@@ -14,7 +14,7 @@ const TERMINAL_INTERVAL: Duration = Duration::from_millis(250);
 const MIN_INTERVAL: Duration = Duration::from_secs(10);
 const MAX_INTERVAL: Duration = Duration::from_secs(300);
 
-const COUNTERS_WARNING: &str = "\
+pub(crate) const COUNTERS_WARNING: &str = "\
 modelfuzz: warning: 90 % of libFuzzer's counters are in use, so the search may miss new features
 help: use fewer --nodes, or fuzz the optional parts of the system in separate runs
 help: with --coverage=view, remove values that grow without end from the view
@@ -113,7 +113,7 @@ impl Status {
         };
         self.next_update = now + interval;
 
-        // A line that is wider than the terminal cannot update itself, so the text is short.
+        // A terminal cuts off a line that is too wide, so the text is short.
         Some(format!(
             "{} executions ({:.0}/s), {} features (last {} s ago), {failures} failure{}",
             statistics.executions,

@@ -157,3 +157,14 @@ fn a_run_that_only_loads_its_corpus_says_so() {
         assert_eq!(output.stderr.contains("tried no new schedule"), must_warn);
     }
 }
+
+#[test]
+fn the_warnings_of_jobs_are_shown_once() {
+    let folder = Folder::new();
+    folder.canary("random --seeds=corpus --runs=20 --choices=3", SUCCESS);
+
+    let output = folder.canary("--jobs=2 -runs=3 -max_time=1 corpus", SUCCESS);
+    for warning in ["tried no new schedule", "unrecognized flag '-max_time=1'"] {
+        assert_eq!(output.stderr.matches(warning).count(), 1, "{output:#?}");
+    }
+}

@@ -331,7 +331,31 @@ fn an_interrupted_run_lists_the_failures_after_which_it_kept_going() {
         let printed = corpus.folder.text("printed");
         assert_eq!(status.code(), Some(CRASH), "{printed}");
         assert!(printed.contains("the run found 1 cause"), "{printed}");
+        assert!(!printed.contains("this list lacks"), "{printed}");
         assert!(corpus.recorder_files().is_empty());
+    }
+}
+
+#[test]
+fn the_list_of_causes_says_that_it_lacks_a_crash() {
+    for jobs in [1, 2] {
+        let corpus = Corpus::new();
+        let printed = || corpus.folder.text("printed");
+        let mut child = corpus.start(&format!("--keep-going --inject=forbidden --jobs={jobs}"));
+        wait_until(|| printed().contains("  replay: "));
+
+        let process = child.0.id();
+        if jobs == 1 {
+            send("ABRT", process);
+        } else {
+            let children = format!("/proc/{process}/task/{process}/children");
+            for job in fs::read_to_string(children).unwrap().split_whitespace() {
+                send("ABRT", job.parse().unwrap());
+            }
+        }
+
+        assert_eq!(child.wait().code(), Some(CRASH), "{}", printed());
+        assert!(printed().contains("this list lacks"), "{}", printed());
     }
 }
 

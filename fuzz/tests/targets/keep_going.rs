@@ -92,7 +92,7 @@ fn a_crash_ends_the_run_with_an_explanation() {
             &format!("{BASE} --inject=segfault --jobs={jobs} corpus"),
             CRASH,
         );
-        output.reports("--keep-going cannot continue after a crash");
+        output.reports("--keep-going cannot continue after a failure that ends the process");
         output.reports(&folder.schedule(".", "crash-"));
     }
 }

@@ -33,9 +33,13 @@ const EXTRA_SECONDS: u64 = 5;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 const CRASH_MESSAGE: &str = "\
-modelfuzz: --keep-going cannot continue after a crash, a timeout or a lack of memory
+modelfuzz: --keep-going cannot continue after a failure that ends the process
 help: `modelfuzz minimize` accepts the file that libFuzzer has written
 ";
+
+/// The line that follows the list of causes if a process has ended early.
+pub(crate) const INCOMPLETE_LIST: &str =
+    "modelfuzz: this list lacks the failure that ended a process; its report is above\n";
 
 /// The end of the run. It is prepared in advance, because a signal handler may end the process.
 static ENDING: Mutex<Option<Ending>> = Mutex::new(None);
@@ -263,6 +267,10 @@ pub(crate) fn print_summary(has_crashed: bool) -> Option<i32> {
     if ending.summary.is_empty() {
         return None;
     }
+
     signals::write(ending.summary.as_bytes());
+    if has_crashed {
+        signals::write(INCOMPLETE_LIST.as_bytes());
+    }
     Some(ending.failure_code)
 }
