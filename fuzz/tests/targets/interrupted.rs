@@ -343,6 +343,8 @@ fn the_list_of_causes_says_that_it_lacks_a_crash() {
         let printed = || corpus.folder.text("printed");
         let mut child = corpus.start(&format!("--keep-going --inject=forbidden --jobs={jobs}"));
         wait_until(|| printed().contains("  replay: "));
+        // A job that is still starting could not report the signal.
+        wait_until(|| corpus.recorder_files().len() == jobs);
 
         let process = child.0.id();
         if jobs == 1 {
