@@ -322,6 +322,15 @@ impl Heap {
 
         part.clear();
         part.extend_from_slice(self.items(seq).get(first..after)?);
+
+        // A long prefix has the fingerprint of the sequence without the terms of the other items.
+        if first == 0 && 2 * after > seq.len() {
+            let mut hash = self.fingerprint(seq);
+            for (at, item) in self.items(seq).iter().enumerate().skip(after) {
+                hash = hash.wrapping_sub(self.seq_term(at, *item));
+            }
+            return self.add(tag::SEQ, hash, Word::NONE, part);
+        }
         self.add_seq(part)
     }
 }

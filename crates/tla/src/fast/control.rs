@@ -60,7 +60,7 @@ pub struct Control {
 
 /// Calls.
 impl Control {
-    #[inline(never)]
+    #[inline]
     pub fn call(&mut self, pc: Label) {
         self.calls.push(pc);
     }

@@ -11,7 +11,7 @@ use super::registers::Registers;
 use super::word::{Word, tag};
 
 /// Advances an iterator. Returns `None` at its end.
-#[inline(never)]
+#[inline(always)]
 pub fn next_element(heap: &Heap, r: &mut Registers, iter: Reg) -> Option<Word> {
     let (source, next) = (r[iter], r[iter + 1]);
     let element = match source.tag() {

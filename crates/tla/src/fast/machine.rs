@@ -334,7 +334,7 @@ impl Machine {
 }
 
 /// Returns the value of a field. The position of the field in the last record is tried first.
-#[inline(never)]
+#[inline(always)]
 fn read_field(heap: &Heap, record: Word, field: &mut Field) -> Option<Word> {
     if record.tag() != tag::RECORD {
         return None;
@@ -342,43 +342,55 @@ fn read_field(heap: &Heap, record: Word, field: &mut Field) -> Option<Word> {
 
     let shape = heap.head(record).0;
     if shape != field.shape {
-        field.at = heap
-            .field_names(shape as u32)
-            .iter()
-            .position(|name| *name == field.name)?;
-        field.shape = shape;
+        find_field(heap, shape, field)?;
     }
 
     heap.item(record, field.at)
 }
 
+/// Stores the position that a field has in the records of a shape.
+#[cold]
+#[inline(never)]
+fn find_field(heap: &Heap, shape: u64, field: &mut Field) -> Option<()> {
+    let names = heap.field_names(shape as u32);
+    field.at = names.iter().position(|name| *name == field.name)?;
+    field.shape = shape;
+    Some(())
+}
+
 /// Returns the value of a function for an argument. Most domains are intervals or sets of model
 /// values, which have numbers that follow each other.
-#[inline(never)]
+#[inline(always)]
 fn apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Word> {
     if function.tag() == tag::SEQ {
         let index = usize::try_from(key.to_int()?).ok()?;
         return heap.item(function, index.checked_sub(1)?);
     }
 
-    if function.tag() == tag::FUNCTION {
-        let domain = heap.head(function);
-        if domain != last.domain {
-            // Another set can later have the place of a set that is not kept.
-            let first = if heap.is_kept(domain) {
-                heap.first_if_consecutive(domain)
-            } else {
-                Word::NONE
-            };
-            *last = Domain { domain, first };
-        }
-
+    if function.tag() == tag::FUNCTION && heap.head(function) == last.domain {
         let at = key.0.wrapping_sub(last.first.0);
         // The lowest four bits are the tag, so they are 0 if the key has the kind of the domain.
         // The other bits are the distance from the first key.
         if at & 15 == 0 && at >> 4 < function.len() as u64 && !last.first.is_none() {
             return heap.item(function, (at >> 4) as usize);
         }
+    }
+
+    search_and_apply(heap, function, key, last)
+}
+
+/// Searches an argument in the domain of a function, and stores the domain for the next [`apply`].
+#[inline(never)]
+fn search_and_apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Word> {
+    if function.tag() == tag::FUNCTION && heap.head(function) != last.domain {
+        let domain = heap.head(function);
+        // Another set can later have the place of a set that is not kept.
+        let first = if heap.is_kept(domain) {
+            heap.first_if_consecutive(domain)
+        } else {
+            Word::NONE
+        };
+        *last = Domain { domain, first };
     }
 
     match heap.position_of(function, key)? {
@@ -388,7 +400,7 @@ fn apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Wo
 }
 
 /// Assigns a primed variable, or compares the value if the variable is assigned already.
-#[inline(never)]
+#[inline(always)]
 fn assign(
     heap: &Heap,
     r: &mut Registers,

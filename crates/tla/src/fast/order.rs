@@ -28,6 +28,7 @@ impl Heap {
             (tag::INT, tag::INT) | (tag::BOOL, tag::BOOL) | (tag::STRING, tag::STRING) => {
                 Some(false)
             }
+            (tag::MODEL, tag::MODEL) => self.are_comparable_models(a, b).then_some(false),
             _ => self.equal_others(a, b),
         }
     }
@@ -103,8 +104,24 @@ impl Heap {
     }
 
     /// Compares two values in the order of the elements of sets. Neither may be foreign.
+    #[inline]
     pub fn compare(&self, mut a: Word, mut b: Word) -> Ordering {
         loop {
+            // Most large sets contain messages, which are records of numbers and names.
+            if a.tag() == tag::RECORD && b.tag() == tag::RECORD && self.head(a) == self.head(b) {
+                let mut pairs = self.items(a).iter().zip(self.items(b));
+                match pairs.find(|(first, second)| !self.same(**first, **second)) {
+                    Some((first, second)) => (a, b) = (*first, *second),
+                    None => return Ordering::Equal,
+                }
+            }
+
+            match (a.tag(), b.tag()) {
+                (tag::INT, tag::INT) => return (a.0 as i64).cmp(&(b.0 as i64)),
+                (tag::MODEL, tag::MODEL) => return self.compare_names(a, b),
+                _ => {}
+            }
+
             match self.difference(a, b) {
                 Difference::Decided(order) => return order,
                 Difference::At(first, second) => (a, b) = (first, second),

@@ -25,8 +25,14 @@ impl Registers {
     }
 
     /// Forgets the values of neighbouring registers.
-    #[inline(never)]
+    #[inline]
     pub fn clear(&mut self, first: Reg, count: u16) {
+        // This is the most common case, and `fill` would call the C library.
+        if count == 1 {
+            self[first] = Word::NONE;
+            return;
+        }
+
         let first = usize::from(first);
         self.0[first..first + usize::from(count)].fill(Word::NONE);
     }
