@@ -113,13 +113,23 @@ const fn table() -> [Kind; SLOTS] {
     table
 }
 
-/// Returns the first slot of a kind.
+/// The first slot of each kind that has slots, by the number of the kind.
+const FIRST_SLOTS: [u8; Kind::ALL.len()] = first_slots();
+
+const fn first_slots() -> [u8; Kind::ALL.len()] {
+    let mut first_slots = [0; Kind::ALL.len()];
+
+    // The first slot of a kind is written last.
+    let mut slot = SLOTS;
+    while slot > 0 {
+        slot -= 1;
+        first_slots[TABLE[slot] as usize] = slot as u8;
+    }
+    first_slots
+}
+
 fn first_slot(kind: Kind) -> u8 {
-    Kind::ALL
-        .iter()
-        .take_while(|other| **other != kind)
-        .map(|other| other.slots())
-        .sum()
+    FIRST_SLOTS[kind as usize]
 }
 
 impl Choice {
@@ -168,11 +178,12 @@ impl Choice {
 
     /// Encodes a choice that is neither a call nor a pause.
     fn encode_pair(self) -> [u8; CHOICE_BYTES] {
-        if self.clamped() == Choice::INSTANT {
+        let clamped = self.clamped();
+        if matches!(clamped, Choice::Tick { count: 0, .. }) {
             return [CLIENT, INSTANT];
         }
 
-        let (low, operand) = self.clamped().parts();
+        let (low, operand) = clamped.parts();
         if self.kind() == Kind::Client {
             return [CLIENT, (low << 4) | (operand & 15)];
         }
@@ -186,7 +197,7 @@ impl Choice {
         // An optional kind needs the lower three bits for its code, and code 0 means `heal`. So the
         // small number moves to the upper half of the second byte.
         for (code, optional) in (1..).zip(Kind::OPTIONAL) {
-            if optional == kind {
+            if kind.slots() == 0 && optional == kind {
                 return [
                     (first_slot(Kind::Heal) << 3) | code,
                     (low << 4) | (operand & 15),
@@ -369,11 +380,14 @@ pub fn encode(choices: &[Choice]) -> Vec<u8> {
 /// Encodes choices, each with at least `width` bytes. The width is [`CHOICE_BYTES`] or
 /// [`CALL_BYTES`].
 pub fn encode_with_width(choices: &[Choice], width: usize) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(choices.len() * width);
+    let mut bytes = Vec::with_capacity(choices.len() * width + CALL_BYTES);
     for choice in choices {
         let is_long = matches!(choice.kind(), Kind::Call | Kind::Pause);
-        let length = if is_long { CALL_BYTES } else { width };
-        bytes.extend_from_slice(&choice.encode_padded()[..length]);
+        let end = bytes.len() + if is_long { CALL_BYTES } else { width };
+
+        // A copy of a fixed size is faster than a copy of `width` bytes.
+        bytes.extend_from_slice(&choice.encode_padded());
+        bytes.truncate(end);
     }
     bytes
 }
