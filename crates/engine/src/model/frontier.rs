@@ -214,9 +214,11 @@ impl Model {
         event: &Event,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
-        for to in self.successors(from, action, event)? {
+        self.find_successors(from, action, event)?;
+
+        for to in &self.successors {
             if self.frontier.add(&self.evaluator, to.clone()) {
-                observer.visit(self.visit(INTERNAL_ACTION, from, &to));
+                observer.visit(self.visit(INTERNAL_ACTION, from, to));
             }
         }
         Ok(())

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use super::MappingError;
+use super::literal_cache::LiteralCache;
 use modelfuzz_adapter::trace::{Event, OBSERVATION, Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
@@ -122,18 +123,17 @@ impl Mapping {
     }
 }
 
-/// The number of string literals whose words are found by their address.
-const LITERALS: usize = 64;
-
 /// Converts values of events to values of an evaluator. Caches names.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Converter {
     strings: Map<Text, Word>,
-    /// The addresses and words of string literals that were used last.
-    literals: [Option<(&'static str, Word)>; LITERALS],
+    string_literals: LiteralCache<Word>,
     constants: Map<Text, Word>,
+    constant_literals: LiteralCache<Word>,
     nodes: Vec<Option<Word>>,
     shapes: Vec<RecordNames>,
+    /// For the name of a field, the index in `shapes` of the last record that ended with the field.
+    last_fields: LiteralCache<usize>,
     /// A stack with the parts of all values whose conversion is not finished.
     items: Vec<Word>,
 }
@@ -160,19 +160,6 @@ fn same(a: &Text, b: &Text) -> bool {
     (a.as_ptr() == b.as_ptr() && a.len() == b.len()) || a == b
 }
 
-impl Default for Converter {
-    fn default() -> Converter {
-        Converter {
-            strings: Map::default(),
-            literals: [None; LITERALS],
-            constants: Map::default(),
-            nodes: Vec::new(),
-            shapes: Vec::new(),
-            items: Vec::new(),
-        }
-    }
-}
-
 impl Converter {
     /// Returns the number of strings in the cache.
     pub fn strings(&self) -> usize {
@@ -190,65 +177,98 @@ impl Converter {
         spec: &Spec,
         evaluator: &mut FastEvaluator,
     ) -> Result<Word, MappingError> {
-        let word = match value {
+        match self.word(value, spec, evaluator) {
+            Some(word) => Ok(word),
+            None => {
+                self.items.clear();
+                Ok(evaluator.add(&convert(value, spec)?))
+            }
+        }
+    }
+
+    /// Converts a value. Returns `None` if the value has no compact form, or if the spec does not
+    /// define one of its names. For example, a number may be too large for a word.
+    #[inline(always)]
+    fn word(&mut self, value: &Value, spec: &Spec, evaluator: &mut FastEvaluator) -> Option<Word> {
+        // Most values are numbers and nodes, which need no call.
+        if let Value::Int(number) = value {
+            return Word::int(*number);
+        }
+        if let Value::Node(node) = value
+            && let Some(Some(word)) = self.nodes.get(node.index())
+        {
+            return Some(*word);
+        }
+        self.other_word(value, spec, evaluator)
+    }
+
+    fn other_word(
+        &mut self,
+        value: &Value,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+    ) -> Option<Word> {
+        match value {
             Value::Bool(bool) => Some(Word::bool(*bool)),
             Value::Int(number) => Word::int(*number),
-            Value::Str(text) => return Ok(self.string(text, spec, evaluator)),
-            Value::Node(node) => return self.node(node.index(), spec, evaluator),
-            Value::Constant(name) => return self.constant(name, spec, evaluator),
-            // In TLA+, the empty record is the empty sequence.
-            Value::Record(fields) if fields.is_empty() => evaluator.add_seq(&[]),
-            Value::Record(fields) => self.record(fields, spec, evaluator)?,
+            Value::Str(text) => Some(self.string(text, spec, evaluator)),
+            Value::Node(node) => self.node(node.index(), spec, evaluator),
+            Value::Constant(name) => self.constant(name, spec, evaluator),
+            Value::Record(fields) => self.record(fields, spec, evaluator),
             Value::Seq(items) | Value::Set(items) => {
                 // The items below `first` belong to the values that contain this value.
                 let first = self.items.len();
                 for item in items {
-                    let item = self.convert(item, spec, evaluator)?;
+                    let item = self.word(item, spec, evaluator)?;
                     self.items.push(item);
                 }
 
                 let parts = &self.items[first..];
                 let word = match value {
-                    Value::Set(_) => evaluator.add_set(parts.to_vec()),
+                    Value::Set(_) => evaluator.add_set(parts),
                     _ => evaluator.add_seq(parts),
                 };
                 self.items.truncate(first);
                 word
             }
-        };
-
-        match word {
-            Some(word) => Ok(word),
-            // The value has no compact form. For example, a number may be too large for a word.
-            None => Ok(evaluator.add(&convert(value, spec)?)),
         }
     }
 
-    /// Converts a record. Returns `None` if the record has no compact form.
     fn record(
         &mut self,
         fields: &[(Text, Value)],
         spec: &Spec,
         evaluator: &mut FastEvaluator,
-    ) -> Result<Option<Word>, MappingError> {
-        let cached = self.shapes.iter().position(|names| names.is_of(fields));
-        let Some(shape) = cached.or_else(|| self.add_shape(fields, spec, evaluator)) else {
-            return Ok(None);
+    ) -> Option<Word> {
+        // In TLA+, the empty record is the empty sequence.
+        let Some((last_name, _)) = fields.last() else {
+            return evaluator.add_seq(&[]);
+        };
+
+        let shape = match self.last_fields.get(last_name) {
+            Some(shape) if self.shapes[shape].is_of(fields) => shape,
+            _ => {
+                let known = self.shapes.iter().position(|names| names.is_of(fields));
+                let shape = known.or_else(|| self.add_shape(fields, spec, evaluator))?;
+                self.last_fields.insert(last_name, shape);
+                shape
+            }
         };
 
         let first = self.items.len();
         for position in 0..fields.len() {
             let (_, value) = &fields[self.shapes[shape].order[position]];
-            let word = self.convert(value, spec, evaluator)?;
+            let word = self.word(value, spec, evaluator)?;
             self.items.push(word);
         }
 
         let record = evaluator.add_record(self.shapes[shape].shape, &self.items[first..]);
         self.items.truncate(first);
-        Ok(record)
+        record
     }
 
     /// Caches the field names of a record. Returns `None` if one of them occurs twice.
+    #[cold]
     fn add_shape(
         &mut self,
         fields: &[(Text, Value)],
@@ -275,45 +295,25 @@ impl Converter {
     }
 
     fn string(&mut self, text: &Text, spec: &Spec, evaluator: &mut FastEvaluator) -> Word {
-        let Text::Borrowed(literal) = text else {
-            return self.any_string(text, spec, evaluator);
-        };
-
-        // The address of a literal never changes, so its text needs no hash.
-        let slot = (literal.as_ptr().addr() ^ literal.len()) % LITERALS;
-        if let Some((cached, word)) = self.literals[slot]
-            && std::ptr::eq(cached, *literal)
-        {
+        if let Some(word) = self.string_literals.get(text) {
             return word;
         }
 
-        let word = self.any_string(text, spec, evaluator);
-        self.literals[slot] = Some((literal, word));
+        let word = match self.strings.get(text) {
+            Some(word) => *word,
+            None => {
+                let word = evaluator.string(&spec.symbol(text));
+                self.strings.insert(text.clone(), word);
+                word
+            }
+        };
+        self.string_literals.insert(text, word);
         word
     }
 
-    /// Converts a string with the cache that compares texts instead of addresses.
-    fn any_string(&mut self, text: &Text, spec: &Spec, evaluator: &mut FastEvaluator) -> Word {
-        if let Some(word) = self.strings.get(text) {
-            return *word;
-        }
-
-        let word = evaluator.string(&spec.symbol(text));
-        self.strings.insert(text.clone(), word);
-        word
-    }
-
-    fn node(
-        &mut self,
-        index: usize,
-        spec: &Spec,
-        evaluator: &mut FastEvaluator,
-    ) -> Result<Word, MappingError> {
-        if let Some(Some(word)) = self.nodes.get(index) {
-            return Ok(*word);
-        }
-
-        let value = node_value(index, spec)?;
+    #[cold]
+    fn node(&mut self, index: usize, spec: &Spec, evaluator: &mut FastEvaluator) -> Option<Word> {
+        let value = node_value(index, spec).ok()?;
         let word = evaluator.add(&value);
 
         // Model values, strings and small numbers survive a reset of the evaluator. Values with
@@ -323,7 +323,7 @@ impl Converter {
             self.nodes.resize(self.nodes.len().max(index + 1), None);
             self.nodes[index] = Some(word);
         }
-        Ok(word)
+        Some(word)
     }
 
     fn constant(
@@ -331,19 +331,23 @@ impl Converter {
         name: &Text,
         spec: &Spec,
         evaluator: &mut FastEvaluator,
-    ) -> Result<Word, MappingError> {
+    ) -> Option<Word> {
+        if let Some(word) = self.constant_literals.get(name) {
+            return Some(word);
+        }
         if let Some(word) = self.constants.get(name) {
-            return Ok(*word);
+            self.constant_literals.insert(name, *word);
+            return Some(*word);
         }
 
-        let value = lookup(name, spec)?;
+        let value = spec.constant(name)?;
         let word = evaluator.add(&value);
 
         // Model values and strings survive a reset of the evaluator. Values with parts do not.
         if matches!(value, Tla::Model(_) | Tla::Str(_)) {
             self.constants.insert(name.clone(), word);
         }
-        Ok(word)
+        Some(word)
     }
 }
 

@@ -16,6 +16,7 @@ mod diagnostics;
 mod error;
 mod frontier;
 mod invariant_checker;
+mod literal_cache;
 mod mapping;
 mod mark;
 mod single_steps;
@@ -36,6 +37,7 @@ use modelfuzz_tla::{ActionId, EvalError, Evaluator, LoadError, Spec, State};
 use after_healing::AfterHealing;
 use frontier::{CheckedState, Frontier, InternalSteps};
 use invariant_checker::InvariantChecker;
+use literal_cache::LiteralCache;
 use mapping::{Converter, Mapped, Mapping};
 
 pub use after_healing::{AFTER_HEALING, HEALING_CHOICES};
@@ -75,6 +77,8 @@ pub struct Model {
     spec: Spec,
     evaluator: FastEvaluator,
     mapping: Mapping,
+    /// The results of [`Model::find_action`] by the names of events.
+    found_actions: LiteralCache<Option<usize>>,
     converter: Converter,
     checker: InvariantChecker,
     after_healing: Option<AfterHealing>,
@@ -87,6 +91,8 @@ pub struct Model {
     args: Vec<Word>,
     /// A buffer for the successors of one state.
     found: Vec<StateRef>,
+    /// The successors that [`Model::find_successors`] has found and checked.
+    successors: Vec<CheckedState>,
     max_frontier: usize,
     compare_evaluators: bool,
     internal: InternalSteps,
@@ -150,6 +156,7 @@ impl Model {
             evaluator: FastEvaluator::new(&spec),
             spec,
             mapping,
+            found_actions: LiteralCache::default(),
             converter: Converter::default(),
             checker,
             after_healing,
@@ -158,6 +165,7 @@ impl Model {
             initial: Vec::new(),
             args: Vec::new(),
             found: Vec::new(),
+            successors: Vec::new(),
             max_frontier: options.frontier,
             compare_evaluators: options.compare_evaluators,
             internal,
@@ -331,9 +339,11 @@ impl Model {
         self.next.clear();
         for position in 0..self.frontier.states().len() {
             let from = self.frontier.states()[position].clone();
-            for to in self.successors(&from, action, event)? {
-                observer.visit(self.visit(&event.name, &from, &to));
-                self.next.add(&self.evaluator, to);
+            self.find_successors(&from, action, event)?;
+
+            for to in &self.successors {
+                observer.visit(self.visit(&event.name, &from, to));
+                self.next.add(&self.evaluator, to.clone());
             }
         }
         Ok(())
@@ -405,12 +415,18 @@ impl Model {
     }
 
     /// Returns the index of the action of an event, or `None` if the target ignores the event.
-    fn find_action(&self, event: &Event) -> Result<Option<usize>, Failure> {
-        match self.mapping.find(event) {
-            Mapped::Ignored => Ok(None),
-            Mapped::Unmapped(hint) => Err(oracle::unmapped(event, &hint)),
-            Mapped::Action(action) => Ok(Some(action)),
+    fn find_action(&mut self, event: &Event) -> Result<Option<usize>, Failure> {
+        if let Some(action) = self.found_actions.get(&event.name) {
+            return Ok(action);
         }
+
+        let action = match self.mapping.find(event) {
+            Mapped::Ignored => None,
+            Mapped::Unmapped(hint) => return Err(oracle::unmapped(event, &hint)),
+            Mapped::Action(action) => Some(action),
+        };
+        self.found_actions.insert(&event.name, action);
+        Ok(action)
     }
 
     /// Converts the fields of an event to the arguments of its action.
@@ -436,13 +452,13 @@ impl Model {
             .collect()
     }
 
-    /// Returns the checked successors of a state by an action with the current arguments.
-    fn successors(
+    /// Fills `self.successors` for a state and an action with the current arguments.
+    fn find_successors(
         &mut self,
         from: &CheckedState,
         action: ActionId,
         event: &Event,
-    ) -> Result<Vec<CheckedState>, Failure> {
+    ) -> Result<(), Failure> {
         // `check_state` borrows all of `self`, so the buffer moves out for the loop.
         let mut found = std::mem::take(&mut self.found);
         found.clear();
@@ -450,17 +466,17 @@ impl Model {
             .step(&self.spec, action, from.state, &self.args, &mut found)
             .map_err(|error| oracle::faulty(&event.to_string(), &error, self.spec.sources()))?;
 
-        let mut successors = Vec::with_capacity(found.len());
+        self.successors.clear();
         for state in found.drain(..) {
             match self.check_state(state, Some(from), &event.name) {
-                Ok(checked) => successors.push(checked),
+                Ok(checked) => self.successors.push(checked),
                 Err(failure) if self.may_skip(&failure) => self.skipped = Some(failure),
                 Err(failure) => return Err(failure),
             }
         }
 
         self.found = found;
-        Ok(successors)
+        Ok(())
     }
 
     /// Returns whether a failure only excludes its state. Errors of the spec always end the check.

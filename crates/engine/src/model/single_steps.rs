@@ -61,8 +61,10 @@ impl Model {
         action: ActionId,
         event: &Event,
     ) -> Result<Vec<State>, Failure> {
+        self.find_successors(from, action, event)?;
+
         let mut states = Vec::new();
-        for to in self.successors(from, action, event)? {
+        for to in &self.successors {
             states.push(self.evaluator.export(to.state));
         }
 

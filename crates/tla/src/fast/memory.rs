@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use super::machine::Machine;
 use super::word::tag;
 use super::{FastEvaluator, Kind, StateRef, Word};
 use crate::state::State;
@@ -142,8 +143,10 @@ impl FastEvaluator {
     }
 
     /// Adds a set. Returns `None` if it is too large, or if its elements cannot be compared.
-    pub fn add_set(&mut self, mut items: Vec<Word>) -> Option<Word> {
-        self.machine.heap.set_of(&mut items)
+    pub fn add_set(&mut self, items: &[Word]) -> Option<Word> {
+        let Machine { heap, scratch, .. } = &mut self.machine;
+        scratch.set_values(items);
+        heap.set_of(&mut scratch.values)
     }
 
     /// Returns the number of a record's shape.

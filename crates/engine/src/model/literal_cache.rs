@@ -1,0 +1,77 @@
+//! A cache that finds string literals by their addresses.
+
+use modelfuzz_adapter::trace::Text;
+
+/// The number of bits in the index of a slot.
+const SLOT_BITS: u32 = 8;
+
+/// The values of the string literals that were used last.
+///
+/// Most names in events are literals. The address of a literal never changes, so the cache need not
+/// read or hash its text. The cache may forget a value, and it never stores other strings.
+#[derive(Debug)]
+pub struct LiteralCache<T> {
+    slots: Box<[Option<(&'static str, T)>; 1 << SLOT_BITS]>,
+}
+
+impl<T: Copy> Default for LiteralCache<T> {
+    fn default() -> LiteralCache<T> {
+        LiteralCache {
+            slots: Box::new([None; 1 << SLOT_BITS]),
+        }
+    }
+}
+
+impl<T: Copy> LiteralCache<T> {
+    #[inline]
+    pub fn get(&self, text: &Text) -> Option<T> {
+        let (literal, value) = self.slots[slot(text)]?;
+        std::ptr::eq(literal, &**text).then_some(value)
+    }
+
+    pub fn insert(&mut self, text: &Text, value: T) {
+        if let Text::Borrowed(literal) = text {
+            self.slots[slot(text)] = Some((literal, value));
+        }
+    }
+}
+
+/// Returns the index of the slot for a text, by Fibonacci hashing.
+#[inline]
+fn slot(text: &str) -> usize {
+    let key = (text.as_ptr().addr() + text.len()) as u64;
+    (key.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - SLOT_BITS)) as usize
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_literal_never_gets_the_value_of_another_literal() {
+        // These texts overlap, and there are more texts than slots.
+        let long: &'static str = "x".repeat(40).leak();
+        let mut texts = Vec::new();
+        for start in 0..long.len() {
+            for end in start + 1..long.len() {
+                texts.push(Text::Borrowed(&long[start..end]));
+            }
+        }
+
+        let mut cache = LiteralCache::default();
+        for (number, text) in texts.iter().enumerate() {
+            assert_eq!(cache.get(text), None);
+            cache.insert(text, number);
+            assert_eq!(cache.get(text), Some(number));
+        }
+    }
+
+    #[test]
+    fn a_string_that_can_change_is_not_stored() {
+        let text = Text::Owned("Leader".to_owned());
+
+        let mut cache = LiteralCache::default();
+        cache.insert(&text, 1);
+        assert_eq!(cache.get(&text), None);
+    }
+}
