@@ -3,7 +3,7 @@
 use std::mem::ManuallyDrop;
 use std::path::Path;
 
-use crate::cluster::{Applied, Movement, Pending, System};
+use crate::cluster::{Applied, Movement, PendingLinks, System};
 use crate::node::NodeId;
 use crate::observation::Observe;
 use crate::operation::Operations;
@@ -178,8 +178,8 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.restore_snapshot());
     }
 
-    fn pending(&self) -> Vec<Pending> {
-        self.owner.run(|| self.system.pending())
+    fn pending(&self, links: &mut PendingLinks) {
+        self.owner.run(|| self.system.pending(links));
     }
 
     fn watch_messages(&mut self, on: bool) {

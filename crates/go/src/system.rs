@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_adapter::cluster::{Applied, Cluster, Movement, Pending, Snapshot, System};
+use modelfuzz_adapter::cluster::{Applied, Cluster, Movement, PendingLinks, Snapshot, System};
 use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Trace;
@@ -103,8 +103,8 @@ impl System for GoSystem {
         self.cluster.check()
     }
 
-    fn pending(&self) -> Vec<Pending> {
-        self.cluster.pending()
+    fn pending(&self, links: &mut PendingLinks) {
+        self.cluster.pending(links);
     }
 
     fn watch_messages(&mut self, on: bool) {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::{PendingLinks, System};
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
@@ -74,7 +74,8 @@ fn run(system: &mut dyn System, choices: &[Choice]) -> Vec<String> {
         let applied = system.apply(*choice, &mut events);
         assert_eq!(system.setup_error(), None);
 
-        let messages = (system.take_movements(), system.pending());
+        let pending = PendingLinks::default().read(system).to_vec();
+        let messages = (system.take_movements(), pending);
         let state = (system.check(), system.digest());
         results.push(format!("{applied:?} {events:?} {messages:?} {state:?}"));
     }

@@ -30,6 +30,7 @@ mod connections;
 pub mod foreign;
 mod network;
 mod node;
+mod pending;
 mod simulation;
 mod snapshot;
 mod system;
@@ -37,9 +38,10 @@ mod system;
 pub use checks::{Checks, Verdict};
 pub use clock::Timer;
 pub use node::{Boot, Context, Disk, Durable, Node};
+pub use pending::{Pending, PendingLinks};
 pub use simulation::{Cluster, NODES, check_nodes};
 pub use snapshot::{Restorable, Snapshot};
-pub use system::{Applied, Moved, Movement, Pending, System};
+pub use system::{Applied, Moved, Movement, System};
 
 /// The names of the events that the cluster reports.
 pub const EVENTS: [&str; 3] = ["DropMessage", "DuplicateMessage", "Crash"];

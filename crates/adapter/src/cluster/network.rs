@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use super::pending::PendingLinks;
 use crate::node::NodeId;
 
 /// The sender and the receiver of a link.
@@ -103,9 +104,16 @@ impl<M> Network<M> {
         Some(self.sent)
     }
 
-    /// Returns the numbers of the messages in a link, starting at the head.
-    pub(super) fn numbers(&self, route: Route) -> impl Iterator<Item = u64> {
-        self.link(route).packets.iter().map(|packet| packet.number)
+    /// Adds the links that have messages and are not cut to a list.
+    pub(super) fn list_pending(&self, pending: &mut PendingLinks) {
+        for (from, links) in (0..).zip(self.links.chunks(usize::from(self.nodes))) {
+            for (to, link) in (0..).zip(links) {
+                if !link.packets.is_empty() && !link.cut {
+                    let numbers = link.packets.iter().map(|packet| packet.number);
+                    pending.push(NodeId(from), NodeId(to), numbers);
+                }
+            }
+        }
     }
 
     /// Returns the number of the message that was sent or copied last.
@@ -278,7 +286,10 @@ mod tests {
         network.duplicate(ROUTE);
         assert_eq!(network.newest(), 3);
         assert_eq!(network.take(ROUTE), (1, 'a'));
-        assert!(network.numbers(ROUTE).eq([2, 3]));
+
+        let mut pending = PendingLinks::default();
+        network.list_pending(&mut pending);
+        assert_eq!(pending[0].messages, [2, 3]);
 
         network.reset();
         assert_eq!((network.newest(), network.len(ROUTE)), (0, 0));

@@ -6,7 +6,8 @@ use super::checks::Checks;
 use super::clock::Clock;
 use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Node, SendWhen};
-use super::system::{Applied, Moved, Movement, Pending, System};
+use super::pending::PendingLinks;
+use super::system::{Applied, Moved, Movement, System};
 use crate::node::NodeId;
 use crate::operation::{Operations, Workload};
 use crate::schedule::{Choice, LinkRef, NodeRef, Unsynced};
@@ -371,20 +372,9 @@ impl<N: Node> System for Cluster<N> {
         self.mistake.clone()
     }
 
-    fn pending(&self) -> Vec<Pending> {
+    fn pending(&self, links: &mut PendingLinks) {
         let _scope = Owner::Modelfuzz.enter();
-
-        let mut pending = Vec::new();
-        for from in (0..self.size()).map(NodeId) {
-            for to in (0..self.size()).map(NodeId) {
-                let route = Route { from, to };
-                if self.can_deliver(route) {
-                    let messages = self.network.numbers(route).collect();
-                    pending.push(Pending { from, to, messages });
-                }
-            }
-        }
-        pending
+        self.network.list_pending(links);
     }
 
     fn check(&mut self) -> Result<(), CheckError> {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::PendingLinks;
 use crate::node::NodeId;
 use crate::operation::Operations;
 use crate::schedule::Choice;
@@ -15,18 +16,6 @@ pub enum Applied {
     Done(Choice),
     /// The choice was not possible, and nothing changed.
     Skipped,
-}
-
-/// A link that can deliver messages.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Pending {
-    /// The sender.
-    pub from: NodeId,
-    /// The receiver.
-    pub to: NodeId,
-    /// The numbers of the messages, in the order of delivery. Each message of an execution has a
-    /// different number, and later messages have greater numbers.
-    pub messages: Vec<u64>,
 }
 
 /// Something that happened to a message. Diagrams of an execution show it.
@@ -163,11 +152,12 @@ pub trait System {
         panic!("a system that saves snapshots must implement `restore_snapshot`");
     }
 
-    /// Lists the links that can deliver messages now, ordered by sender and then by receiver.
+    /// Adds the links that can deliver messages now to an empty list, ordered by sender and then by
+    /// receiver.
     ///
-    /// Schedulers use it to avoid choices without effect.
-    fn pending(&self) -> Vec<Pending> {
-        Vec::new()
+    /// Schedulers use the links to avoid choices without effect.
+    fn pending(&self, links: &mut PendingLinks) {
+        let _ = links;
     }
 
     /// Enables or disables the recording of messages for [`System::take_movements`]. It is disabled

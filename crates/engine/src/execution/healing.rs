@@ -1,6 +1,7 @@
 //! Heals the cluster after a schedule, and checks the conditions that must then become true.
 
 use modelfuzz_adapter::CheckError;
+use modelfuzz_adapter::cluster::PendingLinks;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
@@ -132,7 +133,8 @@ impl Repair<'_> {
     /// Returns the link that the system will use. The system cannot report this link if it panics.
     fn resolve(&self, link: LinkRef) -> LinkRef {
         let system = &self.execution.system;
-        let pending = system.pending();
+        let mut links = PendingLinks::default();
+        let pending = links.read(&**system);
         let has_messages = |from, to| {
             pending
                 .iter()

@@ -2,7 +2,7 @@
 
 use super::words::words;
 use super::{Chooser, Random, another};
-use modelfuzz_adapter::cluster::{Moved, Movement, Pending, System};
+use modelfuzz_adapter::cluster::{Moved, Movement, Pending, PendingLinks, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 use modelfuzz_adapter::trace::{Event, Value};
@@ -47,6 +47,7 @@ pub struct NoveltyScheduler {
     rest: Vec<Choice>,
     /// The optional kinds of choice to draw.
     optional: Vec<Kind>,
+    pending: PendingLinks,
 }
 
 /// A choice and the situation in which it is made.
@@ -86,11 +87,11 @@ impl NoveltyScheduler {
 
     /// Returns the candidate that was made least often: a choice or a macro.
     fn draw(&mut self, system: &dyn System, rng: &mut Rng) -> Vec<Choice> {
-        let pending = system.pending();
-        self.reports_messages |= !pending.is_empty();
+        self.pending.read(system);
+        self.reports_messages |= !self.pending.is_empty();
 
         let mut best = self.candidate(rng);
-        let mut best_situation = self.situation(&best, system.nodes(), &pending);
+        let mut best_situation = self.situation(&best, system.nodes(), &self.pending);
         let mut best_count = self.times(&best_situation);
 
         let candidates = if !self.same_kind {
@@ -104,7 +105,7 @@ impl NoveltyScheduler {
 
         for _ in 1..candidates {
             let candidate = self.next_candidate(&best, rng);
-            let situation = self.situation(&candidate, system.nodes(), &pending);
+            let situation = self.situation(&candidate, system.nodes(), &self.pending);
             let count = self.times(&situation);
             if count < best_count {
                 best = candidate;

@@ -6,7 +6,7 @@
 
 use super::macros::Macro;
 use super::{Chooser, one_of, supported_kinds, variants};
-use modelfuzz_adapter::cluster::{Pending, System};
+use modelfuzz_adapter::cluster::{Pending, PendingLinks, System};
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 
 /// The weight of deliveries. The weights of the other kinds are random.
@@ -32,6 +32,7 @@ pub struct Swarm {
     keeps_kinds: bool,
     /// The remaining choices of a macro, in reverse order.
     rest: Vec<Choice>,
+    pending: PendingLinks,
 }
 
 /// The probabilities during one phase.
@@ -63,6 +64,7 @@ impl Swarm {
             phase: Phase::default(),
             keeps_kinds: false,
             rest: Vec::new(),
+            pending: PendingLinks::default(),
         }
     }
 
@@ -120,7 +122,12 @@ impl Swarm {
         let drawn = rng.weighted(self.phase.weights.iter().copied());
         let kind = self.kinds[drawn.expect("`heal` always has a weight")];
         let small = match kind {
-            Kind::Deliver => return self.draw_delivery(&system.pending(), rng),
+            Kind::Deliver => {
+                let mut pending = std::mem::take(&mut self.pending);
+                self.draw_delivery(pending.read(system), rng);
+                self.pending = pending;
+                return;
+            }
             Kind::Write => rng.below(self.phase.max_writes) as u8,
             _ => rng.byte(),
         };

@@ -1,6 +1,6 @@
 //! A system for tests, whose nodes pass on the messages that they receive.
 
-use modelfuzz_adapter::cluster::{Applied, Pending, System};
+use modelfuzz_adapter::cluster::{Applied, Pending, PendingLinks, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Trace;
@@ -100,7 +100,9 @@ impl System for Relay {
         Applied::Done(choice)
     }
 
-    fn pending(&self) -> Vec<Pending> {
-        self.links.clone()
+    fn pending(&self, links: &mut PendingLinks) {
+        for link in &self.links {
+            links.push(link.from, link.to, link.messages.iter().copied());
+        }
     }
 }

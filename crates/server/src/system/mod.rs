@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-use modelfuzz_adapter::cluster::{Applied, Movement, Pending, System};
+use modelfuzz_adapter::cluster::{Applied, Movement, PendingLinks, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Trace;
@@ -188,18 +188,15 @@ impl System for Servers {
         }
     }
 
-    fn pending(&self) -> Vec<Pending> {
+    fn pending(&self, links: &mut PendingLinks) {
         let network = &self.cluster.network;
-        let mut pending = Vec::new();
         for from in self.cluster.ids() {
             for to in self.cluster.ids() {
                 if from != to && self.has_packets(from, to) {
-                    let messages = network.numbers(from, to);
-                    pending.push(Pending { from, to, messages });
+                    links.push(from, to, network.numbers(from, to));
                 }
             }
         }
-        pending
     }
 
     fn watch_messages(&mut self, on: bool) {

@@ -23,7 +23,7 @@ pub use abi::{ABI, Accepts, Config, Functions, Opaque, Step, StepKind};
 pub use library::{Library, LibraryError};
 pub use records::SchemaError;
 
-use super::{Applied, Cluster, Movement, NODES, Pending, System, check_nodes};
+use super::{Applied, Cluster, Movement, NODES, PendingLinks, System, check_nodes};
 use crate::operation::Operations;
 use crate::schedule::Choice;
 use crate::trace::Trace;
@@ -97,8 +97,8 @@ impl System for Foreign {
         self.cluster.setup_error()
     }
 
-    fn pending(&self) -> Vec<Pending> {
-        self.cluster.pending()
+    fn pending(&self, links: &mut PendingLinks) {
+        self.cluster.pending(links);
     }
 
     fn check(&mut self) -> Result<(), CheckError> {

@@ -10,7 +10,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-use modelfuzz_adapter::cluster::{Pending, System};
+use modelfuzz_adapter::cluster::{Pending, PendingLinks, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
 
@@ -49,6 +49,7 @@ pub struct Rounds {
     focus: Option<Place>,
     /// The next choices, in reverse order.
     rest: Vec<Choice>,
+    links: PendingLinks,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -104,9 +105,14 @@ impl Round {
             return None;
         }
 
+        let mut is_in_group = [false; 1 << u8::BITS];
+        for node in &self.group {
+            is_in_group[node.index()] = true;
+        }
+
         pending
             .iter()
-            .filter(|link| self.group.contains(&link.from) && self.group.contains(&link.to))
+            .filter(|link| is_in_group[link.from.index()] && is_in_group[link.to.index()])
             .filter(|link| !self.stopped.contains(&(link.from, link.to)))
             .filter(|link| self.skipped(link) < link.messages.len())
             .min_by_key(|link| link.messages[self.skipped(link)])
@@ -125,6 +131,7 @@ impl Rounds {
             previous: None,
             focus: None,
             rest: Vec::new(),
+            links: PendingLinks::default(),
         }
     }
 
@@ -369,16 +376,20 @@ impl Chooser for Rounds {
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
-        loop {
-            if let Some(choice) = self.rest.pop() {
-                return choice;
-            }
+        if self.rest.is_empty() {
+            // The functions below borrow all of `self`, so the list moves out.
+            let mut links = std::mem::take(&mut self.links);
+            let pending = links.read(system);
 
-            let pending = system.pending();
-            match self.round.next_link(&pending) {
-                Some(link) => self.deliver(link, rng),
-                None => self.start_round(&pending, rng),
+            while self.rest.is_empty() {
+                match self.round.next_link(pending) {
+                    Some(link) => self.deliver(link, rng),
+                    None => self.start_round(pending, rng),
+                }
             }
+            self.links = links;
         }
+
+        self.rest.pop().expect("the loop has added a choice")
     }
 }
