@@ -16,7 +16,7 @@ use modelfuzz_adapter::schedule::{Kind, Schedule};
 use modelfuzz_cli::{CommandError, print_message};
 use modelfuzz_commands::log::Log;
 use modelfuzz_commands::{ExecutionLog, ReproFile, Runner};
-use modelfuzz_engine::features::{COUNTERS, Feature};
+use modelfuzz_engine::features::Feature;
 use modelfuzz_engine::oracle::{CRASH, Failure};
 use modelfuzz_engine::search::{Plan, Search};
 use modelfuzz_tla::hash::{Set, stable128};
@@ -26,7 +26,9 @@ use crate::engine::Input;
 use crate::flags::CommandLine;
 use crate::keep_going::{self, Causes};
 use crate::status::Status;
-use crate::{input_recorder, internal_error, jobs, report, shutdown, signals, timeout_watchdog};
+use crate::{
+    counters, input_recorder, internal_error, jobs, report, shutdown, signals, timeout_watchdog,
+};
 
 /// The environment variable with a path to which the schedule is written as text, instead of
 /// executing it. `cargo fuzz fmt`, and `cargo fuzz run` and `tmin` after a crash, set this variable
@@ -164,10 +166,10 @@ impl Driver {
 
         let features = self.search.features();
         if !features.is_empty() {
-            COUNTERS.set(features);
+            counters::set(features);
         } else if is_loaded {
             // Without any feature, libFuzzer would warn that the code is not instrumented.
-            COUNTERS.set(&[Feature::from_hash(0)]);
+            counters::set(&[Feature::from_hash(0)]);
         } else if !cfg!(fuzzing) {
             // There is no code coverage either, so libFuzzer need not read the counters.
             return Ok(REJECT);

@@ -22,6 +22,7 @@
 compile_error!("the binaries of fuzz targets need Linux; on other systems, use `cargo test`");
 
 mod artifacts;
+mod counters;
 mod driver;
 mod engine;
 mod exit_hook;

@@ -1,5 +1,6 @@
 //! The counters in which libFuzzer reads features.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicU8, Ordering};
 
 /// The number of features that libFuzzer distinguishes.
@@ -68,7 +69,7 @@ impl Counters {
         Counters([const { AtomicU8::new(0) }; SIZE])
     }
 
-    /// Sets the counters of the features of one execution. libFuzzer clears the counters itself.
+    /// Sets the counters of the features of one execution.
     ///
     /// If two features share a counter, the larger value wins, so their order does not matter.
     pub fn set(&self, features: &[Feature]) {
@@ -77,6 +78,19 @@ impl Counters {
             let value = counter.load(Ordering::Relaxed).max(feature.value());
             counter.store(value, Ordering::Relaxed);
         }
+    }
+
+    /// Sets the counters of these features to zero.
+    pub fn clear(&self, features: &[Feature]) {
+        for feature in features {
+            self.0[feature.counter()].store(0, Ordering::Relaxed);
+        }
+    }
+
+    /// Returns the addresses of the counters.
+    pub fn addresses(&self) -> Range<*const u8> {
+        let Range { start, end } = self.0.as_ptr_range();
+        start.cast()..end.cast()
     }
 }
 
