@@ -46,7 +46,9 @@ pub(crate) struct Extractor {
     groups: Vec<Group>,
     /// The groups at the previous report.
     previous: Vec<Group>,
-    /// The relations that hold for each node.
+    /// The relations among the scalars of each node.
+    own: Vec<RelationSet>,
+    /// The relations that hold for each node, including its relations to the cluster.
     holding: Vec<RelationSet>,
 
     round: Round,
@@ -82,6 +84,7 @@ impl Extractor {
             hashes: Vec::new(),
             groups: vec![Group::default(); nodes + 1],
             previous: vec![Group::default(); nodes + 1],
+            own: vec![RelationSet::default(); nodes],
             holding: vec![RelationSet::default(); nodes],
             round: Round::default(),
             node_table: Table::default(),
@@ -112,7 +115,7 @@ impl Extractor {
         for group in &mut self.groups {
             group.clear();
         }
-        for set in &mut self.holding {
+        for set in self.own.iter_mut().chain(&mut self.holding) {
             set.clear();
         }
     }
@@ -147,15 +150,21 @@ impl Extractor {
         self.read_scalars(state);
 
         let has_changes = self.groups != self.previous;
-        if self.groups.last() != self.previous.last() {
+        let is_global_changed = has_changes && self.groups.last() != self.previous.last();
+        if is_global_changed {
             self.report_global(sink);
         }
+
         for node in 0..self.holding.len() {
             let mut is_changed = false;
             if has_changes {
-                is_changed = self.report_node(node, state, sink)
-                    || self.groups[node] != self.previous[node]
-                    || self.groups.last() != self.previous.last();
+                let has_new_scalars = self.groups[node] != self.previous[node];
+                if has_new_scalars {
+                    self.collect_own_relations(node);
+                }
+
+                let has_new_relations = self.report_node(node, state, sink);
+                is_changed = has_new_relations || has_new_scalars || is_global_changed;
             }
             self.report_messages(node, is_changed, sink);
         }
@@ -206,6 +215,13 @@ impl Extractor {
         table.report_pairs(&self.set, self.round, sink);
     }
 
+    fn collect_own_relations(&mut self, node: usize) {
+        self.relations.clear();
+        self.groups[node].own_relations(&mut self.relations);
+        self.node_table
+            .collect(NODES, &self.relations, &mut self.own[node]);
+    }
+
     /// Reports the features of a node. Returns whether its relations have changed.
     fn report_node(
         &mut self,
@@ -219,10 +235,10 @@ impl Extractor {
 
         let relations = &mut self.relations;
         relations.clear();
-        group.own_relations(relations);
         group.cluster_relations(nodes, global, evaluator, relations);
 
-        self.node_table.collect(NODES, relations, &mut self.set);
+        self.set.copy_from(&self.own[node]);
+        self.node_table.extend(NODES, relations, &mut self.set);
         if self.set == self.holding[node] {
             return false;
         }

@@ -18,6 +18,10 @@ impl RelationSet {
         self.0.clear();
     }
 
+    pub fn copy_from(&mut self, other: &RelationSet) {
+        self.0.clone_from(&other.0);
+    }
+
     fn insert(&mut self, number: usize) {
         if self.0.len() <= number / 64 {
             self.0.resize(number / 64 + 1, 0);
@@ -76,6 +80,11 @@ impl Table {
     /// Replaces the content of `set` by these relations.
     pub fn collect(&mut self, kind: u64, relations: &[u64], set: &mut RelationSet) {
         set.clear();
+        self.extend(kind, relations, set);
+    }
+
+    /// Adds relations to `set`.
+    pub fn extend(&mut self, kind: u64, relations: &[u64], set: &mut RelationSet) {
         for relation in relations {
             let number = match self.numbers.get(relation) {
                 Some(number) => *number,
