@@ -5,8 +5,8 @@ use super::heap::{Heap, MAX_ENUMERATED};
 use super::word::{Word, tag};
 use crate::value::Symbol;
 
-/// Up to this many elements, a linear search is faster than a binary search.
-const MAX_LINEAR_SEARCH: usize = 8;
+/// Up to this many elements, a linear search for a fingerprint is faster than a binary search.
+const MAX_LINEAR_SEARCH: usize = 256;
 
 /// The position of an argument in the domain of a function.
 pub enum Position {
@@ -26,10 +26,16 @@ impl Heap {
             return items.iter().position(|item| *item == element);
         }
 
-        if items.len() <= MAX_LINEAR_SEARCH {
-            return items.iter().position(|item| self.same(*item, element));
+        if items.len() > MAX_LINEAR_SEARCH {
+            return self.search(set, element).ok();
         }
-        self.search(set, element).ok()
+
+        let fingerprint = self.fingerprint(element);
+        items.iter().position(|item| {
+            item.is_placed()
+                && self.words(item.place(), 1)[0].0 == fingerprint
+                && self.same(*item, element)
+        })
     }
 
     /// Returns the position of an element, or the position at which it would be inserted.
