@@ -55,7 +55,11 @@ impl Event {
 
     /// Adds a field.
     #[must_use]
+    #[inline]
     pub fn with(mut self, name: impl Into<Text>, value: impl Into<Value>) -> Event {
+        if self.fields.capacity() == 0 {
+            self.fields = Vec::with_capacity(8);
+        }
         self.fields.push((name.into(), value.into()));
         self
     }
@@ -110,6 +114,8 @@ pub type Text = Cow<'static, str>;
 /// assert_eq!(Value::from(sets).to_string(), "<<{1, 2}>>");
 /// ```
 #[derive(Clone, Debug, Eq, PartialOrd, Ord)]
+// With a smaller tag, the compiler copies values in unaligned parts, which is slow.
+#[repr(u64)]
 pub enum Value {
     /// `TRUE` or `FALSE`.
     Bool(bool),
@@ -247,6 +253,7 @@ from_integers!(
 
 /// Compares names. Equal names usually have the same address, which is faster to compare than their
 /// text.
+#[inline]
 fn same_text(a: &Text, b: &Text) -> bool {
     a.len() == b.len() && (std::ptr::eq(a.as_ptr(), b.as_ptr()) || a == b)
 }
@@ -273,7 +280,15 @@ fn same_fields(a: &[(Text, Value)], b: &[(Text, Value)]) -> bool {
         return false;
     }
 
-    std::iter::zip(a, b).all(|((name_a, a), (name_b, b))| a == b && same_text(name_a, name_b))
+    std::iter::zip(a, b).all(|((name_a, a), (name_b, b))| {
+        // Most fields are numbers and nodes, which need no call.
+        let is_same_value = match (a, b) {
+            (Value::Int(a), Value::Int(b)) => a == b,
+            (Value::Node(a), Value::Node(b)) => a == b,
+            _ => a == b,
+        };
+        is_same_value && same_text(name_a, name_b)
+    })
 }
 
 /// Leaves out the names of record fields: events with the same name have the same field names, and
