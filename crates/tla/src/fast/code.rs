@@ -140,12 +140,11 @@ pub enum Op {
         record: Reg,
         field: u32,
     },
-    /// `function[key]`. `domain` is an index in [`Code::domains`].
+    /// `function[key]`
     Apply {
         to: Reg,
         function: Reg,
         key: Reg,
-        domain: u32,
     },
     /// Reads an item of a tuple or record whose form was checked before. `at` counts from 0.
     Item {
@@ -384,20 +383,11 @@ pub enum Collection {
     Pairs,
 }
 
-/// The name of a field, and the position at which it was found last.
-#[derive(Clone, Copy)]
+/// The name of a field, and its positions in records.
 pub struct Field {
     pub name: Word,
-    pub shape: u64,
-    pub at: usize,
-}
-
-/// The domain of the last function that an [`Op::Apply`] has applied.
-#[derive(Clone, Copy, Default)]
-pub struct Domain {
-    pub domain: Word,
-    /// The first element, if the numbers of the elements follow each other.
-    pub first: Word,
+    /// The position for each shape in which the field was found so far, by the number of the shape.
+    pub positions: Vec<Option<u16>>,
 }
 
 /// A recursive operator.
@@ -414,7 +404,6 @@ pub struct Unit {
 pub struct Code {
     pub ops: Vec<Op>,
     pub fields: Vec<Field>,
-    pub domains: Vec<Domain>,
     pub functions: Vec<StrictFn>,
     pub units: Vec<Unit>,
     /// The names of the parts of the next-state relation.
@@ -427,7 +416,6 @@ impl Default for Code {
             // This operation is the target of `BACKTRACK`.
             ops: vec![Op::Backtrack],
             fields: Vec::new(),
-            domains: Vec::new(),
             functions: Vec::new(),
             units: Vec::new(),
             names: Vec::new(),

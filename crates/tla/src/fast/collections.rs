@@ -346,23 +346,11 @@ impl Heap {
     /// Returns the position of a key in a domain if the numbers of the keys follow each other. This
     /// is so for intervals, and for sets of model values, which get their numbers in order.
     #[inline]
-    fn consecutive_position(&self, domain: Word, key: Word) -> Option<usize> {
+    pub fn consecutive_position(&self, domain: Word, key: Word) -> Option<usize> {
         let first = self.item(domain, 0)?;
         // The shift removes the tag. The position is only a guess until the key is found there.
         let at = (key.0.wrapping_sub(first.0) >> 4) as usize;
         (self.item(domain, at) == Some(key)).then_some(at)
-    }
-
-    /// Returns the first element of a set if the numbers of its elements follow each other, or
-    /// [`Word::NONE`].
-    pub fn first_if_consecutive(&self, set: Word) -> Word {
-        let items = self.items(set);
-        let is_consecutive = items.windows(2).all(|pair| pair[0].successor() == pair[1]);
-
-        match items.first() {
-            Some(first) if is_consecutive && !first.is_placed() => *first,
-            _ => Word::NONE,
-        }
     }
 
     /// Returns the position of an argument of a function.

@@ -90,12 +90,6 @@ impl Heap {
         }
     }
 
-    /// Returns whether a value in the heap survives [`Heap::reset`].
-    #[inline]
-    pub fn is_kept(&self, value: Word) -> bool {
-        value.place() < self.kept.0
-    }
-
     /// Returns the numbers of words and foreign values that survive [`Heap::reset`].
     #[inline]
     pub fn kept(&self) -> (usize, usize) {

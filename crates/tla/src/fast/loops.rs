@@ -38,6 +38,7 @@ pub fn has_more(r: &Registers, iter: Reg) -> bool {
 
 impl Scratch {
     /// Starts a loop, or creates a collection after a loop.
+    #[inline(always)]
     pub fn collect(&mut self, op: &Op, r: &mut Registers, heap: &mut Heap) -> Option<()> {
         match *op {
             Op::Start { iter, set } => {
@@ -90,6 +91,7 @@ impl Scratch {
 
     /// Creates a collection from the collected values from index `first` on. `source` and `low` are
     /// the first and the third register of the iterator.
+    #[inline(never)]
     fn collected(
         &mut self,
         kind: Collection,

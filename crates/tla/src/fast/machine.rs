@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use super::code::{BACKTRACK, Code, Domain, Field, Form, Label, Op, Reg};
+use super::code::{BACKTRACK, Code, Field, Form, Label, Op, Reg};
 use super::collections::Position;
 use super::control::Control;
 use super::heap::Heap;
@@ -100,7 +100,6 @@ impl Machine {
         let Code {
             ops,
             fields,
-            domains,
             functions,
             units,
             ..
@@ -183,14 +182,7 @@ impl Machine {
                 Op::Field { to, record, field } => {
                     r[to] = read_field(heap, r[record], &mut fields[field as usize])?;
                 }
-                Op::Apply {
-                    to,
-                    function,
-                    key,
-                    domain,
-                } => {
-                    r[to] = apply(heap, r[function], r[key], &mut domains[domain as usize])?;
-                }
+                Op::Apply { to, function, key } => r[to] = apply(heap, r[function], r[key])?,
                 Op::Arith {
                     operator: Arith::Add,
                     to,
@@ -333,64 +325,46 @@ impl Machine {
     }
 }
 
-/// Returns the value of a field. The position of the field in the last record is tried first.
+/// Returns the value of a field.
 #[inline(always)]
 fn read_field(heap: &Heap, record: Word, field: &mut Field) -> Option<Word> {
     if record.tag() != tag::RECORD {
         return None;
     }
 
-    let shape = heap.head(record).0;
-    if shape != field.shape {
-        find_field(heap, shape, field)?;
+    let shape = heap.head(record).0 as usize;
+    match field.positions.get(shape) {
+        Some(Some(at)) => heap.item(record, usize::from(*at)),
+        _ => heap.item(record, find_field(heap, shape, field)?),
     }
-
-    heap.item(record, field.at)
 }
 
-/// Stores the position that a field has in the records of a shape.
+/// Returns the position that a field has in the records of a shape, and stores this position.
 #[cold]
 #[inline(never)]
-fn find_field(heap: &Heap, shape: u64, field: &mut Field) -> Option<()> {
+fn find_field(heap: &Heap, shape: usize, field: &mut Field) -> Option<usize> {
     let names = heap.field_names(shape as u32);
-    field.at = names.iter().position(|name| *name == field.name)?;
-    field.shape = shape;
-    Some(())
+    let at = names.iter().position(|name| *name == field.name)?;
+
+    if field.positions.len() <= shape {
+        field.positions.resize(shape + 1, None);
+    }
+    field.positions[shape] = u16::try_from(at).ok();
+    Some(at)
 }
 
-/// Returns the value of a function for an argument. Most domains are intervals or sets of model
-/// values, which have numbers that follow each other.
+/// Returns the value of a function for an argument.
 #[inline(always)]
-fn apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Word> {
+fn apply(heap: &Heap, function: Word, key: Word) -> Option<Word> {
     if function.tag() == tag::SEQ {
         let index = usize::try_from(key.to_int()?).ok()?;
         return heap.item(function, index.checked_sub(1)?);
     }
 
-    if function.tag() == tag::FUNCTION && heap.head(function) == last.domain {
-        let at = key.0.wrapping_sub(last.first.0);
-        // The lowest four bits are the tag, so they are 0 if the key has the kind of the domain.
-        // The other bits are the distance from the first key.
-        if at & 15 == 0 && at >> 4 < function.len() as u64 && !last.first.is_none() {
-            return heap.item(function, (at >> 4) as usize);
-        }
-    }
-
-    search_and_apply(heap, function, key, last)
-}
-
-/// Searches an argument in the domain of a function, and stores the domain for the next [`apply`].
-#[inline(never)]
-fn search_and_apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Word> {
-    if function.tag() == tag::FUNCTION && heap.head(function) != last.domain {
-        let domain = heap.head(function);
-        // Another set can later have the place of a set that is not kept.
-        let first = if heap.is_kept(domain) {
-            heap.first_if_consecutive(domain)
-        } else {
-            Word::NONE
-        };
-        *last = Domain { domain, first };
+    if function.tag() == tag::FUNCTION
+        && let Some(at) = heap.consecutive_position(heap.head(function), key)
+    {
+        return heap.item(function, at);
     }
 
     match heap.position_of(function, key)? {

@@ -350,12 +350,10 @@ impl<'a> Translator<'a> {
                 }
                 ir::Step::Index(key, _) => {
                     let key = self.value(key);
-                    let domain = self.domain();
                     self.share(Computation::Apply(from, key), to, |to| Op::Apply {
                         to,
                         function: from,
                         key,
-                        domain,
                     })
                 }
             };

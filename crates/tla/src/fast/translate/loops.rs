@@ -73,13 +73,11 @@ impl<'a> Translator<'a> {
         self.emit(Op::IfEmpty { iter, then: end });
         let function = self.value(function);
         let key = self.temporary(1);
-        let domain = self.domain();
         self.repeat(iter, key, |translator, _| {
             translator.emit(Op::Apply {
                 to: key,
                 function,
                 key,
-                domain,
             });
             translator.emit(Op::Push(key));
         });

@@ -6,9 +6,10 @@ mod expressions;
 mod facts;
 mod functions;
 mod loops;
+mod shortcuts;
 mod unrolled;
 
-use super::code::{Code, Domain, Label, Op, Reg, Unit};
+use super::code::{Code, Field, Label, Op, Reg, Unit};
 use super::heap::Heap;
 use super::registers::{COUNT, Registers};
 use super::word::Word;
@@ -236,6 +237,7 @@ impl<'a> Translator<'a> {
             }
         }
 
+        shortcuts::add_shortcuts(&mut self.code.ops, self.first);
         self.unsupported
     }
 
@@ -424,21 +426,16 @@ impl<'a> Translator<'a> {
         self.constants.register(Word::bool(value))
     }
 
-    /// Returns the number of a new place that reads a field.
+    /// Returns the index of a field in [`Code::fields`].
     fn field(&mut self, name: Word) -> u32 {
-        self.code.fields.push(super::code::Field {
-            name,
-            // No shape has this number, so the first read searches for the field.
-            shape: u64::MAX,
-            at: 0,
-        });
-        self.code.fields.len() as u32 - 1
-    }
+        let fields = &mut self.code.fields;
+        if let Some(index) = fields.iter().position(|field| field.name == name) {
+            return index as u32;
+        }
 
-    /// Returns the number of a new place that applies a function.
-    fn domain(&mut self) -> u32 {
-        self.code.domains.push(Domain::default());
-        self.code.domains.len() as u32 - 1
+        let positions = Vec::new();
+        fields.push(Field { name, positions });
+        fields.len() as u32 - 1
     }
 
     /// Leaves an expression or action to the complete evaluator.
