@@ -31,27 +31,32 @@ impl Rng {
     }
 
     /// Returns 32 random bits.
+    #[inline]
     pub fn bits(&mut self) -> u32 {
         self.0.next_u32()
     }
 
     /// Returns a random byte.
+    #[inline]
     pub fn byte(&mut self) -> u8 {
         self.bits().to_le_bytes()[3]
     }
 
     /// Returns a number below `bound`, or 0 if `bound` is 0. Bounds above 2^32 count as 2^32.
+    #[inline]
     pub fn below(&mut self, bound: usize) -> usize {
         let bound = (bound as u64).min(1 << 32);
         ((u64::from(self.bits()) * bound) >> 32) as usize
     }
 
     /// Returns a number from `min` to `max`, or `min` if `max` is smaller.
+    #[inline]
     pub fn within(&mut self, min: usize, max: usize) -> usize {
         min + self.below(max.saturating_sub(min).saturating_add(1))
     }
 
     /// Returns `true` with a probability of `share` percent.
+    #[inline]
     pub fn percent(&mut self, share: u8) -> bool {
         self.below(100) < usize::from(share)
     }

@@ -61,11 +61,10 @@ impl Execution {
         self.trace.clear();
         if checkpoint.has_snapshot {
             self.system.restore_snapshot();
-        } else if self.repeat(&checkpoint)? {
-            self.system.watch_messages(watches_messages);
-        } else {
+        } else if !self.repeat(&checkpoint)? {
             return Ok(false);
         }
+        self.system.watch_messages(watches_messages);
 
         self.oracles.begin(self.system.nodes());
         self.progress.begin();

@@ -133,6 +133,11 @@ impl Feedback {
             end = end.min(length + TAIL_FEATURE_CHOICES);
         }
         self.run_with_features(run, length..end, self.prefix_cost)?;
+
+        // Describing messages takes time, and the rest of the tail has no features.
+        if end < run.choices.len() && !run.scheduler_watches_messages() {
+            run.execution.system_mut().watch_messages(false);
+        }
         self.finish(run, end)
     }
 
@@ -222,6 +227,11 @@ impl Feedback {
 impl Run<'_> {
     fn begin(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.observed(observer, |execution, observer| execution.begin(observer))
+    }
+
+    fn scheduler_watches_messages(&self) -> bool {
+        let tail = self.tail.as_ref();
+        tail.is_some_and(|tail| tail.chooser.watches_messages())
     }
 
     /// Applies and checks one choice. Returns its cost, which is 1 plus the number of its events.
