@@ -8,7 +8,7 @@ use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::Types;
 
 use super::pairs::{RelationSet, Round, Table};
-use super::relations::Group;
+use super::relations::{Group, NumberBuffer};
 use super::scalar::Units;
 use super::state::StateReader;
 use super::traffic::Traffic;
@@ -57,6 +57,7 @@ pub(crate) struct Extractor {
     tables: Map<u64, Table>,
 
     relations: Vec<u64>,
+    numbers: NumberBuffer,
     set: RelationSet,
 }
 
@@ -90,6 +91,7 @@ impl Extractor {
             node_table: Table::default(),
             tables: Map::default(),
             relations: Vec::new(),
+            numbers: NumberBuffer::default(),
             set: RelationSet::default(),
         }
     }
@@ -276,6 +278,7 @@ impl Extractor {
                     &message.scalars,
                     NodeId(sender),
                     global,
+                    &mut self.numbers,
                     relations,
                 );
 

@@ -37,6 +37,10 @@ struct Sequence {
     item_type: Type,
 }
 
+/// Memory that [`Group::message_relations`] reuses.
+#[derive(Debug, Default)]
+pub struct NumberBuffer(Vec<Number>);
+
 /// The scalars of one node, or the scalars that belong to no node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Group {
@@ -156,25 +160,28 @@ impl Group {
         message: &[Scalar],
         sender: NodeId,
         global: &Group,
+        buffer: &mut NumberBuffer,
         relations: &mut Vec<u64>,
     ) {
-        let about_sender = || {
-            let scalars = self.about_peers.iter();
-            scalars
-                .filter(move |scalar| scalar.peer == Some(sender))
-                .take(MAX_SCALARS)
-        };
-        relations.extend(about_sender().filter_map(simple));
+        // The list gets the numbers about the sender, and then the numbers of the message.
+        let earlier = &mut buffer.0;
+        earlier.clear();
 
-        for (index, scalar) in message.iter().enumerate() {
+        let about_peers = self.about_peers.iter();
+        let about_sender = about_peers.filter(|scalar| scalar.peer == Some(sender));
+        for scalar in about_sender.take(MAX_SCALARS) {
+            relations.extend(simple(scalar));
+            earlier.extend(number(scalar));
+        }
+
+        for scalar in message {
             relations.extend(simple(scalar));
             let Some(one) = number(scalar) else { continue };
 
             compare(&one, &self.numbers, relations);
             compare(&one, &global.numbers, relations);
-            for other in about_sender().chain(&message[..index]) {
-                compare(&one, number(other).as_slice(), relations);
-            }
+            compare(&one, earlier, relations);
+            earlier.push(one);
         }
     }
 
