@@ -55,11 +55,8 @@ impl Event {
 
     /// Adds a field.
     #[must_use]
-    #[inline]
+    #[inline(always)]
     pub fn with(mut self, name: impl Into<Text>, value: impl Into<Value>) -> Event {
-        if self.fields.capacity() == 0 {
-            self.fields = Vec::with_capacity(8);
-        }
         self.fields.push((name.into(), value.into()));
         self
     }

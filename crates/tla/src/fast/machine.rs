@@ -105,6 +105,9 @@ impl Machine {
             ..
         } = code;
 
+        // Slices can stay in the registers of the processor.
+        let (ops, fields) = (&ops[..], &mut fields[..]);
+
         let mut pc = start as usize;
         loop {
             let op = &ops[pc];
@@ -132,12 +135,12 @@ impl Machine {
                 // Conditions.
                 Op::If { is, value, then } => {
                     if r[value].to_bool()? == is {
-                        pc = then as usize;
+                        pc = jump(then);
                     }
                 }
                 Op::IfEqual { is, a, b, then } => {
                     if heap.equal(r[a], r[b])? == is {
-                        pc = then as usize;
+                        pc = jump(then);
                     }
                 }
                 Op::IfCompare {
@@ -148,7 +151,7 @@ impl Machine {
                     then,
                 } => {
                     if operator.holds(r[a].to_int()?, r[b].to_int()?) == is {
-                        pc = then as usize;
+                        pc = jump(then);
                     }
                 }
                 Op::IfIn {
@@ -158,7 +161,7 @@ impl Machine {
                     then,
                 } => {
                     if heap.has_element(r[set], r[element])? == is {
-                        pc = then as usize;
+                        pc = jump(then);
                     }
                 }
                 Op::Unless {
@@ -168,7 +171,7 @@ impl Machine {
                     then,
                 } => {
                     if !has_form(heap, r[value], kind, count)? {
-                        pc = then as usize;
+                        pc = jump(then);
                     }
                 }
 
@@ -232,7 +235,7 @@ impl Machine {
                     if let Some(element) = next_element(heap, r, iter) {
                         *steps = steps.checked_sub(1)?;
                         r[name] = element;
-                        pc = again as usize;
+                        pc = jump(again);
                     }
                 }
                 Op::Push(value) => scratch.items.push(r[value]),
@@ -296,7 +299,7 @@ impl Machine {
                 } => {
                     if let Some(known) = scratch.memos.recall(r[memo], r[key], heap)? {
                         r[to] = known;
-                        pc = then as usize;
+                        pc = jump(then);
                     }
                 }
                 Op::Leave(value) => pc = control.leave(r, units, r[value]) as usize,
@@ -313,7 +316,7 @@ impl Machine {
                 | Op::IfEmpty { .. }
                 | Op::IfAssigned { .. } => {
                     if let Some(then) = super::operators::jumps(op, r, heap)? {
-                        pc = then as usize;
+                        pc = jump(then);
                     }
                 }
                 Op::Once { .. } | Op::Cut(_) | Op::Height(_) | Op::Keep(_) | Op::Name(_) => {
@@ -323,6 +326,14 @@ impl Machine {
             }
         }
     }
+}
+
+/// Returns the index of the operation to which a condition jumps.
+#[inline(always)]
+fn jump(label: Label) -> usize {
+    // This keeps the branch, which the processor predicts better than a conditional move.
+    std::hint::black_box(());
+    label as usize
 }
 
 /// Returns the value of a field.
