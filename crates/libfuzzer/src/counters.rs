@@ -28,12 +28,12 @@ mod replacements {
     use super::{COUNTERS, LAST};
 
     #[unsafe(export_name = "_ZN6fuzzer18ExtraCountersBeginEv")]
-    extern "C" fn begin() -> *const u8 {
+    pub(super) extern "C" fn begin() -> *const u8 {
         COUNTERS.addresses().start
     }
 
     #[unsafe(export_name = "_ZN6fuzzer16ExtraCountersEndEv")]
-    extern "C" fn end() -> *const u8 {
+    pub(super) extern "C" fn end() -> *const u8 {
         COUNTERS.addresses().end
     }
 
@@ -43,5 +43,32 @@ mod replacements {
             COUNTERS.clear(last);
             last.clear();
         });
+    }
+}
+
+#[cfg(test)]
+#[cfg(not(any(fuzzing, sanitized, custom_libfuzzer)))]
+mod tests {
+    use super::*;
+
+    /// Counts the counters that libFuzzer sees as set.
+    fn count_set() -> usize {
+        let (begin, end) = (replacements::begin(), replacements::end());
+
+        // SAFETY: the counters are a static array of bytes, and no other test changes them.
+        let counters = unsafe { std::slice::from_raw_parts(begin, end.addr() - begin.addr()) };
+        counters.iter().filter(|counter| **counter != 0).count()
+    }
+
+    #[test]
+    fn no_counter_stays_set_for_the_next_execution() {
+        for hashes in [&[0, 7, u64::MAX][..], &[8]] {
+            let features: Vec<Feature> = hashes.iter().copied().map(Feature::from_hash).collect();
+            set(&features);
+            assert_eq!(count_set(), hashes.len());
+
+            replacements::clear();
+            assert_eq!(count_set(), 0);
+        }
     }
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::ops::Deref;
 
+use super::System;
 use crate::node::NodeId;
 
 /// A link that can deliver messages.
@@ -17,7 +18,7 @@ pub struct Pending {
     pub messages: Vec<u64>,
 }
 
-/// A list of links that [`System::pending`](super::System::pending) fills.
+/// A list of links that [`System::pending`] fills.
 ///
 /// ```
 /// use modelfuzz_adapter::cluster::PendingLinks;
@@ -54,10 +55,14 @@ impl PendingLinks {
     }
 
     /// Replaces the list by the current links of a system, and returns these links.
-    pub fn read(&mut self, system: &dyn super::System) -> &[Pending] {
-        self.len = 0;
+    pub fn read(&mut self, system: &dyn System) -> &[Pending] {
+        self.clear();
         system.pending(self);
         self
+    }
+
+    fn clear(&mut self) {
+        self.len = 0;
     }
 }
 
@@ -72,5 +77,28 @@ impl Deref for PendingLinks {
 impl fmt::Debug for PendingLinks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.iter()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_has_nothing_of_its_earlier_content() {
+        let (n1, n2) = (NodeId(0), NodeId(1));
+        let mut links = PendingLinks::default();
+        links.push(n1, n2, [1, 2]);
+        links.push(n2, n1, [3]);
+
+        links.clear();
+        links.push(n2, n1, [4]);
+
+        let expected = Pending {
+            from: n2,
+            to: n1,
+            messages: vec![4],
+        };
+        assert_eq!(*links, [expected]);
     }
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 const FEATURES: usize = 1 << 21;
 
 /// The number of counters. With more counters, fewer features of one execution share a counter. But
-/// libFuzzer clears all counters before each execution.
+/// libFuzzer reads all counters after each execution that it may keep.
 pub const SIZE: usize = 1 << 19;
 
 /// The values of a counter that libFuzzer distinguishes.

@@ -237,3 +237,25 @@ fn a_failing_disk_is_paired_with_the_state_of_its_node() {
     };
     assert_ne!(after("disk n1 full"), after("disk n2 full"));
 }
+
+#[test]
+fn the_features_of_a_node_follow_the_changes_of_its_scalars() {
+    let apply = |extractor: &mut Extractor, text: &str| {
+        let schedule: Schedule = text.parse().unwrap();
+        let choice = schedule.0[0];
+        extractor.choice(0, choice, &Applied::Done(choice));
+    };
+    let fresh = features(CoverageSource::Events, &[], |extractor| {
+        apply(extractor, "disk n1 full");
+    });
+
+    // The first report has another fault of the same node.
+    let changed = features(CoverageSource::Events, &[], |extractor| {
+        apply(extractor, "disk n1 fails");
+        extractor.report(None, &mut BTreeSet::new());
+        apply(extractor, "disk n1 full");
+    });
+
+    assert!(!fresh.is_empty());
+    assert_eq!(changed, fresh);
+}

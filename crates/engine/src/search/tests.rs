@@ -1,4 +1,4 @@
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use modelfuzz_adapter::cluster::{Applied, System};
@@ -30,6 +30,9 @@ struct Sum {
     checks: u64,
     /// The number of the only check that fails.
     failing_check: Option<u64>,
+    watches_messages: bool,
+    /// For each choice so far, whether the system had to describe messages.
+    watched: Rc<RefCell<Vec<bool>>>,
 }
 
 impl System for Sum {
@@ -43,6 +46,8 @@ impl System for Sum {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        self.watched.borrow_mut().push(self.watches_messages);
+
         match choice {
             Choice::Write { .. } => {
                 self.total += self.amount;
@@ -53,6 +58,10 @@ impl System for Sum {
             _ => return Applied::Skipped,
         }
         Applied::Done(choice)
+    }
+
+    fn watch_messages(&mut self, on: bool) {
+        self.watches_messages = on;
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
@@ -236,6 +245,21 @@ fn the_end_of_a_long_tail_is_checked_but_has_no_features() {
         let model = execution.model().unwrap();
         let state = model.frontier().next().unwrap();
         assert_eq!(state.values()[0].to_string(), "40");
+    }
+}
+
+#[test]
+fn each_tail_watches_messages_only_while_it_has_features() {
+    let target = Sum::default();
+    let (mut search, mut execution) = search(&target, 0).unwrap();
+
+    // The second tail starts at the checkpoint of the first tail.
+    for _ in 0..2 {
+        run_tail(&mut search, &mut execution, &["write n1 1"; 40]);
+
+        let watched = target.watched.take();
+        assert_eq!(watched[1..33], [true; 32]);
+        assert_eq!(watched[33..], [false; 8]);
     }
 }
 

@@ -5,6 +5,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 
+use super::heap::Heap;
 use super::word::tag;
 use super::{FastEvaluator, fingerprint_of_values};
 use crate::loader::Memory;
@@ -33,6 +34,8 @@ const EXPRESSIONS: &[&str] = &[
     "a[b]",
     "a[b][c]",
     "a[b].x",
+    "LET d == a.x IN IF b = c THEN <<d, d>> ELSE <<d>>",
+    "{LET d == x[b] IN IF x = c THEN <<d, d>> ELSE <<d>> : x \\in a}",
     "Len(a)",
     "Head(a)",
     "Tail(a)",
@@ -329,6 +332,36 @@ fn both_evaluators_agree() {
 #[ignore = "slow"]
 fn both_evaluators_agree_on_many_states() {
     compare_evaluators(4_000);
+}
+
+#[test]
+fn elements_are_found_in_sets_of_each_size() {
+    let message = |number: i64| {
+        let term = (Symbol::new("term"), Value::Int(number % 7));
+        Value::record(vec![term, (Symbol::new("index"), Value::Int(number))])
+    };
+
+    // Small and large sets have different searches.
+    for size in [1, 9, 256, 257, 600] {
+        let heap = &mut Heap::default();
+        let set = heap.import(&Value::set((0..size).map(|at| message(2 * at)).collect()));
+
+        for number in 0..2 * size {
+            let element = heap.import(&message(number));
+            assert_eq!(heap.contains(set, element), Some(number % 2 == 0));
+        }
+    }
+}
+
+#[test]
+fn each_prefix_of_a_sequence_has_the_fingerprint_of_its_value() {
+    let heap = &mut Heap::default();
+    let seq = heap.import(&Value::seq((0..9).map(Value::Int).collect()));
+
+    for length in 0..=9 {
+        let prefix = heap.sub_seq(seq, 1, length, &mut Vec::new()).unwrap();
+        assert_eq!(heap.fingerprint(prefix), heap.export(prefix).fingerprint());
+    }
 }
 
 #[test]
