@@ -49,20 +49,23 @@ mod tests {
 
     #[test]
     fn a_literal_never_gets_the_value_of_another_literal() {
-        // These texts overlap, and there are more texts than slots.
-        let long: &'static str = "x".repeat(40).leak();
+        // These texts overlap, and each length has more texts than there are slots.
+        let long: &'static str = "x".repeat(600).leak();
         let mut texts = Vec::new();
-        for start in 0..long.len() {
-            for end in start + 1..long.len() {
+        for start in 0..long.len() - 3 {
+            for end in start + 1..=start + 3 {
                 texts.push(Text::Borrowed(&long[start..end]));
             }
         }
 
         let mut cache = LiteralCache::default();
         for (number, text) in texts.iter().enumerate() {
-            assert_eq!(cache.get(text), None);
             cache.insert(text, number);
             assert_eq!(cache.get(text), Some(number));
+        }
+
+        for (number, text) in texts.iter().enumerate() {
+            assert!(cache.get(text).is_none_or(|found| found == number));
         }
     }
 
