@@ -48,11 +48,15 @@ impl Output {
             let line = String::from_utf8_lossy(&self.line).into_owned();
             self.line.clear();
 
+            // The system writes to the same file, and it may have left its last line unfinished.
+            let Some(offset) = STARTS.iter().find_map(|start| line.find(start)) else {
+                continue;
+            };
+            let warning = &line[offset..];
+
             // The parent process has its own warning about the counters.
-            let is_warning = STARTS.iter().any(|start| line.starts_with(start))
-                && !COUNTERS_WARNING.starts_with(&line);
-            if is_warning && shown.insert(line.clone()) {
-                warnings.push(line.trim_start_matches("modelfuzz: ").to_owned());
+            if !COUNTERS_WARNING.starts_with(warning) && shown.insert(warning.to_owned()) {
+                warnings.push(warning.trim_start_matches("modelfuzz: ").to_owned());
             }
         }
     }
@@ -78,5 +82,22 @@ mod tests {
         assert_eq!(write(" calls\n"), ["warning: no calls\n"]);
         assert!(write("modelfuzz: warning: no calls\n").is_empty());
         assert!(write(COUNTERS_WARNING).is_empty());
+    }
+
+    #[test]
+    fn a_warning_may_follow_an_unfinished_line_of_the_system() {
+        let mut file = tempfile::NamedTempFile::new().unwrap();
+        writeln!(file, "starting...modelfuzz: warning: no calls").unwrap();
+        writeln!(file, "starting...WARNING: unrecognized flag '-sed=1'").unwrap();
+        write!(file, "starting...{COUNTERS_WARNING}").unwrap();
+
+        let mut output = Output::open(file.path()).unwrap();
+        assert_eq!(
+            output.new_warnings(&mut BTreeSet::new()).unwrap(),
+            [
+                "warning: no calls\n",
+                "WARNING: unrecognized flag '-sed=1'\n"
+            ]
+        );
     }
 }
