@@ -45,9 +45,7 @@ impl FuzzProject {
     /// Returns an error if the manifest cannot be read.
     pub fn has_binary(&self, name: &str) -> Result<bool, CommandError> {
         let path = self.manifest();
-        let unreadable = |error: &dyn Display| {
-            CommandError::usage(format!("could not read {}: {error}", path.display()))
-        };
+        let unreadable = |error: &dyn Display| CommandError::unreadable(&path, error);
         let text = fs::read_to_string(&path).map_err(|error| unreadable(&error))?;
         let manifest: DocumentMut = text.parse().map_err(|error| unreadable(&error))?;
 

@@ -303,7 +303,7 @@ pub(crate) fn unwritable(file: &Path, error: &io::Error) -> CommandError {
         ErrorKind::AlreadyExists => {
             CommandError::usage(format!("the file {} already exists", file.display()))
         }
-        _ => CommandError::usage(format!("could not write {}: {error}", file.display())),
+        _ => CommandError::unwritable(file, error),
     }
 }
 

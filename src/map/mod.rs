@@ -18,7 +18,7 @@ use crate::Ended;
 use crate::check::unwritable;
 use crate::spec_source::default_config;
 use crate::validate::invalid_spec;
-use crate::validate::logs::{LogArgs, check_paths, open, unreadable};
+use crate::validate::logs::{LogArgs, check_paths, open};
 
 /// The unit of `--effort`, in steps of the evaluator.
 const WORK_PER_EFFORT: u64 = 100_000_000;
@@ -154,7 +154,7 @@ fn read_runs(input: &LogArgs) -> Result<Vec<Vec<Text>>, CommandError> {
         let mut bytes = Vec::new();
         log.text
             .read_to_end(&mut bytes)
-            .map_err(|error| unreadable(path, &error))?;
+            .map_err(|error| CommandError::unreadable(path, error))?;
         texts.push((log.name, bytes));
     }
 

@@ -8,7 +8,6 @@ use modelfuzz_cli::CommandError;
 use toml_edit::DocumentMut;
 
 use super::generated::{self, Update};
-use super::read_error;
 use super::write::{self, Replacement, Written};
 
 /// The files that `modelfuzz new` will write.
@@ -161,7 +160,7 @@ fn read(path: &Path) -> Result<Option<String>, CommandError> {
     match fs::read_to_string(path) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == ErrorKind::NotFound && !exists(path) => Ok(None),
-        Err(error) => Err(read_error(path, &error)),
+        Err(error) => Err(CommandError::unreadable(path, error)),
     }
 }
 

@@ -127,7 +127,3 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
     }
     Ok(Exit::Success.into())
 }
-
-fn read_error(path: &Path, error: &std::io::Error) -> CommandError {
-    CommandError::usage(format!("could not read {}: {error}", path.display()))
-}

@@ -7,8 +7,6 @@ use std::path::{Path, PathBuf};
 use modelfuzz_cli::CommandError;
 use tempfile::NamedTempFile;
 
-use super::read_error;
-
 /// The paths of all written files, in order.
 pub type Written = Vec<PathBuf>;
 
@@ -110,7 +108,7 @@ pub fn check_writable(path: &Path) -> Result<(), CommandError> {
         return Ok(());
     }
 
-    let metadata = fs::metadata(path).map_err(|error| read_error(path, &error))?;
+    let metadata = fs::metadata(path).map_err(|error| CommandError::unreadable(path, error))?;
     if metadata.permissions().readonly() {
         let message = format!("could not write {}: the file is read-only", path.display());
         return Err(CommandError::usage(message));

@@ -68,8 +68,8 @@ impl LogArgs {
         let mut format = match &self.log_format {
             None => LogFormat::default(),
             Some(path) => {
-                let text =
-                    std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
+                let text = std::fs::read_to_string(path)
+                    .map_err(|error| CommandError::unreadable(path, error))?;
                 LogFormat::parse(&text)
                     .map_err(|error| CommandError::usage(format!("{}: {error}", path.display())))?
             }
@@ -118,7 +118,9 @@ pub fn check_paths(logs: &[PathBuf]) -> Result<(), CommandError> {
     }
 
     for log in logs.iter().filter(|log| !is_stdin(log)) {
-        let metadata = log.metadata().map_err(|error| unreadable(log, &error))?;
+        let metadata = log
+            .metadata()
+            .map_err(|error| CommandError::unreadable(log, error))?;
         if metadata.is_dir() {
             let message = format!("{} is a folder, expected a file", log.display());
             return Err(CommandError::usage(message));
@@ -131,10 +133,6 @@ pub fn is_stdin(path: &Path) -> bool {
     path == Path::new("-")
 }
 
-pub fn unreadable(path: &Path, error: &std::io::Error) -> CommandError {
-    CommandError::usage(format!("could not read {}: {error}", path.display()))
-}
-
 /// Opens a log.
 pub fn open(path: &Path) -> Result<Log<'static>, CommandError> {
     if is_stdin(path) {
@@ -144,7 +142,7 @@ pub fn open(path: &Path) -> Result<Log<'static>, CommandError> {
         });
     }
 
-    let file = File::open(path).map_err(|error| unreadable(path, &error))?;
+    let file = File::open(path).map_err(|error| CommandError::unreadable(path, error))?;
     Ok(Log {
         name: path.display().to_string(),
         text: Box::new(BufReader::with_capacity(1 << 16, file)),

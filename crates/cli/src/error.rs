@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::io;
+use std::path::Path;
 use std::process::ExitCode;
 
 use modelfuzz_tla::shorten;
@@ -58,6 +59,16 @@ impl CommandError {
     /// Creates an error that the user can correct.
     pub fn usage(message: impl Into<String>) -> CommandError {
         CommandError::Usage(message.into())
+    }
+
+    /// Creates the error for a file or folder that cannot be read.
+    pub fn unreadable(path: &Path, error: impl fmt::Display) -> CommandError {
+        CommandError::usage(format!("could not read {}: {error}", path.display()))
+    }
+
+    /// Creates the error for a file or folder that cannot be written.
+    pub fn unwritable(path: &Path, error: impl fmt::Display) -> CommandError {
+        CommandError::usage(format!("could not write {}: {error}", path.display()))
     }
 
     /// Returns the exit code of the command.

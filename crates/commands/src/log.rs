@@ -172,9 +172,8 @@ pub fn last_sample(path: &Path) -> Option<Sample> {
 ///
 /// Returns an error if the file cannot be read or is not a log. Incomplete lines are ignored.
 pub fn read(path: &Path) -> Result<Vec<Sample>, CommandError> {
-    let text = std::fs::read_to_string(path).map_err(|error| {
-        CommandError::usage(format!("could not read {}: {error}", path.display()))
-    })?;
+    let text =
+        std::fs::read_to_string(path).map_err(|error| CommandError::unreadable(path, error))?;
 
     let mut samples = Samples::default();
     for (index, line) in text.lines().filter(|line| !line.is_empty()).enumerate() {

@@ -448,7 +448,7 @@ pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, Comma
             "the file {} already exists and contains another schedule; move or delete it",
             path.display()
         )),
-        _ => not_written(&path, &error),
+        _ => CommandError::unwritable(&path, &error),
     })?;
     Ok(path)
 }
@@ -483,7 +483,7 @@ pub(crate) fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
     match files::creatable(path) {
         // The file may already have the same schedule, which `write_schedule` accepts.
         Err(error) if error.kind() == ErrorKind::AlreadyExists => files::regular(path),
-        Err(error) => Err(not_written(path, &error)),
+        Err(error) => Err(CommandError::unwritable(path, &error)),
         Ok(()) => Ok(()),
     }
 }
@@ -538,10 +538,6 @@ fn not_created(path: &Path, error: &io::Error) -> CommandError {
             "the file {} already exists; name another one with --out",
             path.display()
         )),
-        _ => not_written(path, error),
+        _ => CommandError::unwritable(path, error),
     }
-}
-
-fn not_written(path: &Path, error: &io::Error) -> CommandError {
-    CommandError::usage(format!("could not write {}: {error}", path.display()))
 }

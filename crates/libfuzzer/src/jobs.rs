@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
@@ -100,7 +100,7 @@ pub(crate) fn run(
 fn create_run_folder(prefix: &str) -> Result<PathBuf, CommandError> {
     let artifacts = prefix.rsplit_once('/').map_or(".", |(folder, _)| folder);
     let jobs = Path::new(artifacts).join("jobs");
-    fs::create_dir_all(&jobs).map_err(|error| unwritable(&jobs, &error))?;
+    fs::create_dir_all(&jobs).map_err(|error| CommandError::unwritable(&jobs, error))?;
 
     let mut number = 1;
     loop {
@@ -108,7 +108,7 @@ fn create_run_folder(prefix: &str) -> Result<PathBuf, CommandError> {
         match fs::create_dir(&folder) {
             Ok(()) => return Ok(folder),
             Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
-            Err(error) => return Err(unwritable(&folder, &error)),
+            Err(error) => return Err(CommandError::unwritable(&folder, error)),
         }
     }
 }
@@ -197,11 +197,13 @@ impl Job {
     ) -> Result<Job, CommandError> {
         let log = folder.join(format!("{number}.log"));
         let output = folder.join(format!("{number}.txt"));
-        let file = File::create_new(&output).map_err(|error| unwritable(&output, &error))?;
+        let file =
+            File::create_new(&output).map_err(|error| CommandError::unwritable(&output, error))?;
         let copy = file
             .try_clone()
-            .map_err(|error| unwritable(&output, &error))?;
-        let unread_output = Output::open(&output).map_err(|error| unreadable(&output, &error))?;
+            .map_err(|error| CommandError::unwritable(&output, error))?;
+        let unread_output =
+            Output::open(&output).map_err(|error| CommandError::unreadable(&output, error))?;
 
         let mut command = Command::new(binary);
         for argument in arguments {
@@ -245,7 +247,7 @@ impl Job {
     /// Returns the new warnings of the job that no job has shown yet.
     fn new_warnings(&mut self, shown: &mut BTreeSet<String>) -> Result<Vec<String>, CommandError> {
         let warnings = self.unread_output.new_warnings(shown);
-        warnings.map_err(|error| unreadable(&self.output, &error))
+        warnings.map_err(|error| CommandError::unreadable(&self.output, error))
     }
 
     /// Returns the status of a job that has ended without success, unless the job was stopped.
@@ -296,14 +298,6 @@ impl Job {
         }
         Ok(())
     }
-}
-
-fn unwritable(path: &Path, error: &io::Error) -> CommandError {
-    CommandError::usage(format!("could not write {}: {error}", path.display()))
-}
-
-fn unreadable(path: &Path, error: &io::Error) -> CommandError {
-    CommandError::usage(format!("could not read {}: {error}", path.display()))
 }
 
 /// Writes the inputs of jobs that were killed, and prints where they are.
