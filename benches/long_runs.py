@@ -37,6 +37,7 @@ RAFT_RS = f"{RAFT} --membership=joint --ignore-bug=next_index_not_above_match"
 
 RUNS = {
     "raft_rs": Run("raft_rs", RAFT_RS, cpu_minutes=20),
+    "raft_rs-reads": Run("raft_rs", f"{RAFT_RS} --retry-reads=on", cpu_minutes=20),
     "raft_rs-resumed": Run("raft_rs", RAFT_RS, cpu_minutes=20, parts=4),
     "raft_rs-jobs": Run("raft_rs", RAFT_RS, cpu_minutes=20, jobs=2),
     "c_raft": Run(
