@@ -13,8 +13,7 @@ use crate::error::CommandError;
 /// Returns an error if the path does not exist or is a folder, a pipe, a socket or a device.
 pub fn regular(path: &Path) -> Result<(), CommandError> {
     let shown = path.display();
-    let found = fs::metadata(path)
-        .map_err(|error| CommandError::usage(format!("could not read {shown}: {error}")))?;
+    let found = fs::metadata(path).map_err(|error| CommandError::unreadable(path, error))?;
 
     if found.is_dir() {
         return Err(CommandError::usage(format!(

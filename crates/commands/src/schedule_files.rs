@@ -333,7 +333,7 @@ fn to_schedule(
 }
 
 fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
-    let failed = |error| CommandError::usage(format!("could not read {path}: {error}"));
+    let failed = |error| CommandError::unreadable(Path::new(path), error);
     // A descriptor is often a pipe, which the user passes on purpose.
     if !files::is_descriptor(path) {
         files::regular(Path::new(path))?;
