@@ -17,7 +17,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"
-      # Some versions with known bugs come from conda-forge.
+      # The oldest Rust and some versions with known bugs come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -26,7 +26,7 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-      - run: .ci/setup
+      - run: .ci/setup cargo-deny
       - run: source .ci/environment && cargo deny --locked check advisories
   public-specs:
     runs-on: ubuntu-latest
@@ -43,7 +43,7 @@ jobs:
           repository: tlaplus/tlaplus
           ref: cc6b616cf7e7384a8335e74f36c446a0cede5bad
           path: target/tlaplus
-      - run: .ci/setup
+      - run: .ci/setup tlc
       - run: .ci/public-specs target/examples target/tlaplus
   targets:
     runs-on: ubuntu-latest
@@ -74,7 +74,7 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/setup --nightly
+      - run: .ci/setup systems further-systems
       - run: cargo install --path . --locked
       - uses: actions/cache/restore@v4
         id: restore

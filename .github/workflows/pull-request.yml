@@ -15,7 +15,7 @@ jobs:
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/setup --nightly
+      - run: .ci/setup systems further-systems
       - run: cargo install --path . --locked
       - run: .ci/pull-request "origin/$GITHUB_BASE_REF"
       - if: failure()

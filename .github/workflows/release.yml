@@ -1,4 +1,4 @@
-# Builds and tests the archives of the program. For a tag such as v0.1.0, it also creates a draft of the release.
+# Builds and tests the archive of the program. For a tag such as v0.1.0, it also creates a draft of the release.
 name: Release
 on:
   push:
@@ -12,34 +12,25 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - run: .ci/setup
       - run: .ci/package --build
-  archives:
-    strategy:
-      fail-fast: false
-      matrix:
-        # A program for Linux needs at least the glibc of the machine that built it.
-        machine: [ubuntu-22.04, ubuntu-22.04-arm, macos-latest, windows-latest]
-    runs-on: ${{ matrix.machine }}
+  # The tests have run only on x86_64 Linux, so no other platform gets an archive.
+  archive:
+    # The program needs at least the glibc of the machine that built it.
+    runs-on: ubuntu-22.04
     timeout-minutes: 60
-    defaults:
-      run:
-        shell: bash
     steps:
-      # The program includes files that are links, and its templates must keep their line endings.
-      - run: git config --global core.symlinks true && git config --global core.autocrlf false
       - uses: actions/checkout@v4
       - run: .ci/release "$TAG"
         env:
           TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.machine }}
+          name: archive
           path: target/dist/*.tar.gz
           if-no-files-found: error
   draft:
     if: github.ref_type == 'tag'
-    needs: [crates, archives]
+    needs: [crates, archive]
     runs-on: ubuntu-latest
     permissions:
       contents: write

@@ -23,6 +23,14 @@ why_not() {
   [ -z "$needs" ] || echo "it needs the shared library $needs"
 }
 
+# known_bug TARGET: prints the bug of the system that would end each run of a target.
+known_bug() {
+  case $1 in
+  openraft) echo late_entries ;;
+  raft_rs) echo next_index_not_above_match ;;
+  esac
+}
+
 log=$(mktemp)
 for source in fuzz/fuzz_targets/*.rs; do
   name=$(basename "$source" .rs)
@@ -38,6 +46,11 @@ for source in fuzz/fuzz_targets/*.rs; do
   fi
   cp "$built/$name" "$OUT/"
   cp fuzz/oss-fuzz/target.options "$OUT/$name.options"
+
+  # OSS-Fuzz puts one dash before each key, so this key becomes an option of the target.
+  bug=$(known_bug "$name")
+  [ -z "$bug" ] || echo "-ignore-bug = $bug" >>"$OUT/$name.options"
+
   [ ! -f "dictionaries/$name.dict" ] || cp "dictionaries/$name.dict" "$OUT/"
   [ ! -d "corpus/$name" ] || python3 -m zipfile -c "$OUT/${name}_seed_corpus.zip" "corpus/$name"/*
 done

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Shows that etcd 3.4 applies a refused put after a restart: replayed_put.sh [PROGRAM]
+#
+# The script prints whether the bug occurred, and then exits with 1 if it did.
 set -euo pipefail
 program=${1:-etcd}
 url=http://127.0.0.1:23790
@@ -25,7 +27,8 @@ echo "The put fails, because the lease does not exist yet:"
 send kv/put '{"key": "a2V5", "value": "MQ==", "lease": 1}'
 send lease/grant '{"ID": 1, "TTL": 7200}' >/dev/null
 echo "The key does not exist:"
-send kv/range '{"key": "a2V5"}'
+before=$(send kv/range '{"key": "a2V5"}')
+echo "$before"
 
 # etcd commits its database every 100 milliseconds.
 sleep 1
@@ -33,4 +36,11 @@ kill -9 "$pid"
 sleep 1
 start
 echo "After the restart, the key must still not exist:"
-send kv/range '{"key": "a2V5"}'
+after=$(send kv/range '{"key": "a2V5"}')
+echo "$after"
+
+if [[ $before != *'"kvs"'* && $after == *'"kvs"'* ]]; then
+  echo "the bug occurred"
+  exit 1
+fi
+echo "the bug did not occur"

@@ -160,8 +160,8 @@ pub trait System {
         let _ = links;
     }
 
-    /// Enables or disables the recording of messages for [`System::take_movements`]. It is disabled
-    /// while fuzzing, because describing every message takes time.
+    /// Enables or disables the recording of messages for [`System::take_movements`]. Describing
+    /// every message takes time, so it is enabled only for observers that need the messages.
     fn watch_messages(&mut self, on: bool) {
         let _ = on;
     }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use modelfuzz_testkit::{skip, skip_optional};
+use modelfuzz_testkit::skip;
 
 use crate::python::python;
 use crate::{Setup, assert_contains, events, output, program};
@@ -160,7 +160,7 @@ fn postgresql_gets_an_error_that_names_the_limit() {
     let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
     let mut programs = versions.map(|version| version.unwrap().path().join("bin/initdb"));
     let Some(initdb) = programs.find(|program| program.exists()) else {
-        return skip_optional("PostgreSQL is not installed");
+        return skip("PostgreSQL is not installed");
     };
 
     let setup = Setup::new();

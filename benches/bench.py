@@ -1,0 +1,41 @@
+#!/usr/bin/env python3
+"""Measures modelfuzz. docs/measurements.md has the results.
+
+The exit code is 0 after a complete measurement, 1 if a check fails, and 2 after an error.
+"""
+
+import argparse
+import sys
+
+from benchmark import build_time, determinism, find, replay
+from benchmark.project import Error
+
+COMMANDS = {"find": find, "replay": replay, "build-time": build_time, "determinism": determinism}
+
+
+def main(arguments: list[str] | None = None) -> int:
+    formatter = argparse.RawDescriptionHelpFormatter
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=formatter)
+    commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
+
+    for name, module in COMMANDS.items():
+        text = module.__doc__
+        summary = text.splitlines()[0]
+        command = commands.add_parser(
+            name, help=summary, description=text, formatter_class=formatter
+        )
+        module.add_arguments(command)
+
+    args = parser.parse_args(arguments)
+    try:
+        return 0 if COMMANDS[args.command].run(args) else 1
+    except (Error, OSError) as error:
+        print(f"error: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+
+
+if __name__ == "__main__":
+    sys.stdout.reconfigure(line_buffering=True)
+    sys.exit(main())

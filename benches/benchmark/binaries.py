@@ -1,0 +1,97 @@
+"""Builds the binary of a target, and installs the version of a server."""
+
+import functools
+import json
+import os
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+from .bugs import LISTS, Bug
+from .project import ROOT, Error, read_toml, run
+from .versions import write_workspace
+
+# The next build of a target can replace its binary, so this folder gets copies.
+FOLDER = ROOT / "target/bench"
+
+
+@dataclass
+class Program:
+    """The binary of a target, with the options for one bug."""
+
+    binary: Path
+    options: list[str]
+
+    def command(self, *arguments: str | Path) -> list[str]:
+        return [str(word) for word in (self.binary, *arguments, *self.options)]
+
+
+def prepare(bug: Bug, binaries: Path | None) -> Program:
+    """Returns the program that tests the version of a bug. Builds it unless a folder is given."""
+    options = bug.options
+    if bug.cluster:
+        options = [f"--cluster={bug.cluster}", *install(bug.cluster, bug.version), *options]
+
+    return Program(binary_of(bug.target, bug.version, binaries), options)
+
+
+def binary_of(target: str, version: str | None, binaries: Path | None) -> Path:
+    """Returns the binary that tests a version of a system."""
+    if target not in adapters():
+        version = None
+    if binaries is None:
+        return build(target, version)
+
+    path = binaries.resolve() / binary_name(target, version)
+    if not path.is_file():
+        raise Error(f"there is no binary {path}: build it, or remove --binaries")
+    return path
+
+
+def adapters() -> dict[str, dict]:
+    """Returns the targets that can test several versions."""
+    return read_toml(LISTS["known"])["adapters"]
+
+
+def binary_name(target: str, version: str | None) -> str:
+    return f"{target}_{version.replace('.', '_')}" if version else target
+
+
+@functools.cache
+def build(target: str, version: str | None) -> Path:
+    """Builds an optimised binary, and returns the path of its copy."""
+    name = binary_name(target, version)
+    adapter = adapters()[target] if version else {}
+
+    environment = dict(os.environ)
+    if "variable" in adapter:
+        environment[adapter["variable"]] = version
+    if "rustflags" in adapter:
+        environment["RUSTFLAGS"] = " ".join([os.getenv("RUSTFLAGS", ""), *adapter["rustflags"]])
+
+    command = ["cargo", "build", "--release", "--message-format=json-render-diagnostics"]
+    if "package" in adapter:
+        folder = write_workspace(name, adapter, version)
+        command += [f"--manifest-path={folder}/Cargo.toml", f"--target-dir={ROOT}/target"]
+    else:
+        command += ["--package=modelfuzz-fuzz", f"--bin={target}"]
+        command += ["--no-default-features", f"--features={target}"]
+
+    messages = map(json.loads, run(command, env=environment).splitlines())
+    built = [message["executable"] for message in messages if message.get("executable")]
+
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    (FOLDER / name).unlink(missing_ok=True)
+    return Path(shutil.copy(built[-1], FOLDER / name))
+
+
+@functools.cache
+def install(cluster: str, version: str) -> list[str]:
+    """Runs a script beside a cluster file. Returns the options that select the version."""
+    folder = (ROOT / cluster).parent
+    if version != "debian":
+        return [f"--set={run([folder / 'install', version])}"]
+
+    if (folder / "build").exists():
+        run([folder / "build"])
+    return []

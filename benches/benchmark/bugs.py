@@ -1,0 +1,99 @@
+"""Reads the lists of bugs, and selects bugs by the arguments of a command."""
+
+import argparse
+import re
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from .project import Error, read_toml
+
+LISTS = {
+    "hard": "benches/hard_bugs/bugs.toml",
+    "known": "benches/known_bugs/bugs.toml",
+    "servers": "benches/server_bugs/bugs.toml",
+}
+
+
+@dataclass
+class Bug:
+    """An entry of a list. Paths start at the root of the repository."""
+
+    name: str
+    # A fuzz target, or an adapter of known_bugs/bugs.toml.
+    target: str
+    # A failure is this bug only if its cause contains one of these texts.
+    causes: list[str]
+    # The minimised schedule of the failure must also match all of these regular expressions.
+    choices: list[str] = field(default_factory=list)
+    options: list[str] = field(default_factory=list)
+    # A schedule that shows the bug.
+    schedule: str | None = None
+
+    # The cluster file of a server. The script `install` beside this file installs a version.
+    cluster: str | None = None
+    # The version with the bug. For a server, `debian` is the default of its cluster file.
+    version: str | None = None
+    # A version without the bug, and its options if they differ.
+    fixed: str | None = None
+    fixed_options: list[str] | None = None
+
+    # The number of trials, and the limit of each trial in CPU-seconds.
+    trials: int = 10
+    limit: float = 60
+
+    group: str | None = None
+    summary: str | None = None
+    reference: str | None = None
+
+    def has_cause(self, cause: str) -> bool:
+        return any(part in cause for part in self.causes)
+
+    def has_choices(self, schedule: Path) -> bool:
+        """Returns whether a minimised schedule has the choices of this bug."""
+        if not self.choices:
+            return True
+
+        lines = schedule.read_text(encoding="utf-8").splitlines()
+        text = "\n".join(line for line in lines if line and not line.startswith("#"))
+        return all(re.search(pattern, text, re.MULTILINE) for pattern in self.choices)
+
+    def in_fixed_version(self) -> "Bug":
+        options = self.options if self.fixed_options is None else self.fixed_options
+        return replace(self, version=self.fixed, options=options)
+
+    def labels(self) -> set[str]:
+        """Returns the words that select this bug on the command line."""
+        return {self.name, self.group, self.target, self.version} - {None}
+
+
+def read(name: str) -> list[Bug]:
+    """Returns all bugs of a list. Its table `defaults` applies to each bug."""
+    table = read_toml(LISTS[name])
+    return [Bug(**(table.get("defaults", {}) | entry)) for entry in table["bugs"]]
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    add = parser.add_argument
+    add("list", choices=LISTS, help="the list of bugs")
+    add("names", nargs="*", metavar="NAME", help="bugs, groups, targets or versions [default: all]")
+    add("--fixed", action="store_true", help="use the versions that have a fix")
+    add("--binaries", type=Path, metavar="FOLDER", help="use these binaries, and build nothing")
+
+
+def select(args: argparse.Namespace) -> list[Bug]:
+    """Returns the bugs that the arguments select."""
+    bugs = read(args.list)
+
+    labels = set().union(*(bug.labels() for bug in bugs))
+    for name in args.names:
+        if name not in labels:
+            raise Error(f"unknown name '{name}': expected one of {', '.join(sorted(labels))}")
+
+    if args.names:
+        bugs = [bug for bug in bugs if bug.labels() & set(args.names)]
+    if args.fixed:
+        bugs = [bug.in_fixed_version() for bug in bugs if bug.fixed]
+
+    if not bugs:
+        raise Error("none of these bugs has a fixed version: remove --fixed")
+    return bugs

@@ -1,0 +1,100 @@
+"""Checks that executions of servers do not depend on the user, the folder or the load.
+
+  sudo benches/bench.py determinism targets/etcd/cluster.toml --runs=1000
+
+The command runs the same random schedules twice, with all optional faults. The second run is by the
+user `nobody`, in another folder, with another environment, and beside a busy process. Both runs
+must have the same events, results and hashes of all system calls.
+"""
+
+import argparse
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections import Counter
+from pathlib import Path
+
+from . import project
+from .binaries import binary_of
+from .project import Error
+
+HEADER = "modelfuzz check-target run "
+
+# `upgrade` is missing, because it needs a second version of the server.
+FAULTS = ["disk", "late", "crash-at", "tear", "slow", "jump", "pause"]
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    add = parser.add_argument
+    add("cluster", type=Path, help="the cluster file")
+    add("--runs", type=int, default=100, metavar="N", help="schedules [default: 100]")
+    add("--binaries", type=Path, metavar="FOLDER", help="use its binary `server`; build nothing")
+
+
+def run(args: argparse.Namespace) -> bool:
+    if os.geteuid() != 0:
+        raise Error("only root can run a program as the user `nobody`: use sudo")
+
+    with tempfile.TemporaryDirectory() as folder:
+        program = shutil.copy(binary_of("server", None, args.binaries), folder)
+        one = copy_cluster(args.cluster, Path(folder, "one"))
+        other = copy_cluster(args.cluster, Path(folder, "another folder", "below"))
+        project.run(["chmod", "-R", "a+rX", folder])
+
+        first = observe(program, one, args.runs)
+        second = observe_as_stranger(program, other, args.runs)
+
+    pairs = enumerate(zip(first, second, strict=True))
+    different = [number for number, (one, other) in pairs if one != other]
+
+    print("choices:", count(r"^choice: (?!no effect)([a-z-]+)", first))
+    print("failures:", count(r"^failure: (.*)", first))
+    print(f"{len(first) - len(different)} of {len(first)} schedules are equal")
+    if different:
+        print(f"error: these schedules differ: {different}", file=sys.stderr)
+    return not different
+
+
+def copy_cluster(cluster: Path, folder: Path) -> Path:
+    """Copies the folder of a cluster file, and turns all faults on. Returns the new file."""
+    shutil.copytree(cluster.parent, folder)
+    text = cluster.read_text(encoding="utf-8")
+    text = re.sub(r"^choices = \[.*?\]", "", text, flags=re.MULTILINE | re.DOTALL)
+
+    copy = folder / cluster.name
+    copy.write_text(f"choices = {FAULTS}\n{text}", encoding="utf-8")
+    return copy
+
+
+def observe(program: str, cluster: Path, runs: int, **settings) -> list[str]:
+    """Runs the schedules, and returns the text of each execution."""
+    command = [program, "check-target", "--print-observations", f"--cluster={cluster.name}"]
+    output = project.run(
+        [*command, f"--runs={runs}", "--choices=60"], cwd=cluster.parent, **settings
+    )
+
+    executions = output.split(HEADER)[1:]
+    if not executions or len(executions) != runs:
+        raise Error(f"expected {runs} executions, found {len(executions)}")
+    return executions
+
+
+def observe_as_stranger(program: str, cluster: Path, runs: int) -> list[str]:
+    """Runs the schedules as another user, with another environment, on a busy machine."""
+    environment = {"PATH": os.environ["PATH"], "HOME": "/", "LANG": "de_DE", "TZ": "Asia/Tokyo"}
+    user = {"user": "nobody", "group": 65534, "extra_groups": [], "umask": 0o77}
+
+    with subprocess.Popen([sys.executable, "-c", "while True: pass"]) as load:
+        try:
+            return observe(program, cluster, runs, env=environment, **user)
+        finally:
+            load.kill()
+
+
+def count(pattern: str, executions: list[str]) -> str:
+    """Describes how often each text occurs that a pattern selects."""
+    texts = Counter(re.findall(pattern, "".join(executions), re.MULTILINE))
+    return ", ".join(f"{number} {text}" for text, number in texts.most_common()) or "none"

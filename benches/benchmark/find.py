@@ -1,0 +1,123 @@
+"""Measures the CPU time that fuzz runs need to find bugs.
+
+  bench.py find hard held-out
+  bench.py find hard micro_raft --binaries=target/release --trials=3 --limit=20
+  bench.py find servers etcd-14370 --trials=5 --compare=--coverage=none
+
+Each trial starts with an empty corpus. The trials have the seeds 1, 2, 3 and so on.
+"""
+
+import argparse
+import subprocess
+import sys
+import tempfile
+from dataclasses import replace
+
+from . import bugs
+from .binaries import Program, prepare
+from .bugs import Bug
+from .project import ROOT, Error, print_table
+from .speedup import interval, speedup, time_per_find
+from .trial import Result, run_trial
+
+DEFAULT = "default"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    bugs.add_arguments(parser)
+
+    add = parser.add_argument
+    add("--trials", type=int, metavar="N", help="trials for each bug [default: as in the list]")
+    add("--limit", type=float, help="CPU-seconds of a trial [default: as in the list]")
+    add(
+        "--compare",
+        action="append",
+        default=[],
+        metavar="OPTION",
+        help="also run each trial with this option of the target; can be repeated",
+    )
+
+
+def run(args: argparse.Namespace) -> bool:
+    for name in ("trials", "limit"):
+        if (value := getattr(args, name)) is not None and value <= 0:
+            raise Error(f"invalid value {value} for --{name}: expected a positive number")
+
+    # A build that fails should not do so after hours of trials.
+    selected = bugs.select(args)
+    programs = [prepare(bug, args.binaries) for bug in selected]
+
+    results = {}
+    for bug, program in zip(selected, programs, strict=True):
+        results[bug.name] = measure(bug, program, args)
+
+    print_results(results)
+    for option in args.compare:
+        pairs = [(trials[DEFAULT], trials[option]) for trials in results.values()]
+        low, high = interval(pairs)
+        print(f"speedup over {option}: {speedup(pairs):.2f} ({low:.2f} to {high:.2f})")
+    return True
+
+
+def measure(bug: Bug, program: Program, args: argparse.Namespace) -> dict[str, list[Result]]:
+    """Returns the trials of the default search, and those with each option of `--compare`."""
+    fill_caches(program)
+
+    searches = {DEFAULT: program}
+    for option in args.compare:
+        searches[option] = replace(program, options=[*program.options, option])
+
+    # The searches take turns, so a change of the load affects them alike.
+    results = {name: [] for name in searches}
+    for seed in range(1, (args.trials or bug.trials) + 1):
+        for name, search in searches.items():
+            result = run_trial(bug, search, seed, args.limit or bug.limit)
+            results[name].append(result)
+            print_trial(f"{bug.name}, {name}, seed {seed}", result)
+    return results
+
+
+def fill_caches(program: Program) -> None:
+    """Starts a target once, so that no trial pays for the compilation of a Go program."""
+    with tempfile.TemporaryDirectory() as folder:
+        command = program.command("-runs=0", f"-artifact_prefix={folder}/", folder)
+
+        # If the target cannot start, the first trial reports the error.
+        subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
+
+
+def print_trial(name: str, result: Result) -> None:
+    outcome = "found" if result.is_found else "not found"
+    work = f"{result.cpu_seconds:.1f} CPU-seconds and {result.executions} executions"
+    print(f"{name}: {outcome} in {work}", file=sys.stderr)
+
+    for cause, count in result.others.items():
+        print(f"  {count} times another failure: {cause}", file=sys.stderr)
+
+
+def print_results(results: dict[str, dict[str, list[Result]]]) -> None:
+    """Prints a row for each bug and search, and the total of each search."""
+    rows, totals = [], {}
+    for bug, searches in results.items():
+        for name, trials in searches.items():
+            per_find = f"{time_per_find(trials):,.1f}"
+            if not any(trial.is_found for trial in trials):
+                per_find = f"none in {per_find}"
+
+            rows.append([f"`{bug}`", name, *summarise(trials), per_find])
+            totals.setdefault(name, []).extend(trials)
+
+    print_table(["bug", "search", "finds", "CPU-seconds", "executions", "seconds per find"], rows)
+    print()
+    for name, trials in totals.items():
+        finds, seconds, executions = summarise(trials)
+        print(f"total of {name}: {finds} finds, {seconds} CPU-seconds, {executions} executions")
+
+
+def summarise(trials: list[Result]) -> list[str]:
+    """Returns the finds, the CPU time and the executions of all trials."""
+    return [
+        f"{sum(trial.is_found for trial in trials)} of {len(trials)}",
+        f"{sum(trial.cpu_seconds for trial in trials):,.1f}",
+        f"{sum(trial.executions for trial in trials):,}",
+    ]

@@ -1,0 +1,42 @@
+"""The root of the repository, and the helpers that all commands use."""
+
+import shlex
+import subprocess
+import tomllib
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+class Error(Exception):
+    """A measurement that has no valid result."""
+
+
+def run(command: list, codes=(0,), cwd: Path = ROOT, **settings) -> str:
+    """Runs a command that must end with one of the exit codes. Returns its standard output."""
+    words = [str(word) for word in command]
+    done = subprocess.run(
+        words,
+        cwd=cwd,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        errors="replace",
+        check=False,
+        **settings,
+    )
+
+    if done.returncode not in codes:
+        raise Error(
+            f"`{shlex.join(words)}` ended with exit code {done.returncode}\n{done.stdout[-4000:]}"
+        )
+    return done.stdout.strip()
+
+
+def read_toml(path: str | Path) -> dict:
+    return tomllib.loads((ROOT / path).read_text(encoding="utf-8"))
+
+
+def print_table(columns: list[str], rows: list[list]) -> None:
+    """Prints a table in Markdown."""
+    for row in [columns, ["---"] * len(columns), *rows]:
+        print(f"| {' | '.join(map(str, row))} |")

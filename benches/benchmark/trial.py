@@ -1,0 +1,139 @@
+"""One trial: a fuzz run from an empty corpus, until it finds a bug or reaches a limit."""
+
+import os
+import re
+import shlex
+import subprocess
+import tempfile
+from collections import Counter, deque
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from . import cpu, project
+from .binaries import Program
+from .bugs import Bug
+from .project import ROOT, Error
+
+# The target names the cause of a failure. If the system ends the process, only libFuzzer reports it.
+FAILURE = re.compile(r"failure: (.*)")
+CRASH = re.compile(r"SUMMARY: (.*)|error: (the system ended the process|an execution does not end)")
+EXECUTIONS = re.compile(r"(?:stat::number_of_executed_units:|modelfuzz: in execution) *(\d+)")
+
+# The exit code after a bug in modelfuzz itself.
+INTERNAL_ERROR = 4
+
+# The same seed would lead to the same failure, and the next seeds belong to other trials.
+SEED_STEP = 1_000_000
+
+# A new process executes its whole corpus again. For servers, this can take as long as the search
+# before it. So they keep only this many schedules.
+KEPT_SCHEDULES = 120
+
+MINIMISE_SECONDS = 300
+
+
+@dataclass
+class Result:
+    """The outcome of a trial. The time does not include minimising."""
+
+    is_found: bool = False
+    cpu_seconds: float = 0.0
+    executions: int = 0
+    # The causes of all other failures.
+    others: Counter = field(default_factory=Counter)
+
+
+def run_trial(bug: Bug, program: Program, seed: int, limit: float) -> Result:
+    """Fuzzes for at most `limit` CPU-seconds. After another failure, a new process continues."""
+    result = Result()
+
+    with tempfile.TemporaryDirectory(prefix="modelfuzz-trial-") as name:
+        corpus = Path(name, "corpus")
+        corpus.mkdir()
+
+        while result.cpu_seconds < limit:
+            failures = Path(name, str(seed))
+            failures.mkdir()
+            if bug.cluster:
+                keep_newest(corpus)
+            loaded = len(list(corpus.iterdir()))
+
+            flags = [f"-seed={seed}", "-verbosity=0", "-reload=0", "-print_final_stats=1"]
+            command = program.command(*flags, f"-artifact_prefix={failures}/", corpus)
+
+            before = cpu.seconds_of_children()
+            cause, executions = fuzz(command, limit - result.cpu_seconds)
+            result.cpu_seconds += cpu.seconds_of_children() - before
+
+            # libFuzzer counts the schedules of the corpus as executions.
+            result.executions += max(0, executions - loaded)
+            if cause is None or result.cpu_seconds > limit:
+                break
+            if bug.has_cause(cause) and has_choices(bug, program, failures):
+                result.is_found = True
+                break
+
+            result.others[cause] += 1
+            seed += SEED_STEP
+
+    result.cpu_seconds = min(result.cpu_seconds, limit)
+    return result
+
+
+def keep_newest(corpus: Path) -> None:
+    oldest_first = sorted(corpus.iterdir(), key=lambda path: path.stat().st_mtime_ns)
+    for path in oldest_first[:-KEPT_SCHEDULES]:
+        path.unlink()
+
+
+def fuzz(command: list[str], limit: float) -> tuple[str | None, int]:
+    """Runs one process. Returns the cause of its failure, and the number of its executions."""
+    cause, executions = None, 0
+    last_lines = deque(maxlen=20)
+
+    with cpu.counting_orphans():
+        process = subprocess.Popen(
+            command,
+            cwd=ROOT,
+            # With this variable, the target ends when this process ends.
+            env={**os.environ, "MODELFUZZ_PARENT": str(os.getpid())},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            errors="replace",
+        )
+
+        with cpu.limit(process, limit) as stopped, process:
+            for line in process.stderr:
+                last_lines.append(line)
+                cause = cause or cause_in(line)
+                if count := EXECUTIONS.match(line):
+                    executions = int(count[1])
+
+    # An error must count neither as a bug nor as a trial without a bug.
+    code = process.returncode
+    if code == INTERNAL_ERROR or not (cause or stopped.is_set()):
+        raise Error(f"`{shlex.join(command)}` ended with exit code {code}\n{''.join(last_lines)}")
+    return cause, executions
+
+
+def cause_in(line: str) -> str | None:
+    if failure := FAILURE.match(line):
+        return failure[1]
+    if crash := CRASH.match(line):
+        return f"crash: {crash[1] or crash[2]}"
+    return None
+
+
+def has_choices(bug: Bug, program: Program, failures: Path) -> bool:
+    """Minimises the failure in a folder, if the cause alone does not identify the bug."""
+    if not bug.choices:
+        return True
+
+    schedules = [path for path in failures.glob("crash-*") if not path.suffix]
+    if not schedules:
+        raise Error(f"a trial for {bug.name} has failed, but it has stored no schedule")
+
+    options = [f"--out={failures}/minimised", f"--seconds={MINIMISE_SECONDS}"]
+    project.run(program.command("minimize", schedules[0], *options))
+    return bug.has_choices(failures / "minimised.txt")

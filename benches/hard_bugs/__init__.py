@@ -1,1 +1,0 @@
-"""The benchmark of the search. `benches/search.py` is the command."""

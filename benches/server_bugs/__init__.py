@@ -1,1 +1,0 @@
-"""Finds known bugs of unmodified servers. README.md describes the benchmark."""

@@ -1,0 +1,159 @@
+"""Runs the benchmark with shell scripts in place of the binaries of targets."""
+
+import sys
+from pathlib import Path
+
+import pytest
+from bench import main
+from benchmark import bugs
+from benchmark.binaries import Program, adapters
+from benchmark.bugs import Bug
+from benchmark.project import ROOT, Error
+from benchmark.speedup import interval, speedup
+from benchmark.trial import Result, run_trial
+
+WANTED = "echo failure: wanted >&2; exit 77"
+
+
+def write_script(path: Path, script: str) -> Path:
+    path.write_text(f"#!/bin/bash\n{script}\n")
+    path.chmod(0o700)
+    return path
+
+
+@pytest.fixture
+def trial(tmp_path):
+    def run(script: str, limit: float = 10, choices: tuple = ()) -> Result:
+        bug = Bug("bug", "target", ["wanted"], list(choices))
+        return run_trial(bug, Program(write_script(tmp_path / "target", script), []), 1, limit)
+
+    return run
+
+
+@pytest.mark.parametrize("name", bugs.LISTS)
+def test_the_lists_name_existing_files(name):
+    for bug in bugs.read(name):
+        assert bug.causes, bug.name
+        assert bug.target in adapters() or (ROOT / f"fuzz/fuzz_targets/{bug.target}.rs").is_file()
+
+        for path in filter(None, [bug.schedule, bug.cluster]):
+            assert (ROOT / path).is_file(), bug.name
+        assert bug.schedule is None or bug.has_choices(ROOT / bug.schedule), bug.name
+
+        # Other targets would run the version with the bug in place of the fixed version.
+        assert bug.fixed is None or bug.cluster or bug.target in adapters(), bug.name
+
+
+def test_a_trial_continues_with_its_corpus_after_another_failure(trial):
+    # The last argument is the corpus. The second process executes its file again.
+    result = trial(
+        f"""
+        echo "stat::number_of_executed_units: 10" >&2
+        if [ -e "${{*: -1}}/seen" ] && [ "$1" != -seed=1 ]; then {WANTED}; fi
+        touch "${{*: -1}}/seen"
+        echo "failure: other" >&2
+        exit 77
+        """
+    )
+    assert (result.is_found, result.executions, result.others) == (True, 19, {"other": 1})
+
+
+def test_a_failure_needs_the_choices_of_the_bug(trial):
+    script = f"""
+        if [ "$1" = minimize ]; then cp "$2" "${{3#--out=}}.txt"; exit; fi
+        [ "$1" = -seed=1 ] && choice="# crash n1" || choice="crash n1"
+        echo "$choice" >"${{5#-artifact_prefix=}}crash-1"
+        {WANTED}
+        """
+    result = trial(script, choices=["crash"])
+    assert (result.is_found, result.others) == (True, {"wanted": 1})
+
+
+def test_waiting_costs_no_cpu_time(trial):
+    assert trial(f"sleep 0.5; {WANTED}", limit=0.2).is_found
+
+
+def test_the_cpu_time_includes_orphans(trial):
+    orphan = f"({sys.executable} -c 'import time\nwhile time.process_time() < 0.3: pass' &)"
+    result = trial(f"{orphan}; {WANTED}")
+    assert result.is_found and result.cpu_seconds >= 0.3
+
+    result = trial(f"{orphan}; exec sleep 60", limit=0.2)
+    assert (result.is_found, result.cpu_seconds) == (False, 0.2)
+
+
+@pytest.mark.parametrize(
+    ("script", "message"),
+    [
+        ("echo no such option >&2; exit 2", "(?s)exit code 2.*no such option"),
+        ("echo failure: wanted >&2; exit 4", "exit code 4"),
+        ("exit 0", "exit code 0"),
+    ],
+)
+def test_an_error_is_no_result(trial, script, message):
+    with pytest.raises(Error, match=message):
+        trial(script)
+
+
+def test_find_counts_the_limit_for_a_trial_without_a_find(tmp_path, capsys):
+    script = """
+        case "$*" in *-seed=*--coverage=none) while :; do :; done ;; esac
+        printf 'failure: invariant: ReadsAreFresh\\nstat::number_of_executed_units: 7\\n' >&2
+        exit 77
+        """
+    write_script(tmp_path / "raft_rs", script)
+
+    options = [f"--binaries={tmp_path}", "--trials=2", "--limit=0.2", "--compare=--coverage=none"]
+    assert main(["find", "hard", "B4", *options]) == 0
+
+    output = capsys.readouterr().out
+    assert "| `B4` | --coverage=none | 0 of 2 | 0.4 | 0 | none in 0.4 |" in output
+    assert "total of default: 2 of 2 finds, 0.0 CPU-seconds, 14 executions" in output
+    assert "speedup over --coverage=none: " in output
+
+
+@pytest.mark.parametrize(
+    ("script", "affected", "fixed"),
+    [
+        ("echo failure: HandleAcceptSync needs x; exit 1", 0, 1),
+        ("echo failure: another cause; exit 1", 1, 0),
+        ("exit 0", 1, 0),
+        ("exit 2", 2, 2),
+    ],
+)
+def test_only_the_affected_version_may_show_a_bug(script, affected, fixed, tmp_path):
+    arguments = ["replay", "known", "B8", f"--binaries={tmp_path}"]
+
+    write_script(tmp_path / "omnipaxos_0_2_4", script)
+    assert main([*arguments, "--fixed"]) == fixed
+
+    (tmp_path / "omnipaxos_0_2_4").rename(tmp_path / "omnipaxos_0_2_3")
+    assert main(arguments) == affected
+
+
+@pytest.mark.parametrize(
+    ("names", "message"),
+    [
+        (["B0"], "unknown name 'B0'"),
+        (["B10"], "none of these bugs has a schedule"),
+        (["B3", "--fixed"], "none of these bugs has a fixed version"),
+    ],
+)
+def test_a_replay_that_checks_nothing_is_an_error(names, message, capsys):
+    assert main(["replay", "known", *names]) == 2
+    assert message in capsys.readouterr().err
+
+
+def trials(*seconds: float) -> list[Result]:
+    """Returns trials with a limit of 60 seconds. A trial of this length has no find."""
+    return [Result(time < 60, time) for time in seconds]
+
+
+def test_trials_without_a_find_count_as_time():
+    pairs = [(trials(10, 10), trials(20, 60))]
+    assert (speedup(pairs), *interval(pairs)) == pytest.approx((8, 2, 12))
+
+
+def test_a_bug_without_any_find_is_a_tie():
+    pairs = [(trials(1), trials(9)), (trials(60), trials(60, 60))]
+    assert speedup(pairs) == pytest.approx(3)
