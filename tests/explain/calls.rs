@@ -7,8 +7,8 @@ use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_adapter::{Api, ApiSpec};
 use modelfuzz_engine::execution::Observer;
+use modelfuzz_engine::failure::{Class, Failure};
 use modelfuzz_engine::history::{Checker, History, Verdict};
-use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_report::{Explanation, Recording, Subject, html, mermaid, text, text_with_output};
 
 use crate::page::{attribute, open, tags};

@@ -16,8 +16,8 @@ use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_cli::{BUG_NOTICE, CommandError, Console, Exit, Outcome, VerdictArgs};
 use modelfuzz_engine::execution::Observer;
+use modelfuzz_engine::failure::{CHECK, CRASH, Class, HEALING, INVARIANT, SPEC};
 use modelfuzz_engine::minimize::FailedRun;
-use modelfuzz_engine::oracle::{CHECK, CRASH, Class, HEALING, INVARIANT, SPEC};
 
 use super::Runner;
 use crate::Settings;

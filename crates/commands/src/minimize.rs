@@ -11,8 +11,8 @@ use modelfuzz_cli::{
     CommandError, Console, Exit, MinimizeArgs, Outcome, SearchLimits, TriageArgs, is_descriptor,
     shell_command,
 };
+use modelfuzz_engine::failure::{Class, IgnoredFailures};
 use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
-use modelfuzz_engine::oracle::{Class, IgnoredFailures};
 
 use super::Runner;
 use super::child_process::{ChildOutcome, ChildRunner};

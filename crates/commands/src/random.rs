@@ -9,7 +9,7 @@ use modelfuzz_adapter::{LeftOut, Options, Target, unused};
 use modelfuzz_cli::{
     CommandError, Console, Exit, Outcome, Progress, RandomArgs, ScheduleSource, shell_command,
 };
-use modelfuzz_engine::oracle::{Class, Failure};
+use modelfuzz_engine::failure::{Class, Failure};
 use modelfuzz_engine::scheduler::{
     Allowed, Calls, Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm,
     SystemScheduler, corpus,

@@ -4,7 +4,7 @@ use modelfuzz_adapter::Target;
 use modelfuzz_cli::{
     CommandError, Console, Exit, Outcome, ReplayArgs, ReplayFormat, printable, quoted,
 };
-use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_tla::shorten;
 
 use super::schedule_files::{self as files, Input};

@@ -13,7 +13,7 @@ use modelfuzz_adapter::schedule::{Kind, Schedule};
 use modelfuzz_adapter::{LeftOut, Options, Target};
 use modelfuzz_cli as files;
 use modelfuzz_cli::{CommandError, Console, ExecutionArgs, printable, quoted_or};
-use modelfuzz_engine::oracle::{Class, IgnoredFailures};
+use modelfuzz_engine::failure::{Class, IgnoredFailures};
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_tla::shorten;
 

@@ -47,6 +47,7 @@
 //! The engine reads no clock and starts no thread, so a schedule always gives the same result.
 
 pub mod execution;
+pub mod failure;
 pub mod features;
 pub mod history;
 pub mod minimize;
@@ -58,5 +59,6 @@ pub mod search;
 pub mod state_counter;
 pub mod totals;
 mod unknown_name;
+pub mod values;
 
 pub use unknown_name::UnknownName;

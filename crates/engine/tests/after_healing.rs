@@ -9,9 +9,9 @@ use modelfuzz_adapter::schedule::{Choice, Kind, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use modelfuzz_engine::execution::{Execution, Observer};
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
-use modelfuzz_engine::oracle::Failure;
 use modelfuzz_engine::search::Search;
 use modelfuzz_engine::totals::Totals;
 

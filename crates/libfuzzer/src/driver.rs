@@ -16,8 +16,8 @@ use modelfuzz_adapter::schedule::{Kind, Schedule};
 use modelfuzz_cli::{CommandError, print_message};
 use modelfuzz_commands::log::Log;
 use modelfuzz_commands::{ExecutionLog, ReproFile, Runner};
+use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::Feature;
-use modelfuzz_engine::oracle::{CRASH, Failure};
 use modelfuzz_engine::search::{Plan, Search};
 use modelfuzz_tla::hash::{Set, stable128};
 
@@ -446,7 +446,7 @@ fn write_as_text(path: &Path, schedule: &str) {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_engine::oracle::wrong;
+    use modelfuzz_engine::failure::wrong;
 
     use super::*;
 

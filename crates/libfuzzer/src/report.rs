@@ -7,7 +7,7 @@ use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::print_message;
 use modelfuzz_commands::{ExecutionLog, ReproFile, Settings, next_commands, write_text_beside};
-use modelfuzz_engine::oracle::{CRASH, Failure, panicked};
+use modelfuzz_engine::failure::{CRASH, Failure, panicked};
 
 use crate::artifacts::Artifacts;
 use crate::{input_recorder, signals};
@@ -107,7 +107,7 @@ fn text(failure: &Failure, target: &str, options: &[String], path: &str) -> Stri
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_engine::oracle::Class;
+    use modelfuzz_engine::failure::Class;
 
     use super::*;
 

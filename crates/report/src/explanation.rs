@@ -6,9 +6,9 @@ use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
+use modelfuzz_engine::failure::{CHECK, CRASH, Failure, HEALING, INVARIANT};
 use modelfuzz_engine::history;
 use modelfuzz_engine::model::INTERNAL_ACTION;
-use modelfuzz_engine::oracle::{CHECK, CRASH, Failure, HEALING, INVARIANT};
 use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
 

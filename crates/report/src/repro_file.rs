@@ -29,7 +29,7 @@ use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::{Options, SpecFiles, Target};
-use modelfuzz_engine::oracle::{Class, Failure};
+use modelfuzz_engine::failure::{Class, Failure};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use super::execution_log::{ExecutionLog, LoggedStep};

@@ -4,7 +4,8 @@
 //! first. It remembers which states of the spec it reached after which lines, so that it never
 //! continues twice from the same situation.
 
-use modelfuzz_engine::oracle::{self, Class, Failure};
+use modelfuzz_engine::failure::{self, Class, Failure};
+use modelfuzz_engine::model::failures;
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::{Map, Set};
 
@@ -225,9 +226,9 @@ impl Search {
     fn refuse(&mut self, stack: &[Frame], line: Position, refusal: Refusal) {
         let record = self.record(line);
         let error = || spec_error(&record.log, Some(record.line), &refusal.failure);
-        if refusal.failure.class.oracle == oracle::SPEC {
+        if refusal.failure.class.oracle == failure::SPEC {
             self.incomplete = Some(Verdict::Invalid(error()));
-        } else if oracle::is_ambiguous(&refusal.failure) {
+        } else if failures::is_ambiguous(&refusal.failure) {
             self.incomplete = Some(Verdict::Unknown(error()));
         }
 

@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::Map;
 

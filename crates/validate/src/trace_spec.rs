@@ -7,7 +7,7 @@ use std::fs;
 use std::path::Path;
 
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_engine::oracle;
+use modelfuzz_engine::model::failures;
 use modelfuzz_tla::checker::{
     LastState, LineCounter, TraceVerdict, Verdict as Stopped, check_trace,
 };
@@ -170,7 +170,7 @@ impl Trace<'_> {
             .iter()
             .filter_map(|last| last.condition.clone())
             .collect();
-        let mut failure = oracle::forbidden(
+        let mut failure = failures::forbidden(
             &Event::new("the trace spec"),
             &conditions,
             self.spec.sources(),

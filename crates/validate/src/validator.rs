@@ -5,8 +5,9 @@ use std::io::BufRead;
 use std::rc::Rc;
 
 use modelfuzz_adapter::Options;
+use modelfuzz_engine::failure::{self, Failure};
+use modelfuzz_engine::model::failures;
 use modelfuzz_engine::model::{Model, Violations};
-use modelfuzz_engine::oracle::{self, Failure};
 use modelfuzz_tla::value::{Symbol, Value};
 use modelfuzz_tla::{Comparison, Evaluator, LoadError, Spec, State, shorten, state_changes};
 
@@ -247,7 +248,7 @@ impl Follower<'_> {
             let before = self.current_state();
             let matching = self.model.frontier_len();
             if let Err(refusal) = self.step(&record) {
-                if !oracle::is_ambiguous(&refusal.failure) {
+                if !failures::is_ambiguous(&refusal.failure) {
                     return self.reject(&record, refusal, &before);
                 }
 
@@ -359,7 +360,7 @@ impl Follower<'_> {
     ) -> Result<Verdict, InputError> {
         // An error of the spec says nothing about the system.
         let failure = *refusal.failure;
-        if failure.class.oracle == oracle::SPEC {
+        if failure.class.oracle == failure::SPEC {
             return Err(spec_error(&record.log, Some(record.line), &failure));
         }
 
@@ -481,7 +482,7 @@ fn count(counts: &mut BTreeMap<String, u64>, name: &str) {
 
 /// Converts a failure that says nothing about the system.
 pub(crate) fn spec_error(log: &str, line: Option<u64>, failure: &Failure) -> InputError {
-    let help = if oracle::is_ambiguous(failure) {
+    let help = if failures::is_ambiguous(failure) {
         "log more values of the state, or use a smaller number for --unlogged"
     } else {
         "correct the spec or its configuration, or the value in the log"

@@ -118,7 +118,7 @@ fn steps(what: &str, files: &SpecFiles, traces: &[Vec<Event>], rounds: usize) {
 fn check_events(
     model: &mut Model,
     trace: Vec<Event>,
-) -> Result<(), modelfuzz_engine::oracle::Failure> {
+) -> Result<(), modelfuzz_engine::failure::Failure> {
     model.begin(&mut ())?;
     for event in trace {
         model.step(event, &mut ())?;

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{CheckTargetArgs, CommandError, Console, Exit, Outcome, shell_command};
-use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
 
 use super::{CheckResult, run_logged};

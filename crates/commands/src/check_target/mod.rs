@@ -11,7 +11,7 @@ use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{CheckTargetArgs, CommandError, Console, Exit, Outcome};
 use modelfuzz_engine::execution::Observer;
-use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_tla::shorten;
 
 use self::determinism::{Observations, check_other_process, check_repetition, print_observations};

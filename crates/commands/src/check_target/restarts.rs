@@ -4,7 +4,7 @@ use modelfuzz_adapter::Target;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Schedule, Unsynced};
 use modelfuzz_cli::CommandError;
-use modelfuzz_engine::oracle::{Failure, HEALING, IgnoredFailures};
+use modelfuzz_engine::failure::{Failure, HEALING, IgnoredFailures};
 
 use super::{CheckResult, run_logged};
 use crate::{ExecutionLog, LoggedStep, Runner, Settings};

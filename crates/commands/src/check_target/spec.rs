@@ -4,7 +4,7 @@ use modelfuzz_adapter::cluster::{EVENTS, NODES};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{LeftOut, Target};
 use modelfuzz_engine::model::Model;
-use modelfuzz_engine::model::node_value;
+use modelfuzz_engine::values::node_value;
 use modelfuzz_tla::Spec;
 
 use super::CheckResult;

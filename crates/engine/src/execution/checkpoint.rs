@@ -4,8 +4,8 @@
 //! repeats the prefix without the model.
 
 use super::{Execution, Observer};
+use crate::failure::Failure;
 use crate::model::Mark;
-use crate::oracle::Failure;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Trace;
 

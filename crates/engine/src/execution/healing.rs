@@ -7,8 +7,8 @@ use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 
 use super::{Execution, Observer};
+use crate::failure::{Class, Failure, HEALING};
 use crate::model::Model;
-use crate::oracle::{Class, Failure, HEALING};
 
 /// The maximum number of deliveries in a row. It stops nodes that answer each other for ever.
 const MAX_DELIVERIES: usize = 1000;

@@ -9,9 +9,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 pub use crate::observer::{ModelState, Observer, Visit};
 
+use crate::failure::{Failure, wrong};
 use crate::history::{Explanation, History};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
-use crate::oracle::{Failure, Oracles, wrong};
+use crate::oracle::Oracles;
 use checkpoint::Checkpoint;
 use healing::Repair;
 use modelfuzz_adapter::cluster::{Applied, System};

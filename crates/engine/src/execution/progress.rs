@@ -1,7 +1,7 @@
 //! The progress oracle: once all nodes run and all links work, a client's write must succeed.
 
 use super::healing::Repair;
-use crate::oracle::{Class, Failure};
+use crate::failure::{Class, Failure};
 use modelfuzz_adapter::observation::Observation;
 use modelfuzz_adapter::operation::{Operation, Range};
 use modelfuzz_adapter::oracle::Kind;

@@ -8,7 +8,7 @@ use super::load::RESULT;
 use super::search::{Request, State};
 use super::spec_model::SpecModel;
 use super::{ApiError, Blocked, Call, Condition, Step, Variables};
-use crate::oracle::{one_line, place};
+use crate::failure::{one_line, place};
 
 /// The maximum length of a value in an explanation, in bytes.
 const MAX_VALUE: usize = 400;

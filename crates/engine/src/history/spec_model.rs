@@ -14,7 +14,7 @@ use super::ApiError;
 use super::actions::Action;
 use super::load::{Conventions, invalid};
 use super::search::{Model, Request, State};
-use crate::model::{MappingError, convert_or};
+use crate::values::{UnknownConstant, convert_or};
 
 /// The maximum number of evaluator steps for one action. A search repeats an endless action often.
 const MAX_EVALUATOR_STEPS: u64 = 2_000_000;
@@ -131,10 +131,7 @@ impl SpecModel {
 
     /// Converts a value of a call. Unknown nodes and constants become model values.
     pub fn convert(&self, value: &Value) -> Tla {
-        let model_value = |error| match error {
-            MappingError::UnknownConstant(name) => Ok(Tla::Model(self.spec.symbol(&name))),
-            other => unreachable!("a conversion fails with {other:?}"),
-        };
+        let model_value = |UnknownConstant(name)| Ok(Tla::Model(self.spec.symbol(&name)));
         let Ok(converted) = convert_or::<Infallible>(value, &self.spec, model_value);
         converted
     }

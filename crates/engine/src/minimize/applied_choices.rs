@@ -5,8 +5,8 @@ use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 
 use super::FailedRun;
+use crate::failure::{Class, HEALING};
 use crate::observer::Observer;
-use crate::oracle::{Class, HEALING};
 
 /// An observer that records how the system applied each choice.
 #[derive(Debug, Default)]

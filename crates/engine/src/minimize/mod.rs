@@ -19,7 +19,7 @@ mod simpler;
 
 pub use applied_choices::AppliedChoices;
 
-use crate::oracle::Class;
+use crate::failure::Class;
 use modelfuzz_adapter::schedule::{Choice, Schedule, codec};
 use modelfuzz_tla::hash::{Set, stable128};
 use simpler::{plain_crashes, simpler, weight};

@@ -8,8 +8,9 @@ use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{ActionId, EvalError, ExprId, Spec};
 
 use super::Model;
+use super::failures;
 use super::invariant_checker::describe;
-use crate::oracle::{self, Failure};
+use crate::failure::Failure;
 
 /// The name of the predicate.
 pub const AFTER_HEALING: &str = "AfterHealing";
@@ -132,11 +133,11 @@ impl Model {
             "{heading}\n{}",
             describe(&self.spec, &self.evaluator, *state)
         );
-        oracle::unhealed(closest, how_long, &state, self.spec.sources())
+        failures::unhealed(closest, how_long, &state, self.spec.sources())
     }
 }
 
 fn faulty(error: &EvalError, spec: &Spec) -> Failure {
     let event = format!("none: the check of {AFTER_HEALING}");
-    oracle::faulty(&event, error, spec.sources())
+    failures::faulty(&event, error, spec.sources())
 }

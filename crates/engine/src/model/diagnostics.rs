@@ -8,7 +8,7 @@ use modelfuzz_tla::source::Span;
 
 use super::Model;
 use super::mapping::Mapped;
-use crate::oracle;
+use crate::failure;
 
 /// A condition of an action, or another part of the spec.
 pub struct Condition {
@@ -88,8 +88,8 @@ impl Model {
         let sources = self.spec.sources();
         Condition {
             span,
-            place: oracle::place(span, sources),
-            text: oracle::one_line(sources.text(span)),
+            place: failure::place(span, sources),
+            text: failure::one_line(sources.text(span)),
         }
     }
 }

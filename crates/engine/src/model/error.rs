@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::values::UnknownConstant;
+
 /// The reason why an event can never be a step of the spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MappingError {
@@ -19,8 +21,8 @@ pub enum MappingError {
         /// The names of the fields of the event.
         fields: Vec<String>,
     },
-    /// The configuration does not define the node or constant with this name.
-    UnknownConstant(String),
+    /// The configuration does not define a node or a constant of the event.
+    UnknownConstant(UnknownConstant),
 }
 
 impl fmt::Display for MappingError {
@@ -38,11 +40,7 @@ impl fmt::Display for MappingError {
                 "the action {action} has a parameter {parameter}, but the event's fields are {}",
                 fields.join(", ")
             ),
-            MappingError::UnknownConstant(name) => write!(
-                f,
-                "the event uses the constant {name}, but the configuration does not define it \
-                 (CONSTANT {name} = ...)"
-            ),
+            MappingError::UnknownConstant(error) => error.fmt(f),
         }
     }
 }

@@ -5,8 +5,9 @@
 //! [`Model::allow_unreported_steps`] does the same with the whole next-state relation.
 
 use super::Model;
+use super::failures;
+use crate::failure::Failure;
 use crate::observer::Observer;
-use crate::oracle::{self, Failure};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::hash::Map;
@@ -197,7 +198,7 @@ impl Model {
 
             let count = self.frontier.states().len();
             if count > self.max_frontier {
-                return Err(oracle::ambiguous(&event, count, self.max_frontier));
+                return Err(failures::ambiguous(&event, count, self.max_frontier));
             }
         }
 

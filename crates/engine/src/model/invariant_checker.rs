@@ -5,9 +5,10 @@
 
 use std::rc::Rc;
 
+use super::failures;
 use super::frontier::CheckedState;
 use super::view;
-use crate::oracle::{self, Failure};
+use crate::failure::Failure;
 use modelfuzz_adapter::Options;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{self, FastEvaluator, StateRef};
@@ -115,7 +116,7 @@ impl InvariantChecker {
         parent: Option<&CheckedState>,
         event: &str,
     ) -> Result<u64, Failure> {
-        let faulty = |error| oracle::faulty(event, &error, spec.sources());
+        let faulty = |error| failures::faulty(event, &error, spec.sources());
         let changes = match parent {
             Some(parent) => evaluator.changed_variables(parent.state, state),
             // All variables count as changed.
@@ -132,7 +133,7 @@ impl InvariantChecker {
             let holds = evaluator.holds(spec, invariant.expr, state);
             if !holds.map_err(faulty)? {
                 let state = describe(spec, evaluator, state);
-                return Err(oracle::broken(&invariant.name, event, &state));
+                return Err(failures::broken(&invariant.name, event, &state));
             }
         }
 

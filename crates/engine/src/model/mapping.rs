@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use super::MappingError;
 use super::literal_cache::LiteralCache;
+use crate::values::{convert, node_value};
 use modelfuzz_adapter::trace::{Event, OBSERVATION, Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
@@ -181,7 +182,8 @@ impl Converter {
             Some(word) => Ok(word),
             None => {
                 self.items.clear();
-                Ok(evaluator.add(&convert(value, spec)?))
+                let converted = convert(value, spec).map_err(MappingError::UnknownConstant)?;
+                Ok(evaluator.add(&converted))
             }
         }
     }
@@ -349,63 +351,4 @@ impl Converter {
         }
         Some(word)
     }
-}
-
-/// Converts a value of an event to a TLA+ value.
-///
-/// # Errors
-///
-/// Fails if the configuration does not define a node or a constant that the value uses.
-pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, MappingError> {
-    convert_or(value, spec, Err)
-}
-
-/// Converts a value. `otherwise` handles the nodes and constants that the spec does not define.
-pub(crate) fn convert_or<E>(
-    value: &Value,
-    spec: &Spec,
-    otherwise: impl Fn(MappingError) -> Result<Tla, E> + Copy,
-) -> Result<Tla, E> {
-    let convert = |part: &Value| convert_or(part, spec, otherwise);
-
-    Ok(match value {
-        Value::Bool(bool) => Tla::Bool(*bool),
-        Value::Int(number) => Tla::Int(*number),
-        Value::Str(text) => Tla::Str(spec.symbol(text)),
-        Value::Node(node) => node_value(node.index(), spec).or_else(otherwise)?,
-        Value::Constant(name) => lookup(name, spec).or_else(otherwise)?,
-        Value::Seq(items) => Tla::seq(items.iter().map(convert).collect::<Result<Vec<_>, E>>()?),
-        Value::Set(items) => Tla::set(items.iter().map(convert).collect::<Result<Vec<_>, E>>()?),
-        Value::Record(fields) => {
-            let mut converted = Vec::new();
-            for (name, value) in fields {
-                converted.push((spec.symbol(name), convert(value)?));
-            }
-            Tla::record(converted)
-        }
-    })
-}
-
-/// The name of a sequence of all nodes. A mapping module defines it if the spec uses the names
-/// `n1`, `n2` and so on for something else, such as the labels of PlusCal.
-pub const NODE_SEQUENCE: &str = "ClusterNodes";
-
-/// Returns the value that the spec has for a node. The first node has the index 0.
-///
-/// # Errors
-///
-/// Fails if the spec has no value for the node.
-pub fn node_value(index: usize, spec: &Spec) -> Result<Tla, MappingError> {
-    let name = format!("n{}", index + 1);
-    let Some(Tla::Seq(nodes)) = spec.constant(NODE_SEQUENCE) else {
-        return lookup(&name, spec);
-    };
-
-    let node = nodes.as_slice().get(index).cloned();
-    node.ok_or(MappingError::UnknownConstant(name))
-}
-
-fn lookup(name: &str, spec: &Spec) -> Result<Tla, MappingError> {
-    spec.constant(name)
-        .ok_or_else(|| MappingError::UnknownConstant(name.to_owned()))
 }

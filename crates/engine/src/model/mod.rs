@@ -14,6 +14,7 @@
 mod after_healing;
 mod diagnostics;
 mod error;
+pub mod failures;
 mod frontier;
 mod invariant_checker;
 mod literal_cache;
@@ -24,8 +25,8 @@ mod single_steps;
 mod tests;
 mod view;
 
+use crate::failure::{self, Failure};
 use crate::observer::{ModelState, Observer, Visit};
-use crate::oracle::{self, Failure};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, SpecFiles};
 use modelfuzz_tla::diagnostic::Diagnostic;
@@ -44,8 +45,6 @@ pub use after_healing::{AFTER_HEALING, HEALING_CHOICES};
 pub use diagnostics::Condition;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
-pub(crate) use mapping::convert_or;
-pub use mapping::{NODE_SEQUENCE, convert, node_value};
 pub(crate) use mark::Mark;
 pub use view::MAX_SYMMETRIC_NODES;
 
@@ -225,7 +224,7 @@ impl Model {
         // Strings survive a reset, so a system with ever new strings would fill the memory.
         if self.converter.strings() > MAX_STRINGS {
             self.renew_memory()
-                .map_err(|error| oracle::faulty("Init", &error, self.spec.sources()))?;
+                .map_err(|error| failures::faulty("Init", &error, self.spec.sources()))?;
         }
 
         for position in 0..self.initial.len() {
@@ -297,7 +296,7 @@ impl Model {
 
         // Internal steps clear the arguments, so the arguments are read after them.
         self.read_arguments(event, action)
-            .map_err(|error| oracle::unmapped(event, &error.to_string()))?;
+            .map_err(|error| failures::unmapped(event, &error.to_string()))?;
 
         let id = self.mapping.action(action).id;
         self.find_next_states(event, id, observer)?;
@@ -313,13 +312,13 @@ impl Model {
                 matches(&self.spec, self.evaluator.complete(), &state)
             });
             if self.next.states().is_empty() {
-                return Err(oracle::unmatched(event));
+                return Err(failures::unmatched(event));
             }
         }
 
         let count = self.next.states().len();
         if count > self.max_frontier {
-            return Err(oracle::ambiguous(event, count, self.max_frontier));
+            return Err(failures::ambiguous(event, count, self.max_frontier));
         }
 
         std::mem::swap(&mut self.frontier, &mut self.next);
@@ -422,7 +421,7 @@ impl Model {
 
         let action = match self.mapping.find(event) {
             Mapped::Ignored => None,
-            Mapped::Unmapped(hint) => return Err(oracle::unmapped(event, &hint)),
+            Mapped::Unmapped(hint) => return Err(failures::unmapped(event, &hint)),
             Mapped::Action(action) => Some(action),
         };
         self.found_actions.insert(&event.name, action);
@@ -464,7 +463,7 @@ impl Model {
         found.clear();
         self.evaluator
             .step(&self.spec, action, from.state, &self.args, &mut found)
-            .map_err(|error| oracle::faulty(&event.to_string(), &error, self.spec.sources()))?;
+            .map_err(|error| failures::faulty(&event.to_string(), &error, self.spec.sources()))?;
 
         self.successors.clear();
         for state in found.drain(..) {
@@ -481,7 +480,7 @@ impl Model {
 
     /// Returns whether a failure only excludes its state. Errors of the spec always end the check.
     fn may_skip(&self, failure: &Failure) -> bool {
-        self.violations == Violations::Skip && failure.class.oracle == oracle::INVARIANT
+        self.violations == Violations::Skip && failure.class.oracle == failure::INVARIANT
     }
 
     /// Checks a state and returns it with its view.
@@ -528,12 +527,12 @@ impl Model {
             match evaluator.explain(&self.spec, action, &state, &args) {
                 Ok(condition) => conditions.extend(condition),
                 Err(error) => {
-                    return oracle::faulty(&event.to_string(), &error, self.spec.sources());
+                    return failures::faulty(&event.to_string(), &error, self.spec.sources());
                 }
             }
         }
 
-        let mut failure = oracle::forbidden(event, &conditions, self.spec.sources());
+        let mut failure = failures::forbidden(event, &conditions, self.spec.sources());
         if let Some(hint) = self.internal.hint() {
             failure.reason = format!("{}\n{hint}", failure.reason.trim_end());
         }
@@ -609,7 +608,7 @@ impl Model {
 
         let states: Vec<State> = self.frontier().collect();
         self.renew_memory()
-            .map_err(|error| oracle::faulty("Init", &error, self.spec.sources()))?;
+            .map_err(|error| failures::faulty("Init", &error, self.spec.sources()))?;
         self.set_frontier(&states)
     }
 }

@@ -3,9 +3,10 @@
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::{ActionId, Evaluator, Spec, State};
 
+use super::failures;
 use super::frontier::CheckedState;
 use super::{INTERNAL_ACTION, Model};
-use crate::oracle::{self, Failure};
+use crate::failure::Failure;
 
 impl Model {
     /// Returns the states after an event. If the spec does not allow the event, the list is empty.
@@ -22,7 +23,7 @@ impl Model {
 
         let from = self.start_from(state)?;
         self.read_arguments(event, action)
-            .map_err(|error| oracle::unmapped(event, &error.to_string()))?;
+            .map_err(|error| failures::unmapped(event, &error.to_string()))?;
         self.exported_successors(&from, self.mapping.action(action).id, event)
     }
 

@@ -1,27 +1,15 @@
-//! Oracles decide whether an execution is correct.
-//!
-//! Conformance and invariants need a spec: the [model](crate::model) checks them and reports
-//! failures with the functions of this module. The other oracles check [`Observation`]s, which a
-//! target derives from its events. A [`Selection`] switches oracles on.
+//! Oracles that need no spec. They check [`Observation`]s, which a target derives from its events.
+//! A [`Selection`] switches oracles on.
 
-mod conformance;
-mod failure;
-mod ignored;
 mod linearizability;
 mod replication;
-
-pub use conformance::{
-    INVARIANT, SPEC, ambiguous, broken, faulty, forbidden, is_ambiguous, unmapped, unmatched,
-};
-pub(crate) use conformance::{one_line, place, unhealed};
-pub use failure::{CHECK, CRASH, Class, Failure, HEALING, panicked, wrong};
-pub use ignored::IgnoredFailures;
 
 use modelfuzz_adapter::Api;
 use modelfuzz_adapter::observation::Observation;
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::trace::Event;
 
+use crate::failure::{Class, Failure};
 use crate::history::{ApiError, Explanation, History};
 use linearizability::Linearizability;
 use replication::{Agreement, Commit, Durability, Leaders, Quorum};

@@ -230,16 +230,6 @@ fn a_wrong_result_is_found_after_more_than_64_operations() {
 }
 
 #[test]
-fn errors_of_the_setup_and_limits_differ_from_other_failures() {
-    let event = Event::new("Step");
-    assert!(is_ambiguous(&ambiguous(&event, 2, 1)));
-    assert!(!is_ambiguous(&unmatched(&event)));
-
-    assert!(Failure::from_setup_error("no sandbox".to_owned()).is_setup_error());
-    assert!(!unmatched(&event).is_setup_error());
-}
-
-#[test]
 fn a_snapshot_has_the_entries_that_were_applied_first() {
     let history = [
         applied(N1, 1, 7),

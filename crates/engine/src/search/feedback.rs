@@ -10,9 +10,9 @@ use super::Recorder;
 use super::archive::Archive;
 use super::budget::{Budget, Work};
 use crate::execution::Execution;
+use crate::failure::Failure;
 use crate::features::Extractor;
 use crate::observer::Observer;
-use crate::oracle::Failure;
 use crate::scheduler::{Chooser, choose_effective};
 use crate::totals::Totals;
 

@@ -40,8 +40,8 @@ use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_adapter::{LeftOut, Options, Target, unused};
 
 use crate::execution::Execution;
+use crate::failure::Failure;
 use crate::features::{CoverageSource, Extractor, Feature, Place};
-use crate::oracle::Failure;
 use crate::scheduler::{Allowed, Calls, Chooser, NoveltyScheduler, Outages, Rounds, Swarm, one_of};
 use crate::totals::Totals;
 use budget::{Budget, Strategy};

@@ -14,9 +14,9 @@ use modelfuzz_adapter::trace::{Event, OBSERVATION};
 use modelfuzz_adapter::{LeftOut, Options, Target};
 
 use crate::execution::Execution;
+use crate::failure::{Failure, IgnoredFailures};
 use crate::model::{AFTER_HEALING, Model};
 use crate::observer::Observer;
-use crate::oracle::{Failure, IgnoredFailures};
 use calls::CallCounts;
 
 /// The number of executions from which a share or an absence is worth a warning.

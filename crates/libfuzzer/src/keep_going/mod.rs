@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use modelfuzz_adapter::Target;
 use modelfuzz_cli::{CommandError, Exit, print_message, shell_command};
 use modelfuzz_commands::{ReproFile, write_schedule, write_text_beside};
-use modelfuzz_engine::oracle::{Class, Failure};
+use modelfuzz_engine::failure::{Class, Failure};
 
 use crate::artifacts::Artifacts;
 use crate::flags::CommandLine;

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_engine::failure::{Failure, IgnoredFailures};
 use modelfuzz_engine::minimize::{self, FailedRun};
-use modelfuzz_engine::oracle::{Failure, IgnoredFailures};
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, html, text};
 

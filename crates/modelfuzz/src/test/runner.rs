@@ -10,8 +10,8 @@ use std::sync::Once;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::{Options, Owner, Target};
 use modelfuzz_engine::execution::{Execution, Observer};
+use modelfuzz_engine::failure::{CRASH, Failure, panicked};
 use modelfuzz_engine::minimize::AppliedChoices;
-use modelfuzz_engine::oracle::{CRASH, Failure, panicked};
 
 use super::TestError;
 

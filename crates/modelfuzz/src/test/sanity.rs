@@ -6,7 +6,7 @@ use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::trace::{Event, OBSERVATION, Value};
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::execution::Observer;
-use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::failure::Failure;
 use modelfuzz_report::ExecutionLog;
 
 use super::TestError;

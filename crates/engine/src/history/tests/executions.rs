@@ -9,7 +9,7 @@ use modelfuzz_adapter::{Options, Target, TargetError};
 
 use super::*;
 use crate::execution::Execution;
-use crate::oracle::Failure;
+use crate::failure::Failure;
 
 /// A target whose system reports the same events for each choice.
 #[derive(Clone)]

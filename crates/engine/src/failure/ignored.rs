@@ -2,8 +2,7 @@
 
 use modelfuzz_adapter::{Options, Target};
 
-use super::failure::SETUP;
-use super::{Class, SPEC};
+use super::{Class, SETUP, SPEC};
 
 /// The result of [`Target::ignored_failures`].
 #[derive(Clone, Debug, Default)]

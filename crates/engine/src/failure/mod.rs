@@ -1,9 +1,14 @@
 //! Failures: executions that a check rejects.
 
+mod ignored;
+
 use std::fmt;
 use std::panic::PanicHookInfo;
 
 use modelfuzz_tla::shorten;
+use modelfuzz_tla::source::{SourceMap, Span};
+
+pub use ignored::IgnoredFailures;
 
 /// The class of a failure. Two failures of the same class are assumed to have the same cause.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -35,7 +40,7 @@ pub struct Failure {
 }
 
 /// Marks an error of the setup, in the place of the name of an oracle.
-pub(super) const SETUP: &str = "setup";
+const SETUP: &str = "setup";
 
 impl Failure {
     /// Converts a message of [`modelfuzz_adapter::cluster::System::setup_error`].
@@ -163,6 +168,27 @@ pub fn wrong(message: &str) -> Failure {
     };
     let event = "the system's own check".to_owned();
     Failure::new(class, event, message.to_owned())
+}
+
+/// The name of the oracle for errors of the spec itself.
+pub const SPEC: &str = "spec";
+
+/// The name of the oracle for invariants.
+pub const INVARIANT: &str = "invariant";
+
+/// Replaces each sequence of spaces and line breaks by one space.
+pub(crate) fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the file, line and column of a part of the spec.
+pub(crate) fn place(span: Span, sources: &SourceMap) -> String {
+    let Some(file) = sources.file(span.file) else {
+        return "an unknown position".to_owned();
+    };
+
+    let (line, column) = file.position(span.start);
+    format!("{}:{line}:{column}", file.path.display())
 }
 
 #[cfg(test)]

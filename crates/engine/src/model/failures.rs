@@ -1,16 +1,13 @@
 //! Failures that the model reports: events that the spec forbids, false invariants and errors of
 //! the spec.
 
-use super::{Class, Failure, HEALING};
-use crate::model::{AFTER_HEALING, HEALING_CHOICES};
+use super::{AFTER_HEALING, HEALING_CHOICES};
+use crate::failure::{Class, Failure, HEALING, INVARIANT, SPEC, one_line, place};
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_tla::source::{SourceMap, Span};
+use modelfuzz_tla::source::SourceMap;
 use modelfuzz_tla::{EvalError, FailedCondition};
 
 const ORACLE: &str = "conformance";
-
-/// The name of the oracle for errors of the spec itself.
-pub const SPEC: &str = "spec";
 
 /// Reports an event that the spec does not allow. `conditions` has one false condition for each
 /// possible model state.
@@ -125,23 +122,6 @@ fn class(detail: String) -> Class {
     }
 }
 
-pub(crate) fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-/// Returns the file, line and column of a part of the spec.
-pub(crate) fn place(span: Span, sources: &SourceMap) -> String {
-    let Some(file) = sources.file(span.file) else {
-        return "an unknown position".to_owned();
-    };
-
-    let (line, column) = file.position(span.start);
-    format!("{}:{line}:{column}", file.path.display())
-}
-
-/// The name of the oracle for invariants.
-pub const INVARIANT: &str = "invariant";
-
 /// Reports a false invariant. `state` is the model state after the event, as text.
 pub fn broken(name: &str, event: &str, state: &str) -> Failure {
     let class = Class {
@@ -183,6 +163,16 @@ mod tests {
             class("a\n   /\\ b".to_owned()).to_string(),
             "conformance: a /\\ b"
         );
+    }
+
+    #[test]
+    fn errors_of_the_setup_and_limits_differ_from_other_failures() {
+        let event = Event::new("Step");
+        assert!(is_ambiguous(&ambiguous(&event, 2, 1)));
+        assert!(!is_ambiguous(&unmatched(&event)));
+
+        assert!(Failure::from_setup_error("no sandbox".to_owned()).is_setup_error());
+        assert!(!unmatched(&event).is_setup_error());
     }
 
     #[test]
