@@ -9,7 +9,7 @@ use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::schedule::{Choice, Kind};
 use crate::trace::Trace;
-use crate::{Api, CheckError, Options, Owner, Replay, SpecFiles, Target, TargetError, Variant};
+use crate::{Api, CheckError, Options, Owner, SpecFiles, Target, TargetError, Variant};
 
 /// A target that sets the [`Owner`] of the thread for each call. Adapters do not need this type.
 #[derive(Clone, Copy)]
@@ -85,10 +85,6 @@ impl Target for ScopedTarget<'_> {
 
     fn observe(&self) -> Option<Observe> {
         self.owner().run(|| self.target.observe())
-    }
-
-    fn script(&self, options: &Options, replay: &Replay) -> Result<String, TargetError> {
-        self.owner().run(|| self.target.script(options, replay))
     }
 
     fn ticks_deliver_messages(&self) -> bool {

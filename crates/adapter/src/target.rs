@@ -7,7 +7,7 @@ use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::oracle::Selection;
 use crate::schedule::Kind;
-use crate::{Api, Owner, Replay, SpecFiles, TargetError, Variant};
+use crate::{Api, Owner, SpecFiles, TargetError, Variant};
 
 /// The default of [`Options::choices`].
 const DEFAULT_CHOICES: usize = 240;
@@ -198,20 +198,6 @@ pub trait Target {
     /// Without this function, only the spec checks the target.
     fn observe(&self) -> Option<Observe> {
         None
-    }
-
-    /// Writes a script that repeats an execution without modelfuzz, so that others can check its
-    /// failure.
-    ///
-    /// # Errors
-    ///
-    /// Fails if there is no such script for this target.
-    fn script(&self, _: &Options, _: &Replay) -> Result<String, TargetError> {
-        Err(format!(
-            "the target {} runs inside modelfuzz, so no script can repeat a schedule",
-            self.name()
-        )
-        .into())
     }
 
     /// Returns whether a tick lets the whole cluster run and exchange messages.

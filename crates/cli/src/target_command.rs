@@ -87,8 +87,6 @@ pub enum ReplayFormat {
     Ndjson,
     /// A folder with a TLA+ spec that lets TLC check the same events
     Tla,
-    /// A script that looks for the same failure with real processes (target `server` only)
-    Script,
 }
 
 /// Arguments of `replay`.

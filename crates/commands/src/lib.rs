@@ -42,7 +42,6 @@ mod random;
 mod replay;
 mod runner;
 mod schedule_files;
-mod script;
 mod settings;
 #[cfg(test)]
 mod toy;

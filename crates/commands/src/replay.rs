@@ -8,7 +8,7 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_tla::shorten;
 
 use super::schedule_files::{self as files, Input};
-use super::{Runner, dump, script};
+use super::{Runner, dump};
 use crate::ExecutionLog;
 use modelfuzz_report::{
     Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
@@ -46,7 +46,6 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
             input.operations.show_schedule(&input.schedule) + "\n",
             Exit::Success,
         ),
-        ReplayFormat::Script => (script::write(target, &input, console)?, Exit::Success),
         ReplayFormat::Events => print_events(target, &input, console)?,
         ReplayFormat::Text if args.output => {
             print_steps(target, &input, text_with_output, console)?
@@ -62,7 +61,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
 
     files::print_or_write(out, &text, console)?;
     match args.format {
-        ReplayFormat::Schedule | ReplayFormat::Script => Ok(exit),
+        ReplayFormat::Schedule => Ok(exit),
         _ => confirm(&input, exit),
     }
 }

@@ -48,7 +48,6 @@ mod program;
 mod protocol;
 mod restart;
 mod runtimes;
-mod script;
 mod start;
 mod system;
 mod trial;
@@ -61,7 +60,7 @@ use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Api, Options, Owner, Replay, SpecFiles, Target, TargetError, Variant};
+use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError, Variant};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
@@ -193,12 +192,6 @@ impl Target for Server {
 
     fn observe(&self) -> Option<Observe> {
         Some(declared)
-    }
-
-    fn script(&self, options: &Options, replay: &Replay) -> Result<String, TargetError> {
-        let file = cluster_file(options)?;
-        let nodes = file.node_count(options.nodes)?;
-        Ok(script::write(&file, nodes, replay)?)
     }
 
     fn ticks_deliver_messages(&self) -> bool {

@@ -28,12 +28,7 @@ fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
     folder.write("reports/crash.txt", report(&format!("options {options}")));
     folder.write("reports/text", report(&format!("options {options}")));
 
-    for command in [
-        "replay",
-        "replay --format=script",
-        "replay --format=tla --out=trace",
-        "minimize",
-    ] {
+    for command in ["replay", "replay --format=tla --out=trace", "minimize"] {
         let output = folder.run(target, &format!("{command} reports/text"), USAGE);
         output.reports(REFUSAL);
         output.reports(&format!("add them to your command: {options}\n"));
@@ -245,26 +240,6 @@ fn a_schedule_cannot_inject_code_into_pages() {
 
     output.prints("&lt;evil&gt;");
     assert!(!output.stdout.contains("<evil"), "{output:#?}");
-}
-
-#[cfg(all(feature = "server", target_arch = "x86_64"))]
-#[test]
-fn a_schedule_cannot_inject_code_into_scripts() {
-    let folder = Folder::new();
-    folder.write("mine.toml", "command = [\"sleep\", \"1000000\"]\n");
-    folder.write("bytes", bytes(FAILING_SCHEDULE));
-    folder.write(
-        "report",
-        report("options --no-model --view=evil --cluster=evil\n# finding evil\n#> evil"),
-    );
-
-    let command = "replay --format=script --cluster=mine.toml";
-    let from_report = folder.run("server", &format!("{command} report"), SUCCESS);
-    let from_bytes = folder.run("server", &format!("{command} bytes"), SUCCESS);
-
-    // The script depends on the choices alone.
-    from_report.prints("crash n3 lose");
-    assert_eq!(from_report.stdout, from_bytes.stdout);
 }
 
 #[test]

@@ -501,6 +501,7 @@ impl ClusterFile {
             text = text.replace(&format!("{{here}}{}", "/..".repeat(levels)), &here(levels));
         }
         text = self.fill_names(&text, node);
+        text = text.replace("{port}", &port(node).to_string());
 
         // The number of nodes is not known here, so the loop runs until no such placeholder is
         // left.
@@ -515,9 +516,7 @@ impl ClusterFile {
 
     /// Replaces the placeholders except for ports and `{folder}`. `{here}` becomes the real path.
     pub(crate) fn fill_names(&self, text: &str, node: NodeId) -> String {
-        // `{port}` becomes `{port.n1}`, for example, because a script selects its own ports.
-        text.replace("{port}", &format!("{{port.{node}}}"))
-            .replace("{node}", &node.to_string())
+        text.replace("{node}", &node.to_string())
             .replace("{number}", &(node.index() + 1).to_string())
             .replace("{here}", &self.folder.to_string_lossy())
     }
