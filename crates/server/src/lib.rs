@@ -24,36 +24,24 @@
 //!
 //! `docs/servers.md` describes cluster files and the sandbox.
 //!
+//! | module | content |
+//! | --- | --- |
+//! | `config` | reads cluster files |
+//! | `workload` | sends the requests of clients, and reads the replies |
+//! | `process` | starts, copies and ends the process of one server |
+//! | `cluster` | connects the processes with a simulated network, clocks and disks |
+//! | `system` | forms the cluster, and applies the choices of schedules |
+//! | `debug` | explains why a server has ended, and writes its stacks and files |
+//!
 //! The crate needs x86_64 Linux with glibc. It is empty on all other systems and processors.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
-mod cause;
-mod client;
 mod cluster;
-mod cluster_file;
+mod config;
 mod debug;
-mod dependencies;
-mod faults;
-mod files;
-mod form;
-mod launch;
-mod message;
-mod network;
-mod output;
-mod problems;
 mod process;
-mod processor;
-mod program;
-mod protocol;
-mod restart;
-mod runtimes;
-mod start;
 mod system;
-mod trial;
-mod used_files;
-mod values;
-mod without;
 mod workload;
 
 use modelfuzz_adapter::cluster::System;
@@ -65,8 +53,8 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
 
-use cluster_file::ClusterFile;
-use cluster_file::changes::{self, Changes};
+use config::changes::{self, Changes};
+use config::{ClusterFile, left_out};
 use system::Servers;
 
 /// The target `server`.
@@ -163,7 +151,7 @@ impl Target for Server {
             if file.requests.get.is_none() {
                 unused.push(Kind::Read);
             }
-            if !without::may_go_down(&file.left_out, &file.optional_choices()) {
+            if !left_out::may_go_down(&file.left_out, &file.optional_choices()) {
                 unused.push(Kind::Restart);
             }
         }

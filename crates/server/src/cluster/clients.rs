@@ -10,7 +10,7 @@ use modelfuzz_loader::protocol::SECOND;
 
 use super::Cluster;
 use super::time::MAX_OPERATIONS;
-use crate::cluster_file::port;
+use crate::config::port;
 
 /// The time within which the client program must read a call.
 const READ_TIMEOUT: i64 = 2 * SECOND;
@@ -93,7 +93,7 @@ impl Cluster {
             return;
         };
 
-        self.problems.add_error(format!(
+        self.setup_errors.add_error(format!(
             "the client program {problem}\n\
              help: this is no bug of the servers. The program in `client` must always read its \
              standard input, so let it handle each call in a thread of its own{}",

@@ -11,8 +11,8 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_loader::protocol::{Command, Ending, Report};
 
 use super::Cluster;
+use crate::cluster::faults::Crash;
 use crate::debug::{self, Stack};
-use crate::faults::Crash;
 use crate::process::Process;
 
 /// The first server of an execution that has ended by itself.
@@ -27,11 +27,11 @@ impl Cluster {
     /// Stops a node whose program has ended although no fault explains this.
     pub(super) fn fail(&mut self, id: NodeId, ending: Ending) {
         // A server is not to blame if the user has replaced its program.
-        self.problems.used_files.look_for_changes();
+        self.setup_errors.used_files.look_for_changes();
 
         if Some(id) == self.client_program() {
             let message = self.describe_ending("the client program", id, ending);
-            self.problems.add_error(format!(
+            self.setup_errors.add_error(format!(
                 "{message}\n\
                  help: this is no bug of the servers. The program in `client` must handle all errors \
                  of its library, and wait for the next line of its standard input"

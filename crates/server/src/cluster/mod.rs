@@ -3,6 +3,11 @@
 
 mod clients;
 mod failure;
+pub(crate) mod faults;
+mod message;
+mod network;
+pub(crate) mod output;
+pub(crate) mod setup_errors;
 mod time;
 mod traffic;
 
@@ -19,13 +24,13 @@ use modelfuzz_loader::protocol::{Command, Ending, Launch, MILLISECOND, Port, Rep
 
 use failure::Failed;
 
-use crate::client::Clients;
-use crate::faults::{Crash, Faults};
-use crate::network::Network;
-use crate::output::Output;
-use crate::problems::Problems;
+use crate::cluster::faults::{Crash, Faults};
+use crate::cluster::network::Network;
+use crate::cluster::output::Output;
+use crate::cluster::setup_errors::SetupErrors;
+use crate::process::restart::{GENERATIONS, Restarts};
 use crate::process::{Loader, Process};
-use crate::restart::{GENERATIONS, Restarts};
+use crate::workload::client::Clients;
 
 /// The maximum number of answers in a row that a process gets to its own calls. Further answers
 /// wait until time passes.
@@ -81,7 +86,7 @@ pub(crate) struct Cluster {
     size: u8,
     pub network: Network,
     pub clients: Clients,
-    problems: Problems,
+    setup_errors: SetupErrors,
     /// The description of the first server that ended by itself.
     pub failure: Option<String>,
     /// The process of this server, which a dump needs.
@@ -97,14 +102,19 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// Creates a cluster of `size` servers, none of which has started yet.
-    pub(crate) fn new(size: u8, clients: Clients, output: Output, problems: Problems) -> Cluster {
+    pub(crate) fn new(
+        size: u8,
+        clients: Clients,
+        output: Output,
+        setup_errors: SetupErrors,
+    ) -> Cluster {
         Cluster {
             nodes: Vec::new(),
             processes: Processes::default(),
             size,
             network: Network::new(size),
             clients,
-            problems,
+            setup_errors,
             failure: None,
             failed: None,
             hash: 0,
@@ -274,8 +284,8 @@ impl Cluster {
                 Report::Prints { bytes } => self.output.print(id, &bytes, trace),
                 Report::Observes { text } => self.output.observe(id, &text, trace),
                 Report::DiskFailed => node.faults.disk_has_failed = true,
-                Report::CannotStart { message } => self.problems.add_error(message),
-                Report::Unsupported { what } => self.problems.add_unsupported(what),
+                Report::CannotStart { message } => self.setup_errors.add_error(message),
+                Report::Unsupported { what } => self.setup_errors.add_unsupported(what),
 
                 Report::Waits {
                     now,
@@ -339,7 +349,7 @@ impl Cluster {
     }
 
     fn lose_control(&mut self, id: NodeId, error: &io::Error) {
-        self.problems.add_lost_control(error);
+        self.setup_errors.add_lost_control(error);
         self.processes.0[id.index()] = None;
     }
 

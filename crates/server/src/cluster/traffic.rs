@@ -8,8 +8,8 @@ use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection};
 
 use super::Cluster;
-use crate::message::{self, Step};
-use crate::network::{End, Packet};
+use crate::cluster::message::{self, Step};
+use crate::cluster::network::{End, Packet};
 
 impl Cluster {
     /// Returns whether a socket of a node receives connections or datagrams for an address.

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use modelfuzz_loader::disk::{Disk, HOME, InodeId, Kind, TEMPORARY};
 
 use super::as_path;
-use crate::cluster_file;
+use crate::config;
 
 /// Writes the folder of a node to `path`, and its `/tmp` to `PATH.tmp` unless that is empty.
 pub(crate) fn write_folders(disk: &Disk, path: &Path) -> io::Result<()> {
@@ -24,7 +24,7 @@ pub(crate) fn write_folders(disk: &Disk, path: &Path) -> io::Result<()> {
 
 /// Returns the place to which [`write_folders`] writes a file that the server sees at `file`.
 pub(super) fn written_path(path: &Path, file: &Path) -> Option<PathBuf> {
-    match file.strip_prefix(cluster_file::HOME) {
+    match file.strip_prefix(config::HOME) {
         Ok(rest) => Some(path.join(rest)),
         Err(_) => Some(
             path.with_extension("tmp")

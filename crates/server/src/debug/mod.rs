@@ -5,6 +5,7 @@
 
 mod core_file;
 mod elf;
+pub(crate) mod exit_cause;
 mod folders;
 mod stack;
 mod unwind;

@@ -9,7 +9,7 @@ use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
 
 use super::Servers;
-use crate::faults::{Crash, Faults};
+use crate::cluster::faults::{Crash, Faults};
 
 /// Each method applies a choice. It returns the resolved choice, or `None` if there is no effect.
 impl Servers {
@@ -231,7 +231,7 @@ impl Servers {
         // In the trace, the restart must come before the events of the new process.
         trace.push(Event::new("Restart").with("i", Value::Node(id)));
         if let Err(error) = self.cluster.restart(id, &mut self.start.restarts, trace) {
-            self.problems.add_lost_control(error);
+            self.setup_errors.add_lost_control(error);
         }
         Some(NodeRef::to(id))
     }

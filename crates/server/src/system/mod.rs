@@ -12,15 +12,18 @@ use modelfuzz_adapter::{CheckError, TargetError};
 use modelfuzz_validate::EventReader;
 
 use crate::cluster::Cluster;
-use crate::cluster_file::ClusterFile;
-use crate::dependencies::Dependencies;
-use crate::problems::{Problems, describe_lost_control};
-use crate::processor::Affinity;
-use crate::start::{self, Start};
-use crate::trial::check_requests;
+use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
+use crate::config::ClusterFile;
+use crate::process::affinity::Affinity;
+use crate::process::dependencies::Dependencies;
+use crate::system::start::Start;
+use crate::system::trial_requests::check_requests;
 
 mod choices;
+mod form;
+mod start;
 mod times;
+mod trial_requests;
 
 /// The number of executions after which the operating system may select another processor.
 const EXECUTIONS_PER_PROCESSOR: usize = 32;
@@ -40,7 +43,7 @@ pub(crate) struct Servers {
     /// An execution that no longer runs. Each tail runs in copies of its processes.
     snapshot: Option<Cluster>,
     start: Start,
-    problems: Problems,
+    setup_errors: SetupErrors,
     dependencies: Dependencies,
     affinity: Option<Affinity>,
     executions: usize,
@@ -58,15 +61,15 @@ impl Servers {
         nodes: u8,
         reader: Option<EventReader>,
     ) -> Result<Servers, String> {
-        // A problem is the likely cause of any other error, so it is reported first.
-        let problems = Problems::default();
-        let start = start::start(&file, nodes, reader, &problems);
-        problems.check(&file.allow)?;
+        // A setup error is the likely cause of any other error, so it is reported first.
+        let setup_errors = SetupErrors::default();
+        let start = start::start(&file, nodes, reader, &setup_errors);
+        setup_errors.check(&file.allow)?;
         let mut start = start?;
 
         let mut cluster = start.formed.copy().map_err(describe_lost_control)?;
         let warnings = check_requests(&file, &mut cluster);
-        problems.check(&file.allow)?;
+        setup_errors.check(&file.allow)?;
         for warning in warnings?.into_iter().chain(file.unchecked_warning()) {
             warn_once(warning);
         }
@@ -77,8 +80,8 @@ impl Servers {
             cluster,
             snapshot: None,
             start,
-            dependencies: Dependencies::new(&problems.used_files),
-            problems,
+            dependencies: Dependencies::new(&setup_errors.used_files),
+            setup_errors,
             affinity: Affinity::current(),
             executions: 0,
         })
@@ -123,7 +126,7 @@ impl System for Servers {
         let watches_messages = self.cluster.movements.is_some();
         match self.start.formed.copy() {
             Ok(cluster) => self.cluster = cluster,
-            Err(error) => return self.problems.add_lost_control(error),
+            Err(error) => return self.setup_errors.add_lost_control(error),
         }
         self.watch_messages(watches_messages);
 
@@ -152,7 +155,7 @@ impl System for Servers {
     }
 
     fn setup_error(&self) -> Option<String> {
-        self.problems.check(&self.file.allow).err()
+        self.setup_errors.check(&self.file.allow).err()
     }
 
     fn digest(&mut self) -> Option<u64> {
@@ -172,7 +175,7 @@ impl System for Servers {
                 true
             }
             Err(error) => {
-                self.problems.add_lost_control(error);
+                self.setup_errors.add_lost_control(error);
                 false
             }
         }
@@ -184,7 +187,7 @@ impl System for Servers {
 
         match cluster.copy() {
             Ok(copy) => self.cluster = copy,
-            Err(error) => self.problems.add_lost_control(error),
+            Err(error) => self.setup_errors.add_lost_control(error),
         }
     }
 
@@ -235,8 +238,8 @@ impl System for Servers {
 
     fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
         // gdb would read the symbols of another program.
-        self.problems.used_files.look_for_changes();
-        self.problems.check(&self.file.allow)?;
+        self.setup_errors.used_files.look_for_changes();
+        self.setup_errors.check(&self.file.allow)?;
 
         Ok(self.cluster.dump(folder)?)
     }

@@ -17,6 +17,8 @@
 //!
 //! [`reader`] checks these tables and converts each entry to a [`Plan`].
 
+pub(crate) mod client;
+pub(crate) mod protocol;
 mod reader;
 pub(crate) mod requests;
 mod saved;
@@ -24,6 +26,7 @@ pub(crate) mod selector;
 mod selector_parser;
 mod tables;
 pub(crate) mod template;
+pub(crate) mod values;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -35,7 +38,7 @@ use regex_lite::Regex;
 pub(crate) use saved::Saved;
 pub(crate) use tables::{Entries, Entry};
 
-use crate::protocol::Protocol;
+use crate::workload::protocol::Protocol;
 use requests::Requests;
 use selector::Selector;
 use template::Template;

@@ -15,8 +15,8 @@ use super::selector::{Filter, Selector};
 use super::tables::{self, OperationTable, ResultTable, StatusTable, StepTable};
 use super::template::Template;
 use super::{Check, Entry, FormStep, Plan, Plans, Step, parse_pattern};
-use crate::cluster_file::{ClusterFile, Source};
-use crate::values;
+use crate::config::{ClusterFile, Source};
+use crate::workload::values;
 
 /// The number of keys, unless the table `arguments` lists them.
 const KEYS: usize = 2;

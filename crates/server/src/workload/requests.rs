@@ -3,7 +3,7 @@
 use modelfuzz_adapter::trace::{Event, Text, Value};
 use serde::Deserialize;
 
-use crate::protocol::Reply;
+use crate::workload::protocol::Reply;
 
 /// The number of keys. With few keys, operations on the same key overlap often.
 const KEYS: usize = 2;
@@ -150,7 +150,7 @@ pub(crate) fn numeric_result(reply: &Reply) -> Option<u64> {
         return Some(0);
     }
 
-    match crate::values::text(&reply.value).trim() {
+    match crate::workload::values::text(&reply.value).trim() {
         "OK" | "ok" | "true" => Some(1),
         "false" => Some(0),
         number => number.parse().ok(),

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Value;
 
-use crate::cluster_file::{HOME, here, port};
-use crate::values;
+use crate::config::{HOME, here, port};
+use crate::workload::values;
 
 /// The names of the values that each node has from the start.
 pub(crate) const BUILT_IN: [&str; 5] = ["port", "node", "number", "folder", "here"];

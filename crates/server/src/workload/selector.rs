@@ -14,8 +14,8 @@ use modelfuzz_adapter::trace::{Fields, Value};
 use regex_lite::{Captures, Regex};
 
 use super::Saved;
-use crate::protocol::Reply;
-use crate::values;
+use crate::workload::protocol::Reply;
+use crate::workload::values;
 
 /// Filters that change a reply one after the other. Without filters, the whole reply is selected.
 #[derive(Clone, Debug, Default)]

@@ -4,7 +4,7 @@ use modelfuzz_adapter::trace::Value;
 use regex_lite::Regex;
 
 use super::selector::{Filter, Selector};
-use crate::values;
+use crate::workload::values;
 
 /// The filters, for the message about an unknown filter.
 const FILTERS: &str = "a path such as `.kvs[0].value`, `/pattern/`, `all /pattern/`, \

@@ -6,7 +6,7 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Text, Value};
 
 use super::Saved;
-use crate::values;
+use crate::workload::values;
 
 /// A request with placeholders.
 #[derive(Clone, Debug, PartialEq, Eq)]

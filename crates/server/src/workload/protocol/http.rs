@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use httparse::Status;
 
 use super::{Redirect, Reply, line};
-use crate::values;
+use crate::workload::values;
 
 /// The maximum number of headers in a reply.
 const MAX_HEADERS: usize = 100;
@@ -273,8 +273,8 @@ impl Response {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::tests::{replies, texts};
-    use crate::protocol::{Protocol, Reader};
+    use crate::workload::protocol::tests::{replies, texts};
+    use crate::workload::protocol::{Protocol, Reader};
 
     #[test]
     fn a_request_has_a_length_and_a_type() {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster_file::HOME;
+use crate::config::HOME;
 
 /// The `PATH` that servers see. The `PATH` of the user would make runs differ between machines.
 pub(crate) const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -44,7 +44,7 @@ const OPTIONS: [(&str, &str); 1] = [
 ];
 
 /// Returns the environment for these variables of a cluster file, each as `NAME=VALUE`.
-pub(crate) fn environment(mut variables: BTreeMap<String, String>) -> Vec<String> {
+pub(crate) fn with_defaults(mut variables: BTreeMap<String, String>) -> Vec<String> {
     for &(name, value) in VARIABLES {
         variables
             .entry(name.to_owned())

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use modelfuzz_adapter::trace::Value;
 use serde::Deserialize;
 
-use crate::values;
+use crate::workload::values;
 
 /// A protocol between clients and servers, or between servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]

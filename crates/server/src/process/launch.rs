@@ -7,8 +7,8 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Launch, START};
 
-use crate::cluster_file::{ClusterFile, here};
-use crate::{program, runtimes};
+use crate::config::{ClusterFile, here};
+use crate::process::{environment, path_search};
 
 /// The difference between the wall clocks of two nodes, in nanoseconds. Many servers seed their
 /// random numbers with the time.
@@ -54,7 +54,7 @@ pub(crate) fn describe(
         *preload = format!("{} {preload}", probes.join(" "));
     }
 
-    let environment = runtimes::environment(variables);
+    let environment = environment::with_defaults(variables);
     Ok(Launch {
         node: id.0,
         hosts,
@@ -90,7 +90,7 @@ fn find_program(file: &ClusterFile, id: NodeId, template: &str) -> Result<String
         .environment
         .get("PATH")
         .map(|list| file.fill_names(list, id));
-    let path = program::find(&real, cluster_path.as_deref())?;
+    let path = path_search::find(&real, cluster_path.as_deref())?;
     Ok(match path.strip_prefix(&file.folder) {
         Ok(rest) => file.fill(&format!("{{here}}/{}", rest.display()), id),
         Err(_) => path.display().to_string(),

@@ -1,11 +1,11 @@
-//! Reasons why the executions say nothing about the servers.
+//! Setup errors: reasons why the executions say nothing about the servers.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::rc::Rc;
 
-use crate::used_files::UsedFiles;
+use crate::process::used_files::UsedFiles;
 
 const GENERAL_ADVICE: &str =
     "If the server works although the call fails, add the text to `allow` in the cluster file";
@@ -28,10 +28,10 @@ const ADVICE: [(&str, &str); 3] = [
     ),
 ];
 
-/// The problems of a run. All copies of the cluster share one value, so no problem is lost with its
-/// copy.
+/// The setup errors of a run. All copies of the cluster share one value, so no error is lost with
+/// its copy.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Problems {
+pub(crate) struct SetupErrors {
     lists: Rc<RefCell<Lists>>,
     pub used_files: UsedFiles,
 }
@@ -42,7 +42,7 @@ struct Lists {
     first_error: Option<String>,
 }
 
-impl Problems {
+impl SetupErrors {
     /// Records something that a server has tried and that the loader does not simulate.
     pub(crate) fn add_unsupported(&self, what: String) {
         self.lists.borrow_mut().unsupported.insert(what);
@@ -63,7 +63,7 @@ impl Problems {
         self.add_error(describe_lost_control(error));
     }
 
-    /// Returns a message for the user if there is a problem that is not `allowed`.
+    /// Returns a message for the user if there is an error that is not `allowed`.
     pub(crate) fn check(&self, allowed: &[String]) -> Result<(), String> {
         self.used_files.check()?;
         let lists = self.lists.borrow();

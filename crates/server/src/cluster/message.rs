@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use modelfuzz_adapter::trace::Value;
 
-use crate::network::{End, Packet};
-use crate::protocol::{Protocol, Reader};
+use crate::cluster::network::{End, Packet};
+use crate::workload::protocol::{Protocol, Reader};
 
 /// The maximum length of a message in an event, in characters.
 const MAX_LENGTH: usize = 32;

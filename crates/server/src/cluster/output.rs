@@ -9,11 +9,11 @@ use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
 use regex_lite::Regex;
 
-use crate::cause;
+use crate::cluster::message::{Splitter, Step};
+use crate::cluster::network::End;
 use crate::debug::Stack;
-use crate::message::{Splitter, Step};
-use crate::network::End;
-use crate::protocol::Protocol;
+use crate::debug::exit_cause;
+use crate::workload::protocol::Protocol;
 
 /// The number of lines that a report shows before the cause.
 const LINES_BEFORE_CAUSE: usize = 4;
@@ -261,7 +261,7 @@ impl Output {
         };
 
         let lines = self.lines(id);
-        let cause = cause::find(&lines.iter().map(String::as_str).collect::<Vec<_>>());
+        let cause = exit_cause::find(&lines.iter().map(String::as_str).collect::<Vec<_>>());
 
         // The last lines before a hang or a failed instruction rarely have anything to do with it.
         let summary = match (&cause, &stack.failed_function) {

@@ -9,8 +9,8 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Text, Value};
 use serde_json::{Value as Json, json};
 
-use crate::cluster_file::port;
-use crate::values;
+use crate::config::port;
+use crate::workload::values;
 
 /// The advice after each message about a wrong line.
 const HELP: &str = "help: each line on the standard output must be JSON with the `id` of a call and \

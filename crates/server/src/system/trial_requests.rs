@@ -11,10 +11,10 @@ use modelfuzz_adapter::schedule::Call;
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
 
-use crate::client::Record;
 use crate::cluster::Cluster;
-use crate::cluster_file::{ClusterFile, port};
-use crate::problems::describe_lost_control;
+use crate::cluster::setup_errors::describe_lost_control;
+use crate::config::{ClusterFile, port};
+use crate::workload::client::Record;
 use crate::workload::{Plan, Plans};
 
 /// The number of writes that each node gets: one for each kind of request.

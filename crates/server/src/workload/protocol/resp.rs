@@ -134,8 +134,8 @@ fn redirect(error: &str) -> Option<Redirect> {
 
 #[cfg(test)]
 mod tests {
-    use crate::protocol::tests::{replies, texts};
-    use crate::protocol::{Protocol, Reader};
+    use crate::workload::protocol::tests::{replies, texts};
+    use crate::workload::protocol::{Protocol, Reader};
 
     #[test]
     fn replies_end_where_their_length_says() {

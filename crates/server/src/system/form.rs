@@ -6,11 +6,11 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Trace, Value};
 use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
 
-use crate::client::Outcome;
 use crate::cluster::Cluster;
-use crate::cluster_file::{ClusterFile, port};
-use crate::problems::Problems;
+use crate::cluster::setup_errors::SetupErrors;
+use crate::config::{ClusterFile, port};
 use crate::workload::FormStep;
+use crate::workload::client::Outcome;
 
 /// The maximum time that a step of the formation may take.
 const TIMEOUT: i64 = 60 * SECOND;
@@ -26,13 +26,13 @@ const RETRY_DELAY: i64 = 500 * MILLISECOND;
 pub(crate) fn form(
     cluster: &mut Cluster,
     file: &ClusterFile,
-    problems: &Problems,
+    setup_errors: &SetupErrors,
     trace: &mut Trace,
 ) -> Result<(), String> {
     for step in &file.plans.form {
         for id in step.receivers(cluster.size()) {
             await_listener(cluster, id, trace)?;
-            repeat(cluster, step, id, problems, trace)?;
+            repeat(cluster, step, id, setup_errors, trace)?;
         }
     }
 
@@ -68,7 +68,7 @@ fn repeat(
     cluster: &mut Cluster,
     step: &FormStep,
     id: NodeId,
-    problems: &Problems,
+    setup_errors: &SetupErrors,
     trace: &mut Trace,
 ) -> Result<(), String> {
     let deadline = cluster.nodes[id.index()].clock() + TIMEOUT;
@@ -78,7 +78,7 @@ fn repeat(
         cluster.clients.form(&step.plan, id, trace);
         cluster.serve_clients(trace);
         let is_done =
-            |cluster: &Cluster| cluster.clients.form_outcome.is_some() || problems.has_error();
+            |cluster: &Cluster| cluster.clients.form_outcome.is_some() || setup_errors.has_error();
         cluster.operate_until(TIMEOUT, is_done, trace);
         cluster.check_running()?;
 

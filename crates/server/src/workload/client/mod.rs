@@ -17,9 +17,9 @@ use modelfuzz_adapter::schedule::{Call, ClientFault};
 use modelfuzz_adapter::trace::{Text, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_OUTPUT};
 
-use crate::cluster_file::port;
-use crate::problems::Problems;
-use crate::protocol::{Protocol, Reader};
+use crate::cluster::setup_errors::SetupErrors;
+use crate::config::port;
+use crate::workload::protocol::{Protocol, Reader};
 use crate::workload::requests::{Turn, Turns};
 use crate::workload::template::Scope;
 use crate::workload::{Plan, Plans, Saved};
@@ -65,7 +65,7 @@ struct Task {
 pub(crate) struct Clients {
     pub plans: Rc<Plans>,
     pub saved: Rc<Saved>,
-    problems: Problems,
+    setup_errors: SetupErrors,
     /// The address at which each server listens for clients.
     addresses: Vec<Option<SocketAddr>>,
     workload: Workload,
@@ -102,13 +102,13 @@ impl Clients {
         plans: Rc<Plans>,
         servers: u8,
         has_spec: bool,
-        problems: Problems,
+        setup_errors: SetupErrors,
     ) -> Clients {
         Clients {
             workload: Workload::new(plans.operations.clone()),
             plans,
             saved: Rc::default(),
-            problems,
+            setup_errors,
             addresses: vec![None; servers.into()],
             turns: Turns::default(),
             tasks: BTreeMap::new(),
@@ -298,7 +298,8 @@ impl Clients {
             Ok(())
         });
         if let Err(error) = sent {
-            self.problems.add_error(format!("{}: {error}", plan.place));
+            self.setup_errors
+                .add_error(format!("{}: {error}", plan.place));
         }
     }
 

@@ -10,12 +10,12 @@ use regex_lite::Regex;
 use super::connections::Incoming;
 use super::program::{self, Answer, Content};
 use super::{Clients, Purpose, TaskId};
-use crate::cluster_file::port;
-use crate::protocol::{self, Redirect, Reply};
-use crate::values;
+use crate::config::port;
 use crate::workload::Plan;
+use crate::workload::protocol::{self, Redirect, Reply};
 use crate::workload::requests::numeric_result;
 use crate::workload::selector::{Context, Selector, values_of_list};
+use crate::workload::values;
 
 /// The maximum number of redirects of a call. Two servers can name each other for a while.
 const MAX_REDIRECTS: usize = 5;
@@ -75,7 +75,7 @@ impl Clients {
             if let Some(open) = self.connections.open.get(&connection)
                 && open.reader.unread_bytes() > MAX_REPLY_BYTES
             {
-                self.problems.add_error(format!(
+                self.setup_errors.add_error(format!(
                     "a reply of {} has no end after {MAX_REPLY_BYTES} bytes\n\
                      help: check `protocol`, or ask for a smaller reply",
                     open.node
@@ -130,7 +130,7 @@ impl Clients {
 
         // Other such replies have probably counted for the wrong calls.
         let node = self.connections.open[&connection].node;
-        self.problems.add_error(format!(
+        self.setup_errors.add_error(format!(
             "{node} sends more replies than it gets requests: `{}`\n\
              help: the built-in clients need exactly one reply for each request, and no greeting. \
              Add `stream` to an operation with several replies, or use a `client` program",
@@ -140,7 +140,7 @@ impl Clients {
 
     /// Handles bytes from the standard output of the client program.
     pub(super) fn handle_output_of_program(&mut self, bytes: &[u8], trace: &mut Trace) {
-        if self.problems.has_error() {
+        if self.setup_errors.has_error() {
             return;
         }
 
@@ -151,7 +151,7 @@ impl Clients {
             let reason =
                 format!("the program has written over {MAX_REPLY_BYTES} bytes since the last call");
             let message = program::describe_wrong_line(self.program.lines + 1, &start, &reason);
-            return self.problems.add_error(message);
+            return self.setup_errors.add_error(message);
         }
         if !bytes.contains(&b'\n') {
             return;
@@ -163,7 +163,7 @@ impl Clients {
 
             let handled = Answer::parse(&line).and_then(|answer| self.handle_answer(answer, trace));
             if let Err(reason) = handled {
-                self.problems
+                self.setup_errors
                     .add_error(program::describe_wrong_line(number, &line, &reason));
             }
         }

@@ -4,7 +4,7 @@ use std::env;
 use std::os::unix::fs::MetadataExt;
 use std::path::{self, Path, PathBuf};
 
-use crate::runtimes::PATH;
+use crate::process::environment::PATH;
 
 /// Returns the real path of a program whose name has no `/`.
 ///

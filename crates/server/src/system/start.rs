@@ -9,16 +9,17 @@ use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, Report, SECOND, START};
 use modelfuzz_validate::EventReader;
 
-use crate::client::Clients;
 use crate::cluster::Cluster;
-use crate::cluster_file::ClusterFile;
+use crate::cluster::output::Output;
+use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
+use crate::config::ClusterFile;
+use crate::config::initial_files;
 use crate::debug::Stack;
-use crate::form::form;
-use crate::output::Output;
-use crate::problems::{Problems, describe_lost_control};
 use crate::process::Loader;
-use crate::restart::Restarts;
-use crate::{files, launch};
+use crate::process::launch;
+use crate::process::restart::Restarts;
+use crate::system::form::form;
+use crate::workload::client::Clients;
 
 /// The maximum time that the command `setup` may take.
 const TIMEOUT: i64 = 60 * SECOND;
@@ -38,9 +39,9 @@ pub(crate) fn start(
     file: &ClusterFile,
     nodes: u8,
     reader: Option<EventReader>,
-    problems: &Problems,
+    setup_errors: &SetupErrors,
 ) -> Result<Start, String> {
-    let loader = Loader::new(problems.used_files.clone())
+    let loader = Loader::new(setup_errors.used_files.clone())
         .map_err(|error| format!("could not prepare the loader: {error}"))?;
 
     // All programs are checked before the first one starts.
@@ -60,14 +61,14 @@ pub(crate) fn start(
 
     let mut first = Vec::new();
     for id in (0..nodes).map(NodeId) {
-        let mut disk = files::first_disk(file, id)?;
+        let mut disk = initial_files::first_disk(file, id)?;
         if !file.setup.is_empty() {
             let setup = Launch {
                 disk,
                 probes: Vec::new(),
                 ..launch::describe(file, nodes, id, &file.setup)?
             };
-            disk = run_setup(&loader, setup, problems)?;
+            disk = run_setup(&loader, setup, setup_errors)?;
         }
         first.push(Launch {
             disk,
@@ -77,7 +78,7 @@ pub(crate) fn start(
     if !file.client.is_empty() {
         let id = NodeId(nodes);
         first.push(Launch {
-            disk: files::first_disk(file, id)?,
+            disk: initial_files::first_disk(file, id)?,
             ..launch::describe(file, nodes, id, &file.client)?
         });
     }
@@ -89,14 +90,14 @@ pub(crate) fn start(
         file.plans.clone(),
         nodes,
         file.spec.is_some(),
-        problems.clone(),
+        setup_errors.clone(),
     );
-    let mut formed = Cluster::new(nodes, clients, output, problems.clone());
+    let mut formed = Cluster::new(nodes, clients, output, setup_errors.clone());
     let mut events = Trace::new();
     formed
         .start(&loader, first, &mut events)
         .map_err(describe_lost_control)?;
-    form(&mut formed, file, problems, &mut events)?;
+    form(&mut formed, file, setup_errors, &mut events)?;
 
     // The formation is not a part of an execution. Without a spec, its events only measure
     // coverage, and they are the same in each execution.
@@ -128,7 +129,11 @@ pub(crate) fn start(
 }
 
 /// Runs the command `setup` of a node until it ends. Returns the disk.
-fn run_setup(loader: &Loader, mut launch: Launch, problems: &Problems) -> Result<Disk, String> {
+fn run_setup(
+    loader: &Loader,
+    mut launch: Launch,
+    setup_errors: &SetupErrors,
+) -> Result<Disk, String> {
     let id = NodeId(launch.node);
     launch.seed += 1 << 32;
     let mut output = Output::new(id.0 + 1, None, None);
@@ -140,7 +145,7 @@ fn run_setup(loader: &Loader, mut launch: Launch, problems: &Problems) -> Result
             match report {
                 Report::Prints { bytes } => output.print(id, &bytes, &mut Trace::new()),
                 Report::CannotStart { message } => return Err(message),
-                Report::Unsupported { what } => problems.add_unsupported(what),
+                Report::Unsupported { what } => setup_errors.add_unsupported(what),
                 Report::Connects { connection, .. } => {
                     commands.push(Command::Refused { connection })
                 }

@@ -1,6 +1,14 @@
 //! The real processes of the loader. Each process runs until its server waits, and then waits for
 //! commands.
 
+pub(crate) mod affinity;
+pub(crate) mod dependencies;
+mod environment;
+pub(crate) mod launch;
+mod path_search;
+pub(crate) mod restart;
+pub(crate) mod used_files;
+
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -20,7 +28,7 @@ use modelfuzz_loader::protocol::{
     Command, FRAME_HEADER, HANG_SECONDS, Launch, Report, decode_frame, encode_frame,
 };
 
-use crate::used_files::UsedFiles;
+use crate::process::used_files::UsedFiles;
 
 /// The real time after which modelfuzz gives up on a process. The loader itself reports a hang of
 /// the server much earlier, even on a busy machine.

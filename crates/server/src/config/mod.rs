@@ -1,6 +1,8 @@
 //! Cluster files, which describe the servers to fuzz.
 
 pub(crate) mod changes;
+pub(crate) mod initial_files;
+pub(crate) mod left_out;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -20,8 +22,7 @@ use regex_lite::Regex;
 use serde::Deserialize;
 use toml::value::{Date, Datetime};
 
-use crate::protocol::Protocol;
-use crate::without;
+use crate::workload::protocol::Protocol;
 use crate::workload::requests::Requests;
 use crate::workload::{Entries, Entry, Plans, parse_pattern};
 use changes::Changes;
@@ -253,11 +254,11 @@ impl ClusterFile {
 
         // The file must not contradict itself, but the command line may turn off its choices.
         let listed = file.listed_choices();
-        without::check(&file.parse_without().map_err(in_file)?, &listed).map_err(in_file)?;
+        left_out::check(&file.parse_without().map_err(in_file)?, &listed).map_err(in_file)?;
         file.without.extend_from_slice(&changes.without);
         file.left_out = file.parse_without()?;
         for kind in listed.iter().copied() {
-            if without::rules_out(&file.left_out, kind, &listed) {
+            if left_out::rules_out(&file.left_out, kind, &listed) {
                 file.choices.retain(|word| word != kind.word());
             }
         }
@@ -269,7 +270,7 @@ impl ClusterFile {
 
     fn parse_without(&self) -> Result<LeftOut, String> {
         let operations = Vec::from_iter(self.operations.keys().map(String::as_str));
-        without::parse(&self.without, &operations)
+        left_out::parse(&self.without, &operations)
     }
 
     fn check(&self) -> Result<(), String> {

@@ -8,7 +8,7 @@ use modelfuzz_adapter::schedule::ClientFault;
 use modelfuzz_loader::protocol::{Command, Connection as Id};
 
 use super::TaskId;
-use crate::protocol::{Protocol, Reader};
+use crate::workload::protocol::{Protocol, Reader};
 
 /// The port of the first connection to each node. Further connections have the next free ports.
 const FIRST_PORT: u16 = 30_000;

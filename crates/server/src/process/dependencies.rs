@@ -7,9 +7,9 @@ use std::io::{self, Read};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
-use crate::cluster_file::ClusterFile;
-use crate::files::{self, Content};
-use crate::used_files::{UsedFile, UsedFiles};
+use crate::config::ClusterFile;
+use crate::config::initial_files::{self, Content};
+use crate::process::used_files::{UsedFile, UsedFiles};
 
 /// The number of bytes of a file that are hashed at once.
 const BLOCK_SIZE: u64 = 1 << 18;
@@ -100,7 +100,7 @@ fn hash_file(file: &UsedFile) -> io::Result<u64> {
 fn hash_copied_files(cluster: &ClusterFile, nodes: u8) -> Vec<Option<u64>> {
     let mut hashes = Vec::new();
     for id in (0..nodes).map(NodeId) {
-        let Ok(entries) = files::read(cluster, id) else {
+        let Ok(entries) = initial_files::read(cluster, id) else {
             return vec![None];
         };
         for entry in entries {

@@ -7,7 +7,7 @@ use std::path::Path;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_loader::disk::{Change, Disk, HOME, InodeId, Kind, Name};
 
-use crate::cluster_file::ClusterFile;
+use crate::config::ClusterFile;
 
 /// The maximum depth of a copied folder. A link to a parent folder would never end.
 const MAX_DEPTH: usize = 32;
