@@ -76,8 +76,8 @@ proptest! {
     #[test]
     fn equal_choices_have_equal_events(
         nodes in 1u8..=16,
-        first in proptest::collection::vec(any::<u8>(), 0..300),
-        second in proptest::collection::vec(any::<u8>(), 0..300),
+        first in proptest::collection::vec(any::<u8>(), 0..1200),
+        second in proptest::collection::vec(any::<u8>(), 0..1200),
     ) {
         let [first, second] = [first, second].map(|bytes| Schedule::from_bytes(&bytes, usize::MAX).0);
 
@@ -92,7 +92,7 @@ proptest! {
     #[test]
     fn applied_choices_have_the_same_events_when_they_run_again(
         nodes in 1u8..=16,
-        bytes in proptest::collection::vec(any::<u8>(), 0..300),
+        bytes in proptest::collection::vec(any::<u8>(), 0..1200),
     ) {
         let mut cluster = Ticking::new(nodes, ()).unwrap();
         let (trace, done) = run(&mut cluster, &Schedule::from_bytes(&bytes, usize::MAX).0);

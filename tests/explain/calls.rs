@@ -2,8 +2,8 @@
 
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_adapter::{Api, ApiSpec};
 use modelfuzz_engine::execution::Observer;
@@ -31,7 +31,7 @@ fn returned(call: i64, result: impl Into<Value>) -> Event {
 /// Explains an execution with one tick, which has the events and delivers `messages` messages.
 fn explain(events: &[Event], messages: u64) -> Explanation {
     let schedule: Schedule = "tick n1 8".parse().unwrap();
-    let mut recording = Recording::new(1, &Operations::default());
+    let mut recording = Recording::new(1, &TextFormat::default());
     recording.choice(0, schedule.0[0], &Applied::Done(schedule.0[0]));
 
     for message in 1..=messages {

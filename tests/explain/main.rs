@@ -54,7 +54,7 @@ fn explain_with(schedule: &Schedule, model: bool) -> Explanation {
 
 fn explain_under(schedule: &Schedule, options: Options) -> Explanation {
     let mut execution = Execution::new(&Echo, &options).unwrap();
-    let mut recording = Recording::new(schedule.0.len(), execution.operations());
+    let mut recording = Recording::new(schedule.0.len(), execution.text_format());
     let failure = execution.run(schedule, &mut recording).err();
 
     let variables = execution

@@ -3,84 +3,74 @@
 
 use std::fmt;
 
-use crate::schedule::{Choice, ClientFault, DiskFault, Kind, Loss, Unsynced};
+use crate::schedule::fault::{Fault, FaultTable, Role};
+use crate::schedule::{Choice, Kind, Unsynced};
 use crate::{Options, Target};
 
-/// One of the faults that a kind of choice can cause.
+/// One of the forms that a kind of choice has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Variant {
-    /// `crash lose` stands for each loss of power, so it includes `tear`, `crash-at lose` and
-    /// `crash-at tear`. `crash keep` includes `crash-at keep`.
+    /// `crash lose` or `crash keep`. Each includes the faults that [count as](Role::Crash) such a
+    /// crash.
     Crash(Unsynced),
-    /// `disk fails` or `disk full`.
-    Disk(DiskFault),
-    /// `client requests`, `client replies` or `client break`.
-    Client(ClientFault),
+    /// A variant of another fault.
+    Fault {
+        /// The value of [`Fault::kind`].
+        kind: u8,
+        /// The value of [`Fault::variant`].
+        variant: u8,
+    },
 }
 
 impl Variant {
-    /// All variants.
-    pub const ALL: [Variant; 7] = [
-        Variant::Crash(Unsynced::Lost),
-        Variant::Crash(Unsynced::Kept),
-        Variant::Disk(DiskFault::Fails),
-        Variant::Disk(DiskFault::Full),
-        Variant::Client(ClientFault::Requests),
-        Variant::Client(ClientFault::Replies),
-        Variant::Client(ClientFault::Break),
-    ];
+    /// Lists all variants of a target with these faults.
+    pub fn all(faults: FaultTable) -> Vec<Variant> {
+        let mut all = Vec::from([Unsynced::Lost, Unsynced::Kept].map(Variant::Crash));
+        for (kind, row) in faults.rows() {
+            if !matches!(row.role, Role::Crash { .. }) {
+                let variants = 0..row.variants.len() as u8;
+                all.extend(variants.map(|variant| Variant::Fault { kind, variant }));
+            }
+        }
+        all
+    }
 
-    /// Returns the variant of a choice, if its kind has variants.
-    pub fn of(choice: Choice) -> Option<Variant> {
-        Some(match choice {
-            Choice::Crash { unsynced, .. } => Variant::Crash(unsynced),
-            Choice::CrashAt {
-                loss: Loss::Nothing,
-                ..
-            } => Variant::Crash(Unsynced::Kept),
-            Choice::CrashAt { .. } | Choice::Tear { .. } => Variant::Crash(Unsynced::Lost),
-            Choice::Disk { fault, .. } => Variant::Disk(fault),
-            Choice::Client { fault, .. } => Variant::Client(fault),
-            _ => return None,
-        })
+    /// Returns the variant of a choice, if the choice is a crash or a fault.
+    fn of(choice: Choice, faults: FaultTable) -> Option<Variant> {
+        match choice {
+            Choice::Crash { unsynced, .. } => Some(Variant::Crash(unsynced)),
+            Choice::Fault(fault @ Fault { kind, variant, .. }) => {
+                match faults.row_of(fault)?.role {
+                    Role::Crash { counts_as, .. } => {
+                        Some(Variant::Crash(counts_as[usize::from(variant)]))
+                    }
+                    _ => Some(Variant::Fault { kind, variant }),
+                }
+            }
+            _ => None,
+        }
     }
 
     /// Returns the kind whose word begins the name of the variant.
     pub fn kind(self) -> Kind {
         match self {
             Variant::Crash(_) => Kind::Crash,
-            Variant::Disk(_) => Kind::Disk,
-            Variant::Client(_) => Kind::Client,
+            Variant::Fault { kind, .. } => Kind::Fault(kind),
         }
     }
 
-    /// Changes a choice into this variant, if the choice has such a variant.
-    fn apply_to(self, choice: Choice) -> Option<Choice> {
-        Some(match (self, choice) {
-            (Variant::Crash(unsynced), Choice::Crash { node, .. } | Choice::Tear { node, .. }) => {
-                Choice::Crash { node, unsynced }
-            }
-            (Variant::Crash(unsynced), Choice::CrashAt { node, count, .. }) => {
-                let loss = match unsynced {
-                    Unsynced::Lost => Loss::All,
-                    Unsynced::Kept => Loss::Nothing,
-                };
-                Choice::CrashAt { node, count, loss }
-            }
-            (Variant::Disk(fault), Choice::Disk { node, .. }) => Choice::Disk { node, fault },
-            (Variant::Client(fault), Choice::Client { node, .. }) => Choice::Client { node, fault },
-            _ => return None,
-        })
-    }
-}
-
-impl fmt::Display for Variant {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let word = self.kind().word();
+    /// Returns the name, such as `crash lose`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the table does not have the variant.
+    pub fn name(self, faults: FaultTable) -> String {
         match self {
-            Variant::Crash(unsynced) => write!(f, "{word} {unsynced}"),
-            Variant::Disk(fault) => write!(f, "{word} {fault}"),
-            Variant::Client(fault) => write!(f, "{word} {fault}"),
+            Variant::Crash(unsynced) => format!("crash {unsynced}"),
+            Variant::Fault { kind, variant } => {
+                let row = &faults.0[usize::from(kind)];
+                format!("{} {}", row.word, row.variants[usize::from(variant)])
+            }
         }
     }
 }
@@ -92,6 +82,8 @@ pub struct LeftOut {
     pub kinds: Vec<Kind>,
     /// The result of [`Target::left_out_variants`].
     pub variants: Vec<Variant>,
+    /// The faults of the target.
+    pub faults: FaultTable,
 }
 
 impl LeftOut {
@@ -100,6 +92,7 @@ impl LeftOut {
         LeftOut {
             kinds: target.left_out_choices(options),
             variants: target.left_out_variants(options),
+            faults: target.faults(),
         }
     }
 
@@ -111,7 +104,7 @@ impl LeftOut {
     /// Returns whether a choice is left out.
     #[inline]
     pub fn contains(&self, choice: Choice) -> bool {
-        let is_left_out = |variant: &Variant| Variant::of(choice) == Some(*variant);
+        let is_left_out = |variant: &Variant| Variant::of(choice, self.faults) == Some(*variant);
         self.kinds.contains(&choice.kind()) || self.variants.iter().any(is_left_out)
     }
 
@@ -119,11 +112,22 @@ impl LeftOut {
     ///
     /// For example, `crash n2 lose` becomes `crash n2 keep`. So crashes stay as frequent as before.
     pub fn replace(&self, choice: Choice) -> Option<Choice> {
-        let variants = Variant::ALL.iter();
-        let others = variants.filter_map(|variant| variant.apply_to(choice));
+        if !self.contains(choice) {
+            return Some(choice);
+        }
 
-        let mut candidates = [choice].into_iter().chain(others);
-        candidates.find(|candidate| !self.contains(*candidate))
+        let others = match choice {
+            Choice::Crash { node, .. } => {
+                let crash = |unsynced| Choice::Crash { node, unsynced };
+                vec![crash(Unsynced::Lost), crash(Unsynced::Kept)]
+            }
+            Choice::Fault(fault) => {
+                let variants = 0..self.faults.row_of(fault)?.variants.len() as u8;
+                Vec::from_iter(variants.map(|variant| Choice::Fault(Fault { variant, ..fault })))
+            }
+            _ => return None,
+        };
+        others.into_iter().find(|other| !self.contains(*other))
     }
 
     /// Describes the choices of a schedule that do not run. Returns `None` if all choices run.
@@ -131,7 +135,11 @@ impl LeftOut {
         let index = choices.iter().position(|choice| self.contains(*choice))?;
         let later = choices[index + 1..].iter();
 
-        let subject = format!("choice {} (`{}`)", index + 1, choices[index]);
+        let subject = format!(
+            "choice {} (`{}`)",
+            index + 1,
+            self.faults.show(choices[index])
+        );
         let sentence = match later.filter(|choice| self.contains(**choice)).count() {
             0 => format!("{subject} does not run"),
             count => format!("{subject} and {count} more do not run"),
@@ -143,8 +151,14 @@ impl LeftOut {
 /// Lists the names, such as `partition, crash lose`.
 impl fmt::Display for LeftOut {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let kinds = self.kinds.iter().map(|kind| kind.word().to_owned());
-        let variants = self.variants.iter().map(Variant::to_string);
+        let kinds = self
+            .kinds
+            .iter()
+            .map(|kind| self.faults.word(*kind).to_owned());
+        let variants = self
+            .variants
+            .iter()
+            .map(|variant| variant.name(self.faults));
         f.write_str(&Vec::from_iter(kinds.chain(variants)).join(", "))
     }
 }
@@ -152,31 +166,41 @@ impl fmt::Display for LeftOut {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::schedule::fault::EXAMPLES;
+    use crate::schedule::text::TextFormat;
 
     #[test]
     fn a_choice_that_is_left_out_becomes_another_variant() {
         let left_out = LeftOut {
-            kinds: vec![Kind::Partition, Kind::Disk],
+            kinds: vec![Kind::Partition, EXAMPLES.kind("shift").unwrap()],
             variants: vec![
                 Variant::Crash(Unsynced::Lost),
-                Variant::Client(ClientFault::Requests),
+                Variant::Fault {
+                    kind: 0,
+                    variant: 0,
+                },
             ],
+            faults: EXAMPLES,
         };
+        assert_eq!(
+            left_out.to_string(),
+            "partition, shift, crash lose, block reads"
+        );
 
+        let format = TextFormat::from(EXAMPLES);
         for (choice, expected) in [
             ("crash n2 keep", Some("crash n2 keep")),
             ("crash n2 lose", Some("crash n2 keep")),
-            ("tear n2 3", Some("crash n2 keep")),
-            ("crash-at n2 3 lose", Some("crash-at n2 3 keep")),
-            ("crash-at n2 3 tear", Some("crash-at n2 3 keep")),
-            ("client n2 requests", Some("client n2 replies")),
-            ("client n2 break", Some("client n2 break")),
-            ("disk n2 full", None),
+            ("stop-at n2 3 machine", Some("stop-at n2 3 process")),
+            ("block n2 reads", Some("block n2 writes")),
+            ("block n2 writes", Some("block n2 writes")),
+            ("flip n2 7", Some("flip n2 7")),
+            ("shift n2 +1", None),
             ("partition {n1}", None),
             ("heal", Some("heal")),
         ] {
-            let replaced = left_out.replace(choice.parse().unwrap());
-            assert_eq!(replaced.map(|new| new.to_string()).as_deref(), expected);
+            let replaced = left_out.replace(format.parse(choice).unwrap().0[0]);
+            assert_eq!(replaced.map(|new| format.show(new)).as_deref(), expected);
         }
     }
 }

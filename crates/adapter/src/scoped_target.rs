@@ -7,6 +7,7 @@ use crate::cluster::{Applied, Movement, PendingLinks, System};
 use crate::node::NodeId;
 use crate::observation::Observe;
 use crate::operation::Operations;
+use crate::schedule::fault::FaultTable;
 use crate::schedule::{Choice, Kind};
 use crate::trace::Trace;
 use crate::{Api, CheckError, Options, Owner, SpecFiles, Target, TargetError, Variant};
@@ -79,8 +80,8 @@ impl Target for ScopedTarget<'_> {
         self.owner().run(|| self.target.ignored_failures(options))
     }
 
-    fn optional_choices(&self, options: &Options) -> Vec<Kind> {
-        self.owner().run(|| self.target.optional_choices(options))
+    fn faults(&self) -> FaultTable {
+        self.owner().run(|| self.target.faults())
     }
 
     fn observe(&self) -> Option<Observe> {

@@ -7,6 +7,7 @@ use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::oracle::Selection;
 use crate::schedule::Kind;
+use crate::schedule::fault::FaultTable;
 use crate::{Api, Owner, SpecFiles, TargetError, Variant};
 
 /// The default of [`Options::choices`].
@@ -173,9 +174,10 @@ pub trait Target {
         Vec::new()
     }
 
-    /// Lists the kinds of [`Kind::OPTIONAL`] that schedulers should draw.
-    fn optional_choices(&self, _: &Options) -> Vec<Kind> {
-        Vec::new()
+    /// Returns the faults that only this kind of system has. Schedulers draw each fault that is
+    /// not unused.
+    fn faults(&self) -> FaultTable {
+        FaultTable::default()
     }
 
     /// Returns the operations that clients can call with [`Choice::Call`].
@@ -235,13 +237,6 @@ pub trait Target {
 pub fn unused(target: &dyn Target, options: &Options) -> Vec<Kind> {
     let mut kinds = target.unused_choices(options);
     kinds.extend(target.left_out_choices(options));
-
-    let drawn = target.optional_choices(options);
-    for kind in Kind::OPTIONAL {
-        if !drawn.contains(&kind) {
-            kinds.push(kind);
-        }
-    }
 
     // The start of an execution reports an error in the operations.
     if !target.operations(options).is_ok_and(|all| !all.is_empty()) {

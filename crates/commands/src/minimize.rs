@@ -56,7 +56,7 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
 
     // Print the result first, so that it is not lost if the file cannot be written.
     if !minimized.schedule.0.is_empty() {
-        let text = input.operations.show_schedule(&minimized.schedule);
+        let text = input.text_format.show_schedule(&minimized.schedule);
         writeln!(console.out, "{text}\n")?;
     }
     writeln!(console.out, "failure: {}", minimized.class)?;
@@ -205,13 +205,14 @@ impl Minimizer<'_> {
     ) -> Result<Option<(Minimized, Duration)>, CommandError> {
         let start = Instant::now();
         let max_executions = self.limits.executions;
+        let faults = self.runner.text_format().faults;
         let mut search = Search {
             minimizer: self,
             in_child,
             start,
         };
 
-        let minimized = minimize::minimize(&mut search, schedule, max_executions)?;
+        let minimized = minimize::minimize(&mut search, schedule, faults, max_executions)?;
         Ok(minimized.map(|minimized| (minimized, start.elapsed())))
     }
 
@@ -267,7 +268,7 @@ impl Minimizer<'_> {
             writeln!(
                 console.out,
                 "    {}",
-                self.runner.operations().show(*choice)
+                self.runner.text_format().show(*choice)
             )?;
         }
 

@@ -11,7 +11,7 @@ use modelfuzz_cli::{
 };
 use modelfuzz_engine::failure::{Class, Failure};
 use modelfuzz_engine::scheduler::{
-    Allowed, Calls, Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm,
+    Allowed, Calls, Chooser, Kinds, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm,
     SystemScheduler, corpus,
 };
 use modelfuzz_engine::search::Statistics;
@@ -96,13 +96,13 @@ fn create_scheduler(
     options: &Options,
     name: &str,
 ) -> Result<Box<dyn Scheduler>, CommandError> {
-    let optional = target.optional_choices(options);
     let unused = unused(target, options);
-    let calls = Calls::new(files::operations(target, options)?, &unused)
+    let kinds = Kinds::new(target.faults(), &unused);
+    let calls = Calls::new(files::text_format(target, options)?.operations, &unused)
         .with_recovery(target.ticks_deliver_messages());
     let left_out = LeftOut::of(target, options);
     if name == DEFAULT_SCHEDULER {
-        let random = Random::with_macros(MACRO_PERCENT).with_optional(optional);
+        let random = Random::with_macros(MACRO_PERCENT).with_faults(&kinds);
         let scheduler = calls.add_to_scheduler(Box::new(random));
         return Ok(Allowed::scheduler(scheduler, &left_out));
     }
@@ -112,10 +112,10 @@ fn create_scheduler(
         .system(options)
         .map_err(|error| CommandError::usage(error.to_string()))?;
     let chooser: Box<dyn Chooser> = match name {
-        "outages" => Box::new(Outages::new(&unused)),
-        "rounds" => Box::new(Rounds::new(system.nodes(), &unused)),
-        "swarm" => Box::new(Swarm::new(system.nodes(), &unused)),
-        "novelty" => Box::new(NoveltyScheduler::new(optional)),
+        "outages" => Box::new(Outages::new(&kinds)),
+        "rounds" => Box::new(Rounds::new(system.nodes(), &kinds)),
+        "swarm" => Box::new(Swarm::new(system.nodes(), &kinds)),
+        "novelty" => Box::new(NoveltyScheduler::new(&kinds)),
         _ => {
             return Err(CommandError::usage(format!(
                 "invalid value '{name}' for '--scheduler': expected random, swarm, rounds, outages \

@@ -43,7 +43,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     let (text, exit) = match args.format {
         ReplayFormat::Schedule if input.schedule.0.is_empty() => (String::new(), Exit::Success),
         ReplayFormat::Schedule => (
-            input.operations.show_schedule(&input.schedule) + "\n",
+            input.text_format.show_schedule(&input.schedule) + "\n",
             Exit::Success,
         ),
         ReplayFormat::Events => print_events(target, &input, console)?,
@@ -142,7 +142,7 @@ fn print_steps(
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
     let mut runner = input.runner(target, console)?;
-    let mut recording = Recording::new(input.schedule.0.len(), &input.operations);
+    let mut recording = Recording::new(input.schedule.0.len(), &input.text_format);
     let mut first = ExecutionLog::default();
     let mut second = ExecutionLog::default();
     let failure = runner.run(&input.schedule, &mut (&mut recording, &mut first))?;
@@ -211,7 +211,7 @@ fn explain(
     input: &Input,
     runner: &mut Runner<'_>,
 ) -> Result<Explanation, CommandError> {
-    let mut recording = Recording::new(input.schedule.0.len(), &input.operations);
+    let mut recording = Recording::new(input.schedule.0.len(), &input.text_format);
     let failure = runner.run(&input.schedule, &mut recording)?;
 
     let subject = subject(target, input, runner);

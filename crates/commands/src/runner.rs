@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::Operations;
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, Owner, Target};
@@ -234,9 +234,9 @@ impl<'a> Runner<'a> {
         self.execution.nodes()
     }
 
-    /// Returns the operations of the target.
-    pub fn operations(&self) -> &Operations {
-        self.execution.operations()
+    /// Returns the text format for the schedules of the target.
+    pub fn text_format(&self) -> &TextFormat {
+        self.execution.text_format()
     }
 
     /// Returns the system.

@@ -6,9 +6,8 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_adapter::schedule::text::TextError;
+use modelfuzz_adapter::schedule::text::{TextError, TextFormat};
 use modelfuzz_adapter::schedule::{Kind, Schedule};
 use modelfuzz_adapter::{LeftOut, Options, Target};
 use modelfuzz_cli as files;
@@ -34,8 +33,8 @@ pub(crate) struct Input {
     pub settings: Settings,
     /// The schedule.
     pub schedule: Schedule,
-    /// The operations that the calls of the schedule name.
-    pub operations: Operations,
+    /// The words for the calls and faults of the schedule.
+    pub text_format: TextFormat,
     /// A description of the choices that do not run, if the target leaves some out.
     pub left_out: Option<String>,
     ignored: IgnoredFailures,
@@ -70,8 +69,8 @@ impl Input {
             })?;
         }
 
-        let operations = operations(target, &settings.options)?;
-        let recorded = parse_text(path, &bytes, &operations)?;
+        let text_format = text_format(target, &settings.options)?;
+        let recorded = parse_text(path, &bytes, &text_format)?;
         let schedule = to_schedule(
             path,
             &bytes,
@@ -80,7 +79,7 @@ impl Input {
             console,
         )?;
 
-        let beside = text_beside(path, &bytes, &operations);
+        let beside = text_beside(path, &bytes, &text_format);
         if recorded.is_none() && beside.is_none() && head_beside_calls(path, &bytes).is_some() {
             writeln!(
                 console.err,
@@ -98,7 +97,7 @@ impl Input {
             schedule,
             recorded,
             beside,
-            operations,
+            text_format,
         })
     }
 
@@ -169,7 +168,7 @@ pub(crate) fn read_schedule(
     let bytes = read_bytes(path)?;
     parse_head(target, path, &bytes)?;
 
-    let recorded = parse_text(path, &bytes, &operations(target, options)?)?;
+    let recorded = parse_text(path, &bytes, &text_format(target, options)?)?;
     let schedule = to_schedule(path, &bytes, recorded.as_ref(), options.choices, console)?;
 
     if let Some(left_out) = LeftOut::of(target, options).describe_in(&schedule.0) {
@@ -178,14 +177,12 @@ pub(crate) fn read_schedule(
     Ok(schedule)
 }
 
-/// Returns the operations of a target, or an error in their declaration.
-pub(crate) fn operations(
+/// Returns the text format of a target, or an error in the declaration of its operations.
+pub(crate) fn text_format(
     target: &dyn Target,
     options: &Options,
-) -> Result<Operations, CommandError> {
-    target
-        .operations(options)
-        .map_err(|error| CommandError::usage(error.to_string()))
+) -> Result<TextFormat, CommandError> {
+    TextFormat::of(target, options).map_err(|error| CommandError::usage(error.to_string()))
 }
 
 fn not_a_schedule(path: &str, error: impl Display) -> CommandError {
@@ -206,7 +203,7 @@ fn parse_head(
 
     let recorded_target = match &head {
         Some(head) => head.target.clone(),
-        None => text_beside(path, bytes, &Operations::default())
+        None => text_beside(path, bytes, &TextFormat::from(target.faults()))
             .or_else(|| head_beside_calls(path, bytes))
             .and_then(|beside| beside.target),
     };
@@ -228,38 +225,38 @@ fn parse_head(
 fn parse_text(
     path: &str,
     bytes: &[u8],
-    operations: &Operations,
+    format: &TextFormat,
 ) -> Result<Option<ReproFile>, CommandError> {
     let Ok(text) = std::str::from_utf8(bytes) else {
         return Ok(None);
     };
 
     if ReproFile::is_text(bytes) {
-        let file = ReproFile::parse(text, operations);
+        let file = ReproFile::parse(text, format);
         file.map(Some).map_err(|error| not_a_schedule(path, error))
     } else {
-        parse_choices(text, operations).map_err(|error| not_a_schedule(path, error))
+        parse_choices(text, format).map_err(|error| not_a_schedule(path, error))
     }
 }
 
 /// Parses choices without any comments, as `replay --format=schedule` prints them. Returns `None`
 /// if no line starts with the name of a choice: then the bytes are an input of libFuzzer.
-fn parse_choices(text: &str, operations: &Operations) -> Result<Option<ReproFile>, TextError> {
+fn parse_choices(text: &str, format: &TextFormat) -> Result<Option<ReproFile>, TextError> {
     let mut first_words = text
         .lines()
         .filter_map(|line| line.split_whitespace().next());
-    if !first_words.any(|word| Kind::ALL.map(Kind::word).contains(&word)) {
+    if !first_words.any(|word| format.faults.kind(word).is_some()) {
         return Ok(None);
     }
 
     Ok(Some(
-        ReproFile::default().with_schedule(operations.parse(text)?),
+        ReproFile::default().with_schedule(format.parse(text)?),
     ))
 }
 
 /// Returns the text file beside an input of libFuzzer, if both have the same schedule.
-fn text_beside(path: &str, bytes: &[u8], operations: &Operations) -> Option<ReproFile> {
-    let recorded = read_repro_file(&text_path(Path::new(path)), operations)?;
+fn text_beside(path: &str, bytes: &[u8], format: &TextFormat) -> Option<ReproFile> {
+    let recorded = read_repro_file(&text_path(Path::new(path)), format)?;
     let choices = Schedule::from_bytes(bytes, usize::MAX).0;
 
     // The text lacks the choices beyond the limit of `--choices`. But an empty schedule is a prefix
@@ -288,9 +285,9 @@ fn head_beside_calls(path: &str, bytes: &[u8]) -> Option<ReproFile> {
     ReproFile::parse_comments(std::str::from_utf8(&text).ok()?).ok()
 }
 
-fn read_repro_file(path: &Path, operations: &Operations) -> Option<ReproFile> {
+fn read_repro_file(path: &Path, format: &TextFormat) -> Option<ReproFile> {
     let bytes = read_bytes(path.to_str()?).ok()?;
-    ReproFile::parse(std::str::from_utf8(&bytes).ok()?, operations).ok()
+    ReproFile::parse(std::str::from_utf8(&bytes).ok()?, format).ok()
 }
 
 /// Returns the first `choices` choices of a file, and prints notes about the unused parts.
@@ -315,7 +312,7 @@ fn to_schedule(
     if recorded.is_none() && !bytes.len().is_multiple_of(CHOICE_BYTES) {
         writeln!(
             console.err,
-            "note: {path}: the last byte is ignored, because it is not a complete choice"
+            "note: {path}: the last bytes are ignored, because a choice has {CHOICE_BYTES} bytes"
         )?;
     }
 
@@ -437,7 +434,7 @@ pub(crate) fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, 
 /// Returns an error if the file cannot be written or has other contents.
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let path = text_path(path);
-    if read_repro_file(&path, &file.operations)
+    if read_repro_file(&path, &file.text_format)
         .is_some_and(|existing| existing.schedule == file.schedule)
     {
         return Ok(path);

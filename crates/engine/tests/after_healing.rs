@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::schedule::{Choice, Kind, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
@@ -49,7 +50,7 @@ impl System for Backup {
             _ if self.is_down => return Applied::Skipped,
             Choice::Write { count, .. } => self.lag += u32::from(count),
             Choice::Crash { .. } => (self.is_down, self.is_stuck) = (true, true),
-            Choice::Disk { .. } => self.is_doomed = true,
+            Choice::Fault(_) => self.is_doomed = true,
             Choice::Tick { .. } | Choice::Timeout { .. } => {
                 self.is_down = std::mem::take(&mut self.is_doomed);
                 trace.push(Event::new("Status").with("behind", self.lag));
@@ -168,7 +169,7 @@ fn other_systems_also_get_timeouts() {
 
 #[test]
 fn a_server_that_ends_during_the_wait_restarts() {
-    assert_eq!(cause(&server(CAUGHT_UP), "write n1; disk n1 fails"), None);
+    assert_eq!(cause(&server(CAUGHT_UP), "write n1; fault 0 n1 0 0"), None);
 }
 
 #[test]
@@ -333,6 +334,8 @@ impl Runner for NeedsTick {
 #[test]
 fn a_choice_without_an_effect_does_not_hide_the_healing_from_the_minimiser() {
     let schedule = "restart n1\nwrite n1".parse().unwrap();
-    let minimized = minimize(&mut NeedsTick, &schedule, 100).unwrap().unwrap();
+    let minimized = minimize(&mut NeedsTick, &schedule, FaultTable::default(), 100)
+        .unwrap()
+        .unwrap();
     assert_eq!(minimized.schedule.to_string(), "write n1 1\ntick n1 1");
 }

@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 
 use modelfuzz_adapter::TargetError;
 use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_go::Program;
 
@@ -46,11 +47,11 @@ fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
 
 /// Applies choices that must have an effect, and returns their events.
 fn apply(system: &mut dyn System, choices: &[&str]) -> Trace {
-    let operations = system.operations().unwrap();
+    let format = TextFormat::from(system.operations().unwrap());
 
     let mut trace = Vec::new();
     for choice in choices {
-        let applied = system.apply(operations.parse(choice).unwrap().0[0], &mut trace);
+        let applied = system.apply(format.parse(choice).unwrap().0[0], &mut trace);
         assert_ne!(applied, Applied::Skipped, "{choice}");
     }
     trace

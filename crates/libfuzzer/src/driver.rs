@@ -11,8 +11,7 @@ use std::time::{Duration, Instant};
 // This links libFuzzer.
 use libfuzzer_sys as _;
 use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::codec::CALL_BYTES;
-use modelfuzz_adapter::schedule::{Kind, Schedule};
+use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{CommandError, print_message};
 use modelfuzz_commands::log::Log;
 use modelfuzz_commands::{ExecutionLog, ReproFile, Runner};
@@ -58,8 +57,6 @@ pub(crate) struct Driver {
     runner: Runner<'static>,
     search: Search,
     choices: usize,
-    /// The number of bytes of the longest choice that can have an effect.
-    choice_width: usize,
     debug_path: Option<PathBuf>,
     log: Option<Log>,
     /// The file from which the parent of a job reads the totals.
@@ -103,22 +100,11 @@ impl Driver {
             search.report_all_features();
         }
 
-        // Servers carry out the pauses of a corpus, even if their schedulers draw none.
-        let options = &settings.options;
-        let may_pause = target.ticks_deliver_messages()
-            || target.optional_choices(options).contains(&Kind::Pause);
-        let choice_width = if may_pause {
-            CALL_BYTES
-        } else {
-            runner.operations().choice_width()
-        };
-
         let file = settings.repro_file(target, runner.system(), &Schedule::default());
         Ok(Driver {
             search,
             runner,
             choices: settings.options.choices,
-            choice_width,
             debug_path: debug_path.map(PathBuf::from),
             log,
             totals_path: line
@@ -351,11 +337,6 @@ pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
     driver.search.plan(&input.0, limit, seed)
 }
 
-/// Returns the number of bytes that each choice of a planned input needs.
-pub(crate) fn choice_width() -> usize {
-    driver().borrow().choice_width
-}
-
 fn driver() -> &'static RefCell<Driver> {
     DRIVER
         .get()
@@ -421,7 +402,7 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
     let mut driver = driver().borrow_mut();
     if let Some(path) = &driver.debug_path {
         let schedule = Schedule::from_bytes(input.bytes(), driver.choices);
-        write_as_text(path, &driver.runner.operations().show_schedule(&schedule));
+        write_as_text(path, &driver.runner.text_format().show_schedule(&schedule));
         return ACCEPT;
     }
 

@@ -11,7 +11,7 @@ use std::cell::Cell;
 use std::ffi::CString;
 use std::process::ExitCode;
 
-use modelfuzz_adapter::schedule::codec::{CHOICE_BYTES, encode_with_width};
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_cli::Exit;
 use modelfuzz_engine::search::Plan;
@@ -57,9 +57,8 @@ unsafe extern "C" fn test_one_input(data: *const u8, size: usize) -> libc::c_int
 }
 
 thread_local! {
-    /// The plan for the next input, the buffer to which the mutator wrote its schedule, and the
-    /// number of bytes of each choice.
-    static PLANNED: Cell<Option<(Plan, *mut u8, usize)>> = const { Cell::new(None) };
+    /// The plan for the next input, and the buffer to which the mutator wrote its schedule.
+    static PLANNED: Cell<Option<(Plan, *mut u8)>> = const { Cell::new(None) };
 }
 
 /// Mutates the first `size` bytes in place, to at most `max_size` bytes. `max_size` is less than
@@ -82,28 +81,20 @@ unsafe extern "C" fn LLVMFuzzerCustomMutator(
 
     let input = Schedule::from_bytes(&bytes[..size], usize::MAX);
     let is_minimizing = max_size < size;
-    let width = if is_minimizing {
-        CHOICE_BYTES
-    } else {
-        driver::choice_width()
-    };
 
     // Not even one choice fits, or no choice can be removed.
-    let limit = max_size / width;
+    let limit = max_size / CHOICE_BYTES;
     if limit == 0 || (is_minimizing && input.0.is_empty()) {
         return size.min(max_size);
     }
 
     let seed = u64::from(seed);
     let mutated = if is_minimizing {
-        let mut shortened = shortened(input, limit, &mut Rng::new(seed)).to_bytes();
-        // Calls and pauses are longer than other choices.
-        shortened.truncate(max_size);
-        shortened
+        shortened(input, limit, &mut Rng::new(seed)).to_bytes()
     } else {
         let plan = driver::plan(&input, limit, seed);
-        let planned = encode_with_width(&plan.schedule().0, width);
-        PLANNED.set(Some((plan, data, width)));
+        let planned = plan.schedule().to_bytes();
+        PLANNED.set(Some((plan, data)));
         planned
     };
 
@@ -130,9 +121,8 @@ pub(crate) struct Input {
     /// The copy that libFuzzer passed to the target.
     data: *const u8,
     size: usize,
-    /// The buffer of the mutator and the number of bytes of each choice, if the execution may
-    /// replace choices.
-    buffer: Option<(*mut u8, usize)>,
+    /// The buffer of the mutator, if the execution may replace choices.
+    buffer: Option<*mut u8>,
     /// The plan of the search, if the mutator has just written the input.
     plan: Option<Plan>,
 }
@@ -162,10 +152,10 @@ impl Input {
         // SAFETY: the caller guarantees it.
         let mut input = unsafe { Input::fixed(data, size) };
 
-        if let Some((plan, buffer, width)) = PLANNED.take()
-            && encode_with_width(&plan.schedule().0, width) == input.bytes()
+        if let Some((plan, buffer)) = PLANNED.take()
+            && plan.schedule().to_bytes() == input.bytes()
         {
-            input.buffer = Some((buffer, width));
+            input.buffer = Some(buffer);
             input.plan = Some(plan);
         }
         input
@@ -194,11 +184,11 @@ impl Input {
             signals::wait();
         }
 
-        let (buffer, width) = self.buffer.expect("a planned input has a buffer");
-        let bytes = &choice.encode_padded()[..width];
-        let at = index * width;
+        let buffer = self.buffer.expect("a planned input has a buffer");
+        let bytes = &choice.encode();
+        let at = index * CHOICE_BYTES;
         assert!(
-            at + width <= self.size,
+            at + CHOICE_BYTES <= self.size,
             "choice {index} is outside the input"
         );
 
@@ -207,7 +197,7 @@ impl Input {
             unsafe {
                 place
                     .add(at)
-                    .copy_from_nonoverlapping(bytes.as_ptr(), width)
+                    .copy_from_nonoverlapping(bytes.as_ptr(), CHOICE_BYTES)
             };
         }
         input_recorder::change(at, bytes);

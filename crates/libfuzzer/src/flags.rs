@@ -140,20 +140,6 @@ impl CommandLine {
         })))
     }
 
-    /// Adapts the default of `-max_len` to the number of bytes that each choice needs.
-    ///
-    /// The width depends on the operations. [`CommandLine::parse`] must not ask the target for
-    /// them, because the target may load its system to answer.
-    pub(crate) fn set_choice_width(&mut self, width: usize) {
-        let default = max_len(&self.settings, CHOICE_BYTES);
-        let is_default = |argument: &&mut CString| argument.as_bytes() == default.as_bytes();
-
-        if let Some(argument) = self.arguments.iter_mut().find(is_default) {
-            let flag = max_len(&self.settings, width);
-            *argument = CString::new(flag.as_bytes()).expect("the flag has no zero byte");
-        }
-    }
-
     /// Returns the number in a flag of libFuzzer. The last value wins.
     pub(crate) fn number<T: FromStr>(&self, name: &str) -> Option<T> {
         let prefix = format!("-{name}=");
@@ -219,9 +205,11 @@ fn check_input_flags(flags: &[OsString]) -> Result<(), CommandError> {
         }
     }
 
-    if flag_value(flags, "max_len") == Some("1") {
+    if let Some(value) = flag_value(flags, "max_len")
+        && let Ok(1..CHOICE_BYTES) = value.parse()
+    {
         return Err(CommandError::usage(format!(
-            "invalid value '1' for '-max_len': a choice needs {CHOICE_BYTES} bytes"
+            "invalid value '{value}' for '-max_len': a choice needs {CHOICE_BYTES} bytes"
         )));
     }
     Ok(())
@@ -360,7 +348,8 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
     ];
 
     if !is_flag_on(rest, "minimize_crash") && !is_flag_on(rest, "minimize_crash_internal_step") {
-        flags.push(max_len(settings, CHOICE_BYTES));
+        let bytes = settings.options.choices.saturating_mul(CHOICE_BYTES);
+        flags.push(format!("-max_len={bytes}").into());
     }
     flags
 }
@@ -372,11 +361,6 @@ pub(crate) fn timeout_seconds(target: &dyn Target) -> u32 {
     } else {
         TIMEOUT_SECONDS
     }
-}
-
-fn max_len(settings: &Settings, choice_width: usize) -> OsString {
-    let bytes = settings.options.choices.saturating_mul(choice_width);
-    format!("-max_len={bytes}").into()
 }
 
 fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {
@@ -428,10 +412,10 @@ mod tests {
 
     #[test]
     fn flags_that_would_stop_the_search_are_rejected() {
-        for flag in ["-only_ascii=1", "-data_flow_trace=traces", "-max_len=1"] {
+        for flag in ["-only_ascii=1", "-data_flow_trace=traces", "-max_len=7"] {
             assert!(parse(&format!("canary {flag}"), "").is_err(), "{flag}");
         }
-        assert!(parse("canary -only_ascii=0 -max_len=2", "").is_ok());
+        assert!(parse("canary -only_ascii=0 -max_len=8", "").is_ok());
     }
 
     #[test]
@@ -479,13 +463,13 @@ mod tests {
     #[test]
     fn options_are_removed_and_default_flags_are_added() {
         let line = parse(
-            "canary -runs=5 --choices=30 corpus --inject panic -max_len=7 more",
+            "canary -runs=5 --choices=30 corpus --inject panic -max_len=9 more",
             "",
         )
         .unwrap();
 
-        let expected = "canary -len_control=0 -entropic=0 -detect_leaks=0 -timeout=60 -max_len=60 \
-                        -runs=5 -max_len=7 corpus more";
+        let expected = "canary -len_control=0 -entropic=0 -detect_leaks=0 -timeout=60 -max_len=240 \
+                        -runs=5 -max_len=9 corpus more";
         assert_eq!(for_libfuzzer(&line), expected);
         assert_eq!(
             (
@@ -591,7 +575,7 @@ mod tests {
             let line = for_libfuzzer(
                 &parse(&format!("canary --project={} {more}", root.display()), "").unwrap(),
             );
-            line.split_once("-max_len=480 ").unwrap().1.to_owned()
+            line.split_once("-max_len=1920 ").unwrap().1.to_owned()
         };
 
         let prefix = format!(

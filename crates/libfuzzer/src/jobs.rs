@@ -361,7 +361,7 @@ mod tests {
             r#"case "$2" in *-seed=2) echo "failure: something"; echo "other"; exit 77;; esac"#;
         // The input that a job of an earlier run executed when it was killed.
         let prefix = format!("{}/found-", folder.path().display());
-        drop(crate::input_recorder::tests::execute(&prefix, [1, 2]));
+        drop(crate::input_recorder::tests::execute(&prefix, [1; 8]));
 
         let arguments = ["-c", script, "sh", "-seed=1", "-seed=1"].map(OsString::from);
         let (mut out, mut err) = (Vec::new(), Vec::new());

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::{LeftOut, Owner, ScopedTarget, Target};
 use modelfuzz_cli::{
     CommandError, Console, is_test_panic_requested, not_there, print_message, test_panic,
@@ -74,7 +75,6 @@ fn dispatch(
         return run_jobs(target, &line, arguments, console);
     }
     prepare(target, &line)?;
-    line.set_choice_width(driver::choice_width());
     choose_seed(&mut line);
     Ok(engine::run(&line.arguments))
 }
@@ -229,8 +229,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     driver::install(driver, line.folders.clone());
 
     if line.folders.is_some() {
-        let width = driver::choice_width();
-        let capacity = settings.options.choices.saturating_mul(width);
+        let capacity = settings.options.choices.saturating_mul(CHOICE_BYTES);
         input_recorder::install(line.artifacts.clone(), capacity, file.text());
     }
 

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use modelfuzz::cluster::{Applied, Restorable, System};
 use modelfuzz::operation::Operations;
+use modelfuzz::schedule::text::TextFormat;
 use modelfuzz::{
     AdapterError, ApiSpec, Boot, Cluster, Context, Node, NodeId, Operation, Options, Range,
     Request, Simulation, SpecFiles, Target, TargetError, TestError, Value,
@@ -101,13 +102,13 @@ fn cluster() -> Cluster<List> {
 
 /// Applies choices. Returns each choice that has had an effect, followed by its events.
 fn apply(cluster: &mut Cluster<List>, choices: &str) -> String {
-    let operations = cluster.operations().unwrap();
+    let format = TextFormat::from(cluster.operations().unwrap());
 
     let mut text = String::new();
-    for choice in operations.parse(choices).unwrap().0 {
+    for choice in format.parse(choices).unwrap().0 {
         let mut trace = Vec::new();
         if let Applied::Done(done) = cluster.apply(choice, &mut trace) {
-            text += &format!("{}\n", operations.show(done));
+            text += &format!("{}\n", format.show(done));
         }
         for event in trace {
             text += &format!("  {event}\n");

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::fault::Fault;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_engine::failure::{CHECK, CRASH, Failure, HEALING, INVARIANT};
@@ -353,15 +354,7 @@ pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
         | Choice::Read { node }
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
-        | Choice::Disk { node, .. }
-        | Choice::Late { node, .. }
-        | Choice::CrashAt { node, .. }
-        | Choice::Tear { node, .. }
-        | Choice::Slow { node, .. }
-        | Choice::Pause { node, .. }
-        | Choice::Jump { node, .. }
-        | Choice::Upgrade { node }
-        | Choice::Client { node, .. }
+        | Choice::Fault(Fault { node, .. })
         | Choice::Call { node, .. } => Some(NodeId(node.0)),
         Choice::Deliver { .. }
         | Choice::Reorder { .. }

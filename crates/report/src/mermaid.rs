@@ -48,19 +48,9 @@ fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
         Some(choice @ (Choice::Write { .. } | Choice::Read { .. } | Choice::Call { .. })) => {
             arrow(out, "client", choice, &title)
         }
-        Some(
-            choice @ (Choice::Crash { .. }
-            | Choice::Restart { .. }
-            | Choice::Disk { .. }
-            | Choice::Late { .. }
-            | Choice::CrashAt { .. }
-            | Choice::Tear { .. }
-            | Choice::Slow { .. }
-            | Choice::Pause { .. }
-            | Choice::Jump { .. }
-            | Choice::Upgrade { .. }
-            | Choice::Client { .. }),
-        ) => arrow(out, "fuzzer", choice, &title),
+        Some(choice @ (Choice::Crash { .. } | Choice::Restart { .. } | Choice::Fault(_))) => {
+            arrow(out, "fuzzer", choice, &title)
+        }
         Some(
             Choice::Partition { .. }
             | Choice::Heal

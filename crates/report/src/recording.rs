@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::Operations;
+use modelfuzz_adapter::schedule::fault::{Fault, Role};
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::schedule::{Choice, LinkRef};
 use modelfuzz_adapter::trace::{Event, Fields, Value};
 use modelfuzz_cli::printable;
@@ -25,6 +26,8 @@ pub struct Step {
     pub choice: Option<Choice>,
     /// The text of the choice, or `start`.
     pub text: String,
+    /// The role of the choice, if the choice is a fault.
+    role: Option<Role>,
     /// Whether the choice had an effect.
     pub done: bool,
     /// The movements of messages, in order.
@@ -60,7 +63,7 @@ pub struct SpecStep {
 #[derive(Debug)]
 pub struct Recording {
     choices: usize,
-    operations: Operations,
+    format: TextFormat,
     pub(super) initial: Vec<State>,
     pub(super) steps: Vec<Step>,
     /// The step of a choice that the system has begun, but not completed.
@@ -70,13 +73,13 @@ pub struct Recording {
 }
 
 impl Recording {
-    /// Creates a recording for a schedule of `choices` choices, whose calls name `operations`.
+    /// Creates a recording for a schedule of `choices` choices.
     ///
     /// The execution may add choices of its own. They are recorded only if they have an effect.
-    pub fn new(choices: usize, operations: &Operations) -> Recording {
+    pub fn new(choices: usize, format: &TextFormat) -> Recording {
         Recording {
             choices,
-            operations: operations.clone(),
+            format: format.clone(),
             initial: Vec::new(),
             steps: vec![Step::new(0, None, true)],
             interrupted: None,
@@ -87,7 +90,8 @@ impl Recording {
     /// Creates the step of the choice at `index`.
     fn step(&self, index: usize, choice: Choice, done: bool) -> Step {
         Step {
-            text: self.operations.show(choice),
+            text: self.format.show(choice),
+            role: self.format.faults.role_of(choice),
             ..Step::new(index + 1, Some(choice), done)
         }
     }
@@ -105,6 +109,7 @@ impl Step {
             number,
             choice,
             text: choice.map_or("start".to_owned(), |choice| choice.to_string()),
+            role: None,
             done,
             movements: Vec::new(),
             events: Vec::new(),
@@ -112,10 +117,27 @@ impl Step {
         }
     }
 
-    /// Returns the nodes that crashed in this step. After `crash-at`, this can be any step.
+    /// Returns the node that the choice restarts.
+    pub(super) fn restarted_node(&self) -> Option<NodeId> {
+        match (self.choice?, self.role) {
+            (Choice::Restart { node }, _)
+            | (Choice::Fault(Fault { node, .. }), Some(Role::Restart { .. })) => {
+                Some(NodeId(node.0))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the nodes that crashed in this step. A delayed crash can happen in any step.
     pub(super) fn crashed_nodes(&self) -> Vec<NodeId> {
         let mut nodes = Vec::new();
-        if let Some(Choice::Crash { node, .. } | Choice::Tear { node, .. }) = self.choice
+        if let (Some(Choice::Crash { node, .. }), _)
+        | (
+            Some(Choice::Fault(Fault { node, .. })),
+            Some(Role::Crash {
+                is_delayed: false, ..
+            }),
+        ) = (self.choice, self.role)
             && self.done
         {
             nodes.push(NodeId(node.0));

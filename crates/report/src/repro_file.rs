@@ -25,9 +25,8 @@
 
 use std::fmt;
 
-use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::schedule::text::TextError;
+use modelfuzz_adapter::schedule::text::{TextError, TextFormat};
 use modelfuzz_adapter::{Options, SpecFiles, Target};
 use modelfuzz_engine::failure::{Class, Failure};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
@@ -55,8 +54,8 @@ pub struct ReproFile {
     pub failure: Option<String>,
     /// The schedule.
     pub schedule: Schedule,
-    /// The operations that the calls of the schedule name.
-    pub operations: Operations,
+    /// The words for the calls and faults of the schedule.
+    pub text_format: TextFormat,
     /// The number of nodes, as text.
     pub nodes: Option<String>,
     /// The result of [`System::dependencies`](modelfuzz_adapter::cluster::System::dependencies).
@@ -110,7 +109,7 @@ impl ReproFile {
             schedule: schedule.clone(),
             nodes: Some(options.nodes.to_string()),
             // Without operations, calls have numbers instead of names. The execution reports the error.
-            operations: target.operations(options).unwrap_or_default(),
+            text_format: TextFormat::of(target, options).unwrap_or_default(),
             ..ReproFile::default()
         };
 
@@ -164,16 +163,16 @@ impl ReproFile {
         bytes.starts_with(MAGIC.as_bytes())
     }
 
-    /// Parses the text of a file, whose calls name `operations`.
+    /// Parses the text of a file.
     ///
     /// # Errors
     ///
     /// Returns an error if the schedule is invalid or the format is newer than this version.
-    pub fn parse(text: &str, operations: &Operations) -> Result<ReproFile, ReproFileError> {
+    pub fn parse(text: &str, text_format: &TextFormat) -> Result<ReproFile, ReproFileError> {
         let file = ReproFile::parse_comments(text)?;
         Ok(ReproFile {
-            schedule: operations.parse(text).map_err(ReproFileError::Schedule)?,
-            operations: operations.clone(),
+            schedule: text_format.parse(text).map_err(ReproFileError::Schedule)?,
+            text_format: text_format.clone(),
             ..file
         })
     }
@@ -308,7 +307,7 @@ impl ReproFile {
         }
 
         match self.schedule.0.get(number - 1) {
-            Some(choice) => format!("at choice {number} ({})", self.operations.show(*choice)),
+            Some(choice) => format!("at choice {number} ({})", self.text_format.show(*choice)),
             None => "after the schedule, when all nodes and links are repaired".to_owned(),
         }
     }
@@ -340,7 +339,7 @@ impl ReproFile {
         let mut steps = self.steps.iter();
         text.extend(steps.next().map(RecordedStep::text));
         for choice in &self.schedule.0 {
-            push_line!(text, "{}", self.operations.show(*choice));
+            push_line!(text, "{}", self.text_format.show(*choice));
             text.extend(steps.next().map(RecordedStep::text));
         }
 
@@ -476,7 +475,7 @@ mod tests {
     }
 
     fn parse(text: &str) -> Result<ReproFile, ReproFileError> {
-        ReproFile::parse(text, &Operations::default())
+        ReproFile::parse(text, &TextFormat::default())
     }
 
     #[test]

@@ -114,15 +114,7 @@ impl Log {
             | Choice::Partition { .. }
             | Choice::Heal
             | Choice::Reorder { .. }
-            | Choice::Disk { .. }
-            | Choice::Late { .. }
-            | Choice::CrashAt { .. }
-            | Choice::Tear { .. }
-            | Choice::Slow { .. }
-            | Choice::Pause { .. }
-            | Choice::Jump { .. }
-            | Choice::Upgrade { .. }
-            | Choice::Client { .. } => Some(FUZZER),
+            | Choice::Fault(_) => Some(FUZZER),
             Choice::Deliver { .. }
             | Choice::Drop { .. }
             | Choice::Duplicate { .. }

@@ -48,6 +48,7 @@ use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError, Variant};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
@@ -154,6 +155,13 @@ impl Target for Server {
             if !left_out::may_go_down(&file.left_out, &file.optional_choices()) {
                 unused.push(Kind::Restart);
             }
+
+            let faults = self
+                .faults()
+                .rows()
+                .map(|(position, _)| Kind::Fault(position));
+            let optional = file.optional_choices();
+            unused.extend(faults.filter(|kind| !optional.contains(kind)));
         }
         unused
     }
@@ -170,12 +178,8 @@ impl Target for Server {
         cluster_file(options).map_or(Vec::new(), |file| file.ignore)
     }
 
-    fn optional_choices(&self, options: &Options) -> Vec<Kind> {
-        match cluster_file(options) {
-            Ok(file) => file.optional_choices(),
-            // `system` reports the error.
-            Err(_) => Vec::new(),
-        }
+    fn faults(&self) -> FaultTable {
+        system::fault_table()
     }
 
     fn observe(&self) -> Option<Observe> {

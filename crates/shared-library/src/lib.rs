@@ -188,8 +188,8 @@ fn for_library(options: &Options) -> Result<Vec<(String, String)>, String> {
 fn unused(options: &Options) -> Result<Vec<Kind>, String> {
     let mut kinds = Vec::new();
     for word in items(options, "unused") {
-        let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.word() == word) else {
-            let words = Kind::ALL.map(Kind::word).join(", ");
+        let Some(kind) = Kind::COMMON.into_iter().find(|kind| kind.word() == word) else {
+            let words = Kind::COMMON.map(Kind::word).join(", ");
             return Err(format!(
                 "invalid value `{word}` for `--unused`: expected some of {words}"
             ));

@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use modelfuzz_adapter::cluster::{PendingLinks, System};
-use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
+use modelfuzz_adapter::schedule::{Choice, Rng};
 use modelfuzz_adapter::trace::Trace;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::{Kinds, Random, Scheduler};
 
 /// The number of choices in a prefix.
 const PREFIX: usize = 40;
@@ -18,13 +18,14 @@ const TAILS: usize = 3;
 
 /// Checks that random tails have the same results after a snapshot as after a reset and the prefix.
 ///
+/// The schedules have the faults among `kinds`.
 /// Each seed gives one prefix. The system must save a snapshot for at least half of the seeds.
-pub fn check_snapshots(system: &mut dyn System, seeds: Range<u64>) {
+pub fn check_snapshots(system: &mut dyn System, kinds: &Kinds, seeds: Range<u64>) {
     system.watch_messages(true);
 
     let mut saved = 0;
     for seed in seeds.clone() {
-        if check_seed(system, seed) {
+        if check_seed(system, kinds, seed) {
             saved += 1;
         }
     }
@@ -32,9 +33,9 @@ pub fn check_snapshots(system: &mut dyn System, seeds: Range<u64>) {
 }
 
 /// Checks the tails of one prefix. Returns whether the system saved a snapshot.
-fn check_seed(system: &mut dyn System, seed: u64) -> bool {
+fn check_seed(system: &mut dyn System, kinds: &Kinds, seed: u64) -> bool {
     let mut rng = Rng::new(seed);
-    let mut random = Random::with_macros(10).with_optional(vec![Kind::Disk, Kind::Late]);
+    let mut random = Random::with_macros(10).with_faults(kinds);
     let prefix = random.schedule(&mut rng, PREFIX).0;
     let tails = [TAIL; TAILS].map(|length| random.schedule(&mut rng, length).0);
 

@@ -126,7 +126,7 @@ fn a_seed_repeats_a_run_although_libfuzzer_reads_files_again() {
         // differ only in their last byte, which is no complete choice.
         for last in 0..5 {
             let name = format!("corpus/{last}");
-            folder.write(&name, [0, 0, last]);
+            folder.write(&name, [0, 0, 0, 0, 0, 0, 0, 0, last]);
             let file = File::open(folder.path().join(name)).unwrap();
             file.set_modified(SystemTime::now() + Duration::from_secs(3600))
                 .unwrap();

@@ -170,12 +170,12 @@ fn equal_seeds_give_equal_corpora() {
     assert!(first.len() > 1 && first == corpus("second", ""));
 
     // An odd length ends in the middle of a choice.
-    let short = corpus("short", "-max_len=101");
+    let short = corpus("short", "-max_len=403");
     assert!(
         short.len() > 1
             && short
                 .iter()
-                .all(|name| folder.size(&format!("short/{name}")) <= 101)
+                .all(|name| folder.size(&format!("short/{name}")) <= 403)
     );
 }
 
@@ -188,8 +188,8 @@ fn the_users_flags_win_over_default_flags() {
         last.split(' ').next().unwrap().parse::<usize>().unwrap()
     };
 
-    assert_eq!(limit(""), 480, "two bytes for each of 240 choices");
-    assert_eq!(limit("--choices=20"), 40);
+    assert_eq!(limit(""), 1920, "eight bytes for each of 240 choices");
+    assert_eq!(limit("--choices=20"), 160);
     assert_eq!(limit("-max_len=10"), 10);
 }
 

@@ -2,6 +2,7 @@
 
 use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
 use modelfuzz_adapter::Target;
+use modelfuzz_engine::scheduler::Kinds;
 use modelfuzz_testkit::{
     check_snapshots, failure, is_built, options, random_traces, recorded_schedule,
 };
@@ -32,7 +33,11 @@ fn the_system_is_deterministic() {
 fn a_snapshot_equals_its_prefix() {
     if is_built(IS_BUILT, GO) {
         let options = options(&HashicorpRaft, &ALL_PARTS);
-        check_snapshots(&mut *HashicorpRaft.system(&options).unwrap(), 0..30);
+        check_snapshots(
+            &mut *HashicorpRaft.system(&options).unwrap(),
+            &Kinds::default(),
+            0..30,
+        );
     }
 }
 

@@ -12,6 +12,7 @@ use std::process::Command;
 
 use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
 use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
@@ -190,7 +191,7 @@ fn injected_bugs_are_found() {
             }
 
             failures += 1;
-            let Ok(minimised) = minimize(&mut runs, &schedule(seed), 20_000);
+            let Ok(minimised) = minimize(&mut runs, &schedule(seed), FaultTable::default(), 20_000);
             let minimised = minimised.unwrap();
             let choices = minimised.schedule.0.len();
             println!(

@@ -433,16 +433,8 @@ impl<N: Node> Cluster<N> {
             Choice::Restart { node } => self.restart(node, trace),
             Choice::Partition { sides } => self.partition(sides),
             Choice::Heal => self.network.heal().then_some(Choice::Heal),
-            // Only unmodified servers support these choices.
-            Choice::Disk { .. }
-            | Choice::Late { .. }
-            | Choice::CrashAt { .. }
-            | Choice::Tear { .. }
-            | Choice::Slow { .. }
-            | Choice::Pause { .. }
-            | Choice::Jump { .. }
-            | Choice::Upgrade { .. }
-            | Choice::Client { .. } => None,
+            // The simulated cluster declares no faults.
+            Choice::Fault(_) => None,
         }
     }
 

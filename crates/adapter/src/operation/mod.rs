@@ -2,14 +2,16 @@
 //!
 //! ```
 //! use modelfuzz_adapter::operation::{Operation, Operations, Range};
+//! use modelfuzz_adapter::schedule::text::TextFormat;
 //!
 //! let operations = Operations::new([
 //!     Operation::new("put").with("key", Range::keys(2)).with("value", Range::Fresh),
 //!     Operation::new("get").with("key", Range::keys(2)),
 //! ])?;
 //!
-//! let schedule = operations.parse("call 7 n1 put key=key2")?;
-//! assert_eq!(operations.show(schedule.0[0]), "call 7 n1 put key=key2");
+//! let format = TextFormat::from(operations);
+//! let schedule = format.parse("call 7 n1 put key=key2")?;
+//! assert_eq!(format.show(schedule.0[0]), "call 7 n1 put key=key2");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
@@ -28,7 +30,6 @@ pub use workload::Workload;
 
 use crate::TargetError;
 use crate::schedule::Call;
-use crate::schedule::codec::{CALL_BYTES, CHOICE_BYTES};
 use crate::trace::{Text, Value};
 
 /// The fields that the events of calls have besides the arguments. An argument `client` is the
@@ -249,15 +250,6 @@ impl Operations {
     /// Returns the names, separated by commas.
     pub fn names(&self) -> String {
         list_names(self)
-    }
-
-    /// Returns the number of bytes of the longest choice of a target with these operations.
-    pub fn choice_width(&self) -> usize {
-        if self.is_empty() {
-            CHOICE_BYTES
-        } else {
-            CALL_BYTES
-        }
     }
 
     /// Returns the position of the operation that a call names, or `None` if the list is empty.

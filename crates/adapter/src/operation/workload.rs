@@ -169,6 +169,7 @@ mod tests {
     use super::*;
     use crate::operation::Operation;
     use crate::schedule::Choice;
+    use crate::schedule::text::TextFormat;
 
     fn operations() -> Operations {
         Operations::new([
@@ -187,7 +188,8 @@ mod tests {
         let mut workload = Workload::new(operations.clone());
 
         let mut done = Vec::new();
-        for choice in operations.parse(text).unwrap().0 {
+        let format = TextFormat::from(operations);
+        for choice in format.parse(text).unwrap().0 {
             let Choice::Call { node, call } = choice else {
                 panic!("{choice} is no call");
             };
@@ -199,7 +201,7 @@ mod tests {
             workload.succeed(request.number(), &Value::record([("revisions", revisions)]));
 
             let call = request.call;
-            let resolved = operations.show(Choice::Call { node, call });
+            let resolved = format.show(Choice::Call { node, call });
             done.push((request.event(NodeId(node.0)).to_string(), resolved));
         }
         done

@@ -9,8 +9,8 @@
 use std::fmt;
 
 use super::line::Line;
-use super::text::{TextError, parse_node, parse_schedule};
-use super::{Call, Choice, NodeRef, Schedule};
+use super::text::{TextError, parse_node};
+use super::{Call, Choice, NodeRef};
 use crate::node::NodeId;
 use crate::operation::{Operation, Operations, Range};
 use crate::trace::Value;
@@ -18,37 +18,18 @@ use crate::trace::Value;
 /// The text for the latest result of an operation.
 const LAST_RESULT: &str = "@last";
 
-impl Operations {
-    /// Returns the text of a choice. A call has the names of its operation and arguments.
-    pub fn show(&self, choice: Choice) -> String {
-        let Choice::Call { node, call } = choice else {
-            return choice.to_string();
-        };
-        let Some(position) = self.position_of(call) else {
-            return choice.to_string();
-        };
+/// Returns the text of a call, with the names of its operation and arguments.
+pub(super) fn show_call(node: NodeRef, call: Call, operations: &Operations) -> String {
+    let Some(position) = operations.position_of(call) else {
+        return Choice::Call { node, call }.to_string();
+    };
 
-        let operation = &self[position];
-        let mut text = format!("call{} {}", Head(call.number, node), operation.name);
-        for ((name, range), byte) in operation.chosen_arguments().zip(call.arguments) {
-            text += &format!(" {name}={}", show_argument(range, byte));
-        }
-        text
+    let operation = &operations[position];
+    let mut text = format!("call{} {}", Head(call.number, node), operation.name);
+    for ((name, range), byte) in operation.chosen_arguments().zip(call.arguments) {
+        text += &format!(" {name}={}", show_argument(range, byte));
     }
-
-    /// Returns the text of a schedule, with one choice per line.
-    pub fn show_schedule(&self, schedule: &Schedule) -> String {
-        Vec::from_iter(schedule.0.iter().map(|choice| self.show(*choice))).join("\n")
-    }
-
-    /// Parses a schedule whose calls name these operations.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a line is not a choice.
-    pub fn parse(&self, text: &str) -> Result<Schedule, TextError> {
-        parse_schedule(text, self)
-    }
+    text
 }
 
 /// The number and the node of a call. The number 0 is left out.
@@ -177,9 +158,11 @@ fn parse_argument(line: &mut Line<'_>, range: &Range) -> Result<u8, TextError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::schedule::Schedule;
+    use crate::schedule::text::TextFormat;
     use proptest::prelude::*;
 
-    fn operations() -> Operations {
+    fn format() -> TextFormat {
         let modes = ["", "a b", "a", "a_b", "#1", "7"].map(Value::str);
         let modes = modes.into_iter().chain([Value::Int(7), Value::Int(-70)]);
 
@@ -192,6 +175,7 @@ mod tests {
                 .with("from_revision", Range::result("get_all", "")),
         ])
         .unwrap()
+        .into()
     }
 
     proptest! {
@@ -200,8 +184,8 @@ mod tests {
             let call = Call { number, operation: 1, arguments: [mode, to, earlier, 0] };
             let schedule = Schedule(vec![Choice::Call { node: NodeRef(node), call }]);
 
-            for text in [operations().show_schedule(&schedule), schedule.to_string()] {
-                prop_assert_eq!(&operations().parse(&text).unwrap(), &schedule, "{}", text);
+            for text in [format().show_schedule(&schedule), schedule.to_string()] {
+                prop_assert_eq!(&format().parse(&text).unwrap(), &schedule, "{}", text);
             }
         }
     }
@@ -219,7 +203,7 @@ mod tests {
             ("call 256 n1 get_all", "expected a number from 0 to 255"),
         ];
         for (text, expected) in cases {
-            let error = operations().parse(text).unwrap_err().to_string();
+            let error = format().parse(text).unwrap_err().to_string();
             assert!(error.contains(expected), "{error}");
         }
 

@@ -1,5 +1,6 @@
 //! Choices and their operands.
 
+use super::fault::Fault;
 use crate::node::NodeId;
 
 /// The operand of a choice that names a node.
@@ -28,37 +29,6 @@ pub enum Unsynced {
     Kept,
 }
 
-/// The unsynced data that a node loses in a [`Choice::CrashAt`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Loss {
-    /// Only the process ends, so all data reaches the disk.
-    Nothing,
-    /// The machine loses power, and a part of the unsynced data survives.
-    Part,
-    /// The machine loses power, and no unsynced data survives.
-    All,
-}
-
-/// The way in which a disk fails.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum DiskFault {
-    /// The next write fails.
-    Fails,
-    /// The disk is full until the next [`Choice::Heal`]. Writes that need more space fail.
-    Full,
-}
-
-/// A fault of the connections between the clients and a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum ClientFault {
-    /// Requests to the node wait until the next [`Choice::Heal`].
-    Requests,
-    /// Replies of the node wait until the next [`Choice::Heal`].
-    Replies,
-    /// The connections break. Requests and replies that wait are lost, and the delay ends.
-    Break,
-}
-
 /// The operands of a call: see [`operation`](crate::operation).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Call {
@@ -77,8 +47,6 @@ impl Call {
 }
 
 /// One scheduling decision.
-///
-/// Counts are between 1 and 8, so that a choice fits into two bytes: see [`codec`](super::codec).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Choice {
     /// Delivers the next `count` messages of a link, oldest first.
@@ -155,86 +123,9 @@ pub enum Choice {
         /// The sides: bit `i mod 8` is the side of node `i`.
         sides: u8,
     },
-    /// Heals the partition, repairs disks, and cancels each [`Choice::CrashAt`], [`Choice::Slow`],
-    /// [`Choice::Pause`] and delay of clients. The choice is possible if it ends one of these
-    /// faults.
+    /// Heals the partition, and ends the [faults](Choice::Fault) that last. The choice is possible
+    /// if there is something to end.
     Heal,
-    /// Lets the disk of a node fail. Only unmodified servers support this.
-    Disk {
-        /// The node, one of the first sixteen.
-        node: NodeRef,
-        /// The way in which the disk fails.
-        fault: DiskFault,
-    },
-    /// Lets only one thread of a node run for a while. The other threads run late. Only unmodified
-    /// servers support this.
-    Late {
-        /// The node, one of the first sixteen. It must be running.
-        node: NodeRef,
-        /// The number of steps of the node until all threads run again, 1 to 8. For example, a step
-        /// handles a message.
-        count: u8,
-    },
-    /// Lets a node crash just before one of its next disk operations, such as a write, a sync or a
-    /// rename. So the crash happens during a later choice, unless [`Choice::Heal`] comes first.
-    /// Only unmodified servers support this.
-    CrashAt {
-        /// The node, one of the first sixteen. If the node is down, the count starts at its
-        /// restart.
-        node: NodeRef,
-        /// The number of the operation that no longer happens, 1 to 8.
-        count: u8,
-        /// The unsynced data that the node loses.
-        loss: Loss,
-    },
-    /// Lets the machine of a node lose power. A part of the unsynced data survives. Only unmodified
-    /// servers support this.
-    Tear {
-        /// The node, one of the first sixteen. It must be running.
-        node: NodeRef,
-        /// A number that selects the surviving part, 1 to 8.
-        variant: u8,
-    },
-    /// Lets the next sync of a node hold its thread, while the other threads go on. Only unmodified
-    /// servers support this.
-    Slow {
-        /// The node, one of the first sixteen.
-        node: NodeRef,
-        /// The number of ticks that the sync takes, 1 to 8. [`Choice::Heal`] ends the sync sooner.
-        count: u8,
-    },
-    /// Lets the wall clock of a node jump. The monotonic clock does not change. Only unmodified
-    /// servers support this.
-    Jump {
-        /// The node, one of the first sixteen.
-        node: NodeRef,
-        /// The direction and the distance, -8 to -1 or 1 to 8. The clock jumps by 4^(|`step`| - 1)
-        /// seconds, and a negative step sets the clock back.
-        step: i8,
-    },
-    /// Restarts a crashed node with the other command of its cluster file. Only unmodified servers
-    /// support this.
-    Upgrade {
-        /// The node, one of the first sixteen. It must have crashed.
-        node: NodeRef,
-    },
-    /// Delays or breaks the connections between the clients and a node. Only unmodified servers
-    /// support this.
-    Client {
-        /// The node, one of the first sixteen. It must be running.
-        node: NodeRef,
-        /// The fault.
-        fault: ClientFault,
-    },
-    /// Stops one thread of a node for one and a half ticks, while the other threads go on. Only
-    /// unmodified servers support this.
-    Pause {
-        /// The node, one of the first sixteen. It must be running.
-        node: NodeRef,
-        /// The number of the point at which the thread stops. Threads pass a point at each system
-        /// call and each reading of a clock, and the next point of the node has the number 1.
-        point: u16,
-    },
     /// Lets a client call one of the [operations](crate::Target::operations) of the target.
     Call {
         /// The node. It must be running and accept calls.
@@ -242,6 +133,8 @@ pub enum Choice {
         /// The operation and its arguments.
         call: Call,
     },
+    /// Causes one of the [faults](super::fault) that the target declares.
+    Fault(Fault),
 }
 
 impl Choice {
@@ -255,9 +148,51 @@ impl Choice {
         count: 0,
     };
 
-    /// Limits the count, depth or variant of the choice to the range from 1 to
-    /// [`Choice::MAX_COUNT`]. The step of a jump keeps its sign, and gets a size in this range. A
-    /// tick without a length becomes [`Choice::INSTANT`]. The point of a pause is at least 1.
+    /// Creates a choice from its kind, a small number, and the operand.
+    ///
+    /// The lower three bits of `small` are the count minus 1. A crash reads only the lowest bit. A
+    /// call gets the first value of each argument. A fault gets only its node, and
+    /// [`FaultTable::draw`](super::fault::FaultTable::draw) draws the other operands.
+    #[inline]
+    pub fn from_parts(kind: Kind, small: u8, operand: u8) -> Choice {
+        let link = LinkRef(operand);
+        let node = NodeRef(operand);
+        let count = (small & 7) + 1;
+
+        match kind {
+            Kind::Deliver => Choice::Deliver { link, count },
+            Kind::Reorder => Choice::Reorder { link, depth: count },
+            Kind::Drop => Choice::Drop { link, count },
+            Kind::Duplicate => Choice::Duplicate { link },
+            Kind::Timeout => Choice::Timeout { node },
+            Kind::Tick => Choice::Tick { node, count },
+            Kind::Write => Choice::Write { node, count },
+            Kind::Read => Choice::Read { node },
+            Kind::Crash => Choice::Crash {
+                node,
+                unsynced: [Unsynced::Lost, Unsynced::Kept][usize::from(small & 1)],
+            },
+            Kind::Restart => Choice::Restart { node },
+            Kind::Partition => Choice::Partition { sides: operand },
+            Kind::Heal => Choice::Heal,
+            Kind::Call => Choice::Call {
+                node,
+                call: Call {
+                    operation: small,
+                    ..Call::default()
+                },
+            },
+            Kind::Fault(kind) => Choice::Fault(Fault {
+                kind,
+                node,
+                number: 0,
+                variant: 0,
+            }),
+        }
+    }
+
+    /// Limits the count or depth of the choice to the range from 1 to [`Choice::MAX_COUNT`]. A tick
+    /// without a length becomes [`Choice::INSTANT`].
     #[must_use]
     pub fn clamped(mut self) -> Choice {
         if let Choice::Tick { count: 0, .. } = self {
@@ -266,28 +201,17 @@ impl Choice {
         if let Some(count) = self.count_mut() {
             *count = (*count).clamp(1, Choice::MAX_COUNT);
         }
-        if let Choice::Jump { step, .. } = &mut self {
-            let size = step.unsigned_abs().clamp(1, Choice::MAX_COUNT) as i8;
-            *step = if *step < 0 { -size } else { size };
-        }
-        if let Choice::Pause { point, .. } = &mut self {
-            *point = (*point).max(1);
-        }
         self
     }
 
-    /// Returns the count, depth or variant of the choice, if it has one.
+    /// Returns the count or depth of the choice, if it has one.
     pub fn count_mut(&mut self) -> Option<&mut u8> {
         match self {
             Choice::Deliver { count, .. }
             | Choice::Reorder { depth: count, .. }
             | Choice::Drop { count, .. }
             | Choice::Tick { count, .. }
-            | Choice::Write { count, .. }
-            | Choice::Late { count, .. }
-            | Choice::CrashAt { count, .. }
-            | Choice::Tear { variant: count, .. }
-            | Choice::Slow { count, .. } => Some(count),
+            | Choice::Write { count, .. } => Some(count),
             _ => None,
         }
     }
@@ -306,15 +230,7 @@ impl Choice {
             | Choice::Read { node }
             | Choice::Crash { node, .. }
             | Choice::Restart { node }
-            | Choice::Disk { node, .. }
-            | Choice::Late { node, .. }
-            | Choice::CrashAt { node, .. }
-            | Choice::Tear { node, .. }
-            | Choice::Slow { node, .. }
-            | Choice::Jump { node, .. }
-            | Choice::Upgrade { node }
-            | Choice::Client { node, .. }
-            | Choice::Pause { node, .. }
+            | Choice::Fault(Fault { node, .. })
             | Choice::Call { node, .. } => Some(&mut node.0),
             Choice::Partition { sides } => Some(sides),
             Choice::Heal => None,
@@ -336,16 +252,8 @@ impl Choice {
             Choice::Restart { .. } => Kind::Restart,
             Choice::Partition { .. } => Kind::Partition,
             Choice::Heal => Kind::Heal,
-            Choice::Disk { .. } => Kind::Disk,
-            Choice::Late { .. } => Kind::Late,
-            Choice::CrashAt { .. } => Kind::CrashAt,
-            Choice::Tear { .. } => Kind::Tear,
-            Choice::Slow { .. } => Kind::Slow,
-            Choice::Jump { .. } => Kind::Jump,
-            Choice::Upgrade { .. } => Kind::Upgrade,
-            Choice::Client { .. } => Kind::Client,
-            Choice::Pause { .. } => Kind::Pause,
             Choice::Call { .. } => Kind::Call,
+            Choice::Fault(fault) => Kind::Fault(fault.kind),
         }
     }
 }
@@ -377,45 +285,15 @@ pub enum Kind {
     Partition,
     /// [`Choice::Heal`]
     Heal,
-    /// [`Choice::Disk`]
-    Disk,
-    /// [`Choice::Late`]
-    Late,
-    /// [`Choice::CrashAt`]
-    CrashAt,
-    /// [`Choice::Tear`]
-    Tear,
-    /// [`Choice::Slow`]
-    Slow,
-    /// [`Choice::Jump`]
-    Jump,
-    /// [`Choice::Upgrade`]
-    Upgrade,
-    /// [`Choice::Client`]
-    Client,
-    /// [`Choice::Pause`]
-    Pause,
     /// [`Choice::Call`]
     Call,
+    /// [`Choice::Fault`], with the position of the fault in the table of the target.
+    Fault(u8),
 }
 
 impl Kind {
-    /// The kinds that schedulers draw only for targets that [ask for
-    /// them](crate::Target::optional_choices).
-    pub const OPTIONAL: [Kind; 9] = [
-        Kind::Disk,
-        Kind::Late,
-        Kind::CrashAt,
-        Kind::Tear,
-        Kind::Slow,
-        Kind::Jump,
-        Kind::Upgrade,
-        Kind::Client,
-        Kind::Pause,
-    ];
-
-    /// All kinds, in the order of their codes in the byte format.
-    pub const ALL: [Kind; 22] = [
+    /// The kinds that all targets have, in the order of their codes in the byte format.
+    pub const COMMON: [Kind; 13] = [
         Kind::Deliver,
         Kind::Reorder,
         Kind::Drop,
@@ -428,43 +306,11 @@ impl Kind {
         Kind::Restart,
         Kind::Partition,
         Kind::Heal,
-        Kind::Disk,
-        Kind::Late,
-        Kind::CrashAt,
-        Kind::Tear,
-        Kind::Slow,
-        Kind::Jump,
-        Kind::Upgrade,
-        Kind::Client,
-        Kind::Pause,
         Kind::Call,
     ];
 
-    /// Returns the number of slots, of 32, that decode to this kind. Random schedules contain the
-    /// kind in this proportion.
-    ///
-    /// Optional kinds and calls have no slots of their own.
-    pub const fn slots(self) -> u8 {
-        match self {
-            Kind::Deliver => 15,
-            Kind::Timeout => 4,
-            Kind::Write => 3,
-            Kind::Restart => 2,
-            Kind::Disk
-            | Kind::Late
-            | Kind::CrashAt
-            | Kind::Tear
-            | Kind::Slow
-            | Kind::Jump
-            | Kind::Upgrade
-            | Kind::Client
-            | Kind::Pause
-            | Kind::Call => 0,
-            _ => 1,
-        }
-    }
-
-    /// Returns the word for this kind in the text format.
+    /// Returns the word for this kind in the text format. The words of faults are in their
+    /// [table](super::fault::FaultTable::word).
     pub const fn word(self) -> &'static str {
         match self {
             Kind::Deliver => "deliver",
@@ -479,16 +325,8 @@ impl Kind {
             Kind::Restart => "restart",
             Kind::Partition => "partition",
             Kind::Heal => "heal",
-            Kind::Disk => "disk",
-            Kind::Late => "late",
-            Kind::CrashAt => "crash-at",
-            Kind::Tear => "tear",
-            Kind::Slow => "slow",
-            Kind::Jump => "jump",
-            Kind::Upgrade => "upgrade",
-            Kind::Client => "client",
-            Kind::Pause => "pause",
             Kind::Call => "call",
+            Kind::Fault(_) => "fault",
         }
     }
 }

@@ -37,7 +37,7 @@ impl<'a> Line<'a> {
         self.next_of_length(token_length)
     }
 
-    /// Consumes the next token. A word may contain hyphens, as in `crash-at`.
+    /// Consumes the next token. A word may contain hyphens.
     pub(super) fn next_with_hyphens(&mut self) -> Token<'a> {
         self.next_of_length(|text| {
             let end = text.find(|character: char| !character.is_alphanumeric() && character != '-');

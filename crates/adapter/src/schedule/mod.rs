@@ -1,11 +1,14 @@
-//! Schedules: lists of scheduling choices. libFuzzer mutates them as bytes, and people read them as
+//! Schedules: lists of scheduling choices. libFuzzer stores them as bytes, and people read them as
 //! text.
 //!
-//! [`codec`] defines the byte format, and [`text`] the text format.
+//! [`codec`] defines the byte format, and [`text`] the text format. Each kind of system declares
+//! its own [faults](fault).
 
 mod call_text;
 mod choice;
 pub mod codec;
+pub mod fault;
+mod fault_text;
 mod line;
 mod rng;
 pub mod text;
@@ -14,10 +17,10 @@ use std::fmt;
 
 use arbitrary::{Arbitrary, Unstructured};
 
-pub use choice::{Call, Choice, ClientFault, DiskFault, Kind, LinkRef, Loss, NodeRef, Unsynced};
+pub use choice::{Call, Choice, Kind, LinkRef, NodeRef, Unsynced};
 pub use rng::Rng;
 
-/// The choices of one execution, in order. This is the input that the fuzzer mutates.
+/// The choices of one execution, in order. This is the input of the fuzzer.
 ///
 /// ```
 /// use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
@@ -60,9 +63,8 @@ impl fmt::Debug for Schedule {
     }
 }
 
-// A derived implementation would use several bytes for each choice, and changing one byte could
-// change every choice after it. Both methods read all remaining bytes, so they always return the
-// same schedule.
+// With a derived implementation, the width of a choice would depend on its kind, and there would be
+// no encoder. Both methods read all remaining bytes, so they always return the same schedule.
 impl<'a> Arbitrary<'a> for Schedule {
     fn arbitrary(u: &mut Unstructured<'a>) -> arbitrary::Result<Schedule> {
         let bytes = u.bytes(u.len())?;
@@ -85,7 +87,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_reads_all_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..100)) {
+        fn arbitrary_reads_all_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..400)) {
             let expected = Schedule::from_bytes(&bytes, usize::MAX);
             let mut input = Unstructured::new(&bytes);
             prop_assert_eq!(&Schedule::arbitrary(&mut input).unwrap(), &expected);

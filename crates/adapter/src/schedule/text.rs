@@ -13,19 +13,11 @@
 //! crash n1 keep         crash n1 and keep its unsynced writes
 //! restart n1            restart n1 from its disk
 //! partition {n1, n3}    separate n1 and n3 from the other nodes
-//! heal                  end the partition, repair disks, and cancel `crash-at`, `slow` and `pause`
-//! disk n1 fails         let the next write of n1 to its disk fail
-//! disk n1 full          fill the disk of n1
-//! late n1 2             let only one thread of n1 run while n1 handles its next 2 messages
-//! crash-at n1 3 lose    crash n1 just before its third next disk operation; also `keep` or `tear`
-//! tear n1 2             crash n1 and keep a part of its unsynced writes; 2 selects the part
-//! slow n1 2             let the next sync of n1 take 2 ticks
-//! jump n1 -2            set the wall clock of n1 back by 4 seconds; +3 sets it forward by 16
-//! upgrade n1            restart n1 with the other command of its cluster file
-//! client n1 requests    delay the requests of clients to n1 until `heal`; also `replies` or `break`
-//! pause n1 40           stop the thread of n1 that passes the 40th next point, such as a system call
+//! heal                  end the partition, and the faults that last
 //! call 7 n1 get key=a   let a client call the operation `get` on n1; 7 is the number of the call
 //! ```
+//!
+//! Calls and [faults](super::fault) have the words of their target: see [`TextFormat`].
 //!
 //! A missing count means 1, and a tick without a node means n1. The parser ignores blank lines,
 //! extra spaces and comments, which start with `#`:
@@ -46,11 +38,86 @@ use std::error::Error;
 use std::fmt;
 use std::str::FromStr;
 
-use super::call_text::{Head, parse_call};
+use super::call_text::{Head, parse_call, show_call};
+use super::fault::{Fault, FaultTable};
+use super::fault_text::{parse_fault, parse_operands};
 use super::line::Line;
-use super::{Choice, ClientFault, DiskFault, Kind, LinkRef, Loss, NodeRef, Schedule, Unsynced};
+use super::{Choice, Kind, LinkRef, NodeRef, Schedule, Unsynced};
 use crate::node::NodeId;
 use crate::operation::Operations;
+use crate::{Options, Target, TargetError};
+
+/// The text format for one target, which has the words of its operations and faults.
+///
+/// `Display` and `FromStr` use the default format, in which calls and faults have only numbers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TextFormat {
+    /// The operations that calls name.
+    pub operations: Operations,
+    /// The faults.
+    pub faults: FaultTable,
+}
+
+impl TextFormat {
+    /// Asks a target for its operations and faults.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the declaration of an operation is invalid.
+    pub fn of(target: &dyn Target, options: &Options) -> Result<TextFormat, TargetError> {
+        Ok(TextFormat {
+            operations: target.operations(options)?,
+            faults: target.faults(),
+        })
+    }
+
+    /// Returns the text of a choice.
+    pub fn show(&self, choice: Choice) -> String {
+        match choice {
+            Choice::Call { node, call } => show_call(node, call, &self.operations),
+            _ => self.faults.show(choice),
+        }
+    }
+
+    /// Returns the text of a schedule, with one choice per line.
+    pub fn show_schedule(&self, schedule: &Schedule) -> String {
+        Vec::from_iter(schedule.0.iter().map(|choice| self.show(*choice))).join("\n")
+    }
+
+    /// Parses a schedule.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a line is not a choice.
+    pub fn parse(&self, text: &str) -> Result<Schedule, TextError> {
+        let mut choices = Vec::new();
+        for (index, line) in text.lines().enumerate() {
+            let mut line = Line::new(index + 1, line);
+            if !line.peek().text.is_empty() {
+                choices.push(parse_choice(&mut line, self)?);
+            }
+        }
+        Ok(Schedule(choices))
+    }
+}
+
+impl From<Operations> for TextFormat {
+    fn from(operations: Operations) -> TextFormat {
+        TextFormat {
+            operations,
+            ..TextFormat::default()
+        }
+    }
+}
+
+impl From<FaultTable> for TextFormat {
+    fn from(faults: FaultTable) -> TextFormat {
+        TextFormat {
+            faults,
+            ..TextFormat::default()
+        }
+    }
+}
 
 /// The error for a text that is not a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,36 +170,7 @@ impl fmt::Display for Unsynced {
     }
 }
 
-impl fmt::Display for Loss {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Loss::Nothing => "keep",
-            Loss::Part => "tear",
-            Loss::All => "lose",
-        })
-    }
-}
-
-impl fmt::Display for DiskFault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            DiskFault::Fails => "fails",
-            DiskFault::Full => "full",
-        })
-    }
-}
-
-impl fmt::Display for ClientFault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            ClientFault::Requests => "requests",
-            ClientFault::Replies => "replies",
-            ClientFault::Break => "break",
-        })
-    }
-}
-
-/// Prints the operands of a call as numbers. [`Operations::show`] prints their names.
+/// Prints the operands of calls and faults as numbers. [`TextFormat::show`] prints their names.
 impl fmt::Display for Choice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind().word())?;
@@ -144,30 +182,21 @@ impl fmt::Display for Choice {
             }
             Choice::Duplicate { link } => write!(f, " {link}"),
             Choice::Tick { count: 0, .. } => write!(f, " 0"),
-            Choice::Tick { node, count }
-            | Choice::Write { node, count }
-            | Choice::Late { node, count }
-            | Choice::Tear {
-                node,
-                variant: count,
-            }
-            | Choice::Slow { node, count } => {
+            Choice::Tick { node, count } | Choice::Write { node, count } => {
                 write!(f, " {node} {count}")
             }
-            Choice::Timeout { node }
-            | Choice::Read { node }
-            | Choice::Restart { node }
-            | Choice::Upgrade { node } => {
+            Choice::Timeout { node } | Choice::Read { node } | Choice::Restart { node } => {
                 write!(f, " {node}")
             }
             Choice::Crash { node, unsynced } => write!(f, " {node} {unsynced}"),
             Choice::Partition { sides } => write_sides(f, *sides),
             Choice::Heal => Ok(()),
-            Choice::Disk { node, fault } => write!(f, " {node} {fault}"),
-            Choice::CrashAt { node, count, loss } => write!(f, " {node} {count} {loss}"),
-            Choice::Jump { node, step } => write!(f, " {node} {step:+}"),
-            Choice::Client { node, fault } => write!(f, " {node} {fault}"),
-            Choice::Pause { node, point } => write!(f, " {node} {point}"),
+            Choice::Fault(Fault {
+                kind,
+                node,
+                number,
+                variant,
+            }) => write!(f, " {kind} {node} {number} {variant}"),
             Choice::Call { node, call } => {
                 let [a, b, c, d] = call.arguments;
                 let head = Head(call.number, *node);
@@ -191,31 +220,35 @@ impl FromStr for Schedule {
     type Err = TextError;
 
     fn from_str(text: &str) -> Result<Schedule, TextError> {
-        parse_schedule(text, &Operations::default())
+        TextFormat::default().parse(text)
     }
-}
-
-pub(super) fn parse_schedule(text: &str, operations: &Operations) -> Result<Schedule, TextError> {
-    let mut choices = Vec::new();
-    for (index, line) in text.lines().enumerate() {
-        let mut line = Line::new(index + 1, line);
-        if !line.peek().text.is_empty() {
-            choices.push(parse_choice(&mut line, operations)?);
-        }
-    }
-    Ok(Schedule(choices))
 }
 
 impl FromStr for Choice {
     type Err = TextError;
 
     fn from_str(text: &str) -> Result<Choice, TextError> {
-        parse_choice(&mut Line::new(1, text), &Operations::default())
+        parse_choice(&mut Line::new(1, text), &TextFormat::default())
     }
 }
 
-fn parse_choice(line: &mut Line<'_>, operations: &Operations) -> Result<Choice, TextError> {
-    let choice = match parse_kind(line)? {
+fn parse_choice(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, TextError> {
+    let choice = if line.accept("fault") {
+        Choice::Fault(parse_operands(line)?)
+    } else {
+        parse_words(line, format)?
+    };
+
+    let token = line.next();
+    if token.text.is_empty() {
+        Ok(choice)
+    } else {
+        Err(line.error(token, "the end of the line"))
+    }
+}
+
+fn parse_words(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, TextError> {
+    Ok(match parse_kind(line, format.faults)? {
         Kind::Deliver => Choice::Deliver {
             link: parse_link(line)?,
             count: parse_count(line)?,
@@ -262,61 +295,19 @@ fn parse_choice(line: &mut Line<'_>, operations: &Operations) -> Result<Choice, 
             sides: parse_sides(line)?,
         },
         Kind::Heal => Choice::Heal,
-        Kind::Disk => Choice::Disk {
-            node: parse_first_node(line)?,
-            fault: parse_fault(line)?,
-        },
-        Kind::Late => Choice::Late {
-            node: parse_first_node(line)?,
-            count: parse_count(line)?,
-        },
-        Kind::CrashAt => Choice::CrashAt {
-            node: parse_first_node(line)?,
-            count: parse_count_before_word(line)?,
-            loss: parse_loss(line)?,
-        },
-        Kind::Tear => Choice::Tear {
-            node: parse_first_node(line)?,
-            variant: parse_count(line)?,
-        },
-        Kind::Slow => Choice::Slow {
-            node: parse_first_node(line)?,
-            count: parse_count(line)?,
-        },
-        Kind::Jump => Choice::Jump {
-            node: parse_first_node(line)?,
-            step: parse_step(line)?,
-        },
-        Kind::Upgrade => Choice::Upgrade {
-            node: parse_first_node(line)?,
-        },
-        Kind::Client => Choice::Client {
-            node: parse_first_node(line)?,
-            fault: parse_client_fault(line)?,
-        },
-        Kind::Pause => Choice::Pause {
-            node: parse_first_node(line)?,
-            point: parse_point(line)?,
-        },
-        Kind::Call => parse_call(line, operations)?,
-    };
-
-    let token = line.next();
-    if token.text.is_empty() {
-        Ok(choice)
-    } else {
-        Err(line.error(token, "the end of the line"))
-    }
+        Kind::Call => parse_call(line, &format.operations)?,
+        Kind::Fault(kind) => Choice::Fault(parse_fault(line, format.faults, kind)?),
+    })
 }
 
-fn parse_kind(line: &mut Line<'_>) -> Result<Kind, TextError> {
+fn parse_kind(line: &mut Line<'_>, faults: FaultTable) -> Result<Kind, TextError> {
     let token = line.next_with_hyphens();
-    if let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.word() == token.text) {
+    if let Some(kind) = faults.kind(token.text) {
         return Ok(kind);
     }
 
-    let words = Kind::ALL.map(Kind::word).join(", ");
-    Err(line.error(token, format!("one of {words}")))
+    let words = Vec::from_iter(faults.all_kinds().map(|kind| faults.word(kind)));
+    Err(line.error(token, format!("one of {}", words.join(", "))))
 }
 
 /// Parses one of the first `nodes` nodes and returns its number, which starts at 0.
@@ -332,11 +323,6 @@ pub(super) fn parse_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
     parse_node_number(line, 256).map(NodeRef)
 }
 
-/// Parses one of the nodes that optional choices can name.
-fn parse_first_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
-    parse_node_number(line, 16).map(NodeRef)
-}
-
 fn parse_link(line: &mut Line<'_>) -> Result<LinkRef, TextError> {
     let from = parse_node_number(line, 16)?;
     line.expect("->")?;
@@ -344,7 +330,7 @@ fn parse_link(line: &mut Line<'_>) -> Result<LinkRef, TextError> {
     Ok(LinkRef::between(NodeId(from), NodeId(to)))
 }
 
-fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
+pub(super) fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
     let token = line.next();
     if token.text.is_empty() {
         return Ok(1);
@@ -356,68 +342,12 @@ fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
     }
 }
 
-/// Parses a count that may be missing although the line goes on.
-fn parse_count_before_word(line: &mut Line<'_>) -> Result<u8, TextError> {
-    if line.peek().text.starts_with(char::is_alphabetic) {
-        return Ok(1);
-    }
-    parse_count(line)
-}
-
-fn parse_point(line: &mut Line<'_>) -> Result<u16, TextError> {
-    let token = line.next();
-    match token.text.parse() {
-        Ok(point @ 1..) => Ok(point),
-        _ => Err(line.error(token, format!("a point from 1 to {}", u16::MAX))),
-    }
-}
-
-/// Parses the step of a jump, such as `+2` or `-2`.
-fn parse_step(line: &mut Line<'_>) -> Result<i8, TextError> {
-    let token = line.next();
-    let sign = match token.text {
-        "+" => 1,
-        "-" => -1,
-        _ => return Err(line.error(token, "`+` or `-`")),
-    };
-    Ok(sign * parse_count(line)? as i8)
-}
-
-fn parse_loss(line: &mut Line<'_>) -> Result<Loss, TextError> {
-    let token = line.next();
-    match token.text {
-        "keep" => Ok(Loss::Nothing),
-        "tear" => Ok(Loss::Part),
-        "lose" => Ok(Loss::All),
-        _ => Err(line.error(token, "`keep`, `tear` or `lose`")),
-    }
-}
-
 fn parse_unsynced(line: &mut Line<'_>) -> Result<Unsynced, TextError> {
     let token = line.next();
     match token.text {
         "lose" => Ok(Unsynced::Lost),
         "keep" => Ok(Unsynced::Kept),
         _ => Err(line.error(token, "`lose` or `keep`")),
-    }
-}
-
-fn parse_fault(line: &mut Line<'_>) -> Result<DiskFault, TextError> {
-    let token = line.next();
-    match token.text {
-        "fails" => Ok(DiskFault::Fails),
-        "full" => Ok(DiskFault::Full),
-        _ => Err(line.error(token, "`fails` or `full`")),
-    }
-}
-
-fn parse_client_fault(line: &mut Line<'_>) -> Result<ClientFault, TextError> {
-    let token = line.next();
-    match token.text {
-        "requests" => Ok(ClientFault::Requests),
-        "replies" => Ok(ClientFault::Replies),
-        "break" => Ok(ClientFault::Break),
-        _ => Err(line.error(token, "`requests`, `replies` or `break`")),
     }
 }
 
@@ -448,7 +378,7 @@ mod tests {
     #[test]
     fn errors_have_a_place_and_the_expected_text() {
         let kinds = "deliver, reorder, drop, duplicate, timeout, tick, write, read, crash, \
-                     restart, partition, heal, disk, late, crash-at, tear, slow, jump, upgrade, client, pause, call";
+                     restart, partition, heal, call";
         let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");
         let cases = [
             ("delivr n1->n2", unknown.as_str()),
@@ -493,31 +423,6 @@ mod tests {
                 "crash n1 all",
                 "1, column 10: expected `lose` or `keep`, found `all`",
             ),
-            (
-                "disk n1",
-                "1, column 8: expected `fails` or `full`, found the end of the line",
-            ),
-            (
-                "late n17",
-                "1, column 6: expected a node from n1 to n16, found `n17`",
-            ),
-            (
-                "crash-at n1 2",
-                "1, column 14: expected `keep`, `tear` or `lose`, found the end of the line",
-            ),
-            (
-                "pause n1 0",
-                "1, column 10: expected a point from 1 to 65535, found `0`",
-            ),
-            (
-                "crash-at n1 9 keep",
-                "1, column 13: expected a count from 1 to 8, found `9`",
-            ),
-            ("jump n1 2", "1, column 9: expected `+` or `-`, found `2`"),
-            (
-                "jump n1 -0",
-                "1, column 10: expected a count from 1 to 8, found `0`",
-            ),
             ("partition n1", "1, column 11: expected `{`, found `n1`"),
             (
                 "partition {n9}",
@@ -559,9 +464,6 @@ mod tests {
             schedule.to_string(),
             "deliver n1->n2 1\npartition {n1, n3}\ncrash n2 keep"
         );
-
-        let choice: Choice = "crash-at n2 tear".parse().unwrap();
-        assert_eq!(choice.to_string(), "crash-at n2 1 tear");
     }
 
     #[test]
@@ -578,7 +480,7 @@ mod tests {
     fn every_choice_prints_and_parses_back() {
         for head in 0..=255 {
             for operand in 0..=255 {
-                let choice = Choice::decode([head, operand]);
+                let choice = Choice::decode([head, operand, 1, 2, 3, 4, 5, 6]);
                 assert_eq!(choice.to_string().parse(), Ok(choice));
             }
         }
@@ -586,7 +488,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn schedules_print_and_parse_back(bytes in proptest::collection::vec(any::<u8>(), 0..100)) {
+        fn schedules_print_and_parse_back(bytes in proptest::collection::vec(any::<u8>(), 0..400)) {
             let schedule = Schedule::from_bytes(&bytes, usize::MAX);
             prop_assert_eq!(schedule.to_string().parse(), Ok(schedule.clone()));
             prop_assert_eq!(format!("{schedule:#?}"), schedule.to_string());
@@ -603,10 +505,10 @@ mod tests {
 
         #[test]
         fn any_line_that_parses_prints_and_parses_back(
-            kind in 0..Kind::ALL.len(),
+            kind in 0..Kind::COMMON.len(),
             text in "[n0-9{},>lk+ #\\-]{0,20}",
         ) {
-            let line = format!("{} {text}", Kind::ALL[kind].word());
+            let line = format!("{} {text}", Kind::COMMON[kind].word());
             if let Ok(choice) = line.parse::<Choice>() {
                 prop_assert_eq!(choice.to_string().parse(), Ok(choice));
             }

@@ -2,7 +2,7 @@
 
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Schedule, Unsynced};
+use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule, Unsynced};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::failure::{Failure, HEALING, IgnoredFailures};
 
@@ -68,8 +68,8 @@ fn with_restarts(schedule: &Schedule, max_choices: usize, node: NodeId) -> (Sche
     let mut choices = schedule.0.clone();
     choices.truncate((choices.len() / 2).min(max_choices.saturating_sub(ADDED_CHOICES)));
 
-    // The faults of optional choices could last into the restarts, and make them differ.
-    choices.retain(|choice| !Kind::OPTIONAL.contains(&choice.kind()));
+    // The faults of the target could last into the restarts, and make them differ.
+    choices.retain(|choice| !matches!(choice, Choice::Fault(_)));
 
     // The first half may have left the node down.
     let node = NodeRef::to(node);

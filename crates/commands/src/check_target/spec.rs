@@ -2,6 +2,7 @@
 
 use modelfuzz_adapter::cluster::{EVENTS, NODES};
 use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::{LeftOut, Target};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::values::node_value;
@@ -24,7 +25,12 @@ pub(super) fn check_spec(
 ) -> Vec<CheckResult> {
     let options = &settings.options;
     let unused = modelfuzz_adapter::unused(target, options);
-    let mut choices = check_choices(&unused, counts, target.ticks_deliver_messages());
+    let mut choices = check_choices(
+        target.faults(),
+        &unused,
+        counts,
+        target.ticks_deliver_messages(),
+    );
 
     let left_out = LeftOut::of(target, options);
     if !left_out.is_empty() {
@@ -127,18 +133,23 @@ fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
 }
 
 /// Compares the unused kinds of a target with the choices that had an effect.
-fn check_choices(unused: &[Kind], counts: &Counts, is_server: bool) -> CheckResult {
+fn check_choices(
+    faults: FaultTable,
+    unused: &[Kind],
+    counts: &Counts,
+    is_server: bool,
+) -> CheckResult {
     let checked = format!(
         "{} kinds, of which the system does not use {}",
-        Kind::ALL.len(),
+        faults.all_kinds().count(),
         unused.len()
     );
     let mut result = CheckResult::new("choices", checked);
     let has_calls = !unused.contains(&Kind::Call);
 
-    for kind in Kind::ALL {
+    for kind in faults.all_kinds() {
         let (done, skipped) = counts.choices(kind);
-        let word = kind.word();
+        let word = faults.word(kind);
 
         if unused.contains(&kind) {
             if done > 0 {
@@ -179,7 +190,6 @@ fn advice_for_no_effect(kind: Kind, has_calls: bool) -> Option<&'static str> {
             "the target declares operations, but no node accepts calls, or each operation needs \
              the result of an earlier call",
         ),
-        Kind::Client => Some("only the clients of unmodified servers have connections"),
         _ => Some(
             "if the system does not support it, add it to `Target::unused_choices`, or to the \
              option --unused if the target has one",
@@ -274,7 +284,7 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
                 counts.choice(0, Choice::Heal, &Applied::Skipped);
             }
 
-            let result = check_choices(&[], &counts, is_server);
+            let result = check_choices(FaultTable::default(), &[], &counts, is_server);
             assert_eq!(result.problems.len(), problems);
         }
     }

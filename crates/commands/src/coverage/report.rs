@@ -80,7 +80,8 @@ impl Report {
         coverage: SpecCoverage,
         conditions: Conditions,
     ) -> Report {
-        let choices = |kind: &Kind| (kind.word().to_owned(), counts.choices(*kind));
+        let faults = target.faults();
+        let choices = |kind: Kind| (faults.word(kind).to_owned(), counts.choices(kind));
         Report {
             target: target.name().to_owned(),
             options: inputs.settings.to_args(target),
@@ -98,7 +99,7 @@ impl Report {
                 .evaluated()
                 .map(|(name, times)| (name.to_owned(), times))
                 .collect(),
-            choices: Kind::ALL.iter().map(choices).collect(),
+            choices: faults.all_kinds().map(choices).collect(),
             conditions: conditions.count,
             states: coverage.states.estimate(),
             transitions: coverage.transitions.estimate(),
@@ -281,10 +282,12 @@ impl Gaps {
         }
 
         let unused = target::unused(target, &inputs.settings.options);
-        for kind in Kind::ALL {
+        let faults = target.faults();
+        for kind in faults.all_kinds() {
             let (done, _) = counts.choices(kind);
             if done == 0 && !unused.contains(&kind) {
-                gaps.choices_without_effect.push(kind.word().to_owned());
+                gaps.choices_without_effect
+                    .push(faults.word(kind).to_owned());
             }
         }
 

@@ -99,7 +99,7 @@ fn every_file_is_a_schedule_with_notes_on_ignored_parts() {
 
     let (lines, err) = note("odd", &[writes(2), vec![7]].concat());
     assert!(
-        lines == 2 && err.contains("odd: the last byte is ignored"),
+        lines == 2 && err.contains("odd: the last bytes are ignored"),
         "{err}"
     );
 

@@ -3,12 +3,31 @@
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Unsynced;
+use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable, Number, Role};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_adapter::{Options, ScopedTarget, SpecFiles, TargetError};
 
 use super::*;
 
 const LAST: NodeId = NodeId(5);
+
+const FAULTS: FaultTable = FaultTable(&[
+    FaultKind {
+        number: Number::Count,
+        variants: &["keep"],
+        role: Role::Crash {
+            weight: 1,
+            is_delayed: true,
+            counts_as: &[Unsynced::Kept],
+        },
+        ..FaultKind::new("crash-at")
+    },
+    FaultKind {
+        role: Role::Restart { weight: 1 },
+        ..FaultKind::new("upgrade")
+    },
+]);
 
 /// Six servers. The last server prints a line at each write, and then crashes.
 #[derive(Default)]
@@ -74,6 +93,10 @@ impl Target for Servers {
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         Err("the servers have no spec".into())
+    }
+
+    fn faults(&self) -> FaultTable {
+        FAULTS
     }
 
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {

@@ -41,7 +41,7 @@ impl System for Running {
                 ..
             } => self.error = Some("the data is lost"),
             Choice::Drop { .. } => self.error = Some("a message is missing"),
-            Choice::Jump { .. } => trace.extend(hard_history()),
+            Choice::Fault(_) => trace.extend(hard_history()),
             Choice::Call { call, .. } => {
                 let Some(request) = self.workload.begin(call, 1) else {
                     return Applied::Skipped;
@@ -169,7 +169,7 @@ fn the_table_has_the_outcomes_of_each_operation() {
     let store = Store::default();
     let text = "call n1 put\ncall n1 put\ncall n1 get\ncall n1 put\ncall n1 lock\ncall n1 get";
     let mut runner = Runner::new(&store, &store.defaults()).unwrap();
-    let schedule = runner.operations().parse(text).unwrap();
+    let schedule = runner.text_format().parse(text).unwrap();
 
     let mut totals = runner.new_totals();
     for _ in 0..2 {
@@ -216,7 +216,7 @@ fn the_search_counts_no_call_of_a_shared_prefix() {
         let failure = runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}));
         assert_eq!(failure.unwrap(), None);
 
-        let is_get = |choice: &&Choice| runner.operations().show(**choice).ends_with("get");
+        let is_get = |choice: &&Choice| runner.text_format().show(**choice).ends_with("get");
         let shared = before.0.iter().filter(is_get).count();
         shared_calls += shared;
         new_calls += plan.schedule().0.iter().filter(is_get).count() - shared;
@@ -242,7 +242,7 @@ fn a_history_without_a_verdict_gets_a_warning() {
     let mut totals = runner.new_totals();
     let mut search = runner.new_search(CoverageSource::Events);
 
-    for schedule in ["jump n1 +1", "heal"] {
+    for schedule in ["fault 0 n1 0 0", "heal"] {
         let schedule = schedule.parse().unwrap();
         runner.run_counted(&schedule, &mut totals, &mut ()).unwrap();
         let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
@@ -279,7 +279,7 @@ fn no_scheduler_draws_a_choice_that_is_left_out() {
 
 #[test]
 fn a_schedule_with_a_choice_that_is_left_out_does_not_pass() {
-    let schedule = "heal; crash n1 keep; crash n1 lose; tear n1 1";
+    let schedule = "heal; crash n1 keep; crash n1 lose; drop n1->n2";
     let (_, err, exit) = run_on_file(&safe_store(), "replay", schedule);
     let expected = "choice 3 (`crash n1 lose`) and 1 more do not run, because the target leaves \
                     out drop, crash lose";

@@ -88,7 +88,7 @@ pub(super) struct Repair<'a> {
 impl Repair<'_> {
     /// Repairs the network, restarts every node, and delivers all messages.
     pub fn heal(&mut self) -> Result<(), Failure> {
-        // `heal` comes first, because it cancels each `crash-at`. Otherwise, a node could crash
+        // `heal` comes first, because it cancels delayed crashes. Otherwise, a node could crash
         // again while it restarts.
         self.apply(Choice::Heal)?;
         self.restart_all()?;

@@ -19,6 +19,7 @@ use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::observation::{Observation, Observe, declared};
 use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::oracle::{Kind, Selection};
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 use modelfuzz_adapter::{LeftOut, Options, Owner, Target, TargetError};
@@ -122,7 +123,7 @@ pub struct Execution {
     max_choices: usize,
     left_out: LeftOut,
     ticks_deliver_messages: bool,
-    operations: Operations,
+    text_format: TextFormat,
     selection: Selection,
     oracles: Oracles,
     progress: Progress,
@@ -156,8 +157,8 @@ impl Execution {
             )));
         }
 
-        let operations = target.operations(options)?;
-        check_operations(&*system, &operations)?;
+        let text_format = TextFormat::of(target, options)?;
+        check_operations(&*system, &text_format.operations)?;
 
         let model = if options.model {
             let files = target.spec(options)?;
@@ -200,7 +201,7 @@ impl Execution {
             max_choices: options.choices,
             left_out: LeftOut::of(target, options),
             ticks_deliver_messages: target.ticks_deliver_messages(),
-            operations,
+            text_format,
             selection: options.oracles,
             oracles,
             progress: Progress::default(),
@@ -257,7 +258,12 @@ impl Execution {
 
     /// Returns the operations of the target.
     pub fn operations(&self) -> &Operations {
-        &self.operations
+        &self.text_format.operations
+    }
+
+    /// Returns the text format for the schedules of the target.
+    pub fn text_format(&self) -> &TextFormat {
+        &self.text_format
     }
 
     /// Returns a hash of the current state of the system, if the system provides one.

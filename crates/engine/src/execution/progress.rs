@@ -173,7 +173,7 @@ impl Repair<'_> {
     }
 
     fn call_write(&mut self, node: NodeRef) -> Result<(), Failure> {
-        if let Some(position) = find_write(&self.execution.operations) {
+        if let Some(position) = find_write(self.execution.operations()) {
             self.apply(call(node, position, 0))?;
         }
         Ok(())
@@ -181,7 +181,7 @@ impl Repair<'_> {
 
     /// Calls the read with each value of its first argument, which is usually the key.
     fn call_reads(&mut self, node: NodeRef) -> Result<(), Failure> {
-        let operations = &self.execution.operations;
+        let operations = self.execution.operations();
         let Some(position) = READS.iter().find_map(|name| operations.position(name)) else {
             return Ok(());
         };

@@ -3,6 +3,7 @@
 use modelfuzz_adapter::cluster::{Applied, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::Types;
@@ -31,6 +32,7 @@ const GLOBAL: u64 = 2;
 #[derive(Debug)]
 pub(crate) struct Extractor {
     source: CoverageSource,
+    faults: FaultTable,
     units: Units,
     /// The reader of states, if the features come from the spec.
     reader: Option<StateReader>,
@@ -62,7 +64,12 @@ pub(crate) struct Extractor {
 }
 
 impl Extractor {
-    pub fn new(source: CoverageSource, model: Option<&Model>, nodes: u8) -> Extractor {
+    pub fn new(
+        source: CoverageSource,
+        model: Option<&Model>,
+        nodes: u8,
+        faults: FaultTable,
+    ) -> Extractor {
         let mut units = Units::default();
         let mut reader = None;
         if source == CoverageSource::Model
@@ -77,6 +84,7 @@ impl Extractor {
         let nodes = usize::from(nodes);
         Extractor {
             source,
+            faults,
             units,
             reader,
             traffic: Traffic::new(nodes),
@@ -301,7 +309,7 @@ impl Observer for Extractor {
         };
 
         if let Applied::Done(choice) = applied {
-            self.traffic.choice(*choice);
+            self.traffic.choice(*choice, self.faults);
         }
     }
 

@@ -4,13 +4,20 @@ use std::collections::BTreeSet;
 
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable};
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_adapter::{Options, SpecFiles};
 
 use super::*;
 use crate::model::Model;
 use crate::observer::Observer;
+
+const FAULTS: FaultTable = FaultTable(&[FaultKind {
+    variants: &["fails", "full"],
+    feature: |fault| fault.variant.into(),
+    ..FaultKind::new("disk")
+}]);
 
 /// `Next` relates `commit` to the indices of logs, and the field `mterm` to terms.
 const SPEC: &str = r"---- MODULE Logs ----
@@ -76,7 +83,7 @@ fn report(
     };
     let model = Model::load(&files, &[], &Options::default()).unwrap();
 
-    let mut extractor = Extractor::new(source, Some(&model), 2);
+    let mut extractor = Extractor::new(source, Some(&model), 2, FAULTS);
     extractor.begin(true);
     observe(&mut extractor);
     extractor.report(model.initial_state(), sink);
@@ -230,7 +237,7 @@ fn the_coverage_of_events_ignores_the_state_of_the_spec() {
 #[test]
 fn a_failing_disk_is_paired_with_the_state_of_its_node() {
     let after = |text: &str| {
-        let choice = text.parse::<Schedule>().unwrap().0[0];
+        let choice = TextFormat::from(FAULTS).parse(text).unwrap().0[0];
         features(CoverageSource::Model, &[("TERM1", "6")], |extractor| {
             extractor.choice(0, choice, &Applied::Done(choice));
         })
@@ -241,7 +248,7 @@ fn a_failing_disk_is_paired_with_the_state_of_its_node() {
 #[test]
 fn the_features_of_a_node_follow_the_changes_of_its_scalars() {
     let apply = |extractor: &mut Extractor, text: &str| {
-        let schedule: Schedule = text.parse().unwrap();
+        let schedule = TextFormat::from(FAULTS).parse(text).unwrap();
         let choice = schedule.0[0];
         extractor.choice(0, choice, &Applied::Done(choice));
     };

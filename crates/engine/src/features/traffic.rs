@@ -8,6 +8,7 @@ use std::rc::Rc;
 use modelfuzz_adapter::cluster::{Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Part;
@@ -93,18 +94,13 @@ impl Traffic {
         }
     }
 
-    /// Remembers optional choices, because specs and messages do not show them.
-    pub fn choice(&mut self, choice: Choice) {
+    /// Remembers faults and calls, because specs and messages do not show them.
+    pub fn choice(&mut self, choice: Choice, faults: FaultTable) {
         let (node, label) = match choice {
-            Choice::Disk { node, fault } => (node, fault as u64),
-            Choice::CrashAt { node, count, .. } => (node, u64::from(count)),
-            Choice::Jump { node, step } => (node, u64::from(step < 0)),
-            Choice::Late { node, .. }
-            | Choice::Tear { node, .. }
-            | Choice::Slow { node, .. }
-            | Choice::Pause { node, .. }
-            | Choice::Upgrade { node }
-            | Choice::Client { node, .. } => (node, 0),
+            Choice::Fault(fault) => match faults.row_of(fault) {
+                Some(row) => (fault.node, (row.feature)(fault)),
+                None => return,
+            },
             Choice::Call { node, call } => (node, u64::from(call.operation)),
             _ => return,
         };
@@ -112,7 +108,7 @@ impl Traffic {
         if let Some(remembered) = self.remembered.get_mut(usize::from(node.0)) {
             remember(
                 remembered,
-                Place::root(choice.kind().word(), None).label(label),
+                Place::root(faults.word(choice.kind()), None).label(label),
             );
         }
     }

@@ -2,6 +2,7 @@
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::schedule::fault::Fault;
 
 /// Returns the choices that can have influenced the last one: choices at its nodes, at nodes that
 /// sent a delivered message to these nodes, and so on (Lamport, 1978).
@@ -83,15 +84,7 @@ fn ends(choice: Choice) -> Ends {
         | Choice::Read { node }
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
-        | Choice::Disk { node, .. }
-        | Choice::Late { node, .. }
-        | Choice::CrashAt { node, .. }
-        | Choice::Tear { node, .. }
-        | Choice::Slow { node, .. }
-        | Choice::Pause { node, .. }
-        | Choice::Jump { node, .. }
-        | Choice::Upgrade { node }
-        | Choice::Client { node, .. }
+        | Choice::Fault(Fault { node, .. })
         | Choice::Call { node, .. } => Ends::Node(NodeId(node.0)),
         Choice::Partition { .. } | Choice::Heal => Ends::None,
     }

@@ -7,8 +7,8 @@
 //!    Hildebrandt, 2002).
 //! 2. Merge two choices, such as two deliveries on the same link.
 //! 3. Delete pairs of choices.
-//! 4. Replace `crash-at` by a later `crash`.
-//! 5. Reduce counts, replace optional choices by ordinary choices, and rename nodes.
+//! 4. Replace a delayed crash by a later `crash`.
+//! 5. Reduce counts, replace faults by ordinary choices, and rename nodes.
 //!
 //! It keeps a candidate if the candidate is smaller and shows a failure of the same class. The same
 //! schedule always gives the same result.
@@ -20,6 +20,7 @@ mod simpler;
 pub use applied_choices::AppliedChoices;
 
 use crate::failure::Class;
+use modelfuzz_adapter::schedule::fault::{Fault, FaultTable, Number, Role};
 use modelfuzz_adapter::schedule::{Choice, Schedule, codec};
 use modelfuzz_tla::hash::{Set, stable128};
 use simpler::{plain_crashes, simpler, weight};
@@ -78,7 +79,7 @@ pub struct Minimized {
 }
 
 /// Minimises a schedule with at most `executions` executions. Returns `None` if the schedule shows
-/// no failure.
+/// no failure. `faults` is the table of the target.
 ///
 /// # Errors
 ///
@@ -86,6 +87,7 @@ pub struct Minimized {
 pub fn minimize<R: Runner>(
     runner: &mut R,
     schedule: &Schedule,
+    faults: FaultTable,
     executions: u64,
 ) -> Result<Option<Minimized>, R::Error> {
     let Some(failed) = runner.run(schedule)? else {
@@ -108,6 +110,7 @@ pub fn minimize<R: Runner>(
 
     let mut minimizer = Minimizer {
         runner,
+        faults,
         class: failed.class,
         best,
         tried: Set::default(),
@@ -140,6 +143,7 @@ type Attempt<E> = Result<bool, Stop<E>>;
 
 struct Minimizer<'a, R: Runner> {
     runner: &'a mut R,
+    faults: FaultTable,
     class: Class,
     best: Vec<Choice>,
     /// Hashes of all candidates so far.
@@ -155,14 +159,14 @@ impl<R: Runner> Minimizer<'_, R> {
         self.attempt(causality::cone(&self.best))?;
 
         loop {
-            let before = size(&self.best);
+            let before = size(&self.best, self.faults);
             self.remove_runs()?;
             self.merge_deliveries()?;
             self.remove_pairs()?;
             self.replace_delayed_crashes()?;
             self.simplify()?;
 
-            if size(&self.best) == before {
+            if size(&self.best, self.faults) == before {
                 return Ok(());
             }
         }
@@ -172,7 +176,7 @@ impl<R: Runner> Minimizer<'_, R> {
     /// becomes the best schedule.
     fn attempt(&mut self, candidate: Vec<Choice>) -> Attempt<R::Error> {
         let schedule = Schedule(candidate);
-        if size(&schedule.0) >= size(&self.best) {
+        if size(&schedule.0, self.faults) >= size(&self.best, self.faults) {
             return Ok(false);
         }
         let is_new = self.tried.insert(stable128(&schedule.to_bytes()));
@@ -211,8 +215,10 @@ struct Size {
     bytes: Vec<u8>,
 }
 
-fn size(choices: &[Choice]) -> Size {
-    let weights = choices.iter().map(|choice| usize::from(weight(*choice)));
+fn size(choices: &[Choice], faults: FaultTable) -> Size {
+    let weights = choices
+        .iter()
+        .map(|choice| usize::from(weight(*choice, faults)));
     Size {
         choices: choices.len(),
         weight: weights.sum(),
@@ -351,8 +357,7 @@ fn alike(one: Choice, other: Choice) -> bool {
 }
 
 impl<R: Runner> Minimizer<'_, R> {
-    /// Tries to replace each `crash-at` by a `crash` after one of the later choices, because the
-    /// node crashes during a later choice.
+    /// Tries to replace each delayed crash by a `crash` after one of the later choices.
     fn replace_delayed_crashes(&mut self) -> Result<(), Stop<R::Error>> {
         let mut index = 0;
         while index < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
@@ -364,7 +369,14 @@ impl<R: Runner> Minimizer<'_, R> {
     }
 
     fn replace_delayed_crash(&mut self, index: usize) -> Attempt<R::Error> {
-        let Choice::CrashAt { node, .. } = self.best[index] else {
+        let choice = self.best[index];
+        let (
+            Choice::Fault(Fault { node, .. }),
+            Some(Role::Crash {
+                is_delayed: true, ..
+            }),
+        ) = (choice, self.faults.role_of(choice))
+        else {
             return Ok(false);
         };
 
@@ -392,8 +404,11 @@ impl<R: Runner> Minimizer<'_, R> {
         // the numbers. A cluster has at most 16 nodes.
         for low in 0..16 {
             for high in low + 1..16 {
-                if uses_node(&self.best, high) {
-                    let renamed = self.best.iter().map(|choice| swapped(*choice, low, high));
+                if uses_node(&self.best, high, self.faults) {
+                    let renamed = self
+                        .best
+                        .iter()
+                        .map(|choice| swapped(*choice, low, high, self.faults));
                     self.attempt(renamed.collect())?;
                 }
             }
@@ -407,7 +422,7 @@ impl<R: Runner> Minimizer<'_, R> {
             return Ok(());
         };
 
-        for simpler in simpler(choice) {
+        for simpler in simpler(choice, self.faults) {
             let mut candidate = self.best.clone();
             candidate[index] = simpler;
             if self.attempt(candidate)? {
@@ -419,15 +434,15 @@ impl<R: Runner> Minimizer<'_, R> {
 }
 
 /// Returns whether a choice names the node.
-fn uses_node(choices: &[Choice], node: u8) -> bool {
+fn uses_node(choices: &[Choice], node: u8, faults: FaultTable) -> bool {
     // No cluster has the node 16, so the swap changes only choices that name `node`.
     choices
         .iter()
-        .any(|choice| swapped(*choice, node, 16) != *choice)
+        .any(|choice| swapped(*choice, node, 16, faults) != *choice)
 }
 
 /// Returns the choice with two nodes swapped.
-fn swapped(mut choice: Choice, one: u8, other: u8) -> Choice {
+fn swapped(mut choice: Choice, one: u8, other: u8, faults: FaultTable) -> Choice {
     let rename = |node: u8| {
         if node == one {
             other
@@ -453,16 +468,16 @@ fn swapped(mut choice: Choice, one: u8, other: u8) -> Choice {
         | Choice::Read { node }
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
-        | Choice::Disk { node, .. }
-        | Choice::Late { node, .. }
-        | Choice::CrashAt { node, .. }
-        | Choice::Tear { node, .. }
-        | Choice::Slow { node, .. }
-        | Choice::Pause { node, .. }
-        | Choice::Jump { node, .. }
-        | Choice::Upgrade { node }
-        | Choice::Client { node, .. }
         | Choice::Call { node, .. } => node.0 = rename(node.0),
+        Choice::Fault(fault) => {
+            fault.node.0 = rename(fault.node.0);
+            if faults
+                .row_of(*fault)
+                .is_some_and(|row| row.number == Number::Receiver)
+            {
+                fault.number = rename(fault.number as u8).into();
+            }
+        }
         Choice::Partition { sides } => *sides = swapped_bits(*sides, one, other),
         Choice::Heal => {}
     }
@@ -485,7 +500,15 @@ fn swapped_bits(sides: u8, one: u8, other: u8) -> u8 {
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_adapter::schedule::fault::FaultKind;
+    use modelfuzz_adapter::schedule::text::TextFormat;
+
     use super::*;
+
+    const FAULTS: FaultTable = FaultTable(&[FaultKind {
+        number: Number::Receiver,
+        ..FaultKind::new("hold")
+    }]);
 
     /// A system that fails after three writes at n2, if n2 had a timeout before. Heals have no
     /// effect.
@@ -549,7 +572,7 @@ mod tests {
     }
 
     fn minimized(executions: u64, stops_after: u64) -> Option<Minimized> {
-        minimize(&mut Sum::new(stops_after), &schedule(), executions).unwrap()
+        minimize(&mut Sum::new(stops_after), &schedule(), FAULTS, executions).unwrap()
     }
 
     #[test]
@@ -583,23 +606,20 @@ mod tests {
     #[test]
     fn a_schedule_without_a_failure_has_no_result() {
         let none: Schedule = "timeout n2\nwrite n2 2".parse().unwrap();
-        assert_eq!(minimize(&mut Sum::new(9), &none, 9), Ok(None));
+        assert_eq!(minimize(&mut Sum::new(9), &none, FAULTS, 9), Ok(None));
     }
 
     #[test]
     fn nodes_change_names_everywhere() {
-        let schedule: Schedule =
-            "timeout n3\ndeliver n3->n2 4\npartition {n1, n2}\ncrash n1 keep\nheal"
-                .parse()
-                .unwrap();
-        let swapped = schedule
-            .0
-            .iter()
-            .map(|choice| swapped(*choice, 0, 2))
-            .collect();
+        let format = TextFormat::from(FAULTS);
+        let text =
+            "timeout n3\ndeliver n3->n2 4\npartition {n1, n2}\ncrash n1 keep\nheal\nhold n1->n3";
+        let schedule = format.parse(text).unwrap().0;
+        let swapped = schedule.iter().map(|choice| swapped(*choice, 0, 2, FAULTS));
 
-        let expected = "timeout n1\ndeliver n1->n2 4\npartition {n2, n3}\ncrash n3 keep\nheal";
-        assert_eq!(Schedule(swapped).to_string(), expected);
-        assert!(uses_node(&schedule.0, 2) && !uses_node(&schedule.0, 4));
+        let expected =
+            "timeout n1\ndeliver n1->n2 4\npartition {n2, n3}\ncrash n3 keep\nheal\nhold n3->n1";
+        assert_eq!(format.show_schedule(&Schedule(swapped.collect())), expected);
+        assert!(uses_node(&schedule, 2, FAULTS) && !uses_node(&schedule, 4, FAULTS));
     }
 }

@@ -1,26 +1,17 @@
 //! Decides which choices are simpler than others.
 
-use modelfuzz_adapter::schedule::{Choice, Loss, NodeRef, Unsynced};
+use modelfuzz_adapter::schedule::fault::{Fault, FaultTable, Number, Role};
+use modelfuzz_adapter::schedule::{Choice, NodeRef, Unsynced};
 
 /// Returns a higher weight for higher counts and for less common kinds of choice.
-pub(super) fn weight(choice: Choice) -> u8 {
+pub(super) fn weight(choice: Choice, faults: FaultTable) -> u8 {
     match choice {
         Choice::Deliver { count, .. }
         | Choice::Tick { count, .. }
         | Choice::Write { count, .. } => count,
-        Choice::Drop { count, .. }
-        | Choice::Reorder { depth: count, .. }
-        | Choice::Late { count, .. }
-        | Choice::CrashAt { count, .. }
-        | Choice::Tear { variant: count, .. }
-        | Choice::Slow { count, .. } => count + 1,
-        Choice::Jump { step, .. } => step.unsigned_abs() + 1,
-        Choice::Duplicate { .. }
-        | Choice::Partition { .. }
-        | Choice::Disk { .. }
-        | Choice::Upgrade { .. }
-        | Choice::Pause { .. }
-        | Choice::Client { .. } => 2,
+        Choice::Drop { count, .. } | Choice::Reorder { depth: count, .. } => count + 1,
+        Choice::Duplicate { .. } | Choice::Partition { .. } => 2,
+        Choice::Fault(fault) => fault_count(fault, faults).unwrap_or(1) + 1,
         // A call with a number keeps its meaning when other calls are removed.
         Choice::Call { call, .. } => 1 + u8::from(call.number == 0),
         Choice::Crash { .. }
@@ -32,7 +23,7 @@ pub(super) fn weight(choice: Choice) -> u8 {
 }
 
 /// Returns the choices that could replace a choice, the simplest first.
-pub(super) fn simpler(choice: Choice) -> Vec<Choice> {
+pub(super) fn simpler(choice: Choice, faults: FaultTable) -> Vec<Choice> {
     let mut choices = Vec::new();
     match choice {
         Choice::Crash {
@@ -42,28 +33,7 @@ pub(super) fn simpler(choice: Choice) -> Vec<Choice> {
             node,
             unsynced: Unsynced::Lost,
         }),
-        Choice::CrashAt { node, count, loss } => {
-            for simpler in [Loss::Nothing, Loss::All] {
-                if simpler == loss {
-                    break;
-                }
-                choices.push(Choice::CrashAt {
-                    node,
-                    count,
-                    loss: simpler,
-                });
-            }
-        }
-        Choice::Tear { node, .. } => choices.extend(plain_crashes(node)),
-        Choice::Jump { node, step } => {
-            for size in 1..step.abs() {
-                choices.push(Choice::Jump {
-                    node,
-                    step: size * step.signum(),
-                });
-            }
-        }
-        Choice::Upgrade { node } => choices.push(Choice::Restart { node }),
+        Choice::Fault(fault) => return simpler_than_fault(fault, faults),
         Choice::Call { node, call } => {
             for index in 0..call.arguments.len() {
                 let mut call = call;
@@ -85,7 +55,38 @@ pub(super) fn simpler(choice: Choice) -> Vec<Choice> {
     choices
 }
 
-/// Returns both crashes of a node that need no optional choice.
+/// Returns the ordinary choices that a fault replaces, then its earlier variants, and then the
+/// fault with lower counts.
+fn simpler_than_fault(fault: Fault, faults: FaultTable) -> Vec<Choice> {
+    let mut choices = match faults.role_of(Choice::Fault(fault)) {
+        Some(Role::Crash {
+            is_delayed: false, ..
+        }) => plain_crashes(fault.node).to_vec(),
+        Some(Role::Restart { .. }) => vec![Choice::Restart { node: fault.node }],
+        Some(_) => Vec::new(),
+        None => return Vec::new(),
+    };
+
+    for variant in 0..fault.variant {
+        choices.push(Choice::Fault(Fault { variant, ..fault }));
+    }
+    for count in 1..fault_count(fault, faults).unwrap_or(1) {
+        let number = i16::from(count) * fault.number.signum();
+        choices.push(Choice::Fault(Fault { number, ..fault }));
+    }
+    choices
+}
+
+/// Returns the count of a fault without its sign, if the fault has a count.
+fn fault_count(fault: Fault, faults: FaultTable) -> Option<u8> {
+    let has_count = matches!(
+        faults.row_of(fault)?.number,
+        Number::Count | Number::SignedCount
+    );
+    has_count.then_some(fault.number.unsigned_abs() as u8)
+}
+
+/// Returns both ordinary crashes of a node.
 pub(super) fn plain_crashes(node: NodeRef) -> [Choice; 2] {
     [Unsynced::Lost, Unsynced::Kept].map(|unsynced| Choice::Crash { node, unsynced })
 }
@@ -95,31 +96,84 @@ mod tests {
     use super::*;
     use crate::minimize::size;
     use modelfuzz_adapter::schedule::Schedule;
+    use modelfuzz_adapter::schedule::fault::FaultKind;
+    use modelfuzz_adapter::schedule::text::TextFormat;
+
+    const FAULTS: FaultTable = FaultTable(&[
+        FaultKind {
+            number: Number::Count,
+            variants: &["a", "b", "c"],
+            role: Role::Crash {
+                weight: 1,
+                is_delayed: true,
+                counts_as: &[Unsynced::Lost; 3],
+            },
+            ..FaultKind::new("stop-at")
+        },
+        FaultKind {
+            number: Number::Count,
+            role: Role::Crash {
+                weight: 1,
+                is_delayed: false,
+                counts_as: &[Unsynced::Lost],
+            },
+            ..FaultKind::new("stop")
+        },
+        FaultKind {
+            number: Number::SignedCount,
+            ..FaultKind::new("shift")
+        },
+        FaultKind {
+            number: Number::Position,
+            ..FaultKind::new("flip")
+        },
+        FaultKind {
+            role: Role::Restart { weight: 1 },
+            ..FaultKind::new("reinstall")
+        },
+    ]);
 
     #[test]
-    fn optional_choices_get_lower_numbers_or_become_ordinary_choices() {
+    fn faults_get_lower_numbers_or_become_ordinary_choices() {
         for (choice, expected) in [
             (
-                "crash-at n2 2 tear",
-                "crash-at n2 2 keep; crash-at n2 2 lose; crash-at n2 1 tear",
+                "stop-at n2 2 c",
+                "stop-at n2 2 a; stop-at n2 2 b; stop-at n2 1 c",
             ),
-            ("crash-at n2 1 keep", ""),
-            ("tear n2 2", "crash n2 lose; crash n2 keep; tear n2 1"),
-            ("slow n2 3", "slow n2 1; slow n2 2"),
-            ("jump n2 -3", "jump n2 -1; jump n2 -2"),
-            ("upgrade n2", "restart n2"),
+            ("stop-at n2 1 a", ""),
+            ("stop n2 2", "crash n2 lose; crash n2 keep; stop n2 1"),
+            ("shift n2 -3", "shift n2 -1; shift n2 -2"),
+            ("flip n2 3", ""),
+            ("reinstall n2", "restart n2"),
         ] {
-            let simpler = Schedule(simpler(choice.parse().unwrap()));
-            assert_eq!(simpler.to_string().replace('\n', "; "), expected);
+            let format = TextFormat::from(FAULTS);
+            let simpler = Schedule(simpler(format.parse(choice).unwrap().0[0], FAULTS));
+            assert_eq!(format.show_schedule(&simpler).replace('\n', "; "), expected);
         }
     }
 
     #[test]
     fn the_minimiser_accepts_each_simpler_choice_as_smaller() {
-        for bytes in 0..=u16::MAX {
-            let choice = Choice::decode(bytes.to_be_bytes());
-            for simpler in simpler(choice) {
-                assert!(size(&[simpler]) < size(&[choice]), "{simpler} for {choice}");
+        let check = |choice: Choice| {
+            for simpler in simpler(choice, FAULTS) {
+                let is_smaller = size(&[simpler], FAULTS) < size(&[choice], FAULTS);
+                assert!(is_smaller, "{simpler} for {choice}");
+            }
+        };
+
+        for head in 0..=u8::MAX {
+            check(Choice::decode([head, 1, 2, 3, 4, 5, 6, 7]));
+        }
+        for (kind, _) in FAULTS.rows() {
+            for number in -9..=9 {
+                for variant in 0..4 {
+                    check(Choice::Fault(Fault {
+                        kind,
+                        node: NodeRef(1),
+                        number,
+                        variant,
+                    }));
+                }
             }
         }
     }

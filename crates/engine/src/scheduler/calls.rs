@@ -1,6 +1,6 @@
 //! Draws calls of named operations.
 //!
-//! Schedulers know where a request of a client is useful, for example just after a `crash-at`. They
+//! Schedulers know where a request of a client is useful, for example just before a crash. They
 //! put a `write` or a `read` there, and [`Calls`] replaces this choice:
 //!
 //! ```text
@@ -233,10 +233,11 @@ mod tests {
     use std::collections::BTreeSet;
 
     use modelfuzz_adapter::operation::Operation;
+    use modelfuzz_adapter::schedule::text::TextFormat;
 
     use super::*;
     use crate::scheduler::toy::Relay;
-    use crate::scheduler::{Outages, Random};
+    use crate::scheduler::{Kinds, Outages, Random};
 
     #[test]
     fn schedulers_draw_each_operation_with_each_argument_on_each_node() {
@@ -254,7 +255,7 @@ mod tests {
             ..calls.clone()
         };
         let mut scheduler = three_nodes.add_to_scheduler(Box::new(Random::with_macros(10)));
-        let mut chooser = calls.add_to_chooser(Box::new(Outages::new(&unused)));
+        let mut chooser = calls.add_to_chooser(Box::new(Outages::new(&Kinds::default())));
         let mut drawn = [Vec::new(), Vec::new()];
         for seed in 0..50 {
             let rng = &mut Rng::new(seed);
@@ -264,11 +265,12 @@ mod tests {
             drawn[1].extend((0..60).map(|_| chooser.next(&Relay::new(3), rng)));
         }
 
+        let format = TextFormat::from(operations);
         for mut choices in drawn {
             assert!(!choices.iter().any(|choice| unused.contains(&choice.kind())));
 
             choices.retain(|choice| choice.kind() == Kind::Call);
-            let texts = BTreeSet::from_iter(choices.iter().map(|call| operations.show(*call)));
+            let texts = BTreeSet::from_iter(choices.iter().map(|call| format.show(*call)));
             assert_eq!(texts.len(), 3 * (2 + 3), "{texts:?}");
         }
     }

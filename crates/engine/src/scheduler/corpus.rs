@@ -151,8 +151,10 @@ mod tests {
     use std::collections::BTreeMap;
     use tempfile::tempdir;
 
-    /// The name of a schedule for the seed 1.
-    const NAME: &str = "033b7120fd0e38b9e1c3baecf4218f91";
+    /// Returns the name of the first schedule for the seed 1.
+    fn first_name() -> String {
+        file_name(&Random::choices().schedule(&mut Rng::new(1), 60).to_bytes())
+    }
 
     fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
         let mut files = BTreeMap::new();
@@ -176,7 +178,7 @@ mod tests {
         assert_eq!(write_ten(second.path(), 1).unwrap().new, 10);
 
         assert_eq!(files(first.path()), files(second.path()));
-        assert_eq!(read(&first.path().join(NAME)).unwrap().0.len(), 60);
+        assert_eq!(read(&first.path().join(first_name())).unwrap().0.len(), 60);
         for (name, bytes) in files(first.path()) {
             assert_eq!(name, file_name(&bytes));
         }
@@ -200,12 +202,12 @@ mod tests {
     #[test]
     fn a_file_with_other_content_is_not_overwritten() {
         let folder = tempdir().unwrap();
-        let path = folder.path().join(NAME);
+        let path = folder.path().join(first_name());
         fs::write(&path, b"mine").unwrap();
 
         let message = write_ten(folder.path(), 1).unwrap_err().to_string();
-        assert!(message.contains(NAME), "{message}");
-        assert!(message.contains("4 instead of 120 bytes"), "{message}");
+        assert!(message.contains(&first_name()), "{message}");
+        assert!(message.contains("4 instead of 480 bytes"), "{message}");
         assert_eq!(fs::read(path).unwrap(), b"mine");
     }
 

@@ -7,6 +7,7 @@
 mod allowed;
 mod calls;
 pub mod corpus;
+mod kinds;
 pub mod macros;
 mod novelty;
 mod outages;
@@ -16,21 +17,21 @@ mod rounds;
 mod swarm;
 #[cfg(test)]
 mod toy;
-mod variants;
 mod words;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub use allowed::Allowed;
 pub use calls::Calls;
+pub use kinds::Kinds;
 pub use novelty::NoveltyScheduler;
 pub use outages::Outages;
-pub use random::{Random, another, random_choice};
+pub use random::Random;
 pub use rounds::Rounds;
 pub use swarm::Swarm;
 
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
-use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
+use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 
 use crate::features::Place;
@@ -91,22 +92,6 @@ pub trait Chooser {
     fn event(&mut self, event: &Event) {
         let _ = event;
     }
-}
-
-/// Lists the kinds of choice that are not `unused`. The list always has `heal`, so it is not empty.
-///
-/// If the target has calls, the list has writes and reads instead. [`Calls`] replaces them.
-fn supported_kinds(unused: &[Kind]) -> Vec<Kind> {
-    let has_calls = !unused.contains(&Kind::Call);
-
-    let mut kinds = Kind::ALL.to_vec();
-    kinds.retain(|kind| match kind {
-        Kind::Heal => true,
-        Kind::Call => false,
-        Kind::Write | Kind::Read if has_calls => true,
-        _ => !unused.contains(kind),
-    });
-    kinds
 }
 
 /// Draws one of some values.
@@ -227,7 +212,7 @@ mod tests {
     fn choices_without_an_effect_are_left_out() {
         let mut scheduler = SystemScheduler::new(
             Box::new(Relay::new(3)),
-            Box::new(NoveltyScheduler::default()),
+            Box::new(NoveltyScheduler::new(&Kinds::default())),
         );
         let mut system = Relay::new(3);
         let mut trace = Trace::new();
@@ -255,7 +240,7 @@ mod tests {
     fn a_schedule_ends_with_the_choice_that_causes_a_panic() {
         let mut scheduler = SystemScheduler::new(
             Box::new(Relay::fragile(3)),
-            Box::new(NoveltyScheduler::default()),
+            Box::new(NoveltyScheduler::new(&Kinds::default())),
         );
 
         let drawn = scheduler.schedule(&mut Rng::new(1), 600);

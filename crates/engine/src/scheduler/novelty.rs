@@ -1,9 +1,10 @@
 //! The novelty scheduler prefers choices that it has rarely made in a similar situation.
 
 use super::words::words;
-use super::{Chooser, Random, another};
+use super::{Chooser, Kinds, Random};
 use modelfuzz_adapter::cluster::{Moved, Movement, Pending, PendingLinks, System};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::fault::Fault;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::{Map, stable64};
@@ -31,7 +32,7 @@ const MAX_SITUATIONS: usize = 1 << 20;
 /// In half of the executions, all candidates for a choice have the same kind, so that kinds stay as
 /// frequent as in random schedules. In the other half, rare kinds are preferred, too. Each half
 /// finds bugs that the other one misses.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct NoveltyScheduler {
     /// How often each choice was made in each situation.
     counts: Map<Situation, u32>,
@@ -45,8 +46,8 @@ pub struct NoveltyScheduler {
     same_kind: bool,
     /// The remaining choices of a macro, in reverse order.
     rest: Vec<Choice>,
-    /// The optional kinds of choice to draw.
-    optional: Vec<Kind>,
+    /// The source of candidates.
+    random: Random,
     pending: PendingLinks,
 }
 
@@ -68,20 +69,24 @@ struct Situation {
 }
 
 impl NoveltyScheduler {
-    /// Creates a scheduler that also draws these [optional kinds](Kind::OPTIONAL) of choice.
-    pub fn new(optional: Vec<Kind>) -> NoveltyScheduler {
+    /// Creates a scheduler that also draws the faults among these kinds.
+    pub fn new(kinds: &Kinds) -> NoveltyScheduler {
         NoveltyScheduler {
-            optional,
-            ..NoveltyScheduler::default()
+            counts: Map::default(),
+            last_events: Vec::new(),
+            content: Map::default(),
+            reports_messages: false,
+            same_kind: false,
+            rest: Vec::new(),
+            random: Random::with_macros(MACRO_PERCENT).with_faults(kinds),
+            pending: PendingLinks::default(),
         }
     }
 
     /// Draws a random choice or macro.
     fn candidate(&self, rng: &mut Rng) -> Vec<Choice> {
         let mut drawn = Vec::new();
-        Random::with_macros(MACRO_PERCENT)
-            .with_optional(self.optional.clone())
-            .draw(&mut drawn, rng);
+        self.random.draw(&mut drawn, rng);
         drawn
     }
 
@@ -122,7 +127,10 @@ impl NoveltyScheduler {
     /// of `drawn` change.
     fn next_candidate(&self, drawn: &[Choice], rng: &mut Rng) -> Vec<Choice> {
         if self.same_kind {
-            return drawn.iter().map(|choice| another(*choice, rng)).collect();
+            return drawn
+                .iter()
+                .map(|choice| self.random.another(*choice, rng))
+                .collect();
         }
         self.candidate(rng)
     }
@@ -145,9 +153,11 @@ impl NoveltyScheduler {
         // This is a polynomial hash. Without the added 1, leading deliveries would not change it.
         let mut kinds = 0u64;
         for choice in drawn {
-            kinds = kinds
-                .wrapping_mul(13)
-                .wrapping_add(choice.kind() as u64 + 1);
+            let number = match choice.kind() {
+                kind @ Kind::Fault(position) => u64::from(kind.code()) + u64::from(position),
+                kind => u64::from(kind.code()),
+            };
+            kinds = kinds.wrapping_mul(13).wrapping_add(number + 1);
         }
 
         let mut situation = Situation {
@@ -168,15 +178,7 @@ impl NoveltyScheduler {
             | Choice::Read { node }
             | Choice::Crash { node, .. }
             | Choice::Restart { node }
-            | Choice::Disk { node, .. }
-            | Choice::Late { node, .. }
-            | Choice::CrashAt { node, .. }
-            | Choice::Tear { node, .. }
-            | Choice::Slow { node, .. }
-            | Choice::Pause { node, .. }
-            | Choice::Jump { node, .. }
-            | Choice::Upgrade { node }
-            | Choice::Client { node, .. }
+            | Choice::Fault(Fault { node, .. })
             | Choice::Call { node, .. } => situation.node = self.last_event(resolve(node.0, nodes)),
             Choice::Partition { .. } | Choice::Heal => {}
         }
@@ -295,7 +297,7 @@ mod tests {
 
     /// Returns the choices of several executions with 60 choices each.
     fn choices(same_kind: bool, executions: u64) -> Vec<Choice> {
-        let mut scheduler = NoveltyScheduler::default();
+        let mut scheduler = NoveltyScheduler::new(&Kinds::default());
         let mut system = Relay::new(3);
         let mut trace = Trace::new();
 
@@ -350,7 +352,7 @@ mod tests {
 
     #[test]
     fn each_situation_has_its_own_count() {
-        let mut scheduler = NoveltyScheduler::default();
+        let mut scheduler = NoveltyScheduler::new(&Kinds::default());
         let links = pending(&[(0, 1, &[1]), (2, 1, &[9])]);
         let deliver = |from: u8| {
             [Choice::Deliver {
@@ -376,7 +378,7 @@ mod tests {
 
     #[test]
     fn messages_may_be_out_of_order() {
-        let scheduler = NoveltyScheduler::default();
+        let scheduler = NoveltyScheduler::new(&Kinds::default());
         let choice = [Choice::Duplicate { link: LinkRef(1) }];
 
         let links = pending(&[(0, 1, &[7, 1])]);
@@ -388,7 +390,7 @@ mod tests {
 
     #[test]
     fn links_count_by_their_nodes_if_the_system_reports_no_messages() {
-        let mut scheduler = NoveltyScheduler::default();
+        let mut scheduler = NoveltyScheduler::new(&Kinds::default());
         scheduler.event(&Event::new("Restart").with("i", Value::Node(NodeId(1))));
         let deliver = |link| {
             [Choice::Deliver {

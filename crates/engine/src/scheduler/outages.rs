@@ -5,7 +5,7 @@
 //! They also isolate nodes by leaving messages in the network, which has no effect if a tick
 //! [delivers these messages](modelfuzz_adapter::Target::ticks_deliver_messages).
 
-use super::{Chooser, one_of, supported_kinds, variants};
+use super::{Chooser, Kinds, one_of};
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
 
@@ -15,21 +15,19 @@ const MAX_CHOICES: usize = 5;
 /// A chooser that alternates between a few random choices and a tick.
 #[derive(Clone, Debug)]
 pub struct Outages {
-    /// The kinds of choice that the target supports.
-    kinds: Vec<Kind>,
+    kinds: Kinds,
     /// The weight of each supported kind. Each execution draws them again, as in swarm testing.
     weights: Vec<u32>,
     choices_before_tick: usize,
-    /// The remaining choices of a variant, in reverse order.
+    /// The remaining choices of a fault, in reverse order.
     rest: Vec<Choice>,
 }
 
 impl Outages {
-    /// Creates a chooser for a target that has these [unused](modelfuzz_adapter::unused) kinds of
-    /// choice.
-    pub fn new(unused: &[Kind]) -> Outages {
+    /// Creates a chooser that draws these kinds of choice.
+    pub fn new(kinds: &Kinds) -> Outages {
         Outages {
-            kinds: supported_kinds(unused),
+            kinds: kinds.clone(),
             weights: Vec::new(),
             choices_before_tick: 0,
             rest: Vec::new(),
@@ -43,14 +41,14 @@ impl Chooser for Outages {
         self.rest.clear();
 
         self.weights.clear();
-        for kind in &self.kinds {
+        for kind in self.kinds.iter() {
             let weight = one_of([1, 2, 4], rng);
             self.weights.push(match kind {
                 Kind::Tick => 0,
                 // Restarts outweigh crashes, so that a majority is usually up.
                 Kind::Restart => 8,
                 Kind::Heal => weight,
-                _ if variants::KINDS.contains(kind) => 0,
+                _ if self.kinds.is_replacement(*kind) => 0,
                 _ if rng.percent(25) => 0,
                 Kind::Crash | Kind::Deliver | Kind::Write | Kind::Read => 2 * weight,
                 _ => weight,
@@ -78,8 +76,8 @@ impl Chooser for Outages {
         };
 
         let choice = Choice::from_parts(kind, rng.byte(), rng.byte());
-        variants::push_reversed(&mut self.rest, choice, &self.kinds, rng);
-        self.rest.pop().expect("a variant has at least one choice")
+        self.kinds.push_reversed(&mut self.rest, choice, rng);
+        self.rest.pop().expect("a draw has at least one choice")
     }
 }
 
@@ -90,7 +88,7 @@ mod tests {
 
     #[test]
     fn time_passes_after_most_crashes_and_before_the_restart() {
-        let mut outages = Outages::new(&[]);
+        let mut outages = Outages::new(&Kinds::default());
         let rng = &mut Rng::new(1);
 
         let mut kinds = Vec::new();

@@ -1,51 +1,60 @@
 //! Random schedules.
 
-use super::{Scheduler, variants};
+use super::{Kinds, Scheduler};
 use crate::scheduler::macros::Macro;
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
 
-/// The percentage of draws that are optional choices, if the target has some.
-const OPTIONAL_PERCENT: u8 = 4;
+/// The percentage of draws that are faults of the target's table, if the target has some.
+const FAULT_PERCENT: u8 = 4;
+
+/// The frequency of each kind, of 32.
+///
+/// With a small consensus protocol of three nodes, these frequencies reached 36 % more distinct
+/// states in 20,000 schedules than 17 deliveries and 2 each of reorderings, timeouts and writes.
+/// With fewer timeouts and writes, many deliveries find no message.
+const FREQUENCIES: [(Kind, u32); 12] = [
+    (Kind::Deliver, 15),
+    (Kind::Reorder, 1),
+    (Kind::Drop, 1),
+    (Kind::Duplicate, 1),
+    (Kind::Timeout, 4),
+    (Kind::Tick, 1),
+    (Kind::Write, 3),
+    (Kind::Read, 1),
+    (Kind::Crash, 1),
+    (Kind::Restart, 2),
+    (Kind::Partition, 1),
+    (Kind::Heal, 1),
+];
 
 /// Draws independent random choices, and sometimes a whole macro.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Random {
     /// The percentage of draws that are macros.
     macros: u8,
-    /// The optional kinds of choice to draw, except variants.
-    optional: Vec<Kind>,
-    /// The optional kinds that replace some crashes and restarts.
-    variants: Vec<Kind>,
+    /// The kinds, of which only the faults matter.
+    kinds: Kinds,
 }
 
 impl Random {
     /// Creates a scheduler without macros.
-    pub const fn choices() -> Random {
-        Random {
-            macros: 0,
-            optional: Vec::new(),
-            variants: Vec::new(),
-        }
+    pub fn choices() -> Random {
+        Random::default()
     }
 
     /// Creates a scheduler in which `percent` per cent of all draws are macros.
-    pub const fn with_macros(percent: u8) -> Random {
+    pub fn with_macros(percent: u8) -> Random {
         Random {
             macros: percent,
-            optional: Vec::new(),
-            variants: Vec::new(),
+            kinds: Kinds::default(),
         }
     }
 
-    /// Also draws these [optional kinds](Kind::OPTIONAL) of choice.
+    /// Also draws the faults among these kinds.
     #[must_use]
-    pub fn with_optional(self, optional: Vec<Kind>) -> Random {
-        let (variants, optional) = optional
-            .into_iter()
-            .partition(|kind| variants::KINDS.contains(kind));
+    pub fn with_faults(self, kinds: &Kinds) -> Random {
         Random {
-            optional,
-            variants,
+            kinds: kinds.clone(),
             ..self
         }
     }
@@ -58,38 +67,39 @@ impl Random {
         choices.truncate(end);
     }
 
-    /// Appends a choice or a macro. An optional choice may come with a few other choices.
+    /// Appends a choice or a macro. A fault may come with a few other choices.
     pub fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
-        if !self.optional.is_empty() && rng.percent(OPTIONAL_PERCENT) {
-            let kind = *rng.pick(&self.optional).expect("the list is not empty");
-            let choice = Choice::from_parts(kind, rng.byte(), rng.byte());
-            variants::push(choices, choice, &self.variants, rng);
+        let faults = self.kinds.additional_faults();
+        if !faults.is_empty() && rng.percent(FAULT_PERCENT) {
+            let kind = Kind::Fault(*rng.pick(faults).expect("the list is not empty"));
+            self.kinds
+                .push(choices, Choice::from_parts(kind, 0, rng.byte()), rng);
         } else if rng.percent(self.macros) {
             choices.extend(Macro::draw(rng));
         } else {
-            variants::push(choices, random_choice(rng), &self.variants, rng);
+            self.kinds.push(choices, random_choice(rng), rng);
         }
     }
+
+    /// Draws a single choice of the same kind.
+    pub(super) fn another(&self, choice: Choice, rng: &mut Rng) -> Choice {
+        self.kinds.another(choice, rng)
+    }
 }
 
-/// Draws a choice that every target supports. Kinds are as frequent as their [slots](Kind::slots).
-pub fn random_choice(rng: &mut Rng) -> Choice {
+/// Draws a choice that every target supports.
+fn random_choice(rng: &mut Rng) -> Choice {
+    // The upper five bits select the kind, and the lower three bits are the small number.
     let [head, operand] = [rng.byte(), rng.byte()];
-    match Choice::decode([head, operand]) {
-        // These choices share the slot of `read`.
-        Choice::Client { .. } | Choice::INSTANT => Choice::from_parts(Kind::Read, 0, operand),
-        // These kinds share the slot of `heal`.
-        choice if Kind::OPTIONAL.contains(&choice.kind()) => Choice::Heal,
-        choice => choice,
-    }
-}
 
-/// Draws a choice of the same kind.
-pub fn another(choice: Choice, rng: &mut Rng) -> Choice {
-    match Choice::from_parts(choice.kind(), rng.byte(), rng.byte()) {
-        Choice::Pause { node, .. } => variants::draw_pause(node, rng),
-        other => other,
+    let mut rest = u32::from(head >> 3);
+    for (kind, frequency) in FREQUENCIES {
+        if rest < frequency {
+            return Choice::from_parts(kind, head & 7, operand);
+        }
+        rest -= frequency;
     }
+    unreachable!("the frequencies add up to 32")
 }
 
 impl Scheduler for Random {
@@ -102,16 +112,18 @@ impl Scheduler for Random {
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable};
+
     use super::*;
 
     #[test]
-    fn kinds_are_as_common_as_their_slots() {
+    fn kinds_are_as_common_as_their_frequencies() {
         let drawn = Random::choices().schedule(&mut Rng::new(1), 32_000).0;
         assert_eq!(drawn.len(), 32_000);
 
-        for kind in Kind::ALL {
+        for (kind, frequency) in FREQUENCIES {
             let seen = drawn.iter().filter(|choice| choice.kind() == kind).count();
-            let expected = usize::from(kind.slots()) * 1000;
+            let expected = frequency as usize * 1000;
             assert!(
                 seen.abs_diff(expected) < 60 + expected / 10,
                 "{kind:?}: {seen} of about {expected}"
@@ -120,26 +132,21 @@ mod tests {
     }
 
     #[test]
-    fn optional_kinds_are_drawn_only_if_the_target_has_them() {
-        let drawn = |optional| {
-            let random = Random::with_macros(10).with_optional(optional);
-            let choices = random.clone().schedule(&mut Rng::new(1), 10_000).0;
-            Kind::OPTIONAL.map(|kind| {
-                choices
-                    .iter()
-                    .filter(|choice| choice.kind() == kind)
-                    .count()
+    fn only_the_faults_that_the_target_uses_are_drawn() {
+        const FAULTS: FaultTable = FaultTable(&[FaultKind::new("a"), FaultKind::new("b")]);
+        let drawn = |unused: &[Kind]| {
+            let mut random = Random::with_macros(10).with_faults(&Kinds::new(FAULTS, unused));
+            let choices = random.schedule(&mut Rng::new(1), 10_000).0;
+            [0, 1].map(|position| {
+                let kinds = choices.iter().map(|choice| choice.kind());
+                kinds.filter(|kind| *kind == Kind::Fault(position)).count()
             })
         };
 
-        assert_eq!(drawn(Vec::new()), [0; Kind::OPTIONAL.len()]);
-        let [disk, late, ..] = drawn(vec![Kind::Late]);
-        assert!(disk == 0 && late > 100, "{disk} and {late}");
-        assert!(
-            drawn(Kind::OPTIONAL.to_vec())
-                .iter()
-                .all(|count| *count > 10)
-        );
+        assert_eq!(drawn(&[Kind::Fault(0), Kind::Fault(1)]), [0, 0]);
+        let [a, b] = drawn(&[Kind::Fault(0)]);
+        assert!(a == 0 && b > 100, "{a} and {b}");
+        assert!(drawn(&[]).iter().all(|count| *count > 50));
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! Zhang, Eide, Chen and Regehr: "Swarm Testing" (ISSTA 2012).
 
 use super::macros::Macro;
-use super::{Chooser, one_of, supported_kinds, variants};
+use super::{Chooser, Kinds, one_of};
 use modelfuzz_adapter::cluster::{Pending, PendingLinks, System};
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 
@@ -25,8 +25,7 @@ const MAX_DRAWS: usize = 20;
 #[derive(Clone, Debug)]
 pub struct Swarm {
     nodes: usize,
-    /// The kinds of choice that the target supports.
-    kinds: Vec<Kind>,
+    kinds: Kinds,
     phase: Phase,
     /// Whether new phases of this execution only change the links.
     keeps_kinds: bool,
@@ -55,12 +54,11 @@ struct Link {
 }
 
 impl Swarm {
-    /// Creates a chooser that draws all kinds of choice except the
-    /// [unused](modelfuzz_adapter::unused) kinds.
-    pub fn new(nodes: u8, unused: &[Kind]) -> Swarm {
+    /// Creates a chooser that draws these kinds of choice.
+    pub fn new(nodes: u8, kinds: &Kinds) -> Swarm {
         Swarm {
             nodes: usize::from(nodes),
-            kinds: supported_kinds(unused),
+            kinds: kinds.clone(),
             phase: Phase::default(),
             keeps_kinds: false,
             rest: Vec::new(),
@@ -71,7 +69,7 @@ impl Swarm {
     fn draw_kinds(&mut self, rng: &mut Rng) {
         let phase = &mut self.phase;
         phase.weights.clear();
-        for kind in &self.kinds {
+        for kind in self.kinds.iter() {
             let weight = one_of(WEIGHTS, rng);
             phase.weights.push(match kind {
                 Kind::Deliver => DELIVERY_WEIGHT,
@@ -79,7 +77,7 @@ impl Swarm {
                 Kind::Restart | Kind::Heal => 4 * weight,
                 Kind::Timeout | Kind::Write | Kind::Read if rng.percent(75) => 2 * weight,
                 Kind::Timeout | Kind::Write | Kind::Read => 10,
-                _ if variants::KINDS.contains(kind) => 0,
+                _ if self.kinds.is_replacement(*kind) => 0,
                 _ if rng.percent(50) => weight,
                 _ => 0,
             });
@@ -132,7 +130,7 @@ impl Swarm {
             _ => rng.byte(),
         };
         let choice = Choice::from_parts(kind, small, rng.byte());
-        variants::push_reversed(&mut self.rest, choice, &self.kinds, rng);
+        self.kinds.push_reversed(&mut self.rest, choice, rng);
     }
 
     fn draw_delivery(&mut self, pending: &[Pending], rng: &mut Rng) {
@@ -207,20 +205,21 @@ mod tests {
 
     #[test]
     fn a_fault_is_off_in_about_half_of_the_phases() {
-        let mut swarm = Swarm::new(3, &Kind::OPTIONAL);
+        let mut swarm = Swarm::new(3, &Kinds::default());
         let mut rng = Rng::new(1);
 
         let mut without_crashes = 0;
         for _ in 0..200 {
             swarm.begin(0, &mut rng);
-            without_crashes += usize::from(swarm.phase.weights[Kind::Crash as usize] == 0);
+            without_crashes +=
+                usize::from(swarm.phase.weights[usize::from(Kind::Crash.code())] == 0);
         }
         assert!((70..130).contains(&without_crashes), "{without_crashes}");
     }
 
     #[test]
     fn stopped_links_and_held_messages_are_not_delivered() {
-        let mut swarm = Swarm::new(2, &[]);
+        let mut swarm = Swarm::new(2, &Kinds::default());
         let mut rng = Rng::new(1);
         let link = |weight, holds_first| Link {
             weight,

@@ -42,7 +42,9 @@ use modelfuzz_adapter::{LeftOut, Options, Target, unused};
 use crate::execution::Execution;
 use crate::failure::Failure;
 use crate::features::{CoverageSource, Extractor, Feature, Place};
-use crate::scheduler::{Allowed, Calls, Chooser, NoveltyScheduler, Outages, Rounds, Swarm, one_of};
+use crate::scheduler::{
+    Allowed, Calls, Chooser, Kinds, NoveltyScheduler, Outages, Rounds, Swarm, one_of,
+};
 use crate::totals::Totals;
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
@@ -169,21 +171,23 @@ impl Search {
 
         let nodes = execution.system().nodes();
         let unused = unused(target, options);
-        let extractor = Extractor::new(coverage, execution.model(), nodes);
+        let faults = execution.text_format().faults;
+        let kinds = Kinds::new(faults, &unused);
+        let extractor = Extractor::new(coverage, execution.model(), nodes, faults);
         let budget = Budget::new(coverage != CoverageSource::None, target.is_slow());
         let has_costly_features = extractor.uses_relations() && !target.is_slow();
 
         let calls = Calls::new(execution.operations().clone(), &unused)
             .with_recovery(target.ticks_deliver_messages());
         let (main_scheduler, mix): (Box<dyn Chooser>, _) = if target.ticks_deliver_messages() {
-            (Box::new(Outages::new(&unused)), MIX_WITH_OUTAGES)
+            (Box::new(Outages::new(&kinds)), MIX_WITH_OUTAGES)
         } else {
-            (Box::new(Rounds::new(nodes, &unused)), MIX_WITH_ROUNDS)
+            (Box::new(Rounds::new(nodes, &kinds)), MIX_WITH_ROUNDS)
         };
         let schedulers: [Box<dyn Chooser>; 3] = [
-            Box::new(Swarm::new(nodes, &unused)),
+            Box::new(Swarm::new(nodes, &kinds)),
             main_scheduler,
-            Box::new(NoveltyScheduler::new(target.optional_choices(options))),
+            Box::new(NoveltyScheduler::new(&kinds)),
         ];
 
         let left_out = LeftOut::of(target, options);

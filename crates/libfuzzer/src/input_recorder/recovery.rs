@@ -128,7 +128,7 @@ fn write_input(
     };
     let mut recorded = recorded.with_schedule(Schedule::from_bytes(input, usize::MAX));
     if (&recorded.target, &recorded.options) == (&current.target, &current.options) {
-        recorded.operations = current.operations.clone();
+        recorded.text_format = current.text_format.clone();
     }
 
     // The folder may come from a stranger, so the commands must not repeat the recorded options.

@@ -6,6 +6,10 @@ use super::*;
 
 const DESCRIPTION: &str = "# modelfuzz schedule, format 1\n# target toy\n# options --nodes=4\n";
 
+/// The bytes of `heal` and of `write n2 1`.
+const HEAL: [u8; 8] = [0xb0, 0, 0, 0, 0, 0, 0, 0];
+const WRITE: [u8; 8] = [0x61, 1, 0, 0, 0, 0, 0, 0];
+
 /// Creates a folder for a test, and returns the folder and a prefix for artifacts.
 fn folder() -> (TempDir, String) {
     let folder = tempfile::tempdir().unwrap();
@@ -13,13 +17,13 @@ fn folder() -> (TempDir, String) {
     (folder, prefix)
 }
 
-/// Creates the file of a process that executes two bytes. The process lives until the returned
+/// Creates the file of a process that executes one choice. The process lives until the returned
 /// file is dropped.
-pub(crate) fn execute(prefix: &str, input: [u8; 2]) -> File {
+pub(crate) fn execute(prefix: &str, input: [u8; 8]) -> File {
     let (file, path) = create_file(prefix, 10, DESCRIPTION).unwrap();
     let mut bytes = fs::read(&path).unwrap();
-    (bytes[RecorderFile::RUNNING], bytes[RecorderFile::LENGTH]) = (1, 2);
-    bytes[HEAD..HEAD + 2].copy_from_slice(&input);
+    (bytes[RecorderFile::RUNNING], bytes[RecorderFile::LENGTH]) = (1, 8);
+    bytes[HEAD..HEAD + 8].copy_from_slice(&input);
     fs::write(&path, bytes).unwrap();
     file
 }
@@ -91,14 +95,14 @@ fn names_are_those_of_libfuzzer() {
 #[test]
 fn only_the_inputs_of_dead_processes_are_recovered() {
     let (folder, prefix) = folder();
-    let living = execute(&prefix, [0xff, 0]);
-    drop(execute(&prefix, [0xb8, 1]));
+    let living = execute(&prefix, HEAL);
+    drop(execute(&prefix, WRITE));
 
     let messages = recover(&prefix, &ReproFile::default()).unwrap();
     assert_eq!(messages.len(), 1, "{messages:?}");
 
-    let path = format!("{prefix}killed-{}", input_name(&[0xb8, 1]));
-    assert_eq!(fs::read(&path).unwrap(), [0xb8, 1]);
+    let path = format!("{prefix}killed-{}", input_name(&WRITE));
+    assert_eq!(fs::read(&path).unwrap(), WRITE);
     assert_eq!(
         fs::read_to_string(format!("{path}.txt")).unwrap(),
         format!("{DESCRIPTION}write n2 1\n")
@@ -120,8 +124,8 @@ fn only_the_inputs_of_dead_processes_are_recovered() {
 #[test]
 fn inputs_that_libfuzzer_wrote_are_not_written_again() {
     let (folder, prefix) = folder();
-    drop(execute(&prefix, [0xff, 0]));
-    fs::write(format!("{prefix}oom-{}", input_name(&[0xff, 0])), [0xff, 0]).unwrap();
+    drop(execute(&prefix, HEAL));
+    fs::write(format!("{prefix}oom-{}", input_name(&HEAL)), HEAL).unwrap();
     assert!(
         recover(&prefix, &ReproFile::default()).unwrap().is_empty()
             && !folder.path().join(FOLDER).exists()
@@ -131,7 +135,7 @@ fn inputs_that_libfuzzer_wrote_are_not_written_again() {
 #[test]
 fn inputs_that_cannot_be_written_stay() {
     let (folder, prefix) = folder();
-    drop(execute(&prefix, [0xff, 0]));
+    drop(execute(&prefix, HEAL));
 
     // The name of the recorder's file is valid, but the longer name of the artifact is not.
     let long = format!("{}/{}", folder.path().display(), "a".repeat(230));

@@ -36,11 +36,12 @@ pub fn report_new(
     found: &Found<'_>,
     folder: Option<&Path>,
 ) -> Result<TestError, TestError> {
+    let faults = runner.execution().text_format().faults;
     let mut minimizer = Minimizer {
         runner,
         start: Instant::now(),
     };
-    let minimized = minimize::minimize(&mut minimizer, found.schedule, MAX_EXECUTIONS)?;
+    let minimized = minimize::minimize(&mut minimizer, found.schedule, faults, MAX_EXECUTIONS)?;
     let schedule = minimized
         .as_ref()
         .map_or(found.schedule, |minimized| &minimized.schedule);
@@ -131,7 +132,7 @@ pub fn report_stored(
 }
 
 fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, TestError> {
-    let mut recording = Recording::new(schedule.0.len(), runner.execution().operations());
+    let mut recording = Recording::new(schedule.0.len(), runner.execution().text_format());
     let (failure, _) = runner.run(schedule, &mut recording)?;
 
     let nodes = runner.execution().nodes();

@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::{LeftOut, Options, Target};
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_report::ReproFile;
@@ -111,10 +112,8 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
         options.nodes = nodes.parse().map_err(invalid)?;
     }
 
-    let operations = target
-        .operations(&options)
-        .map_err(|error| error.to_string())?;
-    let schedule = operations.parse(&text).map_err(|error| error.to_string())?;
+    let format = TextFormat::of(target, &options).map_err(|error| error.to_string())?;
+    let schedule = format.parse(&text).map_err(|error| error.to_string())?;
     options.choices = options.choices.max(schedule.0.len());
     Ok((schedule, options))
 }

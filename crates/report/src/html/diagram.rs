@@ -158,12 +158,13 @@ impl Diagram<'_> {
             }
 
             let y = row.middle();
+            if let Some(node) = step.restarted_node()
+                && let Some(from) = down.remove(&node)
+            {
+                self.down(node, from, y);
+            }
+
             match step.choice {
-                Some(Choice::Restart { node } | Choice::Upgrade { node }) => {
-                    if let Some(from) = down.remove(&NodeId(node.0)) {
-                        self.down(NodeId(node.0), from, y);
-                    }
-                }
                 Some(Choice::Partition { sides }) => {
                     // A new partition ends the band of the previous partition.
                     self.partition(partition.replace((y, sides)), y)
@@ -372,15 +373,7 @@ impl Diagram<'_> {
             | Choice::Restart { .. }
             | Choice::Partition { .. }
             | Choice::Heal
-            | Choice::Disk { .. }
-            | Choice::Late { .. }
-            | Choice::CrashAt { .. }
-            | Choice::Tear { .. }
-            | Choice::Slow { .. }
-            | Choice::Pause { .. }
-            | Choice::Jump { .. }
-            | Choice::Upgrade { .. }
-            | Choice::Client { .. } => Some((self.lanes.fuzzer(), "fuzzer")),
+            | Choice::Fault(_) => Some((self.lanes.fuzzer(), "fuzzer")),
         });
         if let Some((x, class)) = source {
             if let Some(node) = step.choice.and_then(choice_node) {

@@ -3,7 +3,6 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::ClientFault;
 use modelfuzz_adapter::trace::Trace;
 
 use modelfuzz_loader::protocol::SECOND;
@@ -11,6 +10,7 @@ use modelfuzz_loader::protocol::SECOND;
 use super::Cluster;
 use super::time::MAX_OPERATIONS;
 use crate::config::port;
+use crate::workload::client::ClientFault;
 
 /// The time within which the client program must read a call.
 const READ_TIMEOUT: i64 = 2 * SECOND;

@@ -2,7 +2,6 @@
 //! paused.
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{DiskFault, Loss};
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_loader::protocol::{Command, Ending};
 
@@ -23,6 +22,15 @@ impl Crash {
             .with("i", Value::Node(id))
             .with("kept", Value::Bool(self == Crash::Keep))
     }
+}
+
+/// The way in which a disk fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DiskFault {
+    /// The next write fails.
+    Fails,
+    /// The disk is full until the next `heal`. Writes that need more space fail.
+    Full,
 }
 
 /// The faults of a node.
@@ -72,16 +80,12 @@ impl Faults {
 
     /// Lets the node crash before the operation of its disk with this number. The numbers of
     /// several calls in a row add up, because a choice can only count to eight.
-    pub(crate) fn crash_at(&mut self, count: u8, loss: Loss) {
+    pub(crate) fn crash_at(&mut self, count: u8, crash: Crash) {
         match self.commands.last_mut() {
             Some(Command::CrashAt { count: earlier }) => *earlier = earlier.saturating_add(count),
             _ => self.commands.push(Command::CrashAt { count }),
         }
-        self.planned_crash = Some(match loss {
-            Loss::Nothing => Crash::Keep,
-            Loss::Part => Crash::Tear { variant: count },
-            Loss::All => Crash::Lose,
-        });
+        self.planned_crash = Some(crash);
         self.disk_needs_repair = true;
     }
 

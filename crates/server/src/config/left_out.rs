@@ -1,25 +1,31 @@
 //! The key `without` of a cluster file, which turns off faults and operations.
 
-use modelfuzz_adapter::schedule::{Kind, Unsynced};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::schedule::fault::Role;
 use modelfuzz_adapter::{LeftOut, Variant};
 
-/// The kinds of choice that are faults. The other kinds let the cluster work or repair it, except
-/// for `duplicate`, which servers never get.
-const FAULTS: [Kind; 13] = [
+use crate::system::fault_table;
+
+/// The faults that all targets have. The other common kinds let the cluster work or repair it,
+/// except for `duplicate`, which servers never get.
+const COMMON_FAULTS: [Kind; 5] = [
     Kind::Reorder,
     Kind::Drop,
     Kind::Timeout,
     Kind::Partition,
     Kind::Crash,
-    Kind::CrashAt,
-    Kind::Tear,
-    Kind::Disk,
-    Kind::Slow,
-    Kind::Late,
-    Kind::Pause,
-    Kind::Jump,
-    Kind::Client,
 ];
+
+/// Lists the kinds of choice that `without` can turn off.
+fn faults() -> Vec<Kind> {
+    let mut kinds = COMMON_FAULTS.to_vec();
+    for (position, row) in fault_table().rows() {
+        if !matches!(row.role, Role::Restart { .. }) {
+            kinds.push(Kind::Fault(position));
+        }
+    }
+    kinds
+}
 
 /// Converts the entries of `without` that are faults. The other entries must be `operations`.
 ///
@@ -27,22 +33,30 @@ const FAULTS: [Kind; 13] = [
 ///
 /// Returns a message for the user if an entry is neither a fault nor an operation.
 pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<LeftOut, String> {
-    let mut left_out = LeftOut::default();
+    let table = fault_table();
+    let variants = Variant::all(table);
+
+    let mut left_out = LeftOut {
+        faults: table,
+        ..LeftOut::default()
+    };
     for entry in entries {
-        let mut variants = Variant::ALL.into_iter();
-        if let Some(kind) = FAULTS.into_iter().find(|kind| kind.word() == entry) {
+        if let Some(kind) = faults().into_iter().find(|kind| table.word(*kind) == entry) {
             left_out.kinds.push(kind);
-        } else if let Some(variant) = variants.find(|variant| variant.to_string() == *entry) {
-            left_out.variants.push(variant);
+        } else if let Some(variant) = variants
+            .iter()
+            .find(|variant| variant.name(table) == *entry)
+        {
+            left_out.variants.push(*variant);
         } else if !operations.contains(&entry.as_str()) {
             return Err(unknown_entry(entry, operations));
         }
     }
 
     // Without any variant, nothing remains of a kind. Schedulers then do not draw the kind at all.
-    for kind in [Kind::Crash, Kind::Disk, Kind::Client] {
-        let mut variants = Variant::ALL.iter().filter(|variant| variant.kind() == kind);
-        if variants.all(|variant| left_out.variants.contains(variant)) {
+    for kind in variants.iter().map(|variant| variant.kind()) {
+        let mut of_kind = variants.iter().filter(|variant| variant.kind() == kind);
+        if of_kind.all(|variant| left_out.variants.contains(variant)) {
             left_out.variants.retain(|variant| variant.kind() != kind);
             left_out.kinds.push(kind);
         }
@@ -50,7 +64,11 @@ pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<LeftOut, 
 
     // `crash` stands for all crashes, as `crash lose` stands for all losses of power.
     if left_out.kinds.contains(&Kind::Crash) {
-        left_out.kinds.extend([Kind::CrashAt, Kind::Tear]);
+        for (position, row) in table.rows() {
+            if matches!(row.role, Role::Crash { .. }) {
+                left_out.kinds.push(Kind::Fault(position));
+            }
+        }
     }
     left_out.kinds.sort_unstable();
     left_out.kinds.dedup();
@@ -65,7 +83,7 @@ pub(crate) fn check(left_out: &LeftOut, optional: &[Kind]) -> Result<(), String>
     {
         Some(kind) => Err(format!(
             "`choices` has `{}`, but `without` rules out this choice; remove one entry",
-            kind.word()
+            fault_table().word(*kind)
         )),
         None => Ok(()),
     }
@@ -73,22 +91,34 @@ pub(crate) fn check(left_out: &LeftOut, optional: &[Kind]) -> Result<(), String>
 
 /// Returns whether nothing remains of one of the `optional` kinds.
 pub(crate) fn rules_out(left_out: &LeftOut, kind: Kind, optional: &[Kind]) -> bool {
-    let is_tear_without_loss =
-        kind == Kind::Tear && left_out.variants.contains(&Variant::Crash(Unsynced::Lost));
-    let is_upgrade_without_crash = kind == Kind::Upgrade && !may_go_down(left_out, optional);
+    let mut rows = fault_table().rows();
+    let row = rows.find(|(position, _)| Kind::Fault(*position) == kind);
 
-    left_out.kinds.contains(&kind) || is_tear_without_loss || is_upgrade_without_crash
+    let is_impossible = match row.map(|(_, row)| row.role) {
+        Some(Role::Crash { counts_as, .. }) => counts_as
+            .iter()
+            .all(|unsynced| left_out.variants.contains(&Variant::Crash(*unsynced))),
+        Some(Role::Restart { .. }) => !may_go_down(left_out, optional),
+        _ => false,
+    };
+    left_out.kinds.contains(&kind) || is_impossible
 }
 
 /// Returns whether a schedule can stop a node, so that a restart has an effect. A server may end
 /// after an error of its disk.
 pub(crate) fn may_go_down(left_out: &LeftOut, optional: &[Kind]) -> bool {
-    !left_out.kinds.contains(&Kind::Crash) || optional.contains(&Kind::Disk)
+    let is_disk = |kind: &Kind| fault_table().word(*kind) == "disk";
+    !left_out.kinds.contains(&Kind::Crash) || optional.iter().any(is_disk)
 }
 
 fn unknown_entry(entry: &str, operations: &[&str]) -> String {
-    let kinds = FAULTS.iter().map(|kind| kind.word().to_owned());
-    let mut names = Vec::from_iter(kinds.chain(Variant::ALL.iter().map(Variant::to_string)));
+    let table = fault_table();
+    let mut names = Vec::from_iter(faults().into_iter().map(|kind| table.word(kind).to_owned()));
+    names.extend(
+        Variant::all(table)
+            .iter()
+            .map(|variant| variant.name(table)),
+    );
     names.extend(operations.iter().map(|name| (*name).to_owned()));
 
     format!(
@@ -130,16 +160,17 @@ mod tests {
 
     #[test]
     fn an_optional_choice_that_is_turned_off_is_an_error() {
-        for (entry, kind, is_error) in [
-            ("jump", Kind::Jump, true),
-            ("crash", Kind::CrashAt, true),
-            ("crash", Kind::Upgrade, true),
-            ("crash lose", Kind::Tear, true),
-            ("crash lose", Kind::CrashAt, false),
-            ("crash lose", Kind::Upgrade, false),
-            ("client break", Kind::Client, false),
+        for (entry, word, is_error) in [
+            ("jump", "jump", true),
+            ("crash", "crash-at", true),
+            ("crash", "upgrade", true),
+            ("crash lose", "tear", true),
+            ("crash lose", "crash-at", false),
+            ("crash lose", "upgrade", false),
+            ("client break", "client", false),
         ] {
-            assert_eq!(parsed(&[entry], &[kind]).is_err(), is_error, "{kind:?}");
+            let kind = fault_table().kind(word).unwrap();
+            assert_eq!(parsed(&[entry], &[kind]).is_err(), is_error, "{word}");
         }
     }
 }

@@ -22,6 +22,7 @@ use regex_lite::Regex;
 use serde::Deserialize;
 use toml::value::{Date, Datetime};
 
+use crate::system::fault_table;
 use crate::workload::protocol::Protocol;
 use crate::workload::requests::Requests;
 use crate::workload::{Entries, Entry, Plans, parse_pattern};
@@ -259,7 +260,7 @@ impl ClusterFile {
         file.left_out = file.parse_without()?;
         for kind in listed.iter().copied() {
             if left_out::rules_out(&file.left_out, kind, &listed) {
-                file.choices.retain(|word| word != kind.word());
+                file.choices.retain(|word| word != fault_table().word(kind));
             }
         }
 
@@ -286,7 +287,7 @@ impl ClusterFile {
             }
         }
 
-        let words = Kind::OPTIONAL.map(Kind::word);
+        let words = Vec::from_iter(fault_table().rows().map(|(_, row)| row.word));
         for word in &self.choices {
             if !words.contains(&word.as_str()) {
                 return Err(format!(
@@ -296,7 +297,7 @@ impl ClusterFile {
             }
         }
 
-        if self.upgrade.is_empty() && self.optional_choices().contains(&Kind::Upgrade) {
+        if self.upgrade.is_empty() && self.choices.iter().any(|word| word == "upgrade") {
             return Err(
                 "`choices` contains `upgrade`, but the key `upgrade` has no command".to_owned(),
             );
@@ -425,18 +426,21 @@ impl ClusterFile {
         let mut kinds = self.listed_choices();
 
         // Operations come with faults of clients, unless the user turns these faults off.
-        let is_decided =
-            kinds.contains(&Kind::Client) || self.left_out.kinds.contains(&Kind::Client);
+        let client = fault_table()
+            .kind("client")
+            .expect("the table has the fault");
+        let is_decided = kinds.contains(&client) || self.left_out.kinds.contains(&client);
         if !self.operations.is_empty() && !is_decided {
-            kinds.push(Kind::Client);
+            kinds.push(client);
         }
         kinds
     }
 
     /// Lists the kinds in the key `choices`.
     fn listed_choices(&self) -> Vec<Kind> {
-        let is_listed = |kind: &Kind| self.choices.iter().any(|word| word == kind.word());
-        Kind::OPTIONAL.into_iter().filter(is_listed).collect()
+        let rows = fault_table().rows();
+        let listed = rows.filter(|(_, row)| self.choices.iter().any(|word| word == row.word));
+        listed.map(|(position, _)| Kind::Fault(position)).collect()
     }
 
     /// Reads the spec, if the cluster has one.

@@ -2,11 +2,9 @@
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{
-    Call, Choice, ClientFault, DiskFault, LinkRef, NodeRef, Unsynced,
-};
+use modelfuzz_adapter::schedule::{Call, Choice, LinkRef, NodeRef, Unsynced};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
+use modelfuzz_loader::protocol::MILLISECOND;
 
 use super::Servers;
 use crate::cluster::faults::{Crash, Faults};
@@ -26,7 +24,6 @@ impl Servers {
             Choice::Write { node, count } => self.write(node, count, trace),
             Choice::Read { node } => self.read(node, trace),
             Choice::Call { node, call } => self.call(node, call, trace),
-            Choice::Client { node, fault } => self.disturb_clients(node, fault, trace),
             Choice::Partition { sides } => self.partition(sides),
             Choice::Heal => self.heal(trace),
             Choice::Crash { node, unsynced } => {
@@ -40,35 +37,14 @@ impl Servers {
                     unsynced,
                 })
             }
-            Choice::Tear { node, variant } => Some(Choice::Tear {
-                node: self.crash(node, Crash::Tear { variant }, trace)?,
-                variant,
-            }),
-            Choice::CrashAt { node, count, loss } => {
-                let id = self.pick_node(node, |_| true)?;
-                self.faults(id).crash_at(count, loss);
-                Some(Choice::CrashAt {
-                    node: NodeRef::to(id),
-                    count,
-                    loss,
-                })
-            }
             Choice::Restart { node } => Some(Choice::Restart {
                 node: self.restart(node, false, trace)?,
             }),
-            Choice::Upgrade { .. } if self.file.upgrade.is_empty() => None,
-            Choice::Upgrade { node } => Some(Choice::Upgrade {
-                node: self.restart(node, true, trace)?,
-            }),
-            Choice::Disk { node, fault } => self.break_disk(node, fault),
-            Choice::Slow { node, count } => self.slow_down_sync(node, count),
-            Choice::Late { node, count } => self.delay_threads(node, count),
-            Choice::Pause { node, point } => self.pause_thread(node, point),
-            Choice::Jump { node, step } => self.jump(node, step, trace),
+            Choice::Fault(fault) => self.cause(fault, trace).map(Choice::Fault),
         }
     }
 
-    fn faults(&mut self, id: NodeId) -> &mut Faults {
+    pub(super) fn faults(&mut self, id: NodeId) -> &mut Faults {
         &mut self.cluster.nodes[id.index()].faults
     }
 
@@ -83,7 +59,11 @@ impl Servers {
         })
     }
 
-    fn pick_node(&self, node: NodeRef, possible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+    pub(super) fn pick_node(
+        &self,
+        node: NodeRef,
+        possible: impl Fn(NodeId) -> bool,
+    ) -> Option<NodeId> {
         node.resolve(self.nodes(), possible)
     }
 
@@ -204,27 +184,24 @@ impl Servers {
         })
     }
 
-    fn disturb_clients(
+    pub(super) fn crash(
         &mut self,
         node: NodeRef,
-        fault: ClientFault,
+        crash: Crash,
         trace: &mut Trace,
-    ) -> Option<Choice> {
-        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
-        let node = NodeRef::to(id);
-        self.cluster
-            .add_client_fault(id, fault, trace)
-            .then_some(Choice::Client { node, fault })
-    }
-
-    fn crash(&mut self, node: NodeRef, crash: Crash, trace: &mut Trace) -> Option<NodeRef> {
+    ) -> Option<NodeRef> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
         self.cluster.crash(id, crash, trace);
         Some(NodeRef::to(id))
     }
 
     /// Starts a crashed node. After an upgrade, all later restarts use the new command, too.
-    fn restart(&mut self, node: NodeRef, upgrades: bool, trace: &mut Trace) -> Option<NodeRef> {
+    pub(super) fn restart(
+        &mut self,
+        node: NodeRef,
+        upgrades: bool,
+        trace: &mut Trace,
+    ) -> Option<NodeRef> {
         let id = self.pick_node(node, |id| !self.cluster.is_up(id))?;
         self.cluster.nodes[id.index()].is_upgraded |= upgrades;
 
@@ -234,63 +211,6 @@ impl Servers {
             self.setup_errors.add_lost_control(error);
         }
         Some(NodeRef::to(id))
-    }
-
-    fn slow_down_sync(&mut self, node: NodeRef, count: u8) -> Option<Choice> {
-        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
-        let duration = i64::from(count) * i64::from(self.file.tick) * MILLISECOND;
-        self.faults(id).slow_down_sync(duration);
-
-        Some(Choice::Slow {
-            node: NodeRef::to(id),
-            count,
-        })
-    }
-
-    fn jump(&mut self, node: NodeRef, step: i8, trace: &mut Trace) -> Option<Choice> {
-        let id = self.pick_node(node, |_| true)?;
-        let seconds = i64::from(step.signum()) * 4_i64.pow(u32::from(step.unsigned_abs()) - 1);
-        self.cluster.jump(id, seconds * SECOND, trace);
-
-        Some(Choice::Jump {
-            node: NodeRef::to(id),
-            step,
-        })
-    }
-
-    fn break_disk(&mut self, node: NodeRef, fault: DiskFault) -> Option<Choice> {
-        let id = self.pick_node(node, |id| {
-            self.cluster.is_up(id) && self.cluster.nodes[id.index()].faults.can_break_disk(fault)
-        })?;
-        self.faults(id).break_disk(fault);
-
-        Some(Choice::Disk {
-            node: NodeRef::to(id),
-            fault,
-        })
-    }
-
-    fn delay_threads(&mut self, node: NodeRef, count: u8) -> Option<Choice> {
-        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
-        self.faults(id).delay_threads(count);
-
-        Some(Choice::Late {
-            node: NodeRef::to(id),
-            count,
-        })
-    }
-
-    fn pause_thread(&mut self, node: NodeRef, point: u16) -> Option<Choice> {
-        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
-
-        // So the thread is still paused after one tick, and has run again after two ticks.
-        let duration = i64::from(self.file.tick) * MILLISECOND * 3 / 2;
-        self.faults(id).pause_thread(point, duration);
-
-        Some(Choice::Pause {
-            node: NodeRef::to(id),
-            point,
-        })
     }
 
     fn partition(&mut self, sides: u8) -> Option<Choice> {

@@ -20,10 +20,14 @@ use crate::system::start::Start;
 use crate::system::trial_requests::check_requests;
 
 mod choices;
+mod fault_draws;
+mod fault_table;
 mod form;
 mod start;
 mod times;
 mod trial_requests;
+
+pub(crate) use fault_table::fault_table;
 
 /// The number of executions after which the operating system may select another processor.
 const EXECUTIONS_PER_PROCESSOR: usize = 32;

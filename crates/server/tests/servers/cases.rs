@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_server::Server;
 use modelfuzz_testkit::{failure, skip};
 
@@ -46,7 +48,7 @@ fn assert_redis_passes(setup: &Setup, schedule: &str) {
     events(&mut *system, schedule);
     assert_eq!(system.setup_error(), None);
 
-    let schedule = schedule.parse().unwrap();
+    let schedule = TextFormat::from(Server.faults()).parse(schedule).unwrap();
     assert_eq!(failure(&Server, &schedule, &setup.options), None);
 }
 

@@ -200,7 +200,9 @@ fn choices_without_a_request_are_unused() {
     ] {
         let cluster = format!("command = ['true']\nrequests = {requests}");
         setup.write("cluster.toml", cluster);
-        assert_eq!(Server.unused_choices(&setup.options), expected);
+        let mut unused = Server.unused_choices(&setup.options);
+        unused.retain(|kind| Kind::COMMON.contains(kind));
+        assert_eq!(unused, expected);
     }
 }
 

@@ -10,6 +10,7 @@ mod debugging;
 mod differential;
 mod disks;
 mod escapes;
+mod fault_table;
 mod leftovers;
 mod limits;
 mod mistakes;
@@ -30,7 +31,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_server::Server;
 use tempfile::TempDir;
@@ -118,10 +119,16 @@ fn events(system: &mut dyn System, schedule: &str) -> Vec<String> {
     let mut trace = Vec::new();
     system.reset(&mut trace);
 
-    for choice in schedule.parse::<Schedule>().unwrap().0 {
+    let format = TextFormat::from(Server.faults());
+    for choice in format.parse(schedule).unwrap().0 {
         let applied = system.apply(choice, &mut trace);
         let (error, failure) = (system.setup_error(), system.check());
-        assert_ne!(applied, Applied::Skipped, "{choice}: {error:?} {failure:?}");
+        assert_ne!(
+            applied,
+            Applied::Skipped,
+            "{}: {error:?} {failure:?}",
+            format.show(choice)
+        );
     }
     trace.iter().map(ToString::to_string).collect()
 }

@@ -4,6 +4,7 @@ use std::fs;
 
 use modelfuzz_testkit::check_snapshots;
 
+use crate::fault_table::kinds;
 use crate::python::python;
 use crate::schedules::{register, store, write_spec};
 use crate::{assert_contains, events};
@@ -15,12 +16,12 @@ const PREFIX: &str = "write n1 2\ntick n1\ncrash n2 keep\nrestart n2";
 fn a_snapshot_keeps_connections_files_and_output() {
     let setup = register("spec = 'Steps.tla'");
     write_spec(&setup, "Start(i, v) == x' = v\nPut(i, v) == x' = v", "");
-    check_snapshots(&mut *setup.start(), 0..12);
+    check_snapshots(&mut *setup.start(), &kinds(&["disk", "late"]), 0..12);
 }
 
 #[test]
 fn a_snapshot_keeps_disk_faults_and_late_threads() {
-    check_snapshots(&mut *store("").start(), 0..40);
+    check_snapshots(&mut *store("").start(), &kinds(&["disk", "late"]), 0..40);
 }
 
 #[test]
@@ -102,7 +103,7 @@ fn a_snapshot_keeps_locked_mapped_and_removed_files() {
         system.restore_snapshot();
     }
 
-    check_snapshots(&mut *system, 0..6);
+    check_snapshots(&mut *system, &kinds(&["disk", "late"]), 0..6);
 }
 
 #[test]

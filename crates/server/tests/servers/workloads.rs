@@ -1,7 +1,7 @@
 //! Tests the operations of cluster files with the built-in clients, `form` and status requests.
 
-use modelfuzz_adapter::Target;
 use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_server::Server;
 use modelfuzz_testkit::failure;
 
@@ -27,10 +27,10 @@ pub(crate) fn store(protocol: &str, lines: &str) -> Setup {
 
 /// Applies a schedule. Returns its events, without those of calls, messages and crashes.
 pub(crate) fn outcomes(setup: &Setup, system: &mut dyn System, schedule: &str) -> Vec<String> {
-    let operations = Server.operations(&setup.options).unwrap();
+    let format = TextFormat::of(&Server, &setup.options).unwrap();
     let mut trace = Vec::new();
     system.reset(&mut trace);
-    for choice in operations.parse(schedule).unwrap().0 {
+    for choice in format.parse(schedule).unwrap().0 {
         system.apply(choice, &mut trace);
     }
 
@@ -302,8 +302,8 @@ fn a_status_without_a_spec_may_contain_nil() {
         status.Size = { request = 'size', result = '{one: /1/ | or null}' }";
     let setup = store("lines", lines);
 
-    let operations = Server.operations(&setup.options).unwrap();
-    let schedule = operations.parse("call n1 put\ntick n1").unwrap();
+    let format = TextFormat::of(&Server, &setup.options).unwrap();
+    let schedule = format.parse("call n1 put\ntick n1").unwrap();
     assert_eq!(failure(&Server, &schedule, &setup.options), None);
 }
 
@@ -342,8 +342,8 @@ fn a_changed_status_is_an_event_of_the_spec() {
         )],
     );
 
-    let operations = Server.operations(&setup.options).unwrap();
-    let run = |text| failure(&Server, &operations.parse(text).unwrap(), &setup.options);
+    let format = TextFormat::of(&Server, &setup.options).unwrap();
+    let run = |text| failure(&Server, &format.parse(text).unwrap(), &setup.options);
     assert_eq!(run("call n1 put\ncall n2 put"), None);
     assert_contains(
         &run("call n1 put").unwrap().to_string(),
@@ -360,10 +360,10 @@ fn the_api_spec_checks_the_results() {
         size = { request = 'size', check = false }";
     let setup = store("lines", lines);
 
-    let operations = Server.operations(&setup.options).unwrap();
+    let format = TextFormat::of(&Server, &setup.options).unwrap();
     let run = |read: &str| {
         let text = format!("call n1 write key=key1\ncall n1 size\n{read}");
-        failure(&Server, &operations.parse(&text).unwrap(), &setup.options)
+        failure(&Server, &format.parse(&text).unwrap(), &setup.options)
     };
     assert_eq!(run("call n1 get key=key1\ncall n1 get key=key2"), None);
     assert_contains(
@@ -478,12 +478,12 @@ fn an_argument_client_names_the_client_of_a_call_from_its_start() {
         operations.release = { request = 'refuse timeout', arguments = ['client'] }";
     let setup = store("lines", lines);
 
-    let operations = Server.operations(&setup.options).unwrap();
+    let format = TextFormat::of(&Server, &setup.options).unwrap();
     let run = |releaser: &str| {
         let text = format!(
             "call n1 acquire client=a\ncall n2 release client={releaser}\ncall n1 acquire client=b"
         );
-        failure(&Server, &operations.parse(&text).unwrap(), &setup.options)
+        failure(&Server, &format.parse(&text).unwrap(), &setup.options)
     };
     assert_eq!(run("a"), None);
     assert!(run("b").is_some());

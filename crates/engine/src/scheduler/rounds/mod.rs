@@ -14,7 +14,7 @@ use modelfuzz_adapter::cluster::{Pending, PendingLinks, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
 
-use super::{Chooser, one_of, supported_kinds, variants};
+use super::{Chooser, Kinds, one_of};
 use crate::features::Place;
 use settings::{Crashes, Settings};
 
@@ -39,8 +39,7 @@ const MAX_COUNT: usize = Choice::MAX_COUNT as usize;
 #[derive(Clone, Debug)]
 pub struct Rounds {
     nodes: u8,
-    /// The kinds of choice that the target supports.
-    kinds: Vec<Kind>,
+    kinds: Kinds,
     settings: Settings,
     round: Round,
     /// The last node that has acted and is not the node of the current round.
@@ -120,12 +119,11 @@ impl Round {
 }
 
 impl Rounds {
-    /// Creates a chooser for a target that has these [unused](modelfuzz_adapter::unused) kinds of
-    /// choice.
-    pub fn new(nodes: u8, unused: &[Kind]) -> Rounds {
+    /// Creates a chooser that draws these kinds of choice.
+    pub fn new(nodes: u8, kinds: &Kinds) -> Rounds {
         Rounds {
             nodes,
-            kinds: supported_kinds(unused),
+            kinds: kinds.clone(),
             settings: Settings::default(),
             round: Round::default(),
             previous: None,
@@ -241,9 +239,9 @@ impl Rounds {
         *rng.pick(&self.round.group).expect("a group has nodes")
     }
 
-    /// Adds a choice, or one of its variants, before the other waiting choices.
+    /// Adds a choice, or the choices that replace it, before the other waiting choices.
     fn push(&mut self, choice: Choice, rng: &mut Rng) {
-        variants::push_reversed(&mut self.rest, choice, &self.kinds, rng);
+        self.kinds.push_reversed(&mut self.rest, choice, rng);
     }
 
     fn push_crash_and_restart(&mut self, node: NodeId, rng: &mut Rng) {

@@ -5,7 +5,7 @@
 
 use modelfuzz_adapter::schedule::{Kind, Rng};
 
-use crate::scheduler::{one_of, variants};
+use crate::scheduler::{Kinds, one_of};
 
 /// The probabilities during one execution.
 #[derive(Clone, Debug, Default)]
@@ -69,7 +69,7 @@ pub struct DeliveryFaults {
 
 impl Settings {
     /// Draws the settings for a target that supports these kinds of choice.
-    pub fn draw(kinds: &[Kind], rng: &mut Rng) -> Settings {
+    pub fn draw(kinds: &Kinds, rng: &mut Rng) -> Settings {
         let only_with = |kind, percent| if kinds.contains(&kind) { percent } else { 0 };
 
         Settings {
@@ -80,7 +80,10 @@ impl Settings {
 
             timeout_percent: one_of([25, 50, 50], rng),
             restart_percent: only_with(Kind::Crash, one_of([0, 0, 30], rng)),
-            weights: kinds.iter().map(|kind| draw_weight(*kind, rng)).collect(),
+            weights: kinds
+                .iter()
+                .map(|kind| draw_weight(*kind, kinds, rng))
+                .collect(),
             max_writes: one_of([1, 2, 4, 8], rng),
             forward_write_percent: one_of([0, 0, 50], rng),
             forward_read_percent: one_of([0, 0, 30], rng),
@@ -113,7 +116,7 @@ impl Settings {
 }
 
 /// Draws the weight with which a kind of choice begins a round.
-fn draw_weight(kind: Kind, rng: &mut Rng) -> u32 {
+fn draw_weight(kind: Kind, kinds: &Kinds, rng: &mut Rng) -> u32 {
     match kind {
         Kind::Timeout => one_of([5, 10, 20, 40], rng),
         Kind::Write => one_of([20, 40, 80, 160], rng),
@@ -127,7 +130,7 @@ fn draw_weight(kind: Kind, rng: &mut Rng) -> u32 {
         Kind::Drop | Kind::Partition | Kind::Restart => 0,
         // These faults are parts of deliveries.
         Kind::Duplicate | Kind::Reorder => 0,
-        _ if variants::KINDS.contains(&kind) => 0,
+        _ if kinds.is_replacement(kind) => 0,
         _ => one_of([0, 0, 0, 0, 2, 5, 10, 20], rng),
     }
 }

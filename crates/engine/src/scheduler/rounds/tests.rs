@@ -1,5 +1,7 @@
 use std::collections::BTreeSet;
 
+use modelfuzz_adapter::schedule::fault::FaultTable;
+
 use super::settings::DeliveryFaults;
 use super::*;
 use crate::scheduler::toy::{Relay, pending};
@@ -7,7 +9,7 @@ use crate::scheduler::toy::{Relay, pending};
 /// Returns the next choices of a round of `n1` and `n2` that began after message 3.
 fn deliveries(old_messages: OldMessages) -> Vec<String> {
     let links = pending(&[(0, 1, &[2, 3, 5]), (0, 2, &[1, 4]), (1, 0, &[6])]);
-    let mut rounds = Rounds::new(3, &[]);
+    let mut rounds = Rounds::new(3, &Kinds::default());
     rounds.round = Round {
         group: vec![NodeId(0), NodeId(1)],
         old_messages,
@@ -42,7 +44,7 @@ fn a_round_delivers_drops_or_overtakes_old_messages_within_its_group() {
 /// again.
 fn delivery_with(change: impl FnOnce(&mut DeliveryFaults)) -> (Vec<String>, bool) {
     let links = pending(&[(0, 1, &[1, 2])]);
-    let mut rounds = Rounds::new(3, &Kind::OPTIONAL);
+    let mut rounds = Rounds::new(3, &Kinds::default());
     rounds.round.group = vec![NodeId(0), NodeId(1)];
     rounds.round.deliveries_left = 2;
     change(&mut rounds.settings.faults);
@@ -79,7 +81,7 @@ fn a_receiver_can_crash_directly_after_a_delivery() {
 /// Returns the kinds of all choices in many executions. Half of the executions have a focus.
 fn drawn_kinds(unused: &[Kind]) -> BTreeSet<Kind> {
     let mut rng = Rng::new(1);
-    let mut rounds = Rounds::new(3, unused);
+    let mut rounds = Rounds::new(3, &Kinds::new(FaultTable::default(), unused));
 
     let mut kinds = BTreeSet::new();
     for execution in 0..200 {
@@ -103,11 +105,11 @@ fn drawn_kinds(unused: &[Kind]) -> BTreeSet<Kind> {
 
 #[test]
 fn rounds_draw_only_the_faults_and_requests_that_the_target_supports() {
-    let all = drawn_kinds(&Kind::OPTIONAL);
+    let all = drawn_kinds(&[]);
     for kind in [Kind::Duplicate, Kind::Crash, Kind::Read, Kind::Write] {
         assert!(all.contains(&kind), "{kind:?}");
 
-        let unused = [&Kind::OPTIONAL[..], &[Kind::Call, kind]].concat();
+        let unused = [Kind::Call, kind];
         assert!(!drawn_kinds(&unused).contains(&kind), "{kind:?}");
     }
 }
@@ -115,7 +117,7 @@ fn rounds_draw_only_the_faults_and_requests_that_the_target_supports() {
 #[test]
 fn after_a_focus_its_node_acts_first_and_can_hear_the_sender() {
     let mut rng = Rng::new(1);
-    let mut rounds = Rounds::new(7, &Kind::OPTIONAL);
+    let mut rounds = Rounds::new(7, &Kinds::default());
 
     let mut beginnings = BTreeSet::new();
     for _ in 0..200 {
@@ -144,7 +146,7 @@ fn after_a_focus_its_node_acts_first_and_can_hear_the_sender() {
 #[test]
 fn the_previous_node_can_act_again() {
     let mut rng = Rng::new(1);
-    let mut rounds = Rounds::new(7, &[]);
+    let mut rounds = Rounds::new(7, &Kinds::default());
     rounds.settings.return_percent = 100;
 
     let mut nodes = BTreeSet::new();
@@ -158,7 +160,7 @@ fn the_previous_node_can_act_again() {
 #[test]
 fn a_write_goes_to_the_acting_node_or_to_another_node_of_its_group() {
     let mut rng = Rng::new(1);
-    let mut rounds = Rounds::new(5, &Kind::OPTIONAL);
+    let mut rounds = Rounds::new(5, &Kinds::default());
 
     let mut writes = [0; 5];
     for _ in 0..1000 {
@@ -179,7 +181,7 @@ fn a_write_goes_to_the_acting_node_or_to_another_node_of_its_group() {
 /// Counts the groups of each size among 1,000 groups in a cluster of five nodes.
 fn group_sizes(complete_percent: u8) -> [usize; 6] {
     let mut rng = Rng::new(1);
-    let mut rounds = Rounds::new(5, &[]);
+    let mut rounds = Rounds::new(5, &Kinds::default());
     rounds.settings.complete_percent = complete_percent;
 
     let mut counts = [0; 6];

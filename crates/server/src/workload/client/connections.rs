@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::ClientFault;
 use modelfuzz_loader::protocol::{Command, Connection as Id};
 
 use super::TaskId;
@@ -15,6 +14,17 @@ const FIRST_PORT: u16 = 30_000;
 
 /// The number of the first connection. Servers and the network use other numbers.
 const FIRST_ID: Id = 1 << 62;
+
+/// A fault of the connections between the clients and a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ClientFault {
+    /// Requests to the node wait until the next `heal`.
+    Requests,
+    /// Replies of the node wait until the next `heal`.
+    Replies,
+    /// The connections break. Requests and replies that wait are lost, and the delay ends.
+    Break,
+}
 
 /// A connection from a client to a server.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::operation::Workload;
-use modelfuzz_adapter::schedule::{Call, ClientFault};
+use modelfuzz_adapter::schedule::Call;
 use modelfuzz_adapter::trace::{Text, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_OUTPUT};
 
@@ -23,6 +23,7 @@ use crate::workload::protocol::{Protocol, Reader};
 use crate::workload::requests::{Turn, Turns};
 use crate::workload::template::Scope;
 use crate::workload::{Plan, Plans, Saved};
+pub(crate) use connections::ClientFault;
 use connections::{Connections, Incoming};
 pub(crate) use replies::{Outcome, Record, Recorder};
 

@@ -1,21 +1,53 @@
-//! Tests of the search, the healing and the minimiser with nodes that crash during other choices.
-
-#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
+//! Tests the table of faults with the search, the healing and the minimiser. A model in Rust stands
+//! in for the servers.
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Kind, Loss, NodeRef, Rng, Schedule, codec};
+use modelfuzz_adapter::schedule::fault::FaultTable;
+use modelfuzz_adapter::schedule::text::TextFormat;
+use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Rng, Schedule, codec};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{CheckError, Options, SpecFiles, Target, TargetError, unused};
+use modelfuzz_adapter::{CheckError, Options, SpecFiles, Target, TargetError};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::{AppliedChoices, FailedRun, Runner, minimize};
 use modelfuzz_engine::scheduler::{
-    Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm, SystemScheduler,
+    Chooser, Kinds, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm, SystemScheduler,
 };
 use modelfuzz_engine::search::Search;
 
 const NODES: u8 = 3;
+
+/// The variant of `crash-at` in which all data reaches the disk.
+const KEEP: u8 = 0;
+
+fn table() -> FaultTable {
+    modelfuzz_server::Server.faults()
+}
+
+fn word(choice: Choice) -> &'static str {
+    table().word(choice.kind())
+}
+
+fn all_faults() -> Vec<&'static str> {
+    table().rows().map(|(_, row)| row.word).collect()
+}
+
+/// Lists calls and all faults except `optional`.
+fn unused(optional: &[&str]) -> Vec<Kind> {
+    let others = all_faults()
+        .into_iter()
+        .filter(|word| !optional.contains(word));
+    others
+        .chain(["call"])
+        .map(|word| table().kind(word).unwrap())
+        .collect()
+}
+
+/// Returns the kinds of a cluster with these optional choices.
+pub(crate) fn kinds(optional: &[&str]) -> Kinds {
+    Kinds::new(table(), &unused(optional))
+}
 
 /// The number of disk operations of a write and of a restart.
 const OPERATIONS: u8 = 4;
@@ -24,7 +56,7 @@ const OPERATIONS: u8 = 4;
 #[derive(Clone, Default)]
 struct Servers {
     bug: Bug,
-    optional: Vec<Kind>,
+    optional: Vec<&'static str>,
     nodes: [Server; NODES as usize],
 }
 
@@ -41,7 +73,8 @@ enum Bug {
 #[derive(Clone, Default)]
 struct Server {
     is_down: bool,
-    crash_at: Option<(u8, Loss)>,
+    /// The count and the variant of a `crash-at`.
+    crash_at: Option<(u8, u8)>,
     has_written: bool,
     has_half_record: bool,
     has_restarted: bool,
@@ -49,7 +82,7 @@ struct Server {
 
 impl Server {
     /// Runs the operations of a write or a restart. Returns the crash that interrupts them.
-    fn operate(&mut self) -> Option<(u8, Loss)> {
+    fn operate(&mut self) -> Option<(u8, u8)> {
         let (count, loss) = self.crash_at.take()?;
         if count > OPERATIONS {
             self.crash_at = Some((count - OPERATIONS, loss));
@@ -72,10 +105,10 @@ impl Servers {
             return (cancelled.count() > 0).then_some(choice);
         }
 
-        let is_possible = |id: NodeId| match kind {
-            Kind::CrashAt => true,
-            Kind::Restart | Kind::Upgrade => self.nodes[id.index()].is_down,
-            Kind::Duplicate | Kind::Reorder => false,
+        let is_possible = |id: NodeId| match table().word(kind) {
+            "crash-at" => true,
+            "restart" | "upgrade" => self.nodes[id.index()].is_down,
+            "duplicate" | "reorder" => false,
             _ => !self.nodes[id.index()].is_down,
         };
         let operand = choice.operand_mut()?;
@@ -84,16 +117,18 @@ impl Servers {
 
         let node = &mut self.nodes[id.index()];
         let was_down = node.is_down;
-        match choice {
-            Choice::CrashAt { count, loss, .. } => node.crash_at = Some((count, loss)),
-            Choice::Crash { .. } | Choice::Tear { .. } => node.is_down = true,
-            Choice::Write { count, .. } => {
+        match (word(choice), choice) {
+            ("crash-at", Choice::Fault(fault)) => {
+                node.crash_at = Some((fault.number as u8, fault.variant))
+            }
+            ("crash" | "tear", _) => node.is_down = true,
+            (_, Choice::Write { count, .. }) => {
                 node.has_written = true;
                 let crash = (0..count).find_map(|_| node.operate());
-                node.has_half_record = crash == Some((2, Loss::Nothing));
+                node.has_half_record = crash == Some((2, KEEP));
                 node.has_restarted = false;
             }
-            Choice::Restart { .. } | Choice::Upgrade { .. } => {
+            ("restart" | "upgrade", _) => {
                 node.is_down = false;
                 node.has_restarted = node.operate().is_none();
             }
@@ -165,8 +200,12 @@ impl Target for Servers {
         Err("the servers have no spec".into())
     }
 
-    fn optional_choices(&self, _: &Options) -> Vec<Kind> {
-        self.optional.clone()
+    fn faults(&self) -> FaultTable {
+        table()
+    }
+
+    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
+        unused(&self.optional)
     }
 
     fn ticks_deliver_messages(&self) -> bool {
@@ -182,7 +221,7 @@ impl Target for Servers {
     }
 }
 
-fn servers(bug: Bug, optional: &[Kind]) -> Servers {
+fn servers(bug: Bug, optional: &[&'static str]) -> Servers {
     Servers {
         bug,
         optional: optional.to_vec(),
@@ -196,7 +235,7 @@ fn execution(target: &Servers) -> Execution {
 
 #[test]
 fn the_search_finds_a_crash_between_two_disk_operations() {
-    let target = servers(Bug::HalfRecord, &[Kind::CrashAt, Kind::Tear]);
+    let target = servers(Bug::HalfRecord, &["crash-at", "tear"]);
 
     let mut needed = Vec::new();
     for run in 0..21 {
@@ -219,21 +258,21 @@ fn the_search_finds_a_crash_between_two_disk_operations() {
 }
 
 /// Returns the choices of 200 schedules, for each scheduler.
-fn drawn(optional: &[Kind]) -> Vec<Vec<Choice>> {
+fn drawn(optional: &[&'static str]) -> Vec<Vec<Choice>> {
     drawn_in(200, optional)
 }
 
-fn drawn_in(schedules: usize, optional: &[Kind]) -> Vec<Vec<Choice>> {
+fn drawn_in(schedules: usize, optional: &[&'static str]) -> Vec<Vec<Choice>> {
     let target = servers(Bug::None, optional);
-    let unused = unused(&target, &target.defaults());
+    let kinds = kinds(optional);
     let choosers: [Box<dyn Chooser>; 4] = [
-        Box::new(Swarm::new(NODES, &unused)),
-        Box::new(Outages::new(&unused)),
-        Box::new(Rounds::new(NODES, &unused)),
-        Box::new(NoveltyScheduler::new(optional.to_vec())),
+        Box::new(Swarm::new(NODES, &kinds)),
+        Box::new(Outages::new(&kinds)),
+        Box::new(Rounds::new(NODES, &kinds)),
+        Box::new(NoveltyScheduler::new(&kinds)),
     ];
 
-    let random = Random::with_macros(10).with_optional(optional.to_vec());
+    let random = Random::with_macros(10).with_faults(&kinds);
     let mut schedulers: Vec<Box<dyn Scheduler>> = vec![Box::new(random)];
     for chooser in choosers {
         schedulers.push(Box::new(SystemScheduler::new(
@@ -253,23 +292,24 @@ fn drawn_in(schedules: usize, optional: &[Kind]) -> Vec<Vec<Choice>> {
         .collect()
 }
 
-fn count(choices: &[Choice], kinds: &[Kind]) -> usize {
+fn count(choices: &[Choice], words: &[&str]) -> usize {
     choices
         .iter()
-        .filter(|choice| kinds.contains(&choice.kind()))
+        .filter(|choice| words.contains(&word(**choice)))
         .count()
 }
 
 #[test]
 fn each_scheduler_draws_exactly_the_optional_kinds_of_the_target() {
-    for kind in Kind::OPTIONAL {
+    for kind in all_faults() {
         for choices in drawn(&[kind]) {
             let own = count(&choices, &[kind]);
             assert!(own > 10, "{own} times {kind:?}");
-            assert_eq!(count(&choices, &Kind::OPTIONAL), own, "{kind:?}");
+            assert_eq!(count(&choices, &all_faults()), own, "{kind:?}");
 
             // A stored schedule must be the schedule that ran.
             for choice in choices {
+                assert_eq!(table().role_of(choice).is_some(), word(choice) == kind);
                 assert_eq!(
                     codec::decode(&codec::encode(&[choice]), 1),
                     [choice.clamped()]
@@ -281,17 +321,17 @@ fn each_scheduler_draws_exactly_the_optional_kinds_of_the_target() {
 
 #[test]
 fn pauses_have_low_and_high_points_and_some_end_in_a_crash() {
-    for choices in drawn(&[Kind::Pause]) {
-        let has_point = |points: std::ops::Range<u16>| {
-            let is_inside = |choice: &Choice| matches!(choice, Choice::Pause { point, .. } if points.contains(point));
+    for choices in drawn(&["pause"]) {
+        let has_point = |points: std::ops::Range<i16>| {
+            let is_inside = |choice: &Choice| matches!(choice, Choice::Fault(fault) if points.contains(&fault.number));
             choices.iter().any(is_inside)
         };
         assert!(has_point(1..9) && has_point(257..1025));
 
-        let kinds = Vec::from_iter(choices.iter().map(|choice| choice.kind()));
-        let race = [Kind::Pause, Kind::Write, Kind::Tick, Kind::Crash];
+        let kinds = Vec::from_iter(choices.iter().map(|choice| word(*choice)));
+        let race = ["pause", "write", "tick", "crash"];
         let races = kinds.windows(4).filter(|window| *window == race).count();
-        assert!(8 * races > count(&choices, &[Kind::Pause]), "{races}");
+        assert!(8 * races > count(&choices, &["pause"]), "{races}");
     }
 }
 
@@ -306,13 +346,13 @@ fn variants_of_crashes_cause_few_additional_restarts() {
                 .iter()
                 .filter_map(|choice| system.act(*choice, &mut Trace::new()))
                 .collect();
-            restarts += count(&done, &[Kind::Restart, Kind::Upgrade]);
+            restarts += count(&done, &["restart", "upgrade"]);
         }
         restarts
     };
 
     // Only some schedules have crashes, so a stable count needs many schedules.
-    let with_variants = drawn_in(1500, &[Kind::CrashAt, Kind::Tear, Kind::Upgrade]);
+    let with_variants = drawn_in(1500, &["crash-at", "tear", "upgrade"]);
     for (plain, varied) in drawn_in(1500, &[]).iter().zip(&with_variants) {
         let (plain, varied) = (restarts(plain), restarts(varied));
         println!("restarts: {varied} instead of {plain}");
@@ -324,7 +364,8 @@ fn variants_of_crashes_cause_few_additional_restarts() {
 fn no_node_crashes_again_while_the_cluster_heals() {
     let schedule = "crash-at n1 1 lose\nwrite n1\ncrash n2 lose\ncrash n3 lose\ncrash-at n3 1 keep";
     let mut execution = execution(&servers(Bug::None, &[]));
-    assert_eq!(execution.run(&schedule.parse().unwrap(), &mut ()), Ok(()));
+    let schedule = TextFormat::from(table()).parse(schedule).unwrap();
+    assert_eq!(execution.run(&schedule, &mut ()), Ok(()));
 }
 
 struct ServersRunner(Execution);
@@ -341,9 +382,14 @@ impl Runner for ServersRunner {
 
 fn minimized(bug: Bug, schedule: &str) -> String {
     let mut runner = ServersRunner(execution(&servers(bug, &[])));
-    let schedule = schedule.replace("; ", "\n").parse().unwrap();
-    let minimized = minimize(&mut runner, &schedule, 1000).unwrap().unwrap();
-    minimized.schedule.to_string().replace('\n', "; ")
+    let format = TextFormat::from(table());
+    let schedule = format.parse(&schedule.replace("; ", "\n")).unwrap();
+    let minimized = minimize(&mut runner, &schedule, table(), 1000)
+        .unwrap()
+        .unwrap();
+    format
+        .show_schedule(&minimized.schedule)
+        .replace('\n', "; ")
 }
 
 #[test]

@@ -1,0 +1,182 @@
+//! The text of faults, with the words of their [`FaultTable`].
+//!
+//! ```text
+//! stall n2 3 writes    the word, the node, the number and the variant
+//! fault 0 n2 3 1       the same line without words: the operands of the choice
+//! ```
+
+use std::str::FromStr;
+
+use super::fault::{Fault, FaultKind, FaultTable, Number};
+use super::line::Line;
+use super::text::{TextError, parse_count, parse_node};
+use super::{Choice, NodeRef};
+
+impl FaultTable {
+    /// Returns the text of a choice. A fault has the words of its row, if the fault fits the table.
+    pub(crate) fn show(self, choice: Choice) -> String {
+        let Choice::Fault(fault) = choice else {
+            return choice.to_string();
+        };
+        let Some(row) = self.row_of(fault) else {
+            return choice.to_string();
+        };
+
+        let mut text = format!("{} {}", row.word, fault.node);
+        match row.number {
+            Number::None => {}
+            Number::Count | Number::Position => text += &format!(" {}", fault.number),
+            Number::SignedCount => text += &format!(" {:+}", fault.number),
+            Number::Receiver => text += &format!("->{}", NodeRef(fault.number as u8)),
+        }
+        if let Some(variant) = row.variants.get(usize::from(fault.variant)) {
+            text += &format!(" {variant}");
+        }
+        text
+    }
+}
+
+/// Parses the rest of a line that starts with the word of the fault at the position `kind`.
+pub(super) fn parse_fault(
+    line: &mut Line<'_>,
+    faults: FaultTable,
+    kind: u8,
+) -> Result<Fault, TextError> {
+    let row = &faults.0[usize::from(kind)];
+    Ok(Fault {
+        kind,
+        node: parse_node(line)?,
+        number: parse_number(line, row)?,
+        variant: parse_variant(line, row)?,
+    })
+}
+
+/// Parses the rest of a line that starts with `fault`.
+pub(super) fn parse_operands(line: &mut Line<'_>) -> Result<Fault, TextError> {
+    Ok(Fault {
+        kind: parse_integer(line, "the position of a fault, from 0 to 255")?,
+        node: parse_node(line)?,
+        number: parse_integer(line, "a number from -32768 to 32767")?,
+        variant: parse_integer(line, "the position of a variant, from 0 to 255")?,
+    })
+}
+
+fn parse_integer<T: FromStr>(line: &mut Line<'_>, expected: &str) -> Result<T, TextError> {
+    let token = line.next_with_hyphens();
+    token.text.parse().map_err(|_| line.error(token, expected))
+}
+
+fn parse_number(line: &mut Line<'_>, row: &FaultKind) -> Result<i16, TextError> {
+    match row.number {
+        Number::None => Ok(0),
+        // The count may be missing although the variant follows.
+        Number::Count if row.variants.contains(&line.peek().text) => Ok(1),
+        Number::Count => Ok(parse_count(line)?.into()),
+        Number::SignedCount => {
+            let token = line.next();
+            let sign = match token.text {
+                "+" => 1,
+                "-" => -1,
+                _ => return Err(line.error(token, "`+` or `-`")),
+            };
+            Ok(sign * i16::from(parse_count(line)?))
+        }
+        Number::Position => {
+            let token = line.next();
+            match token.text.parse() {
+                Ok(position @ 1..) => Ok(position),
+                _ => Err(line.error(token, format!("a number from 1 to {}", i16::MAX))),
+            }
+        }
+        Number::Receiver => {
+            line.expect("->")?;
+            Ok(parse_node(line)?.0.into())
+        }
+    }
+}
+
+fn parse_variant(line: &mut Line<'_>, row: &FaultKind) -> Result<u8, TextError> {
+    if row.variants.is_empty() {
+        return Ok(0);
+    }
+
+    let token = line.next();
+    match row.variants.iter().position(|word| *word == token.text) {
+        Some(position) => Ok(position as u8),
+        None => Err(line.error(token, format!("one of {}", row.variants.join(", ")))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::schedule::fault::EXAMPLES;
+    use crate::schedule::text::TextFormat;
+    use crate::schedule::{Rng, Schedule};
+
+    #[test]
+    fn a_fault_has_the_words_of_its_row() {
+        for (text, shown) in [
+            ("block n2 writes", "block n2 writes"),
+            ("stop-at n2 machine", "stop-at n2 1 machine"),
+            ("shift n1 +3", "shift n1 +3"),
+            ("shift n1 -", "shift n1 -1"),
+            ("flip n3 300", "flip n3 300"),
+            ("hold n1 -> n3", "hold n1->n3"),
+            ("reinstall n256", "reinstall n256"),
+            ("fault 1 n2 3 0", "stop-at n2 3 process"),
+            // These faults do not fit the table.
+            ("fault 1 n2 9 0", "fault 1 n2 9 0"),
+            ("fault 1 n2 -3 0", "fault 1 n2 -3 0"),
+            ("fault 0 n2 0 2", "fault 0 n2 0 2"),
+            ("fault 6 n2 0 0", "fault 6 n2 0 0"),
+        ] {
+            let format = TextFormat::from(EXAMPLES);
+            assert_eq!(format.show_schedule(&format.parse(text).unwrap()), shown);
+        }
+    }
+
+    #[test]
+    fn errors_say_what_the_row_expects() {
+        for (text, expected) in [
+            ("block n1", "column 9: expected one of reads, writes"),
+            ("block n1 2 reads", "column 10: expected one of reads"),
+            ("stop-at n1 9 process", "expected a count from 1 to 8"),
+            ("shift n1 2", "column 10: expected `+` or `-`"),
+            ("shift n1 -0", "column 11: expected a count from 1 to 8"),
+            ("flip n1 0", "expected a number from 1 to 32767"),
+            ("hold n1 n2", "expected `->`"),
+            ("reinstall n1 1", "expected the end of the line"),
+            ("blok n1", "call, block, stop-at, shift"),
+        ] {
+            let error = TextFormat::from(EXAMPLES).parse(text).unwrap_err();
+            assert!(error.to_string().contains(expected), "{error}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn faults_print_and_parse_back(
+            kind in 0..7_u8,
+            node: u8,
+            number in prop_oneof![-9..10_i16, any::<i16>()],
+            variant in 0..3_u8,
+        ) {
+            let fault = Fault { kind, node: NodeRef(node), number, variant };
+            let schedule = Schedule(vec![Choice::Fault(fault)]);
+
+            let format = TextFormat::from(EXAMPLES);
+            for text in [format.show_schedule(&schedule), schedule.to_string()] {
+                prop_assert_eq!(&format.parse(&text).unwrap(), &schedule, "{}", text);
+            }
+        }
+
+        #[test]
+        fn drawn_faults_fit_the_table(kind in 0..6_u8, seed: u64) {
+            let drawn = EXAMPLES.draw(kind, NodeRef(0), &mut Rng::new(seed));
+            prop_assert!(EXAMPLES.role_of(drawn[0]).is_some(), "{}", drawn[0]);
+        }
+    }
+}

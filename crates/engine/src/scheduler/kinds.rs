@@ -1,0 +1,133 @@
+//! The kinds of choice that schedulers draw for a target, including the faults of its table.
+//!
+//! Some faults [replace](Role) crashes or restarts, and have no weights of their own. A scheduler
+//! draws an ordinary crash, and [`Kinds::push`] may add such a fault instead. So an execution has
+//! about as many crashes with these faults as without them.
+
+use modelfuzz_adapter::schedule::fault::{FaultTable, Role};
+use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
+
+/// The kinds of choice that schedulers draw.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Kinds {
+    all: Vec<Kind>,
+    faults: FaultTable,
+    /// The positions of the faults that schedulers draw directly.
+    additional: Vec<u8>,
+    /// The positions and weights of the faults that replace crashes.
+    crashes: Vec<(u8, u32)>,
+    /// The same for restarts.
+    restarts: Vec<(u8, u32)>,
+}
+
+impl Default for Kinds {
+    /// Returns the kinds of a target without faults of its own.
+    fn default() -> Kinds {
+        Kinds::new(FaultTable::default(), &[])
+    }
+}
+
+impl Kinds {
+    /// Selects the kinds that are not `unused`. `heal` always stays, so the result is not empty.
+    ///
+    /// If the target has calls, schedulers draw writes and reads instead.
+    /// [`Calls`](super::Calls) replaces them.
+    pub fn new(faults: FaultTable, unused: &[Kind]) -> Kinds {
+        let has_calls = !unused.contains(&Kind::Call);
+        let all = faults.all_kinds().filter(|kind| match kind {
+            Kind::Heal => true,
+            Kind::Call => false,
+            Kind::Write | Kind::Read if has_calls => true,
+            _ => !unused.contains(kind),
+        });
+
+        let mut kinds = Kinds {
+            all: all.collect(),
+            faults,
+            additional: Vec::new(),
+            crashes: Vec::new(),
+            restarts: Vec::new(),
+        };
+        for (position, row) in faults.rows() {
+            match row.role {
+                _ if unused.contains(&Kind::Fault(position)) => {}
+                Role::Additional => kinds.additional.push(position),
+                Role::Crash { weight, .. } => kinds.crashes.push((position, weight)),
+                Role::Restart { weight } => kinds.restarts.push((position, weight)),
+            }
+        }
+        kinds
+    }
+
+    /// Lists the faults that replace no other choice.
+    pub(super) fn additional_faults(&self) -> &[u8] {
+        &self.additional
+    }
+
+    /// Returns whether a kind only replaces crashes or restarts.
+    pub(super) fn is_replacement(&self, kind: Kind) -> bool {
+        matches!(kind, Kind::Fault(position) if !self.additional.contains(&position))
+    }
+
+    /// Appends a choice that a scheduler has drawn, or the choices that replace it. A fault gets
+    /// its operands here, and may come with other choices.
+    ///
+    /// For a target without faults of its own, the method draws no random number.
+    pub(super) fn push(&self, choices: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
+        let fault = match choice {
+            Choice::Crash { node, .. } => replacement(&self.crashes, rng).zip(Some(node)),
+            Choice::Restart { node } => replacement(&self.restarts, rng).zip(Some(node)),
+            Choice::Fault(fault) => Some((fault.kind, fault.node)),
+            _ => None,
+        };
+        let Some((kind, node)) = fault else {
+            return choices.push(choice);
+        };
+
+        for drawn in self.faults.draw(kind, node, rng) {
+            match drawn {
+                Choice::Restart { .. } => self.push(choices, drawn, rng),
+                _ => choices.push(drawn),
+            }
+        }
+    }
+
+    /// Works like [`Kinds::push`], for a list whose last choice runs first.
+    pub(super) fn push_reversed(&self, rest: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
+        let start = rest.len();
+        self.push(rest, choice, rng);
+        rest[start..].reverse();
+    }
+
+    /// Draws a single choice of the same kind.
+    pub(super) fn another(&self, choice: Choice, rng: &mut Rng) -> Choice {
+        let other = Choice::from_parts(choice.kind(), rng.byte(), rng.byte());
+        let Choice::Fault(fault) = other else {
+            return other;
+        };
+
+        let mut drawn = self.faults.draw(fault.kind, fault.node, rng).into_iter();
+        drawn
+            .rfind(|new| new.kind() == choice.kind())
+            .expect("the choices for a fault contain the fault")
+    }
+}
+
+impl std::ops::Deref for Kinds {
+    type Target = [Kind];
+
+    fn deref(&self) -> &[Kind] {
+        &self.all
+    }
+}
+
+/// Draws one of some faults by their weights. Returns `None` if the ordinary choice stays.
+fn replacement(faults: &[(u8, u32)], rng: &mut Rng) -> Option<u8> {
+    if faults.is_empty() {
+        return None;
+    }
+
+    let weights = faults.iter().map(|(_, weight)| *weight);
+    let index = rng.weighted(weights.chain([Role::ORDINARY_WEIGHT]))?;
+    faults.get(index).map(|(kind, _)| *kind)
+}

@@ -1,0 +1,117 @@
+//! The choices that schedulers make together with a fault.
+//!
+//! For example, a scheduler draws `crash n1 keep`, and the schedule gets these choices instead:
+//!
+//! ```text
+//! crash-at n1 2 keep
+//! write n1 1
+//! ```
+//!
+//! A fault of the disk matters only while the node writes, and `heal` soon cancels the fault. So
+//! most of these faults come with a write. A pause needs work for the node, too, and then a tick in
+//! which the other threads run.
+
+use modelfuzz_adapter::schedule::fault::Fault;
+use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Rng};
+
+/// The percentage of `crash-at` choices that interrupt a restart.
+const RECOVERY_PERCENT: u8 = 15;
+
+/// The numbers of further `crash-at` choices before a restart. Each adds eight operations.
+const EXTRA_COUNTS: [usize; 6] = [0, 0, 0, 1, 1, 2];
+
+/// The percentage of faults of the disk that come with a write. The other faults meet the work that
+/// a node does by itself, such as an election or a snapshot.
+const WRITE_PERCENT: u8 = 70;
+
+/// The upper limits for the point of a pause. A small server passes a few points for a request, and
+/// a server in Go passes hundreds.
+const MAX_POINTS: [usize; 6] = [16, 64, 256, 512, 512, 1024];
+
+/// The percentage of pauses that come with writes. The other pauses meet timers and messages.
+const PAUSE_WRITE_PERCENT: u8 = 85;
+
+/// The percentage of pauses during which the node crashes.
+const PAUSE_CRASH_PERCENT: u8 = 40;
+
+pub(super) fn crash_at(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
+    let node = fault.node;
+
+    // Most requests need only a few disk operations.
+    let max_count = one_of([4, Choice::MAX_COUNT], rng);
+    let count = rng.within(1, max_count.into());
+
+    let mut choices = Vec::new();
+    if rng.percent(RECOVERY_PERCENT) {
+        choices.push(crash(node, rng));
+
+        // A recovery has many operations. The counts of these choices add up.
+        for _ in 0..one_of(EXTRA_COUNTS, rng) {
+            choices.push(with_number(fault, Choice::MAX_COUNT.into()));
+        }
+        choices.extend([with_number(fault, count), Choice::Restart { node }]);
+    } else {
+        choices.push(with_number(fault, count));
+        if rng.percent(WRITE_PERCENT) {
+            // A late operation may belong to a later write.
+            choices.push(write(node, rng.within(1, count)));
+        }
+    }
+    choices
+}
+
+pub(super) fn tear(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
+    if rng.percent(WRITE_PERCENT) {
+        vec![write(fault.node, 1), Choice::Fault(fault)]
+    } else {
+        vec![Choice::Fault(fault)]
+    }
+}
+
+pub(super) fn slow(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
+    if rng.percent(WRITE_PERCENT) {
+        vec![Choice::Fault(fault), write(fault.node, 1)]
+    } else {
+        vec![Choice::Fault(fault)]
+    }
+}
+
+pub(super) fn pause(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
+    let node = fault.node;
+    let max_point = one_of(MAX_POINTS, rng);
+    let mut choices = vec![with_number(fault, rng.within(1, max_point))];
+
+    // With several requests, the point probably falls into the work for one of them. That work then
+    // races with the other requests. A request to another node arrives as a message.
+    if rng.percent(PAUSE_WRITE_PERCENT) {
+        let receiver = one_of([node, NodeRef(rng.byte())], rng);
+        choices.push(write(receiver, rng.within(2, 6)));
+    }
+
+    // The pause outlasts this tick, so the next choice meets the stopped thread.
+    choices.push(Choice::Tick { node, count: 1 });
+    if rng.percent(PAUSE_CRASH_PERCENT) {
+        choices.push(crash(node, rng));
+    } else if rng.percent(WRITE_PERCENT) {
+        choices.push(write(node, 1));
+    }
+    choices
+}
+
+fn with_number(fault: Fault, number: usize) -> Choice {
+    let number = i16::try_from(number).expect("drawn numbers are small");
+    Choice::Fault(Fault { number, ..fault })
+}
+
+fn write(node: NodeRef, count: usize) -> Choice {
+    let count = u8::try_from(count).expect("a count is at most 8");
+    Choice::Write { node, count }
+}
+
+fn crash(node: NodeRef, rng: &mut Rng) -> Choice {
+    Choice::from_parts(Kind::Crash, rng.byte(), node.0)
+}
+
+fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {
+    values[rng.below(N)]
+}

@@ -1,0 +1,235 @@
+//! The table of the faults that only servers have. Each row declares a fault, and names the method
+//! that causes the fault.
+//!
+//! ```text
+//! disk n1 fails         let the next write of n1 to its disk fail
+//! disk n1 full          fill the disk of n1 until `heal`
+//! late n1 2             let only one thread of n1 run while n1 handles its next 2 messages
+//! crash-at n1 3 lose    crash n1 just before its third next disk operation; also `keep` or `tear`
+//! tear n1 2             crash n1 and keep a part of its unsynced writes; 2 selects the part
+//! slow n1 2             let the next sync of n1 take 2 ticks
+//! jump n1 -2            set the wall clock of n1 back by 4 seconds; +3 sets it forward by 16
+//! upgrade n1            restart n1 with the other command of its cluster file
+//! client n1 requests    delay the requests to n1 until `heal`; also `replies` or `break`
+//! pause n1 40           stop the thread of n1 that passes the 40th next point, such as a system call
+//! ```
+//!
+//! `heal` also cancels each `crash-at`, `slow` and `pause`.
+
+use std::sync::LazyLock;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::fault::{Fault, FaultKind, FaultTable, Number, Role};
+use modelfuzz_adapter::schedule::{NodeRef, Unsynced};
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
+
+use super::{Servers, fault_draws};
+use crate::cluster::faults::{Crash, DiskFault};
+use crate::workload::client::ClientFault;
+
+/// A fault and the method that causes it. The method returns the fault with the nodes that it has
+/// used, or `None` if the fault has no effect.
+type Row = (
+    FaultKind,
+    fn(&mut Servers, Fault, &mut Trace) -> Option<Fault>,
+);
+
+/// All faults. Corpora store the positions, so new rows belong at the end.
+const ROWS: &[Row] = &[
+    (
+        FaultKind {
+            variants: &["fails", "full"],
+            feature: |fault| fault.variant.into(),
+            ..FaultKind::new("disk")
+        },
+        Servers::break_disk,
+    ),
+    (
+        FaultKind {
+            number: Number::Count,
+            ..FaultKind::new("late")
+        },
+        Servers::delay_threads,
+    ),
+    (
+        FaultKind {
+            number: Number::Count,
+            variants: &["keep", "lose", "tear"],
+            role: Role::Crash {
+                // This fault has by far the most different results.
+                weight: 3 * Role::ORDINARY_WEIGHT,
+                is_delayed: true,
+                counts_as: &[Unsynced::Kept, Unsynced::Lost, Unsynced::Lost],
+            },
+            draw: fault_draws::crash_at,
+            feature: |fault| count(fault).into(),
+            ..FaultKind::new("crash-at")
+        },
+        Servers::plan_crash,
+    ),
+    (
+        FaultKind {
+            number: Number::Count,
+            role: Role::Crash {
+                weight: Role::ORDINARY_WEIGHT,
+                is_delayed: false,
+                counts_as: &[Unsynced::Lost],
+            },
+            draw: fault_draws::tear,
+            ..FaultKind::new("tear")
+        },
+        Servers::tear,
+    ),
+    (
+        FaultKind {
+            number: Number::Count,
+            draw: fault_draws::slow,
+            ..FaultKind::new("slow")
+        },
+        Servers::slow_down_sync,
+    ),
+    (
+        FaultKind {
+            number: Number::SignedCount,
+            feature: |fault| (fault.number < 0).into(),
+            ..FaultKind::new("jump")
+        },
+        Servers::jump,
+    ),
+    (
+        FaultKind {
+            role: Role::Restart { weight: 4 },
+            ..FaultKind::new("upgrade")
+        },
+        Servers::upgrade,
+    ),
+    (
+        FaultKind {
+            variants: &["requests", "replies", "break"],
+            ..FaultKind::new("client")
+        },
+        Servers::disturb_clients,
+    ),
+    (
+        FaultKind {
+            number: Number::Position,
+            draw: fault_draws::pause,
+            ..FaultKind::new("pause")
+        },
+        Servers::pause_thread,
+    ),
+];
+
+/// Returns the declarations of all faults.
+pub(crate) fn fault_table() -> FaultTable {
+    static KINDS: LazyLock<Vec<FaultKind>> =
+        LazyLock::new(|| ROWS.iter().map(|(kind, _)| *kind).collect());
+    FaultTable(&KINDS)
+}
+
+/// Returns the count of a fault, without its sign.
+fn count(fault: Fault) -> u8 {
+    u8::try_from(fault.number.unsigned_abs()).expect("a count is at most 8")
+}
+
+/// Returns the fault with the node on which it has acted.
+fn on_node(fault: Fault, id: NodeId) -> Fault {
+    let node = NodeRef::to(id);
+    Fault { node, ..fault }
+}
+
+impl Servers {
+    /// Causes a fault, if the fault fits the table.
+    pub(super) fn cause(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        fault_table().row_of(fault)?;
+        let (_, method) = ROWS[usize::from(fault.kind)];
+        method(self, fault, trace)
+    }
+
+    fn break_disk(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {
+        let variant = [DiskFault::Fails, DiskFault::Full][usize::from(fault.variant)];
+        let id = self.pick_node(fault.node, |id| {
+            self.cluster.is_up(id)
+                && self.cluster.nodes[id.index()]
+                    .faults
+                    .can_break_disk(variant)
+        })?;
+
+        self.faults(id).break_disk(variant);
+        Some(on_node(fault, id))
+    }
+
+    fn delay_threads(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {
+        let id = self.pick_node(fault.node, |id| self.cluster.is_up(id))?;
+        self.faults(id).delay_threads(count(fault));
+        Some(on_node(fault, id))
+    }
+
+    /// Lets a node crash before one of its next disk operations. If the node is down, the count
+    /// starts at its restart.
+    fn plan_crash(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {
+        let id = self.pick_node(fault.node, |_| true)?;
+        let count = count(fault);
+        let crashes = [Crash::Keep, Crash::Lose, Crash::Tear { variant: count }];
+
+        self.faults(id)
+            .crash_at(count, crashes[usize::from(fault.variant)]);
+        Some(on_node(fault, id))
+    }
+
+    fn tear(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let variant = count(fault);
+        let node = self.crash(fault.node, Crash::Tear { variant }, trace)?;
+        Some(Fault { node, ..fault })
+    }
+
+    fn slow_down_sync(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {
+        let id = self.pick_node(fault.node, |id| self.cluster.is_up(id))?;
+        let duration = i64::from(count(fault)) * i64::from(self.file.tick) * MILLISECOND;
+
+        self.faults(id).slow_down_sync(duration);
+        Some(on_node(fault, id))
+    }
+
+    /// Moves the wall clock by 4^(count - 1) seconds. The monotonic clock does not change.
+    fn jump(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let id = self.pick_node(fault.node, |_| true)?;
+        let seconds = i64::from(fault.number.signum()) * 4_i64.pow(u32::from(count(fault)) - 1);
+
+        self.cluster.jump(id, seconds * SECOND, trace);
+        Some(on_node(fault, id))
+    }
+
+    fn upgrade(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        if self.file.upgrade.is_empty() {
+            return None;
+        }
+
+        let node = self.restart(fault.node, true, trace)?;
+        Some(Fault { node, ..fault })
+    }
+
+    fn disturb_clients(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let id = self.pick_node(fault.node, |id| self.cluster.is_up(id))?;
+        let variants = [
+            ClientFault::Requests,
+            ClientFault::Replies,
+            ClientFault::Break,
+        ];
+
+        self.cluster
+            .add_client_fault(id, variants[usize::from(fault.variant)], trace)
+            .then_some(on_node(fault, id))
+    }
+
+    fn pause_thread(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {
+        let id = self.pick_node(fault.node, |id| self.cluster.is_up(id))?;
+
+        // So the thread is still paused after one tick, and has run again after two ticks.
+        let duration = i64::from(self.file.tick) * MILLISECOND * 3 / 2;
+        self.faults(id)
+            .pause_thread(fault.number.unsigned_abs(), duration);
+        Some(on_node(fault, id))
+    }
+}
