@@ -17,7 +17,7 @@ from .project import ROOT, Error
 # The target names the cause of a failure. If the system ends the process, only libFuzzer reports it.
 FAILURE = re.compile(r"failure: (.*)")
 CRASH = re.compile(r"SUMMARY: (.*)|error: (the system ended the process|an execution does not end)")
-EXECUTIONS = re.compile(r"(?:stat::number_of_executed_units:|modelfuzz: in execution) *(\d+)")
+EXECUTIONS = re.compile(r"stat::number_of_executed_units: *(\d+)")
 
 # The exit code after a bug in modelfuzz itself.
 INTERNAL_ERROR = 4

@@ -28,17 +28,17 @@ mod replacements {
     use super::{COUNTERS, LAST};
 
     #[unsafe(export_name = "_ZN6fuzzer18ExtraCountersBeginEv")]
-    pub(super) extern "C" fn begin() -> *const u8 {
+    extern "C" fn begin() -> *const u8 {
         COUNTERS.addresses().start
     }
 
     #[unsafe(export_name = "_ZN6fuzzer16ExtraCountersEndEv")]
-    pub(super) extern "C" fn end() -> *const u8 {
+    extern "C" fn end() -> *const u8 {
         COUNTERS.addresses().end
     }
 
     #[unsafe(export_name = "_ZN6fuzzer18ClearExtraCountersEv")]
-    pub(super) extern "C" fn clear() {
+    extern "C" fn clear() {
         LAST.with_borrow_mut(|last| {
             COUNTERS.clear(last);
             last.clear();
@@ -49,26 +49,85 @@ mod replacements {
 #[cfg(test)]
 #[cfg(not(any(fuzzing, sanitized, custom_libfuzzer)))]
 mod tests {
+    use std::ffi::CString;
+    use std::process::Command;
+
+    use modelfuzz_engine::features::SIZE;
+
     use super::*;
+    use crate::engine::{Callback, run_with};
 
-    /// Counts the counters that libFuzzer sees as set.
-    fn count_set() -> usize {
-        let (begin, end) = (replacements::begin(), replacements::end());
+    /// The number of inputs in the corpus. A counter can have this many values.
+    const INPUTS: u8 = 4;
 
-        // SAFETY: the counters are a static array of bytes, and no other test changes them.
-        let counters = unsafe { std::slice::from_raw_parts(begin, end.addr() - begin.addr()) };
-        counters.iter().filter(|counter| **counter != 0).count()
+    /// Runs libFuzzer on a corpus with the inputs 0 to 3, and returns its output.
+    ///
+    /// libFuzzer ends its process. So this function starts the test `name` again in a child
+    /// process, where the function does not return.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the variable tells a test that it runs in the child process"
+    )]
+    fn output_of_libfuzzer(name: &str, callback: Callback) -> String {
+        const CORPUS: &str = "MODELFUZZ_TEST_CORPUS";
+
+        if let Ok(corpus) = std::env::var(CORPUS) {
+            let arguments = ["test", "-runs=0", "-entropic=0", &corpus];
+            run_with(&arguments.map(|text| CString::new(text).unwrap()), callback);
+            unreachable!("libFuzzer ends the process");
+        }
+
+        let corpus = tempfile::tempdir().unwrap();
+        for input in 0..INPUTS {
+            std::fs::write(corpus.path().join(input.to_string()), [input]).unwrap();
+        }
+
+        let output = Command::new(std::env::current_exe().unwrap())
+            .args([name, "--nocapture"])
+            .env(CORPUS, corpus.path())
+            .current_dir(corpus.path())
+            .output()
+            .unwrap();
+        let text = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(output.status.success(), "{text}");
+        text
     }
 
     #[test]
-    fn no_counter_stays_set_for_the_next_execution() {
-        for hashes in [&[0, 7, u64::MAX][..], &[8]] {
-            let features: Vec<Feature> = hashes.iter().copied().map(Feature::from_hash).collect();
-            set(&features);
-            assert_eq!(count_set(), hashes.len());
-
-            replacements::clear();
-            assert_eq!(count_set(), 0);
+    fn libfuzzer_distinguishes_all_features() {
+        /// Sets each counter to the value that the input selects.
+        unsafe extern "C" fn execute(data: *const u8, size: usize) -> libc::c_int {
+            if size == 1 {
+                // SAFETY: libFuzzer passes `size` bytes.
+                let first = u64::from(unsafe { *data }) * SIZE as u64;
+                let hashes = first..first + SIZE as u64;
+                set(&hashes.map(Feature::from_hash).collect::<Vec<_>>());
+            }
+            0
         }
+
+        let output = output_of_libfuzzer("libfuzzer_distinguishes_all_features", execute);
+        let features = usize::from(INPUTS) * SIZE;
+        assert!(output.contains(&format!(" ft: {features} ")), "{output}");
+    }
+
+    #[test]
+    fn libfuzzer_clears_the_counters_with_our_function() {
+        extern "C" fn execute(_: *const u8, _: usize) -> libc::c_int {
+            // The function of libFuzzer would clear the counters, too, but not this list.
+            assert!(LAST.with_borrow(Vec::is_empty));
+
+            let start = COUNTERS.addresses().start;
+            // SAFETY: the counters are a static array of bytes, and no other thread changes them.
+            let counters = unsafe { std::slice::from_raw_parts(start, SIZE) };
+            assert!(counters.iter().all(|counter| *counter == 0));
+
+            set(&[0, 7, u64::MAX].map(Feature::from_hash));
+            0
+        }
+
+        let output =
+            output_of_libfuzzer("libfuzzer_clears_the_counters_with_our_function", execute);
+        assert!(output.contains(" ft: 3 "), "{output}");
     }
 }

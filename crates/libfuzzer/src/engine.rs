@@ -18,16 +18,24 @@ use modelfuzz_engine::search::Plan;
 
 use crate::{driver, input_recorder, signals};
 
+/// A function that executes one input.
+pub(crate) type Callback = unsafe extern "C" fn(*const u8, usize) -> libc::c_int;
+
 unsafe extern "C" {
     fn LLVMFuzzerRunDriver(
         argc: *mut libc::c_int,
         argv: *mut *mut *mut libc::c_char,
-        callback: unsafe extern "C" fn(*const u8, usize) -> libc::c_int,
+        callback: Callback,
     ) -> libc::c_int;
 }
 
 /// Runs libFuzzer. It usually ends the process and does not return.
 pub(crate) fn run(arguments: &[CString]) -> ExitCode {
+    run_with(arguments, test_one_input)
+}
+
+/// Runs libFuzzer, which passes each input to `callback`.
+pub(crate) fn run_with(arguments: &[CString], callback: Callback) -> ExitCode {
     let mut pointers: Vec<*mut libc::c_char> = arguments
         .iter()
         .map(|argument| argument.as_ptr().cast_mut())
@@ -42,7 +50,7 @@ pub(crate) fn run(arguments: &[CString]) -> ExitCode {
 
     // SAFETY: the arguments are C strings that live until the end of this function, followed by a
     // null pointer. libFuzzer does not write to them.
-    let code = unsafe { LLVMFuzzerRunDriver(&raw mut count, &raw mut argv, test_one_input) };
+    let code = unsafe { LLVMFuzzerRunDriver(&raw mut count, &raw mut argv, callback) };
     ExitCode::from(u8::try_from(code).unwrap_or(Exit::Internal as u8))
 }
 

@@ -99,16 +99,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn libfuzzer_distinguishes_all_features() {
-        let mut is_used = vec![false; FEATURES];
-        for feature in (0..FEATURES as u64).map(Feature::from_hash) {
-            let bucket = BUCKETS.binary_search(&feature.value()).unwrap();
-            is_used[(8 * feature.counter() + bucket) % FEATURES] = true;
-        }
-        assert!(!is_used.contains(&false));
-    }
-
-    #[test]
     fn the_order_of_features_in_one_counter_does_not_matter() {
         let small = Feature::from_hash(5);
         let large = Feature::from_hash(5 + 3 * SIZE as u64);
