@@ -18,9 +18,10 @@ impl Project {
         project.write(
             "cluster.toml",
             "command = ['{here}/a.out', '{port}']\nprotocol = 'lines'\nstart = ['n2 hello']\n\
-             [requests]\nset = 'files'\nget = 'store'",
+             operations.write = { request = 'files', check = false }\n\
+             operations.read = { request = 'store', check = false }",
         );
-        project.write("bug", "write n1 1\nread n1\nwrite n2 1\n");
+        project.write("bug", "call n1 write\ncall n1 read\ncall n2 write\n");
         project
     }
 

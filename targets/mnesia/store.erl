@@ -10,8 +10,7 @@ main([Port]) ->
 
     Options = [{ip, loopback}, {packet, line}, {active, false}],
     {ok, Listener} = gen_tcp:listen(list_to_integer(Port), Options),
-    {ok, Socket} = gen_tcp:accept(Listener),
-    serve(Socket).
+    accept(Listener).
 
 %% Loads the code before Mnesia reads its files. A restart then does not load the code again.
 load_modules() ->
@@ -24,15 +23,28 @@ load_modules() ->
     Others = [filelib, ordsets, timer],
     ok = code:ensure_modules_loaded(Modules ++ Storage ++ Logs ++ Network ++ Text ++ Others).
 
+%% Calls that overlap use different connections, so each connection gets a process.
+accept(Listener) ->
+    {ok, Socket} = gen_tcp:accept(Listener),
+    spawn(fun() -> serve(Socket) end),
+    accept(Listener).
+
 serve(Socket) ->
-    {ok, Line} = gen_tcp:recv(Socket, 0),
+    case gen_tcp:recv(Socket, 0) of
+        {ok, Line} ->
+            answer(Socket, Line),
+            serve(Socket);
+        {error, _} ->
+            gen_tcp:close(Socket)
+    end.
+
+answer(Socket, Line) ->
     Reply =
         case handle(string:tokens(Line, " \r\n")) of
             {atomic, Value} -> io_lib:format("~w~n", [Value]);
             {aborted, Reason} -> io_lib:format("error ~w~n", [Reason])
         end,
-    ok = gen_tcp:send(Socket, Reply),
-    serve(Socket).
+    gen_tcp:send(Socket, Reply).
 
 handle(["create"]) ->
     {ok, _} = mnesia:change_config(extra_db_nodes, ?NODES),

@@ -16,7 +16,9 @@
 //!
 //! let mut events = Vec::new();
 //! system.reset(&mut events);
-//! system.apply("write n1".parse()?, &mut events);
+//! for choice in Server.operations(&options)?.parse("call n1 set key=key1")?.0 {
+//!     system.apply(choice, &mut events);
+//! }
 //! assert_eq!(system.setup_error(), None);
 //! assert!(system.check().is_ok());
 //! # Ok::<(), Box<dyn std::error::Error>>(())
@@ -142,16 +144,10 @@ impl Target for Server {
     }
 
     fn unused_choices(&self, options: &Options) -> Vec<Kind> {
-        let mut unused = vec![Kind::Duplicate];
+        let mut unused = vec![Kind::Duplicate, Kind::Write, Kind::Read];
 
         // `system` reports an error in the file.
         if let Ok(file) = cluster_file(options) {
-            if file.requests.writes().is_empty() {
-                unused.push(Kind::Write);
-            }
-            if file.requests.get.is_none() {
-                unused.push(Kind::Read);
-            }
             if !left_out::may_go_down(&file.left_out, &file.optional_choices()) {
                 unused.push(Kind::Restart);
             }

@@ -24,7 +24,6 @@ use toml::value::{Date, Datetime};
 
 use crate::system::fault_table;
 use crate::workload::protocol::Protocol;
-use crate::workload::requests::Requests;
 use crate::workload::{Entries, Entry, Plans, parse_pattern};
 use changes::Changes;
 pub(crate) use source::Source;
@@ -139,9 +138,6 @@ pub(crate) struct ClusterFile {
     /// A pattern for a line after which a server may exit, such as the news of its removal.
     #[serde(default)]
     may_exit: Option<String>,
-    /// The requests for the choices `write` and `read`.
-    #[serde(default)]
-    pub requests: Requests,
     /// The operations that clients call, by name.
     #[serde(default)]
     pub operations: Entries,
@@ -328,9 +324,7 @@ impl ClusterFile {
 
     /// Checks the keys that describe clients and their results.
     fn check_workload(&self) -> Result<(), String> {
-        let problem = if !self.operations.is_empty() && !self.requests.all().is_empty() {
-            "the file has both `requests` and `operations`: move the requests to `operations`"
-        } else if self.api.is_some() && self.operations.is_empty() {
+        let problem = if self.api.is_some() && self.operations.is_empty() {
             "`api` has no effect without `operations`: add the table `operations`"
         } else if self.consistency.is_some() && self.api.is_none() {
             "`consistency` has no effect without `api`: add a spec, such as `api = \"KeyValue\"`"

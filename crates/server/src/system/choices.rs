@@ -21,8 +21,8 @@ impl Servers {
             Choice::Timeout { node } => self.time_out(node, trace),
             Choice::INSTANT => self.deliver_all(trace),
             Choice::Tick { node, count } => self.tick(node, count, trace),
-            Choice::Write { node, count } => self.write(node, count, trace),
-            Choice::Read { node } => self.read(node, trace),
+            // The clients of servers only call operations.
+            Choice::Write { .. } | Choice::Read { .. } => None,
             Choice::Call { node, call } => self.call(node, call, trace),
             Choice::Partition { sides } => self.partition(sides),
             Choice::Heal => self.heal(trace),
@@ -143,36 +143,6 @@ impl Servers {
             node: NodeRef::to(id),
             count,
         })
-    }
-
-    fn write(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
-
-        let mut written = 0;
-        while written < count
-            && self.cluster.accepts_clients(id)
-            && self.cluster.clients.write(id, trace)
-        {
-            self.cluster.serve_clients(trace);
-            written += 1;
-        }
-        if written == 0 {
-            return None;
-        }
-
-        Some(Choice::Write {
-            node: NodeRef::to(id),
-            count: written,
-        })
-    }
-
-    fn read(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
-        let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
-        let node = NodeRef::to(id);
-        self.cluster
-            .clients
-            .read(id, trace)
-            .then_some(Choice::Read { node })
     }
 
     fn call(&mut self, node: NodeRef, call: Call, trace: &mut Trace) -> Option<Choice> {

@@ -241,6 +241,10 @@ impl Experiments<'_> {
 
     /// Crashes a node, if there is one, and writes to the other nodes until a write succeeds.
     fn time_until_write(&mut self, crashed: Option<NodeId>) -> Result<Option<u32>, String> {
+        let Some(call) = self.write() else {
+            return Ok(None);
+        };
+
         self.reset();
         if let Some(node) = crashed {
             self.apply(Choice::Crash {
@@ -257,7 +261,8 @@ impl Experiments<'_> {
 
             let mut has_written = false;
             for node in self.nodes().filter(|node| Some(*node) != crashed) {
-                has_written |= self.apply(self.write(NodeRef::to(node)))?;
+                let node = NodeRef::to(node);
+                has_written |= self.apply(Choice::Call { node, call })?;
             }
             if !has_written && crashed.is_none() {
                 break;
@@ -277,23 +282,15 @@ impl Experiments<'_> {
 
     /// Returns a call of the first operation that has a fresh value and needs no earlier result.
     /// Other operations may succeed without a leader, or may change the cluster.
-    fn write(&self, node: NodeRef) -> Choice {
-        let position = self
-            .servers
-            .file
-            .plans
-            .operations
-            .iter()
-            .position(|operation| operation.has_fresh_argument() && !operation.needs_result());
-        let Some(position) = position else {
-            return Choice::Write { node, count: 1 };
-        };
+    fn write(&self) -> Option<Call> {
+        let mut operations = self.servers.file.plans.operations.iter();
+        let position = operations
+            .position(|operation| operation.has_fresh_argument() && !operation.needs_result())?;
 
-        let call = Call {
+        Some(Call {
             operation: position as u8,
             ..Call::default()
-        };
-        Choice::Call { node, call }
+        })
     }
 
     fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {

@@ -17,9 +17,6 @@ use crate::config::{ClusterFile, port};
 use crate::workload::client::Record;
 use crate::workload::{Plan, Plans};
 
-/// The number of writes that each node gets: one for each kind of request.
-const WRITES: usize = 3;
-
 /// The time that the cluster has to listen, and then for each group of calls.
 const TIMEOUT: i64 = 5 * SECOND;
 
@@ -41,7 +38,7 @@ pub(crate) fn check_requests(
         cluster.send_start_requests(&mut Trace::new());
         cluster.operate(TIMEOUT, &mut Trace::new());
     }
-    if plans.calls.is_empty() && plans.request_plans.is_empty() && plans.status.is_empty() {
+    if plans.calls.is_empty() && plans.status.is_empty() {
         // Limits that only a copy reaches, such as a running child, still appear at the start.
         cluster.operate(TIMEOUT, &mut Trace::new());
         return Ok(Vec::new());
@@ -50,7 +47,6 @@ pub(crate) fn check_requests(
     let mut warnings = check_ports(cluster)?;
     cluster.clients.records.0 = Some(Records::new());
     try_status(cluster);
-    try_turns(plans, cluster);
     let (records, failure) = try_operations(file, cluster)?;
 
     // The failure explains all missing replies.
@@ -80,7 +76,6 @@ pub(crate) fn check_requests(
             ));
         }
     }
-    warnings.extend(check_turns(plans, &records));
     warnings.extend(check_operations(plans, &records, cluster)?);
     Ok(warnings)
 }
@@ -124,26 +119,6 @@ fn try_status(cluster: &mut Cluster) {
         cluster.clients.ask_status(id, &mut Trace::new());
     }
     wait(cluster);
-}
-
-/// Sends the writes and then the reads of the table `requests`.
-fn try_turns(plans: &Plans, cluster: &mut Cluster) {
-    if plans.request_plans.is_empty() {
-        return;
-    }
-
-    let trace = &mut Trace::new();
-    for id in listeners(cluster) {
-        for _ in 0..WRITES {
-            cluster.clients.write(id, trace);
-        }
-    }
-    wait(cluster);
-
-    for id in listeners(cluster) {
-        cluster.clients.read(id, trace);
-    }
-    cluster.operate(TIMEOUT, trace);
 }
 
 /// Calls each operation. Returns the records of all requests, and the first failure of a server.
@@ -319,29 +294,4 @@ fn check_operations(
         ));
     }
     Ok(problems)
-}
-
-/// Returns a warning for writes and for reads if the checks cannot use any reply.
-fn check_turns(plans: &Plans, records: &Records) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for (kind, are_reads) in [("writes", false), ("reads", true)] {
-        let plans = plans
-            .request_plans
-            .iter()
-            .filter(|plan| (plan.name == "get") == are_reads);
-        let records = Vec::from_iter(plans.filter_map(|plan| records.get(&plan.place)));
-        if records.is_empty() || records.iter().any(|record| record.last_success.is_some()) {
-            continue;
-        }
-
-        let found = match records.iter().find_map(|record| record.last_error.as_ref()) {
-            Some(reply) => format!("found `{reply}`"),
-            None => "there is none".to_owned(),
-        };
-        warnings.push(format!(
-            "the checks ignore all replies to {kind}: expected a number or `ok`, {found}\n\
-             help: check `protocol` and `requests` in the cluster file"
-        ));
-    }
-    warnings
 }

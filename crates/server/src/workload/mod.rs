@@ -20,7 +20,6 @@
 pub(crate) mod client;
 pub(crate) mod protocol;
 mod reader;
-pub(crate) mod requests;
 mod saved;
 pub(crate) mod selector;
 mod selector_parser;
@@ -39,7 +38,6 @@ pub(crate) use saved::Saved;
 pub(crate) use tables::{Entries, Entry};
 
 use crate::workload::protocol::Protocol;
-use requests::Requests;
 use selector::Selector;
 use template::Template;
 
@@ -56,9 +54,6 @@ pub(crate) struct Plans {
     pub operations: Operations,
     /// The plan of each operation, in the same order.
     pub calls: Vec<Rc<Plan>>,
-    /// The table `requests`, and the plan for each of its entries.
-    pub requests: Requests,
-    pub request_plans: Vec<Rc<Plan>>,
     pub status: Vec<Rc<Plan>>,
     pub form: Vec<FormStep>,
     pub start: Vec<FormStep>,
@@ -140,19 +135,10 @@ impl FormStep {
 }
 
 impl Plans {
-    /// Returns the plan for an entry of the table `requests`.
-    pub(crate) fn request(&self, name: &str) -> Rc<Plan> {
-        let mut plans = self.request_plans.iter();
-        let plan = plans.find(|plan| plan.name == name);
-        plan.expect("each request has a plan").clone()
-    }
-
     /// Fails if a request names a node that a cluster of this size does not have.
     pub(crate) fn check_nodes(&self, size: u8) -> Result<(), String> {
         let form = self.form.iter().chain(&self.start);
-        let others = [&self.calls, &self.request_plans, &self.status]
-            .into_iter()
-            .flatten();
+        let others = self.calls.iter().chain(&self.status);
 
         let mut named = Vec::new();
         for step in form.clone() {

@@ -9,7 +9,6 @@ use modelfuzz_adapter::trace::Text;
 use regex_lite::Regex;
 use toml::Value as Toml;
 
-use super::requests::Turn;
 use super::saved::BUILT_IN;
 use super::selector::{Filter, Selector};
 use super::tables::{self, OperationTable, ResultTable, StatusTable, StepTable};
@@ -49,7 +48,6 @@ impl Plans {
             headers: file.headers.clone(),
             follows_redirects: file.redirects,
             has_program: !file.client.is_empty(),
-            requests: file.requests.clone(),
             ..Plans::default()
         };
 
@@ -69,14 +67,6 @@ impl Plans {
             let plan = reader.status(key, entry.get_ref(), &place);
             plans
                 .status
-                .push(Rc::new(plan.map_err(|error| format!("{place}: {error}"))?));
-        }
-
-        for (key, request) in file.requests.all() {
-            let place = format!("{name}: `requests.{key}`");
-            let plan = reader.request(key, request, &place);
-            plans
-                .request_plans
                 .push(Rc::new(plan.map_err(|error| format!("{place}: {error}"))?));
         }
 
@@ -158,14 +148,6 @@ impl Reader<'_> {
             result: self.selector(&table.result)?.unwrap_or_default(),
             succeeded: pattern(&table.succeeded)?,
             ..self.plan(place, vec![self.plain_step(&table.request, &[], &[])?])?
-        })
-    }
-
-    fn request(&self, name: &str, request: &str, place: &str) -> Result<Plan, String> {
-        let step = self.plain_step(request, &Turn::VARIABLES.map(str::to_owned), &[])?;
-        Ok(Plan {
-            name: name.to_owned(),
-            ..self.plan(place, vec![step])?
         })
     }
 

@@ -2,8 +2,8 @@
 
 usage: serve.py PORT NODE CODE_FILE
 
-The code runs when the server starts. It can use all names of this file. The choices `write` and
-`read` call its functions `write` and `read`.
+The code runs when the server starts. It can use all names of this file. Each request is the
+name of a function to call, such as `write` or `read`.
 """
 
 import os

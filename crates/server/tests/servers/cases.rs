@@ -93,12 +93,16 @@ fn form_waits_for_a_server_that_starts_slowly() {
             append('log', 'hello')";
     let mut system = python(3, "form = ['n1 hello']", code).start();
 
-    assert_eq!(output(&mut *system, "read n1"), ["n1: [log=hello]"]);
+    assert_eq!(output(&mut *system, "call n1 read"), ["n1: [log=hello]"]);
 }
 
 #[test]
 fn writes_reach_the_owner_of_their_key_in_a_sharded_cluster() {
-    let mut setup = sharded_redis("]\nrequests = { set = 'SET {key} {value}', get = 'GET {key}' }");
+    let mut setup = sharded_redis(
+        "]
+        api = 'KeyValue'
+        operations = { set = 'SET {key} {value}', get = 'GET {key}' }",
+    );
     setup.options.oracles = "conformance,progress".parse().unwrap();
 
     assert_redis_passes(&setup, "tick n1");

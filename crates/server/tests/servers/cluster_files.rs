@@ -1,15 +1,11 @@
-//! Tests the keys `files`, `requests`, `setup`, `upgrade` and `client`.
+//! Tests the keys `files`, `setup`, `upgrade` and `client`.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_server::Server;
-
 use crate::python::{command, python};
 use crate::schedules::write_spec;
-use crate::{Setup, assert_contains, events, output};
+use crate::{Setup, assert_contains, events, output, write_and_read};
 
 #[test]
 fn files_can_be_folders_and_binary_files() {
@@ -25,7 +21,10 @@ fn files_can_be_folders_and_binary_files() {
 
     // The first files survive a loss of power.
     assert_eq!(
-        output(&mut *setup.start(), "crash n2 lose\nrestart n2\nread n2"),
+        output(
+            &mut *setup.start(),
+            "crash n2 lose\nrestart n2\ncall n2 read"
+        ),
         [r"n2: n2 b'\xff\x00{node}' []"]
     );
 }
@@ -48,7 +47,7 @@ fn a_relative_program_is_beside_the_cluster_file_unless_the_node_has_a_copy() {
         setup.write("bin/start", script);
         fs::set_permissions(setup.path("bin/start"), Permissions::from_mode(0o755)).unwrap();
 
-        let found = output(&mut *setup.start(), "read n1");
+        let found = output(&mut *setup.start(), "call n1 read");
         assert_eq!(found, [expected], "{program} {files}");
     }
 }
@@ -68,7 +67,7 @@ fn a_restart_sees_a_configuration_that_the_server_has_changed() {
     let mut system = setup.start();
 
     for (crash, expected) in [("keep", "n1: original changed"), ("lose", "n1: original")] {
-        let schedule = format!("write n1\ncrash n1 {crash}\nrestart n1\nread n1");
+        let schedule = format!("call n1 write\ncrash n1 {crash}\nrestart n1\ncall n1 read");
         assert_eq!(output(&mut *system, &schedule), [expected]);
     }
 }
@@ -79,7 +78,7 @@ fn setup_prepares_the_folder_of_each_node_once() {
     let setup = python(2, lines, "read = print_files");
     setup.write("template", "{node}");
 
-    let schedule = "read n1\ncrash n2 lose\nrestart n2\nread n2";
+    let schedule = "call n1 read\ncrash n2 lose\nrestart n2\ncall n2 read";
     assert_eq!(
         output(&mut *setup.start(), schedule),
         ["n1: [id=n1]", "n2: [id=n2]"]
@@ -105,9 +104,9 @@ fn a_node_keeps_its_files_and_its_new_command_after_an_upgrade() {
     setup.write("new.py", version("new,"));
     let mut system = setup.start();
 
-    let schedule = "write n1\ncrash n1 keep\nupgrade n1\nwrite n1\n\
-                    crash n1 keep\nrestart n1\nwrite n1\nread n1\n\
-                    crash n2 keep\nrestart n2\nwrite n2\nread n2";
+    let schedule = "call n1 write\ncrash n1 keep\nupgrade n1\ncall n1 write\n\
+                    crash n1 keep\nrestart n1\ncall n1 write\ncall n1 read\n\
+                    crash n2 keep\nrestart n2\ncall n2 write\ncall n2 read";
     // The second execution must start with the old version again.
     for _ in 0..2 {
         assert_eq!(
@@ -155,7 +154,7 @@ fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
     setup.write("client.py", CLIENT);
     let mut system = setup.start();
 
-    let schedule = "write n2\nread n1\nread n2";
+    let schedule = "call n2 write\ncall n1 read\ncall n2 read";
     assert_eq!(
         output(&mut *system, schedule),
         [
@@ -185,25 +184,8 @@ fn lines_of_the_client_program_are_events() {
         r"Ask = '^asks for (?<r>\w+)'",
     );
 
-    let found = events(&mut *setup.start(), "read n1");
+    let found = events(&mut *setup.start(), "call n1 read");
     assert_eq!(found[1], r#"Ask(i = "client", r = "read")"#);
-}
-
-#[test]
-fn choices_without_a_request_are_unused() {
-    let setup = Setup::new();
-
-    for (requests, expected) in [
-        ("{}", vec![Kind::Duplicate, Kind::Write, Kind::Read]),
-        ("{ add = 'a' }", vec![Kind::Duplicate, Kind::Read]),
-        ("{ set = 'a', get = 'b' }", vec![Kind::Duplicate]),
-    ] {
-        let cluster = format!("command = ['true']\nrequests = {requests}");
-        setup.write("cluster.toml", cluster);
-        let mut unused = Server.unused_choices(&setup.options);
-        unused.retain(|kind| Kind::COMMON.contains(kind));
-        assert_eq!(unused, expected);
-    }
 }
 
 #[test]
@@ -228,7 +210,7 @@ fn each_restart_takes_a_millisecond_on_the_wall_clock() {
         import time
 
         read = lambda: print(time.time_ns() // 10**6)";
-    let schedule = "read n1\ncrash n1 keep\nrestart n1\n".repeat(6);
+    let schedule = "call n1 read\ncrash n1 keep\nrestart n1\n".repeat(6);
 
     for lines in ["", "restart_from_start = true"] {
         let mut system = python(1, lines, code).start();
@@ -249,7 +231,7 @@ fn a_timeout_does_not_wake_a_thread_that_sleeps_forever() {
         read = lambda: print(round(time.time() - start))";
     let mut system = python(1, "settle = 0", code).start();
 
-    assert_eq!(output(&mut *system, "timeout n1\nread n1"), ["n1: 1"]);
+    assert_eq!(output(&mut *system, "timeout n1\ncall n1 read"), ["n1: 1"]);
 }
 
 #[test]
@@ -263,9 +245,12 @@ fn only_a_process_that_has_printed_the_line_may_exit() {
     let mut system = python(1, "may_exit = 'was removed$'", code).start();
 
     for (schedule, is_failure) in [
-        ("read n1", true),
-        ("write n1\nread n1", false),
-        ("write n1\nread n1\nrestart n1\nread n1", true),
+        ("call n1 read", true),
+        ("call n1 write\ncall n1 read", false),
+        (
+            "call n1 write\ncall n1 read\nrestart n1\ncall n1 read",
+            true,
+        ),
     ] {
         events(&mut *system, schedule);
         assert_eq!(system.check().is_err(), is_failure, "{schedule}");
@@ -289,7 +274,7 @@ fn an_operation_may_end_the_server_that_its_argument_names() {
 
     let text = fs::read_to_string(setup.path("cluster.toml")).unwrap();
     let text = text.replace(
-        "requests = { set = 'write', get = 'read' }",
+        &write_and_read("write", "read"),
         "arguments.server = 'node'\noperations.remove = 'remove_{server}'",
     );
     setup.write("cluster.toml", text);

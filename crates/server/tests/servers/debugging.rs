@@ -13,9 +13,9 @@ fn failing(request: &str) -> Setup {
 }
 
 fn describe(setup: &Setup, keys: &str, request: &str) {
-    // With `start`, modelfuzz does not try the requests before the first execution.
-    let rest = "nodes = 2\nprotocol = 'lines'\nstart = ['n2 hello']\n[requests]\nset = 'hello'";
-    setup.write("cluster.toml", format!("{keys}\n{rest}\nget = '{request}'"));
+    let rest = "nodes = 2\nprotocol = 'lines'\nstart = ['n2 hello']";
+    let operations = write_and_read("hello", request);
+    setup.write("cluster.toml", format!("{keys}\n{rest}\n{operations}"));
 }
 
 /// Moves all code of the server to the library `libfail.so`.
@@ -31,7 +31,7 @@ fn move_to_library(setup: &Setup) {
 }
 
 fn failure(system: &mut dyn System) -> String {
-    events(system, "read n1");
+    events(system, "call n1 read");
     assert_eq!(system.setup_error(), None);
     system.check().unwrap_err().to_string()
 }
@@ -158,7 +158,7 @@ fn gdb_shows_all_threads_of_a_failed_server() {
     let setup = failing("parse");
     move_to_library(&setup);
     let mut system = setup.start();
-    events(&mut *system, "write n1 1\nwrite n1 1\nread n1");
+    events(&mut *system, "call n1 write\ncall n1 write\ncall n1 read");
 
     let commands = system.dump(&setup.path("dump")).unwrap();
     assert_eq!(commands.len(), 2);
@@ -193,7 +193,7 @@ fn gdb_shows_all_threads_of_a_failed_server() {
 fn a_dump_has_the_folders_of_all_nodes() {
     let setup = failing("files");
     let mut system = setup.start();
-    events(&mut *system, "read n1\ncrash n1 keep");
+    events(&mut *system, "call n1 read\ncrash n1 keep");
 
     // The node that is down has no core file.
     assert_eq!(system.dump(&setup.path("dump")).unwrap().len(), 1);
@@ -273,7 +273,7 @@ fn a_file_that_changes_during_a_run_is_an_error_of_the_setup() {
         ("libfail.so", remove, "crash n1 keep\nrestart n1"),
         ("optional.so", remove, "crash n1 keep\nrestart n1"),
         ("next", remove, "crash n2 keep\nupgrade n2"),
-        ("fail", replace, "read n1"),
+        ("fail", replace, "call n1 read"),
     ] {
         move_to_library(&setup);
         fs::copy(setup.path("fail"), setup.path("next")).unwrap();

@@ -15,13 +15,13 @@ fn node(lines: &str, code: &str) -> Running {
 
 /// Applies a schedule that ends with a crash. Returns the files after a restart.
 fn files_after(system: &mut dyn System, schedule: &str) -> String {
-    let mut lines = output(system, &format!("{schedule}\nrestart n1\nread n1"));
+    let mut lines = output(system, &format!("{schedule}\nrestart n1\ncall n1 read"));
     lines.pop().unwrap().replace("n1: ", "")
 }
 
 /// Returns the different files that the variants of `tear` leave after one write.
 fn torn_files(system: &mut dyn System) -> BTreeSet<String> {
-    let tear = |variant| files_after(system, &format!("write n1\ntear n1 {variant}"));
+    let tear = |variant| files_after(system, &format!("call n1 write\ntear n1 {variant}"));
     (1..=8).map(tear).collect()
 }
 
@@ -46,7 +46,7 @@ fn a_node_crashes_before_its_nth_creation_write_sync_or_rename() {
         (6, "[old=ab]", "[new=ab]"),
     ] {
         for (loss, expected) in [("keep", kept), ("lose", synced)] {
-            let schedule = format!("crash-at n1 {count} {loss}\nwrite n1");
+            let schedule = format!("crash-at n1 {count} {loss}\ncall n1 write");
             assert_eq!(files_after(&mut *system, &schedule), expected, "{schedule}");
         }
     }
@@ -60,16 +60,18 @@ fn the_count_of_a_crash_continues_over_several_choices_until_a_heal() {
         found.iter().any(|event| event.starts_with("Crash"))
     };
 
-    assert!(!crashes("crash-at n1 7 keep\nwrite n1"));
-    assert!(crashes("crash-at n1 7 keep\nwrite n1\nwrite n1"));
-    assert!(!crashes("crash-at n1 7 keep\nwrite n1\nheal\nwrite n1"));
+    assert!(!crashes("crash-at n1 7 keep\ncall n1 write"));
+    assert!(crashes("crash-at n1 7 keep\ncall n1 write\ncall n1 write"));
+    assert!(!crashes(
+        "crash-at n1 7 keep\ncall n1 write\nheal\ncall n1 write"
+    ));
 }
 
 #[test]
 fn the_counts_of_crashes_in_a_row_add_up() {
     let mut system = node("", REPLACE);
 
-    let sum = "crash-at n1 2 keep\ncrash-at n1 4 lose\nwrite n1";
+    let sum = "crash-at n1 2 keep\ncrash-at n1 4 lose\ncall n1 write";
     assert_eq!(files_after(&mut *system, sum), "[new=ab]");
 }
 
@@ -104,7 +106,7 @@ fn a_slow_sync_keeps_its_file_if_another_thread_closes_the_descriptor() {
         );
         let mut system = python(1, "", &code).start();
 
-        let schedule = "slow n1 1\nwrite n1\nread n1\ntick n1 2";
+        let schedule = "slow n1 1\ncall n1 write\ncall n1 read\ntick n1 2";
         assert_eq!(output(&mut *system, schedule), ["n1: synced"], "{flags}");
     }
 }
@@ -121,10 +123,10 @@ fn a_slow_sync_holds_one_thread_until_it_ends() {
             in_thread(save)";
     let mut system = node("", code);
 
-    let held = "slow n1 3\nwrite n1\ntick n1 2\nread n1";
+    let held = "slow n1 3\ncall n1 write\ntick n1 2\ncall n1 read";
     assert_eq!(output(&mut *system, held), ["n1: [log=a]"]);
 
-    for end in ["tick n1 2", "heal\nread n1"] {
+    for end in ["tick n1 2", "heal\ncall n1 read"] {
         let lines = output(&mut *system, &format!("{held}\n{end}"));
         assert!(lines.contains(&"n1: synced".to_owned()), "{end}: {lines:?}");
 
@@ -195,7 +197,7 @@ fn a_loss_of_power_takes_back_a_rename_that_is_not_synced() {
     let mut system = node("", REPLACE.trim_end_matches("sync('.')"));
 
     for (crash, expected) in [("keep", "[old=ab]"), ("lose", "[new=ab]")] {
-        let schedule = format!("write n1\ncrash n1 {crash}");
+        let schedule = format!("call n1 write\ncrash n1 {crash}");
         assert_eq!(files_after(&mut *system, &schedule), expected);
     }
 }
@@ -208,7 +210,7 @@ fn a_sync_commits_all_names_but_only_the_data_of_its_file() {
             append('own', 'b')
             sync('own')";
 
-    let files = files_after(&mut *node("", code), "write n1\ncrash n1 lose");
+    let files = files_after(&mut *node("", code), "call n1 write\ncrash n1 lose");
     assert_eq!(files, "[other= own=b]");
 }
 
@@ -218,14 +220,14 @@ fn a_file_with_o_dsync_needs_no_sync() {
         def write():
             os.write(os.open('log', os.O_WRONLY | os.O_CREAT | os.O_DSYNC), b'a')";
 
-    let files = files_after(&mut *node("", code), "write n1\ncrash n1 lose");
+    let files = files_after(&mut *node("", code), "call n1 write\ncrash n1 lose");
     assert_eq!(files, "[log=a]");
 }
 
 #[test]
 fn writes_that_outlive_a_process_can_still_be_lost() {
     let mut system = node("", REPLACE);
-    let schedule = "crash-at n1 4 keep\nwrite n1\nrestart n1\ncrash n1 lose";
+    let schedule = "crash-at n1 4 keep\ncall n1 write\nrestart n1\ncrash n1 lose";
 
     assert_eq!(files_after(&mut *system, schedule), "[]");
 }
@@ -238,10 +240,10 @@ fn changes_are_written_back_after_30_seconds() {
     let mut system = node("tick = 7000", code);
 
     for (schedule, expected) in [
-        ("write n1\ntick n1 4", "[]"),
-        ("write n1\ntick n1 5", "[log=a]"),
-        ("write n1\ntick n1 5\nwrite n1", "[log=a]"),
-        ("write n1\ntick n1 2\njump n1 +8\nread n1", "[]"),
+        ("call n1 write\ntick n1 4", "[]"),
+        ("call n1 write\ntick n1 5", "[log=a]"),
+        ("call n1 write\ntick n1 5\ncall n1 write", "[log=a]"),
+        ("call n1 write\ntick n1 2\njump n1 +8\ncall n1 read", "[]"),
     ] {
         let schedule = format!("{schedule}\ncrash n1 lose");
         assert_eq!(files_after(&mut *system, &schedule), expected, "{schedule}");
@@ -269,9 +271,9 @@ fn writes_to_a_shared_mapping_are_lost_unless_they_are_synced_or_old() {
         ("crash n1 lose", "[map=a0]"),
         ("tick n1 2\ncrash n1 lose", "[map=a0]"),
         ("tick n1 6\ncrash n1 lose", "[map=ab]"),
-        ("tick n1 6\nread n1\ncrash n1 lose", "[map=ab]"),
+        ("tick n1 6\ncall n1 read\ncrash n1 lose", "[map=ab]"),
     ] {
-        let schedule = format!("write n1\n{choices}");
+        let schedule = format!("call n1 write\n{choices}");
         assert_eq!(files_after(&mut *system, &schedule), expected, "{choices}");
     }
 }

@@ -262,7 +262,7 @@ fn a_server_sees_no_file_of_another_node() {
     assert_eq!(
         output(
             &mut *python(2, "", code).start(),
-            "write n1\nread n1\nread n2"
+            "call n1 write\ncall n1 read\ncall n2 read"
         ),
         ["n1: True True", "n2: False False"]
     );

@@ -164,7 +164,7 @@ fn the_processor_time_for_copies_is_no_hang() {
         }
     }
 
-    events(&mut *system, "read n1");
+    events(&mut *system, "call n1 read");
     assert_eq!((system.setup_error(), system.check()), (None, Ok(())));
 }
 
@@ -254,7 +254,7 @@ fn a_child_that_crashes_is_a_failure() {
                 os.abort()";
     let mut system = python(1, "", code).start();
 
-    events(&mut *system, "write n1");
+    events(&mut *system, "call n1 write");
     assert_eq!(system.setup_error(), None);
     assert_contains(&system.check().unwrap_err().to_string(), "SIGABRT");
 }
@@ -272,10 +272,13 @@ fn a_fault_of_the_disk_excuses_an_abort_only_if_the_server_has_seen_it() {
     let mut system = python(1, "", code).start();
 
     for fault in ["fails", "full"] {
-        events(&mut *system, &format!("disk n1 {fault}\nread n1"));
+        events(&mut *system, &format!("disk n1 {fault}\ncall n1 read"));
         assert_contains(&system.check().unwrap_err().to_string(), "SIGABRT");
 
-        events(&mut *system, &format!("disk n1 {fault}\nwrite n1\nread n1"));
+        events(
+            &mut *system,
+            &format!("disk n1 {fault}\ncall n1 write\ncall n1 read"),
+        );
         assert_eq!(system.check(), Ok(()));
     }
 }

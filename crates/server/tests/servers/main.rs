@@ -31,6 +31,8 @@ use std::process::Command;
 use std::sync::Arc;
 
 use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::operation::{Operation, Operations};
+use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_server::Server;
@@ -114,13 +116,34 @@ fn program(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/programs/{name}"))
 }
 
+/// Returns the lines of a cluster file for the operations `write` and `read`, which send these
+/// requests.
+fn write_and_read(write: &str, read: &str) -> String {
+    format!(
+        "operations.write = {{ request = '{write}', check = false }}
+        operations.read = {{ request = '{read}', check = false }}"
+    )
+}
+
+/// Returns the format of schedules that call the operations of [`write_and_read`].
+fn text_format() -> TextFormat {
+    TextFormat {
+        operations: Operations::new(["write", "read"].map(Operation::new)).unwrap(),
+        faults: Server.faults(),
+    }
+}
+
+fn choices(schedule: &str) -> Vec<Choice> {
+    text_format().parse(schedule).unwrap().0
+}
+
 /// Applies a schedule and returns its events.
 fn events(system: &mut dyn System, schedule: &str) -> Vec<String> {
     let mut trace = Vec::new();
     system.reset(&mut trace);
 
-    let format = TextFormat::from(Server.faults());
-    for choice in format.parse(schedule).unwrap().0 {
+    let format = text_format();
+    for choice in choices(schedule) {
         let applied = system.apply(choice, &mut trace);
         let (error, failure) = (system.setup_error(), system.check());
         assert_ne!(

@@ -18,6 +18,7 @@ fn search(storage: &str, mistake: &str, executions: u64) -> Option<String> {
         .replace("{env.STORAGE}", storage)
         .replace("{env.MISTAKE}", mistake);
     setup.write("cluster.toml", cluster);
+    setup.write("Number.tla", fs::read(program("Number.tla")).unwrap());
     setup.options.oracles = "linearizability,progress".parse().unwrap();
 
     let options = &setup.options;

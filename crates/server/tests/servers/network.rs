@@ -23,7 +23,7 @@ fn datagrams_can_be_lost_and_reordered() {
     let mut system = python(2, "", code).start();
 
     for (fault, letters) in [
-        ("read n1", "abc"),
+        ("call n1 read", "abc"),
         ("drop n1->n2 1", "bc"),
         ("reorder n1->n2 1", "bac"),
         ("reorder n1->n2 2", "cab"),
@@ -33,7 +33,7 @@ fn datagrams_can_be_lost_and_reordered() {
             .chars()
             .map(|letter| format!("n2: {letter} 127.0.1.1 5000"))
             .collect();
-        let schedule = format!("write n1\n{fault}\ndeliver n1->n2 8");
+        let schedule = format!("call n1 write\n{fault}\ndeliver n1->n2 8");
         assert_eq!(output(&mut *system, &schedule), expected, "{fault}");
     }
 }
@@ -59,10 +59,10 @@ fn a_tick_without_time_delivers_answers_but_fires_no_timer() {
     let mut system = python(2, "", code).start();
 
     assert_eq!(
-        output(&mut *system, "write n1\ntick 0"),
+        output(&mut *system, "call n1 write\ntick 0"),
         ["n2: ping", "n1: pong"]
     );
-    assert_eq!(output(&mut *system, "write n1\ntick 1").len(), 4);
+    assert_eq!(output(&mut *system, "call n1 write\ntick 1").len(), 4);
 }
 
 #[test]
@@ -77,9 +77,9 @@ fn a_message_can_arrive_although_its_sender_has_lost_power_before_the_next_write
             append('log', 'entry')";
     let mut system = python(2, "", code).start();
 
-    let schedule = "crash-at n1 1 lose\nwrite n1\ntick n2";
+    let schedule = "crash-at n1 1 lose\ncall n1 write\ntick n2";
     assert_eq!(output(&mut *system, schedule), ["n2: stored"]);
-    assert!(output(&mut *system, "write n1\ncrash n1 lose\ntick n2").is_empty());
+    assert!(output(&mut *system, "call n1 write\ncrash n1 lose\ntick n2").is_empty());
 }
 
 /// Code for servers that send their name to each client of `listener`. A write calls `connect`.
@@ -103,7 +103,10 @@ fn nodes_reach_each_other_over_ipv6() {
             return socket.create_connection(('::1', 5002))";
     let mut system = python(2, "", &format!("{code}{GREET}")).start();
 
-    assert_eq!(output(&mut *system, "write n1\ntick n1"), ["n1: n2 at ::1"]);
+    assert_eq!(
+        output(&mut *system, "call n1 write\ntick n1"),
+        ["n1: n2 at ::1"]
+    );
 }
 
 #[test]
@@ -116,7 +119,10 @@ fn nodes_with_the_same_port_have_different_host_names() {
     let mut system = python(3, "", &format!("{code}{GREET}")).start();
 
     assert_eq!(
-        output(&mut *system, "write n1\ntick n1\nwrite n2\ntick n1"),
+        output(
+            &mut *system,
+            "call n1 write\ntick n1\ncall n2 write\ntick n1"
+        ),
         ["n1: n3 at 127.0.1.3", "n2: n1 at 127.0.1.1"]
     );
 }
@@ -142,7 +148,7 @@ fn nodes_speak_tls_with_the_same_bytes_in_every_run() {
 
     let [first, second] = [(); 2].map(|()| {
         let mut system = setup.start();
-        let lines = output(&mut *system, "write n1\ntick n1");
+        let lines = output(&mut *system, "call n1 write\ntick n1");
         (lines, system.digest().unwrap())
     });
     assert!(first.0[0].starts_with("n1: TLSv1.3 "), "{first:?}");
@@ -192,7 +198,7 @@ fn both_servers_learn_that_their_connection_has_broken() {
     ] {
         let mut lines = output(
             &mut *system,
-            &format!("write n1\ndeliver n1->n2\ndrop n1->n2\n{end}"),
+            &format!("call n1 write\ndeliver n1->n2\ndrop n1->n2\n{end}"),
         );
         lines.sort();
         assert_eq!(lines, ["n1: ended with b''", "n2: ended with b''"]);

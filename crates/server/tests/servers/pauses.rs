@@ -115,7 +115,7 @@ fn a_thread_can_stop_before_it_creates_a_child() {
     let system = &mut *python(1, "", code).start();
 
     for point in 1..30 {
-        let schedule = format!("pause n1 {point}\nwrite n1\nheal");
+        let schedule = format!("pause n1 {point}\ncall n1 write\nheal");
         assert_eq!(output(system, &schedule), ["n1: 7"], "{schedule}");
     }
 }
@@ -129,7 +129,7 @@ fn status_requests_do_not_use_up_points() {
         let system = &mut *setup.start();
 
         (1..80).rfind(|point| {
-            let schedule = format!("write n1\npause n1 {point}\nwrite n1\nwrite n1");
+            let schedule = format!("call n1 write\npause n1 {point}\ncall n1 write\ncall n1 write");
             !events(system, &schedule)
                 .concat()
                 .contains("Returned(call = 3")

@@ -31,7 +31,7 @@ fn file_locks_end_with_their_process() {
                 os.wait()
                 lock('second')"
         );
-        let schedule = "write n1\ncrash n1 keep\nrestart n1\nwrite n1";
+        let schedule = "call n1 write\ncrash n1 keep\nrestart n1\ncall n1 write";
         let lines = output(&mut *python(1, "", &code).start(), schedule);
 
         let expected = [
@@ -66,7 +66,7 @@ fn a_server_can_change_its_working_folder() {
             append('log', 'a')
             os.chdir('..')
             print(os.getcwd(), contents('logs/log'), contents('/node/data/logs/log'))";
-    let schedule = "write n1\ncrash n1 keep\nrestart n1\nwrite n1";
+    let schedule = "call n1 write\ncrash n1 keep\nrestart n1\ncall n1 write";
 
     assert_eq!(
         output(&mut *python(1, "", code).start(), schedule),
@@ -100,7 +100,7 @@ fn a_script_can_start_the_server() {
             cluster.replace(&command("code.py"), own_command),
         );
 
-        let schedule = "read n1\ncrash n2 keep\nrestart n2\nread n2";
+        let schedule = "call n1 read\ncrash n2 keep\nrestart n2\ncall n2 read";
         assert_eq!(
             output(&mut *setup.start(), schedule),
             ["n1: N1 ['start']", "n2: N2 ['start', 'start']"]
@@ -128,7 +128,7 @@ fn the_wall_clock_jumps_while_the_monotonic_clock_does_not() {
         ("jump n2 +3", &["n1: 0 0"]),
         ("jump n1 -3\ntick n1 4", &["n1: awake", "n1: -14 2"]),
     ] {
-        let schedule = format!("write n1\n{choices}\nread n1");
+        let schedule = format!("call n1 write\n{choices}\ncall n1 read");
         assert_eq!(output(&mut *system, &schedule), expected, "{choices}");
     }
 }
@@ -143,8 +143,8 @@ fn each_node_and_each_restart_has_other_random_numbers() {
             print(seed)
             print(os.urandom(8).hex())";
     let mut system = python(2, "", code).start();
-    let restart = "crash n1 keep\nrestart n1\nread n1";
-    let schedule = format!("read n1\nread n2\n{restart}\n{restart}");
+    let restart = "crash n1 keep\nrestart n1\ncall n1 read";
+    let schedule = format!("call n1 read\ncall n2 read\n{restart}\n{restart}");
 
     let lines = output(&mut *system, &schedule);
     let numbers: BTreeSet<&str> = lines.iter().map(|line| &line[4..]).collect();
@@ -155,7 +155,7 @@ fn each_node_and_each_restart_has_other_random_numbers() {
 #[test]
 fn random_numbers_after_the_start_differ_in_any_number_of_restarts() {
     let mut system = python(1, "", "def read(): print(os.urandom(8).hex())").start();
-    let schedule = "crash n1 keep\nrestart n1\nread n1\n".repeat(10);
+    let schedule = "crash n1 keep\nrestart n1\ncall n1 read\n".repeat(10);
 
     let lines = output(&mut *system, &schedule);
     assert_eq!(BTreeSet::from_iter(&lines).len(), 10, "{lines:?}");

@@ -1,6 +1,6 @@
 //! Servers whose code in Python stands in the test.
 
-use crate::{Setup, program};
+use crate::{Setup, program, write_and_read};
 
 /// Returns a cluster whose nodes run `code` in `programs/serve.py`, with more lines in the cluster
 /// file. The code may be indented.
@@ -10,13 +10,14 @@ pub(crate) fn python(nodes: u8, lines: &str, code: &str) -> Setup {
     setup.write("code.py", dedent(code));
 
     let command = command("code.py");
+    let operations = write_and_read("write", "read");
     // The user's `python3` may be a script of a version manager.
     let cluster = format!(
         "nodes = {nodes}
         command = {command}
         environment.PATH = '/usr/bin:/bin'
         protocol = 'lines'
-        requests = {{ set = 'write', get = 'read' }}
+        {operations}
         {lines}"
     );
     setup.write("cluster.toml", cluster);

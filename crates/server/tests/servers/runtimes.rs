@@ -183,7 +183,10 @@ fn the_monotonic_clocks_of_the_nodes_differ() {
             print(start)";
 
     assert_eq!(
-        output(&mut *python(2, "", code).start(), "read n1\nread n2"),
+        output(
+            &mut *python(2, "", code).start(),
+            "call n1 read\ncall n2 read"
+        ),
         ["n1: 1000.0", "n2: 1001.0"]
     );
 }
@@ -207,7 +210,7 @@ fn an_alarm_sends_signals_until_it_is_turned_off() {
             print(signal.alarm(0))";
 
     assert_eq!(
-        output(&mut *python(1, "", code).start(), "read n1\ntick n1 8"),
+        output(&mut *python(1, "", code).start(), "call n1 read\ntick n1 8"),
         ["n1: (9.0, 0.0)", "n1: 0.3", "n1: 0.8", "n1: 1"]
     );
 }
@@ -231,7 +234,10 @@ fn a_descriptor_receives_blocked_signals() {
             print(number, pid == child, status)";
 
     assert_eq!(
-        output(&mut *python(1, "", code).start(), "read n1\nread n1"),
+        output(
+            &mut *python(1, "", code).start(),
+            "call n1 read\ncall n1 read"
+        ),
         ["n1: 0", "n1: 17 True 7", "n1: 0", "n1: 17 True 7"]
     );
 }
@@ -281,7 +287,7 @@ fn a_unix_socket_passes_descriptors_with_their_message() {
                 print('closed')";
 
     assert_eq!(
-        output(&mut *python(1, "", code).start(), "read n1"),
+        output(&mut *python(1, "", code).start(), "call n1 read"),
         [
             "n1: b'ab' b'one'",
             "n1: b'ab' b'two'",

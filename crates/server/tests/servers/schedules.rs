@@ -3,7 +3,7 @@
 use modelfuzz_adapter::Target;
 use modelfuzz_server::Server;
 
-use crate::{Setup, assert_contains, events};
+use crate::{Setup, assert_contains, events, write_and_read};
 
 /// Returns three nodes of `register.c`, with more lines in the cluster file.
 pub(crate) fn register(lines: &str) -> Setup {
@@ -21,8 +21,11 @@ fn cluster_of(server: &str, arguments: &str, lines: &str) -> Setup {
     setup.compile(server, &["-rdynamic"]);
 
     let command = format!("command = ['{{here}}/{server}', {arguments}]");
-    let clients = "protocol = 'lines'\n[requests]\nset = 'SET {value}'\nget = 'GET'";
-    setup.write("cluster.toml", format!("{command}\n{lines}\n{clients}\n"));
+    let operations = write_and_read("SET {value}", "GET");
+    setup.write(
+        "cluster.toml",
+        format!("{command}\nprotocol = 'lines'\n{operations}\n{lines}\n"),
+    );
     setup
 }
 
@@ -43,13 +46,19 @@ fn results(events: &[String]) -> Vec<&str> {
 #[test]
 fn the_schedule_decides_when_a_write_arrives() {
     let mut system = register("").start();
-    let found = events(&mut *system, "write n1\nread n2\ndeliver n1->n2 8\nread n2");
+    let found = events(
+        &mut *system,
+        "call n1 write\ncall n2 read\ndeliver n1->n2 8\ncall n2 read",
+    );
     assert_eq!(
         results(&found),
         ["call = 2, result = 0", "call = 3, result = 1"]
     );
 
-    let again = events(&mut *system, "write n1\nread n2\ndeliver n1->n2 8\nread n2");
+    let again = events(
+        &mut *system,
+        "call n1 write\ncall n2 read\ndeliver n1->n2 8\ncall n2 read",
+    );
     assert_eq!(again, found);
 }
 
@@ -59,9 +68,9 @@ fn a_crash_can_lose_writes_that_are_not_synced() {
 
     for (crash, register) in [("keep", 1), ("lose", 0)] {
         let schedule = format!(
-            "write n1\ndeliver n1->n2 8\n\
-             crash n2 {crash}\nrestart n2\nread n2\n\
-             crash n1 {crash}\nrestart n1\nread n1"
+            "call n1 write\ndeliver n1->n2 8\n\
+             crash n2 {crash}\nrestart n2\ncall n2 read\n\
+             crash n1 {crash}\nrestart n1\ncall n1 read"
         );
         let found = events(&mut *system, &schedule);
         assert_eq!(
@@ -78,19 +87,25 @@ fn a_crash_can_lose_writes_that_are_not_synced() {
 #[test]
 fn a_disk_can_fail_once_or_be_full_until_the_cluster_heals() {
     let mut system = store("").start();
-    let restart = "crash n1 keep\nrestart n1\nread n1";
+    let restart = "crash n1 keep\nrestart n1\ncall n1 read";
 
     for (schedule, value) in [
-        ("write n1 2", 2),
-        ("write n1\ndisk n1 fails\nwrite n1", 1),
-        ("write n1\ndisk n1 fails\nwrite n1 2", 3),
-        ("write n1\ndisk n1 full\nwrite n1 2", 1),
+        ("call n1 write\ncall n1 write", 2),
+        ("call n1 write\ndisk n1 fails\ncall n1 write", 1),
         (
-            "write n1\ndisk n1 full\ncrash n1 keep\nrestart n1\nwrite n1",
+            "call n1 write\ndisk n1 fails\ncall n1 write\ncall n1 write",
+            3,
+        ),
+        (
+            "call n1 write\ndisk n1 full\ncall n1 write\ncall n1 write",
             1,
         ),
-        ("disk n1 full\nwrite n1\nheal\nwrite n1", 2),
-        ("disk n1 fails\nheal\nwrite n1", 1),
+        (
+            "call n1 write\ndisk n1 full\ncrash n1 keep\nrestart n1\ncall n1 write",
+            1,
+        ),
+        ("disk n1 full\ncall n1 write\nheal\ncall n1 write", 2),
+        ("disk n1 fails\nheal\ncall n1 write", 1),
     ] {
         let found = events(&mut *system, &format!("{schedule}\n{restart}"));
         assert_eq!(last_result(&found), value, "{schedule}");
@@ -118,7 +133,7 @@ fn a_server_may_end_if_its_disk_fails() {
 
     let found = events(
         &mut *system,
-        "disk n1 full\ncrash n1 keep\nrestart n1\nheal\nrestart n1\nread n1",
+        "disk n1 full\ncrash n1 keep\nrestart n1\nheal\nrestart n1\ncall n1 read",
     );
     assert_eq!(results(&found), ["call = 1, result = 0"]);
 }
@@ -128,11 +143,17 @@ fn threads_can_run_late() {
     let mut system = store("").start();
 
     for (schedule, value) in [
-        ("write n1\nread n1", 1),
-        ("write n1\nlate n1 1\nwrite n1\nread n1", 1),
-        ("write n1\nlate n1 1\nwrite n1\nread n1\nread n1", 2),
-        ("write n1\nlate n1 2\nwrite n1\nread n1\nread n1", 1),
-        ("late n1 8\nwrite n1\ntick n1 1\nread n1", 1),
+        ("call n1 write\ncall n1 read", 1),
+        ("call n1 write\nlate n1 1\ncall n1 write\ncall n1 read", 1),
+        (
+            "call n1 write\nlate n1 1\ncall n1 write\ncall n1 read\ncall n1 read",
+            2,
+        ),
+        (
+            "call n1 write\nlate n1 2\ncall n1 write\ncall n1 read\ncall n1 read",
+            1,
+        ),
+        ("late n1 8\ncall n1 write\ntick n1 1\ncall n1 read", 1),
     ] {
         let found = events(&mut *system, schedule);
         assert_eq!(last_result(&found), value, "{schedule}");
@@ -146,7 +167,7 @@ fn a_server_that_ends_is_a_failure_with_its_output() {
     setup.write("cluster.toml", text.replace("'GET'", "'DIE'"));
     let mut system = setup.start();
 
-    events(&mut *system, "read n3");
+    events(&mut *system, "call n3 read");
     assert_eq!(system.setup_error(), None);
     let message = system.check().unwrap_err().to_string();
     let first = message.lines().next().unwrap();
@@ -159,7 +180,7 @@ fn a_server_that_ends_is_a_failure_with_its_output() {
         "{message}"
     );
 
-    events(&mut *system, "write n1");
+    events(&mut *system, "call n1 write");
     assert_eq!(system.check(), Ok(()));
 }
 
@@ -170,7 +191,7 @@ fn lines_of_the_output_are_events_of_a_spec() {
     assert_eq!(Server.spec(&setup.options).unwrap().root, "Steps.tla");
     let mut system = setup.start();
 
-    let found = events(&mut *system, "write n1\ndeliver n1->n2 8");
+    let found = events(&mut *system, "call n1 write\ndeliver n1->n2 8");
     assert_eq!(
         found
             .iter()
@@ -211,7 +232,7 @@ fn messages_between_servers_are_events_of_a_spec() {
     );
     let mut system = setup.start();
 
-    let found = events(&mut *system, "write n1\ndeliver n1->n2 8");
+    let found = events(&mut *system, "call n1 write\ndeliver n1->n2 8");
     assert_eq!(
         found.last_chunk().unwrap(),
         &[
@@ -234,7 +255,7 @@ fn the_state_that_a_probe_reads_is_an_event_of_a_spec() {
 
     let mut found = events(
         &mut *system,
-        "write n1\nread n1\nwrite n1\ncrash n1 keep\nrestart n1",
+        "call n1 write\ncall n1 read\ncall n1 write\ncrash n1 keep\nrestart n1",
     );
     found.retain(|event| event.starts_with("Change"));
     assert_eq!(

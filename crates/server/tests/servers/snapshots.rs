@@ -7,10 +7,10 @@ use modelfuzz_testkit::check_snapshots;
 use crate::fault_table::kinds;
 use crate::python::python;
 use crate::schedules::{register, store, write_spec};
-use crate::{assert_contains, events};
+use crate::{assert_contains, choices, events};
 
 /// A prefix that is long enough for a snapshot.
-const PREFIX: &str = "write n1 2\ntick n1\ncrash n2 keep\nrestart n2";
+const PREFIX: &str = "call n1 write\ncall n1 write\ntick n1\ncrash n2 keep\nrestart n2";
 
 #[test]
 fn a_snapshot_keeps_connections_files_and_output() {
@@ -27,7 +27,7 @@ fn a_snapshot_keeps_disk_faults_and_late_threads() {
 #[test]
 fn a_short_prefix_has_no_snapshot() {
     let mut system = register("").start();
-    events(&mut *system, "read n1");
+    events(&mut *system, "call n1 read");
     assert!(!system.save_snapshot());
 }
 
@@ -38,14 +38,14 @@ fn a_server_can_end_in_each_tail() {
     setup.write("cluster.toml", text.replace("'GET'", "'DIE'"));
     let mut system = setup.start();
 
-    events(&mut *system, &format!("{PREFIX}\nread n3"));
+    events(&mut *system, &format!("{PREFIX}\ncall n3 read"));
     let expected = system.check().unwrap_err().to_string();
     assert_contains(&expected, "SIGABRT");
 
     events(&mut *system, PREFIX);
     assert!(system.save_snapshot());
     for _ in 0..2 {
-        system.apply("read n3".parse().unwrap(), &mut Vec::new());
+        system.apply(choices("call n3 read")[0], &mut Vec::new());
         assert_eq!(system.check().unwrap_err().to_string(), expected);
 
         system.restore_snapshot();
@@ -87,12 +87,12 @@ fn a_snapshot_keeps_locked_mapped_and_removed_files() {
     setup.write("letters", "abcdefghijklmnopqrstuvwxyz");
     let mut system = setup.start();
 
-    events(&mut *system, "write n1 3");
+    events(&mut *system, "call n1 write\ncall n1 write\ncall n1 write");
     assert!(system.save_snapshot());
     for _ in 0..2 {
         system.watch_messages(true);
-        for choice in ["read n1", "write n1"] {
-            system.apply(choice.parse().unwrap(), &mut Vec::new());
+        for choice in choices("call n1 read\ncall n1 write") {
+            system.apply(choice, &mut Vec::new());
         }
 
         let lines = system.take_output().into_iter().map(|(_, line)| line);
@@ -117,9 +117,9 @@ fn there_is_no_snapshot_while_a_child_runs() {
                 os._exit(0)";
     let mut system = python(1, "", code).start();
 
-    events(&mut *system, "write n1\ntick n1 1");
+    events(&mut *system, "call n1 write\ntick n1 1");
     assert!(!system.save_snapshot());
 
-    events(&mut *system, "write n1\ntick n1 3");
+    events(&mut *system, "call n1 write\ntick n1 3");
     assert!(system.save_snapshot());
 }

@@ -67,15 +67,13 @@ impl Connections {
         (FIRST_ID..FIRST_ID + self.count).contains(&id)
     }
 
-    /// Returns a connection to a node that a task may use. With `shares`, the connection may have
-    /// requests of other tasks.
-    pub(super) fn find(&self, node: NodeId, task: TaskId, shares: bool) -> Option<Id> {
+    /// Returns a connection to a node that a task may use.
+    pub(super) fn find(&self, node: NodeId, task: TaskId) -> Option<Id> {
         let usable = || {
             let open = self.open.iter();
             open.filter(move |(_, open)| open.node == node && open.reader.is_reusable())
         };
-        let is_free =
-            |open: &Connection| open.owner.is_none() && (shares || open.waiting.is_empty());
+        let is_free = |open: &Connection| open.owner.is_none() && open.waiting.is_empty();
 
         let own = usable().find(|(_, open)| open.owner == Some(task));
         let found = own.or_else(|| usable().find(|(_, open)| is_free(open)));

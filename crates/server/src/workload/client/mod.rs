@@ -20,7 +20,6 @@ use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_O
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::port;
 use crate::workload::protocol::{Protocol, Reader};
-use crate::workload::requests::{Turn, Turns};
 use crate::workload::template::Scope;
 use crate::workload::{Plan, Plans, Saved};
 pub(crate) use connections::ClientFault;
@@ -35,8 +34,6 @@ type TaskId = u64;
 enum Purpose {
     /// The call of an operation, with its number.
     Call(u64),
-    /// A `write` or `read`, with its number.
-    Turn(u64),
     /// A step of `form` or `start`.
     Form,
     Status,
@@ -70,7 +67,6 @@ pub(crate) struct Clients {
     /// The address at which each server listens for clients.
     addresses: Vec<Option<SocketAddr>>,
     workload: Workload,
-    turns: Turns,
     tasks: BTreeMap<TaskId, Task>,
     last_task: TaskId,
     connections: Connections,
@@ -111,7 +107,6 @@ impl Clients {
             saved: Rc::default(),
             setup_errors,
             addresses: vec![None; servers.into()],
-            turns: Turns::default(),
             tasks: BTreeMap::new(),
             last_task: 0,
             connections: Connections::default(),
@@ -143,7 +138,7 @@ impl Clients {
     /// Returns whether a request can reach a server.
     pub(crate) fn can_reach(&self, node: NodeId) -> bool {
         // A server may close its listener as soon as it has accepted a connection.
-        self.addresses[node.index()].is_some() || self.free_connection(node, 0).is_some()
+        self.addresses[node.index()].is_some() || self.connections.find(node, 0).is_some()
     }
 
     /// Begins the call of an operation. Returns the resolved call, or `None` if it is not possible.
@@ -160,35 +155,6 @@ impl Clients {
             trace,
         );
         Some(request.call)
-    }
-
-    /// Begins the next write of the table `requests`. Returns whether there is one.
-    pub(crate) fn write(&mut self, node: NodeId, trace: &mut Trace) -> bool {
-        let turn = self.turns.write(&self.plans.requests);
-        self.begin_turn(turn, node, trace)
-    }
-
-    /// Begins the next read of the table `requests`. Returns whether there is one.
-    pub(crate) fn read(&mut self, node: NodeId, trace: &mut Trace) -> bool {
-        let turn = self.turns.read(&self.plans.requests);
-        self.begin_turn(turn, node, trace)
-    }
-
-    fn begin_turn(&mut self, turn: Option<Turn>, node: NodeId, trace: &mut Trace) -> bool {
-        let Some(turn) = turn else {
-            return false;
-        };
-
-        trace.push(turn.event());
-        let plan = self.plans.request(turn.operation);
-        self.begin(
-            Purpose::Turn(turn.number),
-            plan,
-            node,
-            turn.variables(),
-            trace,
-        );
-        true
     }
 
     /// Begins a step of `form` or `start`. Its outcome will be in [`Clients::form_outcome`].
@@ -327,15 +293,6 @@ impl Clients {
             .push_command(NodeId(self.servers()), deliver);
     }
 
-    /// Returns an open connection to a node that a task may use.
-    fn free_connection(&self, node: NodeId, task: TaskId) -> Option<Connection> {
-        // The four fixed requests wait for each other on one connection. Operations overlap.
-        let plans = &self.plans;
-        let shares =
-            plans.calls.is_empty() && plans.status.is_empty() && plans.protocol != Protocol::Http;
-        self.connections.find(node, task, shares)
-    }
-
     /// Sends the current request of a task, perhaps after the preface of a redirect.
     fn send_to_server(
         &mut self,
@@ -345,7 +302,10 @@ impl Clients {
         trace: &mut Trace,
     ) {
         let protocol = self.plans.protocol;
-        let connection = match (self.free_connection(node, id), self.addresses[node.index()]) {
+        let connection = match (
+            self.connections.find(node, id),
+            self.addresses[node.index()],
+        ) {
             (Some(connection), _) => connection,
             (None, Some(address)) => self.connections.connect(node, address, protocol),
             (None, None) => {

@@ -13,7 +13,6 @@ use super::{Clients, Purpose, TaskId};
 use crate::config::port;
 use crate::workload::Plan;
 use crate::workload::protocol::{self, Redirect, Reply};
-use crate::workload::requests::numeric_result;
 use crate::workload::selector::{Context, Selector, values_of_list};
 use crate::workload::values;
 
@@ -262,7 +261,7 @@ impl Clients {
         // A later step belongs to the same server as the first step. `form` and status requests are
         // meant for one server.
         let task = self.task_mut(id);
-        let may_move = matches!(task.purpose, Purpose::Call(_) | Purpose::Turn(_))
+        let may_move = matches!(task.purpose, Purpose::Call(_))
             && task.step == 0
             && task.plan.steps[0].receiver.is_none()
             && task.redirects < MAX_REDIRECTS;
@@ -348,22 +347,10 @@ impl Clients {
     }
 
     /// Reports the outcome of a task.
-    fn finish(
-        &mut self,
-        id: TaskId,
-        mut outcome: Outcome,
-        client: Option<Value>,
-        trace: &mut Trace,
-    ) {
+    fn finish(&mut self, id: TaskId, outcome: Outcome, client: Option<Value>, trace: &mut Trace) {
         let task = &self.tasks[&id];
         let (purpose, plan, node) = (task.purpose, task.plan.clone(), task.node);
 
-        if let (Purpose::Turn(_), Outcome::Success(reply, result)) = (purpose, &mut outcome) {
-            match numeric_result(&Reply::new(result.clone())) {
-                Some(number) => *result = number.into(),
-                None => outcome = Outcome::Unknown(reply.text.clone()),
-            }
-        }
         self.record(&plan, &outcome);
 
         // A program needs no declaration for a stream, and may go on after an unknown outcome.
@@ -385,7 +372,7 @@ impl Clients {
             (Purpose::Status, Outcome::Success(_, result)) => {
                 self.add_status(node, &plan.name, result, trace)
             }
-            (Purpose::Call(call) | Purpose::Turn(call), Outcome::Success(_, result)) => {
+            (Purpose::Call(call), Outcome::Success(_, result)) => {
                 self.workload.succeed(call, &result);
 
                 let mut event = Event::new("observe Returned")
@@ -402,8 +389,7 @@ impl Clients {
             (Purpose::Call(call), Outcome::Unknown(error)) => {
                 trace.push(error_event("observe Unknown", call, &error))
             }
-            // A `write` with an error stays open, as if its reply were lost.
-            (Purpose::Turn(_) | Purpose::Status, _) => {}
+            (Purpose::Status, _) => {}
         }
     }
 
