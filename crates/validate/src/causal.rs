@@ -12,7 +12,7 @@ use modelfuzz_tla::hash::{Map, Set};
 use crate::lines::InputError;
 use crate::report::{LogReport, Verdict};
 use crate::source::{LogReader, Record, Source};
-use crate::validator::{Follower, MAX_CONTEXT, Refusal, Step, spec_error};
+use crate::validator::{Follower, LineTransition, MAX_CONTEXT, Refusal, spec_error};
 
 /// The maximum number of situations that the search remembers.
 const MAX_SITUATIONS: usize = 300_000;
@@ -44,7 +44,7 @@ struct Furthest {
     /// At most one line for each log.
     refusals: Vec<(Position, Refusal)>,
     before: State,
-    recent: Vec<Step>,
+    recent: Vec<LineTransition>,
 }
 
 struct Search {
@@ -255,11 +255,11 @@ impl Search {
     }
 
     /// Returns the last steps that led to the top of the stack.
-    fn recent_steps(&self, stack: &[Frame]) -> Vec<Step> {
+    fn recent_steps(&self, stack: &[Frame]) -> Vec<LineTransition> {
         let mut steps = Vec::new();
         for pair in stack.windows(2).rev().take(MAX_CONTEXT) {
             let (before, after) = (&pair[0], &pair[1]);
-            steps.push(Step {
+            steps.push(LineTransition {
                 record: self.record(before.next_line(after.last)).clone(),
                 before: before.states[0].clone(),
                 after: after.states[0].clone(),

@@ -13,7 +13,7 @@ use modelfuzz_tla::hash::Map;
 use crate::lines::InputError;
 use crate::report::{LogReport, Verdict};
 use crate::source::{Record, Source};
-use crate::validator::{Follower, MAX_CONTEXT, Step, read_next, spec_error};
+use crate::validator::{Follower, LineTransition, MAX_CONTEXT, read_next, spec_error};
 
 /// The maximum number of states from which a report explains a rejected line.
 const MAX_EXPLAINED: usize = 1000;
@@ -182,7 +182,7 @@ impl Search<'_, '_> {
         for index in start..self.stack.len() {
             let current = self.stack[index].current.as_ref();
             let after = self.stack.get(index + 1).map_or(last, |next| &next.first);
-            self.follower.remember(Step {
+            self.follower.remember(LineTransition {
                 record: self.lines[index].record.clone(),
                 before: current.expect("the line was tried").state.clone(),
                 after: after.clone(),

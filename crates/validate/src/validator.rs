@@ -195,11 +195,11 @@ pub(crate) struct Follower<'v> {
     pub settings: &'v Settings,
     variables: &'v [Symbol],
     /// The last accepted lines.
-    pub recent: VecDeque<Step>,
+    pub recent: VecDeque<LineTransition>,
 }
 
 /// An accepted line, with a state of the spec before it and a state after it.
-pub(crate) struct Step {
+pub(crate) struct LineTransition {
     pub record: Record,
     pub before: State,
     pub after: State,
@@ -326,7 +326,7 @@ impl Follower<'_> {
     /// Counts an accepted line and keeps it as context for later lines.
     fn accept(&mut self, record: Record, before: State, report: &mut LogReport) {
         self.count(&record, report);
-        self.remember(Step {
+        self.remember(LineTransition {
             record,
             before,
             after: self.current_state(),
@@ -334,7 +334,7 @@ impl Follower<'_> {
     }
 
     /// Keeps a step as context for later lines.
-    pub fn remember(&mut self, step: Step) {
+    pub fn remember(&mut self, step: LineTransition) {
         if self.recent.len() >= MAX_CONTEXT {
             self.recent.pop_front();
         }

@@ -12,7 +12,7 @@ const MAX_LENGTH: usize = 32;
 
 /// Something that happens to a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Step {
+pub(crate) enum MessageStage {
     Send,
     Deliver,
 }
@@ -22,7 +22,7 @@ pub(crate) enum Step {
 pub(crate) struct Splitter {
     protocol: Protocol,
     /// The incomplete messages, by the end of the connection that sent them.
-    rest: BTreeMap<(End, Step), Reader>,
+    rest: BTreeMap<(End, MessageStage), Reader>,
 }
 
 impl Splitter {
@@ -35,10 +35,10 @@ impl Splitter {
 
     /// Adds bytes that were sent or delivered. Returns the messages that are complete now, each as
     /// one line.
-    pub(crate) fn split(&mut self, step: Step, from: End, bytes: &[u8]) -> Vec<String> {
+    pub(crate) fn split(&mut self, stage: MessageStage, from: End, bytes: &[u8]) -> Vec<String> {
         let rest = self
             .rest
-            .entry((from, step))
+            .entry((from, stage))
             .or_insert_with(|| Reader::new(self.protocol));
         rest.add(bytes);
 

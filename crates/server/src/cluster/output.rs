@@ -9,7 +9,7 @@ use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
 use regex_lite::Regex;
 
-use crate::cluster::message::{Splitter, Step};
+use crate::cluster::message::{MessageStage, Splitter};
 use crate::cluster::network::End;
 use crate::debug::Stack;
 use crate::debug::exit_cause;
@@ -164,7 +164,7 @@ impl Output {
     /// 3 4`.
     pub(crate) fn add_messages(
         &mut self,
-        step: Step,
+        stage: MessageStage,
         from: End,
         receiver: NodeId,
         bytes: &[u8],
@@ -175,11 +175,11 @@ impl Output {
         };
 
         let sender = from.host;
-        let (word, id) = match step {
-            Step::Send => ("send", sender),
-            Step::Deliver => ("deliver", receiver),
+        let (word, id) = match stage {
+            MessageStage::Send => ("send", sender),
+            MessageStage::Deliver => ("deliver", receiver),
         };
-        for message in splitter.split(step, from, bytes) {
+        for message in splitter.split(stage, from, bytes) {
             self.observe(
                 id,
                 format!("{word} {sender}->{receiver} {message}").as_bytes(),

@@ -8,7 +8,7 @@ use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection};
 
 use super::Cluster;
-use crate::cluster::message::{self, Step};
+use crate::cluster::message::{self, MessageStage};
 use crate::cluster::network::{End, Packet};
 
 impl Cluster {
@@ -83,7 +83,7 @@ impl Cluster {
         if let Some(to) = self.network.destination(from) {
             if self.are_servers(id, to) {
                 self.output
-                    .add_messages(Step::Send, from, to, &bytes, trace);
+                    .add_messages(MessageStage::Send, from, to, &bytes, trace);
             }
             self.send(from, to, Packet::Data(bytes));
         }
@@ -182,7 +182,7 @@ impl Cluster {
             (Packet::Data(bytes), Some(connection)) => {
                 if arrives && is_visible {
                     self.output
-                        .add_messages(Step::Deliver, end, to, &bytes, trace);
+                        .add_messages(MessageStage::Deliver, end, to, &bytes, trace);
                 }
                 Command::Deliver { connection, bytes }
             }

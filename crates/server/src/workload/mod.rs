@@ -67,7 +67,7 @@ pub(crate) struct Plan {
     /// The line and key in the cluster file, such as ``cluster.toml:7: `operations.get` ``.
     pub place: String,
     /// The requests, in order. Without requests, the client program gets the name and arguments.
-    pub steps: Vec<Step>,
+    pub steps: Vec<RequestStep>,
     /// The part of the last reply that is the result.
     pub result: Selector,
     /// The items in each further reply, if the call opens a stream.
@@ -96,7 +96,7 @@ pub(crate) struct Check {
 
 /// One request of a plan.
 #[derive(Debug)]
-pub(crate) struct Step {
+pub(crate) struct RequestStep {
     /// The node, argument or saved part that says who gets the request. By default, this is the node
     /// of the call.
     pub receiver: Option<String>,
@@ -105,7 +105,7 @@ pub(crate) struct Step {
     pub save: Option<(String, Selector)>,
 }
 
-impl Step {
+impl RequestStep {
     /// Lists the names that stand for nodes: the receiver, and the `to` of each `{port.to}`.
     pub(crate) fn node_names(&self) -> impl Iterator<Item = &String> {
         let owners = self.request.placeholders().flat_map(|found| &found.owner);

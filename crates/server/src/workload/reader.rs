@@ -13,7 +13,7 @@ use super::saved::BUILT_IN;
 use super::selector::{Filter, Selector};
 use super::tables::{self, OperationTable, ResultTable, StatusTable, StepTable};
 use super::template::Template;
-use super::{Check, Entry, FormStep, Plan, Plans, Step, parse_pattern};
+use super::{Check, Entry, FormStep, Plan, Plans, RequestStep, parse_pattern};
 use crate::config::{ClusterFile, Source};
 use crate::workload::values;
 
@@ -206,7 +206,7 @@ impl Reader<'_> {
     fn argument_names<'t>(
         &self,
         table: &'t OperationTable,
-        steps: &'t [Step],
+        steps: &'t [RequestStep],
     ) -> Result<Vec<&'t str>, String> {
         if let Some(name) = table
             .arguments
@@ -236,7 +236,7 @@ impl Reader<'_> {
     }
 
     /// Returns a plan with the patterns that count for the whole file.
-    fn plan(&self, place: &str, steps: Vec<Step>) -> Result<Plan, String> {
+    fn plan(&self, place: &str, steps: Vec<RequestStep>) -> Result<Plan, String> {
         Ok(Plan {
             place: place.to_owned(),
             steps,
@@ -251,8 +251,8 @@ impl Reader<'_> {
         &self,
         table: &StepTable,
         variables: &[String],
-        earlier: &[Step],
-    ) -> Result<Step, String> {
+        earlier: &[RequestStep],
+    ) -> Result<RequestStep, String> {
         if table.until.is_some() {
             return Err("only `form` repeats requests: remove `until`".to_owned());
         }
@@ -268,7 +268,7 @@ impl Reader<'_> {
         };
 
         let request = if has_receiver { rest } else { &table.send };
-        Ok(Step {
+        Ok(RequestStep {
             receiver: has_receiver.then(|| receiver.to_owned()),
             save: self.saved_part(table)?,
             ..self.plain_step(request, variables, earlier)?
@@ -277,7 +277,7 @@ impl Reader<'_> {
 
     /// Returns whether a name stands for a node: as an argument, or because an earlier step saves it
     /// with the filter `nodes`.
-    fn is_node(&self, name: &str, earlier: &[Step]) -> bool {
+    fn is_node(&self, name: &str, earlier: &[RequestStep]) -> bool {
         let mut saved = earlier.iter().filter_map(|step| step.save.as_ref());
         match saved.rfind(|(saved, _)| saved == name) {
             Some((_, part)) => matches!(part.filters.last(), Some(Filter::Nodes(_))),
@@ -290,8 +290,8 @@ impl Reader<'_> {
         &self,
         text: &str,
         variables: &[String],
-        earlier: &[Step],
-    ) -> Result<Step, String> {
+        earlier: &[RequestStep],
+    ) -> Result<RequestStep, String> {
         if self.file.client.is_empty() {
             self.file.protocol.check_request(text)?;
         }
@@ -326,7 +326,7 @@ impl Reader<'_> {
             }
         }
 
-        Ok(Step {
+        Ok(RequestStep {
             receiver: None,
             request,
             save: None,
