@@ -8,6 +8,7 @@
 //!
 //! ```no_run,ignore-aarch64
 //! use modelfuzz_adapter::Target;
+//! use modelfuzz_adapter::schedule::text::TextFormat;
 //! use modelfuzz_server::Server;
 //!
 //! let mut options = Server.defaults();
@@ -16,7 +17,8 @@
 //!
 //! let mut events = Vec::new();
 //! system.reset(&mut events);
-//! for choice in Server.operations(&options)?.parse("call n1 set key=key1")?.0 {
+//! let format = TextFormat::from(Server.operations(&options)?);
+//! for choice in format.parse("call n1 set key=key1")?.0 {
 //!     system.apply(choice, &mut events);
 //! }
 //! assert_eq!(system.setup_error(), None);

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use crate::python::{command, python};
 use crate::schedules::write_spec;
-use crate::{Setup, assert_contains, events, output, write_and_read};
+use crate::{assert_contains, events, output, write_and_read};
 
 #[test]
 fn files_can_be_folders_and_binary_files() {
