@@ -63,7 +63,7 @@ def manifests(name: str, adapter: dict, version: str) -> tuple[dict, dict]:
         },
         "bin": [{"name": name, "path": str(ROOT / adapter["fuzz_target"])}],
         "dependencies": {
-            "modelfuzz-libfuzzer": {"workspace": True},
+            "modelfuzz": {"workspace": True, "features": ["libfuzzer"]},
             manifest["package"]["name"]: {"path": "adapter", "features": features},
         },
         "profile": {"release": project["profile"]["release"]},

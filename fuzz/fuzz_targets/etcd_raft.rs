@@ -1,7 +1,3 @@
 //! The fuzz target of etcd's raft, in Go.
 
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    modelfuzz_libfuzzer::run(&etcd_raft_target::EtcdRaft)
-}
+modelfuzz::fuzz_target!(etcd_raft_target::simulation());

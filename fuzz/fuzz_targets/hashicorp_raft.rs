@@ -1,7 +1,3 @@
 //! The fuzz target of hashicorp/raft, in Go.
 
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    modelfuzz_libfuzzer::run(&hashicorp_raft_target::HashicorpRaft)
-}
+modelfuzz::fuzz_target!(hashicorp_raft_target::simulation());

@@ -1,7 +1,3 @@
 //! The fuzz target of the omnipaxos crate.
 
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    modelfuzz_libfuzzer::run(&omnipaxos_target::OmniPaxos)
-}
+modelfuzz::fuzz_target!(omnipaxos_target::simulation());

@@ -1,7 +1,3 @@
 //! The fuzz target of the openraft crate.
 
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    modelfuzz_libfuzzer::run(&openraft_target::OpenRaft)
-}
+modelfuzz::fuzz_target!(openraft_target::simulation());

@@ -5,20 +5,10 @@ use super::crate_files::Language;
 use super::outline::Outline;
 use super::template::fill;
 
-/// The code in `src/lib.rs` that creates the system.
-const LINKED_SYSTEM: &str = r#"let library = modelfuzz::linked_library!()?;
-        let settings = Settings {
-            library,
-            seed: 0,
-            options: Vec::new(),
-        };
-        Ok(Box::new(Foreign::new(options.nodes, settings)?))"#;
-
-/// The function at the end of `src/lib.rs`.
-const FUNCTIONS: &str = "\
-/// Returns the operations and the API spec that `mf_schema` declares.
-fn declaration() -> Result<Declaration, TargetError> {
-    Ok(modelfuzz::linked_library!()?.declaration().clone())
+/// The function in `src/lib.rs` that returns the code of the nodes.
+const LOAD: &str = "\
+fn load(_: &Options) -> Result<Library, TargetError> {
+    Ok(modelfuzz::linked_library!()?)
 }";
 
 /// The file with the events, which depends on the spec.
@@ -27,10 +17,9 @@ pub const EVENTS_FILE: &str = "events.h";
 pub fn language(name: &str) -> Language {
     Language {
         build_dependencies: "\n[build-dependencies]\ncc = \"1\"\n",
-        imports: "\nuse modelfuzz::cluster::System;\n\
-                  use modelfuzz::cluster::foreign::{Foreign, Settings};\n",
-        functions: FUNCTIONS,
-        system: LINKED_SYSTEM,
+        imports: "use modelfuzz::{Kind, Library, Options, Simulation, TargetError};\n",
+        code_type: "Library",
+        load: LOAD,
         has_runtime: false,
         file_rows: format!(
             "| `{name}.c` | the adapter, where you call your code |\n\

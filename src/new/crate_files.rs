@@ -4,38 +4,22 @@
 use toml_edit::InlineTable;
 
 use super::mapping;
-use super::names::type_name;
 use super::outline::Outline;
+use super::target_files::NO_CRASHES;
 use super::template::fill;
-
-/// The method that disables crashes.
-const LEFT_OUT_CHOICES: &str = "
-    /// The spec does not describe crashes. TODO: remove this method when it does.
-    fn left_out_choices(&self, _: &Options) -> Vec<Kind> {
-        vec![Kind::Crash, Kind::Restart]
-    }
-";
-
-/// The method `is_slow` of a system that runs as WebAssembly.
-const IS_SLOW: &str = "
-    /// The program takes longer than the spec, so the spec checks every execution.
-    fn is_slow(&self) -> bool {
-        true
-    }
-";
 
 /// The parts of the crate that depend on the language.
 #[derive(Default)]
 pub struct Language {
     /// The end of the manifest.
     pub build_dependencies: &'static str,
-    /// The imports of `src/lib.rs` that depend on the language.
+    /// The imports of `src/lib.rs`.
     pub imports: &'static str,
-    /// The body of the method `system`.
-    pub system: &'static str,
-    /// The functions after the target. One of them is `declaration`.
-    pub functions: &'static str,
-    /// Whether the nodes have clocks, and connections that keep messages in order.
+    /// The type that the function `load` returns.
+    pub code_type: &'static str,
+    /// The function `load`, which returns the code of the nodes.
+    pub load: &'static str,
+    /// Whether the nodes have clocks.
     pub has_runtime: bool,
     /// The rows of the README's table of files.
     pub file_rows: String,
@@ -53,9 +37,8 @@ pub fn crate_name(name: &str) -> String {
 /// Returns the source of the target's binary.
 pub fn binary_source(name: &str) -> String {
     format!(
-        "//! The binary of the fuzz target `{name}`.\n\nmodelfuzz::fuzz_target!({}::{});\n",
-        crate_name(name),
-        type_name(name)
+        "//! The binary of the fuzz target `{name}`.\n\nmodelfuzz::fuzz_target!({}::simulation());\n",
+        crate_name(name)
     )
 }
 
@@ -100,33 +83,30 @@ fn readme(outline: &Outline, name: &str, language: &Language) -> String {
     fill(include_str!("templates/readme.md.txt"), &values)
 }
 
-/// Returns `src/lib.rs`, which implements the trait `Target`.
+/// Returns `src/lib.rs`, which defines the simulation.
 fn target(outline: &Outline, name: &str, language: &Language) -> String {
-    let left_out = if mapping::has_crash(outline) {
+    let crashes = if mapping::has_crash(outline) {
         ""
     } else {
-        LEFT_OUT_CHOICES
+        NO_CRASHES
     };
-    let (is_slow, unused_reason, unused) = if language.has_runtime {
-        (
-            IS_SLOW,
-            "Messages arrive in order",
-            "Kind::Duplicate, Kind::Reorder",
-        )
+    let (unused_reason, unused) = if language.has_runtime {
+        ("Clients never read.", "Kind::Read")
     } else {
-        ("", "The system has no clock", "Kind::Tick")
+        (
+            "There is no clock, and clients never read.",
+            "Kind::Tick, Kind::Read",
+        )
     };
 
     let values = [
         ("name", name.to_owned()),
-        ("type", type_name(name)),
-        ("left_out", left_out.to_owned()),
+        ("type", language.code_type.to_owned()),
+        ("crashes", crashes.to_owned()),
         ("unused", unused.to_owned()),
         ("unused_reason", unused_reason.to_owned()),
         ("imports", language.imports.to_owned()),
-        ("is_slow", is_slow.to_owned()),
-        ("functions", language.functions.to_owned()),
-        ("system", language.system.to_owned()),
+        ("load", language.load.to_owned()),
     ];
     fill(include_str!("templates/target.rs.txt"), &values)
 }

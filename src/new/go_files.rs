@@ -54,22 +54,13 @@ const RESERVED: [&str; 26] = [
     "var",
 ];
 
-/// The code in `src/lib.rs` that creates the system.
-const SYSTEM: &str = "modelfuzz::go::cluster(&program()?, options.nodes, &[])";
-
-/// The functions at the end of `src/lib.rs`.
-const FUNCTIONS: &str = r#"fn program() -> Result<Program, TargetError> {
+/// The function in `src/lib.rs` that returns the code of the nodes.
+const LOAD: &str = r#"fn load(_: &Options) -> Result<Program, TargetError> {
     // The first start compiles the program into this folder.
     let folder = Path::new(env!("OUT_DIR"));
     let wasm = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
     // SAFETY: only this target writes to its `OUT_DIR`.
     unsafe { Program::load(wasm, folder) }
-}
-
-/// Returns the operations and the API spec that the program passes to `modelfuzz.Declare`.
-fn declaration() -> Result<Declaration, TargetError> {
-    static DECLARATION: OnceLock<Result<Declaration, TargetError>> = OnceLock::new();
-    DECLARATION.get_or_init(|| program()?.declaration()).clone()
 }"#;
 
 /// The file with the events, which depends on the spec.
@@ -77,11 +68,11 @@ pub const EVENTS_FILE: &str = "go/report.go";
 
 pub fn language() -> Language {
     Language {
-        imports: "use std::sync::OnceLock;\n\n\
-                  use modelfuzz::cluster::System;\n\
-                  use modelfuzz::go::Program;\n",
-        functions: FUNCTIONS,
-        system: SYSTEM,
+        imports: "use std::path::Path;\n\n\
+                  use modelfuzz::go::Program;\n\
+                  use modelfuzz::{Kind, Options, Simulation, TargetError};\n",
+        code_type: "Program",
+        load: LOAD,
         has_runtime: true,
         file_rows: "| `go/main.go` | the node program, where you call your code |\n\
                     | `go/report.go` | the events, with one function for each action |\n\

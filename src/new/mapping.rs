@@ -136,6 +136,5 @@ const CRASH: &str = r#"
 \* - If an action for the restart already removes this state, the crash itself needs no action.
 \*   Call `.ignore_events(&["Crash"])` on the simulation.
 \* - Turn crashes off. Call `.leave_out(&[modelfuzz::Kind::Crash])` on the simulation.
-\* A target that was created with this spec starts with the third solution. A target in C or Go has
-\* the methods `ignored_events` and `left_out_choices` in src/lib.rs instead.
+\* A target that was created with this spec starts with the third solution.
 "#;

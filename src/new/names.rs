@@ -20,15 +20,6 @@ const RESERVED: [&str; 15] = [
     "tests",
 ];
 
-/// Types that the generated files import or that Rust always imports.
-const TYPES: &str = "\
-    Api AsMut AsRef Boot Box Clone Cluster Context Copy Debug Declaration Default \
-    DoubleEndedIterator Drop Durable Eq Err Event ExactSizeIterator Execution Extend Fn FnMut \
-    FnOnce Foreign From FromIterator Hash Into IntoIterator Iterator Kind Node NodeId None Observe \
-    Ok OnceLock Operations Option Options Ord PartialEq PartialOrd Path Program Random Result Rng \
-    Scheduler Self Send Settings Sized Some SpecFiles String Sync System Target TargetError \
-    ToOwned ToString TryFrom TryInto Unpin Value Vec Write";
-
 /// The keywords of Rust that could be names in a spec.
 const KEYWORDS: &[&str] = &[
     "abstract", "final", "override", "priv", "try", "typeof", "unsized", "virtual", "yield", "as",
@@ -69,17 +60,6 @@ pub fn is_word_char(c: char) -> bool {
 /// Returns the words of an expression, including the names of fields.
 pub fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c| !is_word_char(c))
-}
-
-/// Returns the name of a target's type. `lock_service` becomes `LockService`, and `cluster` becomes
-/// `ClusterTarget`, because the generated files import another type `Cluster`.
-pub fn type_name(name: &str) -> String {
-    let camel = camel(name);
-    if TYPES.split(' ').any(|used| used == camel) {
-        camel + "Target"
-    } else {
-        camel
-    }
 }
 
 /// Converts a name to camel case: `handle_vote` becomes `HandleVote`.
@@ -164,7 +144,7 @@ mod tests {
 
     #[test]
     fn names_follow_the_conventions_of_rust() {
-        assert_eq!(type_name("lock_service_2"), "LockService2");
+        assert_eq!(camel("lock_service_2"), "LockService2");
 
         for (name, expected) in [
             ("HandleVote", "handle_vote"),

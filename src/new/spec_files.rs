@@ -58,31 +58,33 @@ impl<'a> SpecFolder<'a> {
 
     /// Returns the files for a target in Rust, as pairs of name and text.
     pub fn rust_files(&self) -> Vec<(String, String)> {
-        let nodes = match self.outline.node_count {
-            // Three nodes are the default.
-            3 => String::new(),
-            nodes => format!(".default_nodes({nodes})"),
-        };
-        let values = [("nodes", nodes), ("files", self.function())];
-        let module = fill(include_str!("templates/spec.rs.txt"), &values);
-
         let mut files = self.tla_files();
-        files.push(("mod.rs".to_owned(), module));
+        files.push(("mod.rs".to_owned(), self.module("pub mod events;\n\n")));
         files.push(("events.rs".to_owned(), events(self.outline)));
         files
     }
 
     /// Returns the files for a target in C or Go, as pairs of name and text.
     pub fn foreign_files(&self) -> Vec<(String, String)> {
+        let mut files = self.tla_files();
+        files.push(("mod.rs".to_owned(), self.module("")));
+        files
+    }
+
+    /// Returns `mod.rs`. `events` declares the module with the events, if there is one.
+    fn module(&self, events: &str) -> String {
+        let nodes = match self.outline.node_count {
+            // Three nodes are the default.
+            3 => String::new(),
+            nodes => format!("\n        .default_nodes({nodes})\n        "),
+        };
+
         let values = [
-            ("nodes", self.outline.node_count.to_string()),
+            ("events", events.to_owned()),
+            ("nodes", nodes),
             ("files", self.function()),
         ];
-        let module = fill(include_str!("templates/foreign_spec.rs.txt"), &values);
-
-        let mut files = self.tla_files();
-        files.push(("mod.rs".to_owned(), module));
-        files
+        fill(include_str!("templates/spec.rs.txt"), &values)
     }
 
     fn tla_files(&self) -> Vec<(String, String)> {
@@ -113,7 +115,7 @@ impl<'a> SpecFolder<'a> {
             Some(constant) => format!("files.with_nodes(\"{constant}\", nodes)"),
             None => format!(
                 "// The configuration fits only this number of nodes.\n    \
-                 modelfuzz::cluster::check_nodes(nodes, {count}..={count})?;\n    \
+                 modelfuzz::generated::check_nodes(nodes, {count}..={count})?;\n    \
                  Ok(files)"
             ),
         };

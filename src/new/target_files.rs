@@ -19,8 +19,8 @@ use super::spec_files::{NO_SPEC, SpecFolder};
 use super::template::fill;
 use super::{c_files, crate_files, go_files, library_copy, mapping, package};
 
-/// The lines of a Rust target that disable crashes.
-const NO_CRASHES: &str = "    // TODO: remove this line when the spec describes crashes.
+/// The lines of a target that disable crashes.
+pub const NO_CRASHES: &str = "    // TODO: remove this line when the spec describes crashes.
     let simulation = simulation.leave_out(&[modelfuzz::Kind::Crash]);
 ";
 

@@ -4,7 +4,7 @@
 use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Description, Options, Profile, SpecFiles, Target, TargetError};
 
 const SPEC: &str = "---- MODULE Echo ----
 EXTENDS Naturals
@@ -31,11 +31,21 @@ impl Target for Echo {
         "echo"
     }
 
-    fn defaults(&self) -> Options {
-        Options {
-            choices: 1000,
-            ..Options::default()
+    fn description(&self) -> Description {
+        Description {
+            defaults: Options {
+                choices: 1000,
+                ..Options::default()
+            },
+            ..Description::default()
         }
+    }
+
+    fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        Ok(Profile {
+            ignored_events: vec!["Start", "DropMessage", "DuplicateMessage"],
+            ..Profile::default()
+        })
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
@@ -53,10 +63,6 @@ impl Target for Echo {
             root: "Echo.tla".to_owned(),
             config: "Echo.cfg".to_owned(),
         })
-    }
-
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["Start", "DropMessage", "DuplicateMessage"]
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {

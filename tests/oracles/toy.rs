@@ -3,10 +3,10 @@
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, Observation, Observe, ReadResult};
+use modelfuzz_adapter::observation::{Entry, Observation, ReadResult};
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Description, Options, Profile, SpecFiles, Target, TargetError};
 
 /// The injected bugs. Each one has the name of the only oracle that finds it.
 pub const BUGS: [(&str, &str); 10] = [
@@ -38,19 +38,28 @@ impl Target for Toy {
         "toy"
     }
 
-    fn defaults(&self) -> Options {
-        let oracles = "all".parse().unwrap();
-        Options {
-            nodes: NODES,
-            choices: 40,
-            oracles,
-            frontier: 4,
-            ..Options::default()
+    fn description(&self) -> Description {
+        Description {
+            defaults: Options {
+                nodes: NODES,
+                choices: 40,
+                oracles: "all".parse().unwrap(),
+                frontier: 4,
+                ..Options::default()
+            },
+            injected_bugs: &BUGS,
+            ..Description::default()
         }
     }
 
-    fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
-        &BUGS
+    fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        Ok(Profile {
+            ignored_events: vec![
+                "Decide", "Commit", "Apply", "Ask", "Done", "Read", "ReadDone", "Give", "Keep",
+            ],
+            observe: Some(observe),
+            ..Profile::default()
+        })
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
@@ -63,16 +72,6 @@ impl Target for Toy {
             root: "Toy.tla".to_owned(),
             config: "Toy.cfg".to_owned(),
         })
-    }
-
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &[
-            "Decide", "Commit", "Apply", "Ask", "Done", "Read", "ReadDone", "Give", "Keep",
-        ]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(observe)
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {

@@ -5,10 +5,11 @@
 /// describes it.
 ///
 /// The macro defines the enum `Bug` with the functions `Bug::from_name` and `Bug::from_options`,
-/// and the constant `DESCRIPTIONS` for [`Target::injected_bugs`](crate::Target::injected_bugs):
+/// and the constant `DESCRIPTIONS` for `Simulation::injected_bugs`:
 ///
 /// ```
-/// modelfuzz_adapter::injected_bugs! {
+/// # use modelfuzz_adapter as modelfuzz;
+/// modelfuzz::injected_bugs! {
 ///     "my_raft",
 ///     VoteTwice("vote_twice", "a node votes for every candidate"),
 ///     EvenQuorum("even_quorum", "half of the nodes count as a quorum"),

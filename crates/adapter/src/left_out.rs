@@ -5,7 +5,6 @@ use std::fmt;
 
 use crate::schedule::fault::{Fault, FaultTable, Role};
 use crate::schedule::{Choice, Kind, Unsynced};
-use crate::{Options, Target};
 
 /// One of the forms that a kind of choice has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,24 +77,15 @@ impl Variant {
 /// The choices that executions skip, and that schedulers do not draw.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LeftOut {
-    /// The result of [`Target::left_out_choices`].
+    /// Whole kinds, such as `partition`.
     pub kinds: Vec<Kind>,
-    /// The result of [`Target::left_out_variants`].
+    /// Variants of a kind, such as `crash lose`.
     pub variants: Vec<Variant>,
     /// The faults of the target.
     pub faults: FaultTable,
 }
 
 impl LeftOut {
-    /// Asks a target for the choices that it leaves out.
-    pub fn of(target: &dyn Target, options: &Options) -> LeftOut {
-        LeftOut {
-            kinds: target.left_out_choices(options),
-            variants: target.left_out_variants(options),
-            faults: target.faults(),
-        }
-    }
-
     /// Returns whether no choice is left out.
     pub fn is_empty(&self) -> bool {
         self.kinds.is_empty() && self.variants.is_empty()

@@ -19,9 +19,10 @@ thread_local! {
 /// assert_eq!(Owner::System.run(Owner::current), Owner::System);
 /// assert_eq!(Owner::current(), Owner::Modelfuzz);
 /// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Owner {
     /// The system under test with its adapter. A panic is a failure.
+    #[default]
     System,
     /// modelfuzz itself. A panic is an internal error.
     Modelfuzz,

@@ -1,16 +1,12 @@
 //! Wraps a target, so that a panic in its code counts as a failure of the system.
 
 use std::mem::ManuallyDrop;
-use std::path::Path;
 
-use crate::cluster::{Applied, Movement, PendingLinks, System};
+use crate::cluster::{Applied, Movement, PendingLinks, Processes, System};
 use crate::node::NodeId;
-use crate::observation::Observe;
-use crate::operation::Operations;
-use crate::schedule::fault::FaultTable;
-use crate::schedule::{Choice, Kind};
+use crate::schedule::Choice;
 use crate::trace::Trace;
-use crate::{Api, CheckError, Options, Owner, SpecFiles, Target, TargetError, Variant};
+use crate::{CheckError, Description, Options, Owner, Profile, SpecFiles, Target, TargetError};
 
 /// A target that sets the [`Owner`] of the thread for each call. Adapters do not need this type.
 #[derive(Clone, Copy)]
@@ -21,83 +17,33 @@ pub struct ScopedTarget<'a> {
     pub after_choice: Option<fn()>,
 }
 
+impl ScopedTarget<'_> {
+    fn owner(&self) -> Owner {
+        self.target.description().owner
+    }
+}
+
 // A method that is not forwarded would silently get its default.
 #[deny(clippy::missing_trait_methods)]
 impl Target for ScopedTarget<'_> {
-    fn owner(&self) -> Owner {
-        self.target.owner()
+    fn name(&self) -> &'static str {
+        self.target.name()
     }
 
-    fn name(&self) -> &'static str {
-        self.owner().run(|| self.target.name())
+    fn description(&self) -> Description {
+        self.target.description()
     }
 
     fn defaults(&self) -> Options {
-        self.owner().run(|| self.target.defaults())
+        self.target.defaults()
     }
 
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        self.owner().run(|| self.target.option_help())
-    }
-
-    fn schedule_may_set(&self, option: &str) -> bool {
-        self.owner().run(|| self.target.schedule_may_set(option))
-    }
-
-    fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
-        self.owner().run(|| self.target.injected_bugs())
+    fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
+        self.owner().run(|| self.target.profile(options))
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         self.owner().run(|| self.target.spec(options))
-    }
-
-    fn api(&self, options: &Options) -> Result<Option<Api>, TargetError> {
-        self.owner().run(|| self.target.api(options))
-    }
-
-    fn ignored_events(&self) -> &'static [&'static str] {
-        self.owner().run(|| self.target.ignored_events())
-    }
-
-    fn operations(&self, options: &Options) -> Result<Operations, TargetError> {
-        self.owner().run(|| self.target.operations(options))
-    }
-
-    fn unused_choices(&self, options: &Options) -> Vec<Kind> {
-        self.owner().run(|| self.target.unused_choices(options))
-    }
-
-    fn left_out_choices(&self, options: &Options) -> Vec<Kind> {
-        self.owner().run(|| self.target.left_out_choices(options))
-    }
-
-    fn left_out_variants(&self, options: &Options) -> Vec<Variant> {
-        self.owner().run(|| self.target.left_out_variants(options))
-    }
-
-    fn ignored_failures(&self, options: &Options) -> Vec<String> {
-        self.owner().run(|| self.target.ignored_failures(options))
-    }
-
-    fn faults(&self) -> FaultTable {
-        self.owner().run(|| self.target.faults())
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        self.owner().run(|| self.target.observe())
-    }
-
-    fn ticks_deliver_messages(&self) -> bool {
-        self.owner().run(|| self.target.ticks_deliver_messages())
-    }
-
-    fn is_slow(&self) -> bool {
-        self.owner().run(|| self.target.is_slow())
-    }
-
-    fn detects_hangs(&self) -> bool {
-        self.owner().run(|| self.target.detects_hangs())
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
@@ -139,16 +85,8 @@ impl System for ScopedSystem {
         applied
     }
 
-    fn operations(&self) -> Option<Operations> {
-        self.owner.run(|| self.system.operations())
-    }
-
     fn check(&mut self) -> Result<(), CheckError> {
         self.owner.run(|| self.system.check())
-    }
-
-    fn healing_choices(&self) -> Option<usize> {
-        self.owner.run(|| self.system.healing_choices())
     }
 
     fn check_healed(&mut self) -> Result<(), CheckError> {
@@ -187,20 +125,9 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.take_movements())
     }
 
-    fn take_output(&mut self) -> Vec<(NodeId, String)> {
-        self.owner.run(|| self.system.take_output())
-    }
-
-    fn dependencies(&self) -> Vec<(String, String)> {
-        self.owner.run(|| self.system.dependencies())
-    }
-
-    fn propose_settings(&mut self) -> Vec<String> {
-        self.owner.run(|| self.system.propose_settings())
-    }
-
-    fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
-        self.owner.run(|| self.system.dump(folder))
+    fn processes(&mut self) -> Option<&mut dyn Processes> {
+        // The code of processes belongs to modelfuzz, like its callers.
+        self.system.processes()
     }
 }
 

@@ -1,10 +1,10 @@
-//! The borders between modelfuzz, an adapter, and the schedule of a stranger.
+//! The border between modelfuzz and an adapter.
 
 use modelfuzz_adapter::cluster::{Applied, Boot, Cluster, Context, Durable, Node, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Unsynced;
 use modelfuzz_adapter::trace::{Trace, Value};
-use modelfuzz_adapter::{CheckError, Options, Owner, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{CheckError, Owner};
 
 /// Returns a value after checking that a panic here would be a failure of the system.
 #[track_caller]
@@ -88,48 +88,5 @@ fn the_cluster_calls_an_adapter_as_the_system() {
         let applied = cluster.apply(choice.parse().unwrap(), &mut Trace::new());
         assert_ne!(applied, Applied::Skipped, "{choice}");
         cluster.check().unwrap();
-    }
-}
-
-/// A target that does not say which options a schedule may set.
-struct PlainTarget;
-
-impl Target for PlainTarget {
-    fn name(&self) -> &'static str {
-        "plain"
-    }
-
-    fn defaults(&self) -> Options {
-        let extra = [
-            ("pre-vote", "off"),
-            ("batch", "8"),
-            ("ignore-bug", "none"),
-            ("program", ""),
-            ("plugin", "none"),
-        ];
-        Options {
-            extra: extra
-                .map(|(name, value)| (name.into(), value.into()))
-                .into(),
-            ..Options::default()
-        }
-    }
-
-    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
-        unreachable!("the test runs nothing")
-    }
-
-    fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
-        unreachable!("the test runs nothing")
-    }
-}
-
-#[test]
-fn a_schedule_may_not_set_options_with_text_by_default() {
-    for option in ["pre-vote", "batch", "ignore-bug"] {
-        assert!(PlainTarget.schedule_may_set(option), "{option}");
-    }
-    for option in ["program", "plugin", "unknown"] {
-        assert!(!PlainTarget.schedule_may_set(option), "{option}");
     }
 }

@@ -221,9 +221,10 @@ impl ChildRunner {
         settings: &Settings,
         seconds: Option<u64>,
     ) -> ChildRunner {
-        let default = if target.detects_hangs() {
+        let runtime = target.description().runtime;
+        let default = if runtime.detects_hangs() {
             LONG_TIMEOUT_SECONDS
-        } else if target.is_slow() {
+        } else if runtime.is_slow() {
             SLOW_TIMEOUT_SECONDS
         } else {
             TIMEOUT_SECONDS
@@ -478,7 +479,7 @@ fn internal(error: impl std::fmt::Display) -> CommandError {
 mod tests {
     use modelfuzz_adapter::cluster::System;
     use modelfuzz_adapter::schedule::NodeRef;
-    use modelfuzz_adapter::{Options, SpecFiles, TargetError};
+    use modelfuzz_adapter::{Description, Options, Runtime, SpecFiles, TargetError};
 
     use super::*;
     use crate::toy::Toy;
@@ -558,9 +559,7 @@ mod tests {
 
     #[test]
     fn a_slow_target_gets_more_time_unless_the_user_sets_a_limit() {
-        struct Slow {
-            detects_hangs: bool,
-        }
+        struct Slow(Runtime);
 
         impl Target for Slow {
             fn name(&self) -> &'static str {
@@ -575,12 +574,11 @@ mod tests {
                 Toy.system(options)
             }
 
-            fn is_slow(&self) -> bool {
-                true
-            }
-
-            fn detects_hangs(&self) -> bool {
-                self.detects_hangs
+            fn description(&self) -> Description {
+                Description {
+                    runtime: self.0,
+                    ..Description::default()
+                }
             }
         }
 
@@ -588,12 +586,11 @@ mod tests {
             let runner = ChildRunner::new(target, &Settings::defaults(target), seconds);
             runner.timeout.as_secs()
         };
-        let slow = |detects_hangs| Slow { detects_hangs };
 
         assert_eq!(limit(&Toy, None), 5);
-        assert_eq!(limit(&slow(false), None), 60);
-        assert_eq!(limit(&slow(true), None), 1200);
-        assert_eq!(limit(&slow(true), Some(2)), 2);
+        assert_eq!(limit(&Slow(Runtime::WebAssembly), None), 60);
+        assert_eq!(limit(&Slow(Runtime::Processes), None), 1200);
+        assert_eq!(limit(&Slow(Runtime::Processes), Some(2)), 2);
     }
 
     #[test]

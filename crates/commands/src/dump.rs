@@ -37,8 +37,14 @@ pub(super) fn run(
         }
         None => runner.run(&input.schedule, &mut ())?,
     };
-    let commands = runner
-        .system_mut()
+    let Some(processes) = runner.system_mut().processes() else {
+        return Err(CommandError::usage(
+            "--dump: this target has no folders or core files, because its nodes are not \
+             processes\n\
+             help: to debug a node, run the binary of the target in a debugger",
+        ));
+    };
+    let commands = processes
         .dump(Path::new(folder))
         .map_err(|error| CommandError::usage(format!("--dump: {error}")))?;
 

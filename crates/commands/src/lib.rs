@@ -5,7 +5,6 @@
 //! random schedules:
 //!
 //! ```
-//! use canary_target::Canary;
 //! use modelfuzz_cli::{Console, Exit};
 //!
 //! let arguments = ["random", "--inject=forbidden", "--max-failures=1"].map(String::from);
@@ -14,7 +13,7 @@
 //!     err: &mut std::io::stderr(),
 //! };
 //!
-//! let exit = modelfuzz_commands::run(&Canary, &arguments, &mut console);
+//! let exit = modelfuzz_commands::run(&canary_target::simulation(), &arguments, &mut console);
 //! assert_eq!(exit, Some(Exit::Failure));
 //! ```
 //!

@@ -134,7 +134,7 @@ pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Conso
         });
     }
 
-    let ignored = IgnoredFailures::of(target, &settings.options);
+    let ignored = IgnoredFailures::of(minimizer.runner.profile());
     let (known, groups): (Vec<_>, Vec<_>) = groups
         .into_iter()
         .partition(|(class, _)| ignored.entry(class).is_some());
@@ -224,9 +224,11 @@ impl Minimizer<'_> {
         in_child: bool,
     ) -> Result<ReproFile, CommandError> {
         if in_child {
-            let file =
-                self.settings
-                    .repro_file(self.target, self.runner.system(), &minimized.schedule);
+            let file = self.settings.repro_file(
+                self.target,
+                self.runner.system_mut(),
+                &minimized.schedule,
+            );
             return Ok(file.with_class(&minimized.class));
         }
         self.runner.repro_file(self.settings, &minimized.schedule)

@@ -1,40 +1,36 @@
 //! Parses the options of a target, from the command line and from files.
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
-use modelfuzz_adapter::Target;
+use modelfuzz_adapter::{Target, TargetOption};
 use modelfuzz_cli::{CommandError, ExecutionArgs, quoted_or};
 
 /// Adds the options that only this target knows to a command, and lists its injected bugs in the
 /// help.
 pub fn with_own_options(target: &dyn Target, mut command: Command) -> Command {
-    for (name, default) in target.defaults().extra {
-        command = command.arg(own_option(target, name, &default));
+    let description = target.description();
+    for option in &description.options {
+        command = command.arg(own_option(option));
     }
 
-    if target.injected_bugs().is_empty() {
+    if description.injected_bugs.is_empty() {
         return command;
     }
     let mut help = "Bugs that --inject can add:\n".to_owned();
-    for (name, effect) in target.injected_bugs() {
+    for (name, effect) in description.injected_bugs {
         help += &format!("  {name}: {effect}\n");
     }
     command.after_long_help(help)
 }
 
-fn own_option(target: &dyn Target, name: String, default: &str) -> Arg {
-    let described = target
-        .option_help()
-        .iter()
-        .find(|(option, _)| *option == name);
-    let mut help = described
-        .map_or("Option of this target", |(_, help)| help)
-        .to_owned();
+fn own_option(declared: &TargetOption) -> Arg {
+    let default = declared.default;
+    let mut help = declared.help.to_owned();
     if !default.is_empty() {
         help += &format!(" [default: {default}]");
     }
 
-    let option = Arg::new(name.clone())
-        .long(name)
+    let option = Arg::new(declared.name)
+        .long(declared.name)
         .help(help)
         .help_heading("Target");
     match default {
@@ -93,9 +89,10 @@ pub(crate) fn add_recorded_options(
     recorded.retain(|option| !is_removed(target, option));
     let recorded = parse_options(target, &recorded)?;
 
+    let description = target.description();
     let mut refused = Vec::new();
     for (name, value) in &recorded.extra {
-        if !target.schedule_may_set(name) && !command_line.extra.contains_key(name) {
+        if !description.schedule_may_set(name) && !command_line.extra.contains_key(name) {
             refused.push(quoted_or(
                 &format!("--{name}={value}"),
                 &format!("--{name}=VALUE"),

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::{LeftOut, Options, Target, unused};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli::{
     CommandError, Console, Exit, Outcome, Progress, RandomArgs, ScheduleSource, shell_command,
 };
@@ -96,11 +96,13 @@ fn create_scheduler(
     options: &Options,
     name: &str,
 ) -> Result<Box<dyn Scheduler>, CommandError> {
-    let unused = unused(target, options);
-    let kinds = Kinds::new(target.faults(), &unused);
-    let calls = Calls::new(files::text_format(target, options)?.operations, &unused)
-        .with_recovery(target.ticks_deliver_messages());
-    let left_out = LeftOut::of(target, options);
+    let description = target.description();
+    let profile = files::profile(target, options)?;
+    let unused = profile.not_drawn();
+    let kinds = Kinds::new(description.faults, &unused);
+    let calls = Calls::new(profile.operations, &unused)
+        .with_recovery(description.runtime.ticks_deliver_messages());
+    let left_out = profile.left_out;
     if name == DEFAULT_SCHEDULER {
         let random = Random::with_macros(MACRO_PERCENT).with_faults(&kinds);
         let scheduler = calls.add_to_scheduler(Box::new(random));

@@ -170,7 +170,7 @@ fn print_steps(
     };
     let now = input
         .settings
-        .repro_file(target, runner.system(), &input.schedule)
+        .repro_file(target, runner.system_mut(), &input.schedule)
         .with_execution(&first, failure.as_ref());
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;

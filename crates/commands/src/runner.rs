@@ -11,7 +11,7 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_adapter::{Options, Owner, Target};
+use modelfuzz_adapter::{Options, Owner, Profile, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::execution::{Execution, Observer, Visit};
 use modelfuzz_engine::failure::{Failure, panicked};
@@ -113,7 +113,7 @@ impl<'a> Runner<'a> {
 
     /// Creates the totals for a run without a search.
     pub(crate) fn new_totals(&self) -> Totals {
-        Totals::new(self.target, &self.options, &self.execution)
+        Totals::new(&self.options, &self.execution)
     }
 
     /// Runs a schedule like [`Runner::run`], and adds the execution to the totals.
@@ -215,7 +215,7 @@ impl<'a> Runner<'a> {
         let mut log = ExecutionLog::default();
         let failure = self.run(schedule, &mut log)?;
         Ok(settings
-            .repro_file(self.target, self.system(), schedule)
+            .repro_file(self.target, self.system_mut(), schedule)
             .with_execution(&log, failure.as_ref()))
     }
 
@@ -234,18 +234,18 @@ impl<'a> Runner<'a> {
         self.execution.nodes()
     }
 
+    /// Returns the profile of the target.
+    pub fn profile(&self) -> &Profile {
+        self.execution.profile()
+    }
+
     /// Returns the text format for the schedules of the target.
     pub fn text_format(&self) -> &TextFormat {
         self.execution.text_format()
     }
 
-    /// Returns the system.
-    pub fn system(&self) -> &dyn System {
-        self.execution.system()
-    }
-
     /// Returns the system, in its state after the last schedule.
-    pub(crate) fn system_mut(&mut self) -> &mut dyn System {
+    pub fn system_mut(&mut self) -> &mut dyn System {
         self.execution.system_mut()
     }
 

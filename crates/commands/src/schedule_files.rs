@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::text::{TextError, TextFormat};
 use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{LeftOut, Options, Target};
+use modelfuzz_adapter::{Options, Profile, Target};
 use modelfuzz_cli as files;
 use modelfuzz_cli::{CommandError, Console, ExecutionArgs, printable, quoted_or};
 use modelfuzz_engine::failure::{Class, IgnoredFailures};
@@ -20,6 +20,7 @@ use super::Runner;
 use super::options::add_recorded_options;
 use crate::ReproFile;
 use crate::Settings;
+use crate::settings::dependencies;
 
 /// The maximum size of a file with a schedule, in bytes.
 const MAX_BYTES: u64 = 16 << 20;
@@ -69,7 +70,8 @@ impl Input {
             })?;
         }
 
-        let text_format = text_format(target, &settings.options)?;
+        let profile = profile(target, &settings.options)?;
+        let text_format = TextFormat::new(target, &profile);
         let recorded = parse_text(path, &bytes, &text_format)?;
         let schedule = to_schedule(
             path,
@@ -91,8 +93,8 @@ impl Input {
 
         Ok(Input {
             path: path.to_owned(),
-            left_out: LeftOut::of(target, &settings.options).describe_in(&schedule.0),
-            ignored: IgnoredFailures::of(target, &settings.options),
+            left_out: profile.left_out.describe_in(&schedule.0),
+            ignored: IgnoredFailures::of(&profile),
             settings,
             schedule,
             recorded,
@@ -112,14 +114,14 @@ impl Input {
         target: &'t dyn Target,
         console: &mut Console<'_>,
     ) -> Result<Runner<'t>, CommandError> {
-        let runner = Runner::new(target, &self.settings.options)
+        let mut runner = Runner::new(target, &self.settings.options)
             .map_err(|error| self.with_options(error))?;
 
         if let Some(left_out) = &self.left_out {
             writeln!(console.err, "warning: {}: {left_out}", self.path)?;
         }
         if let Some(then) = self.recorded.as_ref().or(self.beside.as_ref()) {
-            let now = ReproFile::default().with_dependencies(&runner.system().dependencies());
+            let now = ReproFile::default().with_dependencies(&dependencies(runner.system_mut()));
             for change in then.changed_dependencies(&now) {
                 writeln!(console.err, "warning: {}", printable(&shorten(&change)))?;
             }
@@ -168,21 +170,21 @@ pub(crate) fn read_schedule(
     let bytes = read_bytes(path)?;
     parse_head(target, path, &bytes)?;
 
-    let recorded = parse_text(path, &bytes, &text_format(target, options)?)?;
+    let profile = profile(target, options)?;
+    let recorded = parse_text(path, &bytes, &TextFormat::new(target, &profile))?;
     let schedule = to_schedule(path, &bytes, recorded.as_ref(), options.choices, console)?;
 
-    if let Some(left_out) = LeftOut::of(target, options).describe_in(&schedule.0) {
+    if let Some(left_out) = profile.left_out.describe_in(&schedule.0) {
         writeln!(console.err, "warning: {path}: {left_out}")?;
     }
     Ok(schedule)
 }
 
-/// Returns the text format of a target, or an error in the declaration of its operations.
-pub(crate) fn text_format(
-    target: &dyn Target,
-    options: &Options,
-) -> Result<TextFormat, CommandError> {
-    TextFormat::of(target, options).map_err(|error| CommandError::usage(error.to_string()))
+/// Returns the profile of a target.
+pub(crate) fn profile(target: &dyn Target, options: &Options) -> Result<Profile, CommandError> {
+    target
+        .profile(options)
+        .map_err(|error| CommandError::usage(error.to_string()))
 }
 
 fn not_a_schedule(path: &str, error: impl Display) -> CommandError {
@@ -203,7 +205,7 @@ fn parse_head(
 
     let recorded_target = match &head {
         Some(head) => head.target.clone(),
-        None => text_beside(path, bytes, &TextFormat::from(target.faults()))
+        None => text_beside(path, bytes, &TextFormat::from(target.description().faults))
             .or_else(|| head_beside_calls(path, bytes))
             .and_then(|beside| beside.target),
     };

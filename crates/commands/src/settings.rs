@@ -57,13 +57,13 @@ impl Settings {
     pub fn repro_file(
         &self,
         target: &dyn Target,
-        system: &dyn System,
+        system: &mut dyn System,
         schedule: &Schedule,
     ) -> ReproFile {
         let mut file = ReproFile::new(target, &self.options, schedule);
         file.nodes = Some(system.nodes().to_string());
         file.options = self.to_args(target);
-        file.with_dependencies(&system.dependencies())
+        file.with_dependencies(&dependencies(system))
     }
 
     /// Returns all settings as sorted arguments.
@@ -100,6 +100,12 @@ impl Settings {
         args.sort();
         args
     }
+}
+
+/// Lists the things outside of the target on which the executions of a system depend.
+pub(crate) fn dependencies(system: &mut dyn System) -> Vec<(String, String)> {
+    let processes = system.processes();
+    processes.map_or(Vec::new(), |processes| processes.dependencies())
 }
 
 /// Replaces the options that `args` sets.
@@ -158,7 +164,8 @@ fn invalid(option: &str, value: impl Display, reason: impl Display) -> CommandEr
 
 fn injected_bug(target: &dyn Target, name: &str) -> Result<String, CommandError> {
     let names: Vec<&str> = target
-        .injected_bugs()
+        .description()
+        .injected_bugs
         .iter()
         .map(|(name, _)| *name)
         .collect();

@@ -4,7 +4,7 @@ use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Description, Options, SpecFiles, Target, TargetError, TargetOption};
 
 /// A counter modulo 8. Each write adds 1.
 #[derive(Debug)]
@@ -32,23 +32,21 @@ impl Target for Toy {
         "toy"
     }
 
-    fn defaults(&self) -> Options {
-        Options {
-            choices: 8,
-            extra: [("speed".to_owned(), "slow".to_owned())].into(),
-            ..Options::default()
+    fn description(&self) -> Description {
+        Description {
+            defaults: Options {
+                choices: 8,
+                ..Options::default()
+            },
+            options: vec![
+                TargetOption::new("speed", "slow", "Option of this target").allow_in_schedules(),
+            ],
+            injected_bugs: &[
+                ("bad", "the third write does what the spec forbids"),
+                ("panic", "the third write panics"),
+            ],
+            ..Description::default()
         }
-    }
-
-    fn schedule_may_set(&self, option: &str) -> bool {
-        option == "speed"
-    }
-
-    fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
-        &[
-            ("bad", "the third write does what the spec forbids"),
-            ("panic", "the third write panics"),
-        ]
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {

@@ -8,7 +8,7 @@ use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::schedule::{Choice, Kind, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Description, Options, Profile, Runtime, SpecFiles, Target, TargetError};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
@@ -67,18 +67,28 @@ impl Target for Backup {
         "backup"
     }
 
+    fn description(&self) -> Description {
+        Description {
+            runtime: if self.is_server {
+                Runtime::Processes
+            } else {
+                Runtime::Native
+            },
+            ..Description::default()
+        }
+    }
+
+    fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        Ok(Profile {
+            ignored_failures: vec!["needs lag = 0".to_owned()],
+            ..Profile::default()
+        })
+    }
+
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         let module = format!("---- MODULE M ----\n{ACTIONS}\n{}\n====", self.definitions);
         let config = ("M.cfg", "INIT Init NEXT Next");
         Ok(SpecFiles::new([("M.tla", &*module)], "M.tla", config))
-    }
-
-    fn ignored_failures(&self, _: &Options) -> Vec<String> {
-        vec!["needs lag = 0".to_owned()]
-    }
-
-    fn ticks_deliver_messages(&self) -> bool {
-        self.is_server
     }
 
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
@@ -303,7 +313,7 @@ fn a_run_says_that_it_did_not_check_the_predicate() {
             ..Options::default()
         };
         let execution = Execution::new(&target, &options).unwrap();
-        let totals = Totals::new(&target, &options, &execution);
+        let totals = Totals::new(&options, &execution);
         assert_eq!(totals.warnings().len(), warnings);
     }
 }

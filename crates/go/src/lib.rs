@@ -5,8 +5,8 @@
 //! numbers and for sleep. So a node with goroutines, timers and `select` is deterministic, and its
 //! state can be saved and restored.
 //!
-//! The program uses the Go package `modelfuzz` in `sdk/go`. [`Program`] is the compiled program,
-//! and [`cluster`] creates a cluster of its nodes.
+//! The program uses the Go package `modelfuzz` in `sdk/go`. [`Program`] is the compiled program.
+//! Pass it to `Simulation::foreign` of the crate `modelfuzz`.
 //!
 //! ```no_run
 //! use std::path::Path;
@@ -14,11 +14,6 @@
 //! let wasm = std::fs::read("node.wasm")?;
 //! // SAFETY: only this program writes compiled programs to the folder.
 //! let program = unsafe { modelfuzz_go::Program::load(&wasm, Path::new("target")) }?;
-//! let mut cluster = modelfuzz_go::cluster(&program, 3, &[])?;
-//!
-//! let mut events = Vec::new();
-//! cluster.reset(&mut events);
-//! cluster.apply("write n1".parse()?, &mut events);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
@@ -34,5 +29,4 @@ mod system;
 mod values;
 mod world;
 
-pub use machines::cluster;
 pub use program::Program;

@@ -1,8 +1,10 @@
 //! The machines of a cluster. Each execution starts from a saved state of the started nodes.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use modelfuzz_adapter::TargetError;
+use modelfuzz_adapter::cluster::foreign::ForeignCode;
 use modelfuzz_adapter::cluster::{NODES, System};
 use modelfuzz_adapter::node::NodeId;
 
@@ -53,10 +55,10 @@ pub(crate) struct Machines {
 ///
 /// Returns a message for the user if the program fails when it starts, if its state cannot be
 /// restored, or if the number of nodes is not within [`NODES`].
-pub fn cluster(
+pub(crate) fn cluster(
     program: &Program,
     nodes: u8,
-    options: &[(String, String)],
+    options: &BTreeMap<String, String>,
 ) -> Result<Box<dyn System>, TargetError> {
     let operations = program.declaration()?.operations();
     let options: String = options

@@ -4,14 +4,17 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 use std::sync::Arc;
 
-use modelfuzz_adapter::TargetError;
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::foreign::ForeignCode;
 use modelfuzz_adapter::operation::Declaration;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{Options, Runtime, TargetError};
 use wasmtime::{Config, Engine, InstancePre, Linker, Module};
 
 use crate::machine::Machine;
 use crate::memory::Memories;
 use crate::world::{self, World};
-use crate::{cache, module};
+use crate::{cache, machines, module};
 
 /// The maximum size of the stack of a program. Goroutines have their own stacks on the heap.
 const MAX_STACK: usize = 1 << 20;
@@ -60,15 +63,22 @@ impl Program {
             globals,
         })
     }
+}
 
-    /// Runs the `init` functions of the program, and returns the operations and the API spec that
-    /// they pass to `modelfuzz.Declare`. This takes milliseconds, so keep the result.
-    ///
-    /// # Errors
-    ///
-    /// Returns a message for the user if the program fails or the declaration is invalid.
-    pub fn declaration(&self) -> Result<Declaration, TargetError> {
+impl ForeignCode for Program {
+    const RUNTIME: Runtime = Runtime::WebAssembly;
+
+    /// The nodes receive their messages in order.
+    const UNUSED: &[Kind] = &[Kind::Duplicate, Kind::Reorder];
+
+    /// Runs the `init` functions of the program, and returns what they pass to `modelfuzz.Declare`.
+    fn declaration(&self) -> Result<Declaration, TargetError> {
         Machine::new(self, 0)?.declaration()
+    }
+
+    /// Passes all options of the target to each node.
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        machines::cluster(self, options.nodes, &options.extra)
     }
 }
 

@@ -90,10 +90,6 @@ impl System for GoSystem {
         self.choices = saved.choices;
     }
 
-    fn operations(&self) -> Option<Operations> {
-        self.cluster.operations()
-    }
-
     fn setup_error(&self) -> Option<String> {
         let of_program = self.cluster.running().find_map(GoNode::mistake);
         of_program.or_else(|| self.cluster.setup_error())

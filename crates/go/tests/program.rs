@@ -6,11 +6,16 @@ use std::fs;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use modelfuzz_adapter::TargetError;
+use modelfuzz_adapter::cluster::foreign::ForeignCode;
 use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_adapter::{Options, TargetError};
 use modelfuzz_go::Program;
+
+/// The operations that the program declares.
+static OPERATIONS: OnceLock<Operations> = OnceLock::new();
 
 /// Builds the program. Returns `None` if Go is not installed.
 fn build(folder: &Path) -> Option<Vec<u8>> {
@@ -41,13 +46,18 @@ fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
 
     // SAFETY: only the tests write to this folder.
     let program = unsafe { Program::load(wasm, folder) }.unwrap();
-    let options = [("test".to_owned(), test.to_owned())];
-    Some(modelfuzz_go::cluster(&program, 2, &options))
+    OPERATIONS.get_or_init(|| program.declaration().unwrap().operations());
+
+    Some(program.start(&Options {
+        nodes: 2,
+        extra: [("test".to_owned(), test.to_owned())].into(),
+        ..Options::default()
+    }))
 }
 
 /// Applies choices that must have an effect, and returns their events.
 fn apply(system: &mut dyn System, choices: &[&str]) -> Trace {
-    let format = TextFormat::from(system.operations().unwrap());
+    let format = TextFormat::from(OPERATIONS.get().unwrap().clone());
 
     let mut trace = Vec::new();
     for choice in choices {

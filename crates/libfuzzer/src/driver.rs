@@ -100,7 +100,7 @@ impl Driver {
             search.report_all_features();
         }
 
-        let file = settings.repro_file(target, runner.system(), &Schedule::default());
+        let file = settings.repro_file(target, runner.system_mut(), &Schedule::default());
         Ok(Driver {
             search,
             runner,

@@ -356,7 +356,7 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
 
 /// Returns the real time that one execution may take, in seconds.
 pub(crate) fn timeout_seconds(target: &dyn Target) -> u32 {
-    if target.detects_hangs() {
+    if target.description().runtime.detects_hangs() {
         LONG_TIMEOUT_SECONDS
     } else {
         TIMEOUT_SECONDS
@@ -371,15 +371,41 @@ fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {
 
 #[cfg(test)]
 mod tests {
-    use canary_target::Canary;
     use modelfuzz_adapter::cluster::System;
-    use modelfuzz_adapter::{Options, SpecFiles, TargetError};
+    use modelfuzz_adapter::{Description, Options, Runtime, SpecFiles, TargetError};
 
     use super::*;
 
+    /// A target that has only a description.
+    struct Canary(Runtime);
+
+    const CANARY: Canary = Canary(Runtime::Native);
+
+    impl Target for Canary {
+        fn name(&self) -> &'static str {
+            "canary"
+        }
+
+        fn description(&self) -> Description {
+            Description {
+                injected_bugs: &[("panic", ""), ("hang", "")],
+                runtime: self.0,
+                ..Description::default()
+            }
+        }
+
+        fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+            unreachable!("the tests only parse command lines")
+        }
+
+        fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+            unreachable!("the tests only parse command lines")
+        }
+    }
+
     fn parse(line: &str, inherited: &str) -> Result<CommandLine, CommandError> {
         let arguments: Vec<OsString> = line.split_whitespace().map(OsString::from).collect();
-        CommandLine::parse(&Canary, &arguments, inherited).map(expect_run)
+        CommandLine::parse(&CANARY, &arguments, inherited).map(expect_run)
     }
 
     fn expect_run(parsed: Parsed) -> CommandLine {
@@ -429,35 +455,16 @@ mod tests {
 
     #[test]
     fn a_target_that_detects_hangs_gets_a_long_timeout() {
-        struct Server;
-
-        impl Target for Server {
-            fn name(&self) -> &'static str {
-                "server"
-            }
-
-            fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-                Canary.spec(options)
-            }
-
-            fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-                Canary.system(options)
-            }
-
-            fn detects_hangs(&self) -> bool {
-                true
-            }
-        }
-
         let timeout = |target: &dyn Target, arguments: &[&str]| {
             let arguments: Vec<OsString> = arguments.iter().map(OsString::from).collect();
             let parsed = CommandLine::parse(target, &arguments, "").unwrap();
             expect_run(parsed).number::<u32>("timeout")
         };
 
-        assert_eq!(timeout(&Canary, &["canary"]), Some(60));
-        assert_eq!(timeout(&Server, &["server"]), Some(1200));
-        assert_eq!(timeout(&Server, &["server", "-timeout=5"]), Some(5));
+        let server = Canary(Runtime::Processes);
+        assert_eq!(timeout(&CANARY, &["canary"]), Some(60));
+        assert_eq!(timeout(&server, &["server"]), Some(1200));
+        assert_eq!(timeout(&server, &["server", "-timeout=5"]), Some(5));
     }
 
     #[test]
@@ -503,7 +510,7 @@ mod tests {
             "",
         )
         .unwrap();
-        let child = parse("canary", &parent.settings.to_args(&Canary).join(" ")).unwrap();
+        let child = parse("canary", &parent.settings.to_args(&CANARY).join(" ")).unwrap();
         assert_eq!(child.settings, parent.settings);
     }
 
@@ -521,7 +528,7 @@ mod tests {
     #[test]
     fn paths_need_not_be_utf_8() {
         let path = OsStr::from_bytes(b"corpus\xff");
-        let line = CommandLine::parse(&Canary, &["canary".into(), path.to_owned()], "")
+        let line = CommandLine::parse(&CANARY, &["canary".into(), path.to_owned()], "")
             .map(expect_run)
             .unwrap();
         assert_eq!(line.arguments.last().unwrap().as_bytes(), b"corpus\xff");

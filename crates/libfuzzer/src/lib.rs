@@ -1,12 +1,6 @@
 //! Runs modelfuzz targets with libFuzzer.
 //!
-//! The `main` function of a fuzz target calls [`run`] with the target:
-//!
-//! ```no_run
-//! fn main() -> std::process::ExitCode {
-//!     modelfuzz_libfuzzer::run(&canary_target::Canary)
-//! }
-//! ```
+//! The `main` function that `modelfuzz::fuzz_target!` defines calls [`run`] with the target.
 //!
 //! If the first argument names a command, such as `replay`, the binary runs this command of
 //! [`modelfuzz_commands`]. Otherwise it starts libFuzzer.

@@ -8,7 +8,7 @@ use std::time::UNIX_EPOCH;
 
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_adapter::{LeftOut, Owner, ScopedTarget, Target};
+use modelfuzz_adapter::{Owner, ScopedTarget, Target};
 use modelfuzz_cli::{
     CommandError, Console, is_test_panic_requested, not_there, print_message, test_panic,
 };
@@ -249,7 +249,11 @@ fn describe_run(target: &dyn Target, settings: &Settings) -> ReproFile {
 }
 
 fn warn_about_left_out_choices(target: &dyn Target, settings: &Settings) {
-    let left_out = LeftOut::of(target, &settings.options);
+    // The start of the execution reports an error in the profile.
+    let left_out = target
+        .profile(&settings.options)
+        .unwrap_or_default()
+        .left_out;
     if !left_out.is_empty() {
         print_message(format_args!(
             "modelfuzz: warning: the target leaves out these choices, so bugs that need them are \

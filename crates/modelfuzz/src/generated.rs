@@ -9,6 +9,8 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::loader::Memory;
 
+pub use modelfuzz_adapter::cluster::check_nodes;
+
 /// Checks that the next-state relation still has this hash.
 ///
 /// # Errors

@@ -56,6 +56,8 @@
 //!    stores the schedule, and panics with an explanation.
 //! 4. [`fuzz_target!`] makes the same simulation a target of `cargo fuzz` and `modelfuzz run`.
 //!
+//! Nodes in C or Go need no `Node`. [`Simulation::foreign`] loads them.
+//!
 //! Your code must be deterministic. It must not read the real clock, start threads, draw random
 //! numbers without a fixed seed, or send messages in the order of a `HashMap`.
 //!
@@ -72,14 +74,15 @@ mod macros;
 mod simulation;
 mod test;
 
-pub use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, Timer, Verdict};
+pub use modelfuzz_adapter::cluster::foreign::Library;
+pub use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Disk, Durable, Node, Timer, Verdict};
 pub use modelfuzz_adapter::node::NodeId;
-pub use modelfuzz_adapter::operation::{AdapterError, Operation, Range, Request};
-pub use modelfuzz_adapter::schedule::Kind;
-pub use modelfuzz_adapter::trace::{Event, Value};
+pub use modelfuzz_adapter::operation::{AdapterError, Argument, Operation, Range, Request};
+pub use modelfuzz_adapter::schedule::{Kind, Unsynced};
+pub use modelfuzz_adapter::trace::{Event, Fields, Text, Value};
 pub use modelfuzz_adapter::{
-    Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, Target, TargetError, Variant,
-    as_set, cluster, linked_library, observation, operation, oracle, schedule, trace,
+    Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, TargetError, TargetOption, as_set,
+    injected_bugs, linked_library, observation,
 };
 #[cfg(feature = "go")]
 pub use modelfuzz_go as go;

@@ -37,9 +37,8 @@ fn file_name(path: &str) -> &str {
 /// modelfuzz::fuzz_target!(Simulation::<Replica>::new("gossip"));
 /// ```
 ///
-/// The argument is a [`Simulation`](crate::Simulation) or another [`Target`](crate::Target). The
-/// macro has no effect in `cargo test`, so one file can be both a test and a fuzz target. The
-/// binary needs the feature `libfuzzer`.
+/// The argument is a [`Simulation`](crate::Simulation). The macro has no effect in `cargo test`,
+/// so one file can be both a test and a fuzz target. The binary needs the feature `libfuzzer`.
 #[macro_export]
 macro_rules! fuzz_target {
     ($target:expr $(,)?) => {

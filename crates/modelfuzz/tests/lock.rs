@@ -190,9 +190,9 @@ impl LockNode {
 }
 
 fn simulation(forgetful: bool) -> Simulation<LockNode> {
-    Simulation::with_options("lock", forgetful).spec(|nodes| {
+    Simulation::with_options("lock", forgetful).spec(|options| {
         SpecFiles::new([("Lock.tla", SPEC)], "Lock.tla", ("Lock.cfg", CONFIG))
-            .with_nodes("Node", nodes)
+            .with_nodes("Node", options.nodes)
     })
 }
 

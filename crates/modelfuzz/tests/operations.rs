@@ -6,13 +6,13 @@
 use std::fs;
 use std::path::Path;
 
-use modelfuzz::cluster::{Applied, Restorable, System};
-use modelfuzz::operation::Operations;
-use modelfuzz::schedule::text::TextFormat;
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Cluster, Context, Node, NodeId, Operation, Options, Range,
-    Request, Simulation, SpecFiles, Target, TargetError, TestError, Value,
+    AdapterError, ApiSpec, Boot, Cluster, Context, Node, NodeId, Operation, Range, Request,
+    Simulation, TestError, Value,
 };
+use modelfuzz_adapter::cluster::{Applied, Restorable, System};
+use modelfuzz_adapter::operation::Operations;
+use modelfuzz_adapter::schedule::text::TextFormat;
 use tempfile::tempdir;
 
 /// A list on each node. `push` returns the position of its value when the value is durable. `drop`
@@ -102,7 +102,7 @@ fn cluster() -> Cluster<List> {
 
 /// Applies choices. Returns each choice that has had an effect, followed by its events.
 fn apply(cluster: &mut Cluster<List>, choices: &str) -> String {
-    let format = TextFormat::from(cluster.operations().unwrap());
+    let format = TextFormat::from(Operations::new(list_operations()).unwrap());
 
     let mut text = String::new();
     for choice in format.parse(choices).unwrap().0 {
@@ -170,7 +170,7 @@ fn simulation(operations: impl IntoIterator<Item = Operation>) -> Simulation<Lis
         .fold(simulation, Simulation::operation)
 }
 
-fn error(target: &dyn Target, folder: &Path) -> TestError {
+fn error<N>(target: &Simulation<N>, folder: &Path) -> TestError {
     let test = modelfuzz::test(target).failures(folder);
     test.try_run().unwrap_err()
 }
@@ -210,52 +210,27 @@ fn an_api_spec_without_operations_gets_a_warning() {
     assert!(summary.warnings[0].starts_with("the API spec checked nothing"));
 }
 
-/// A target that does not pass its operations to its cluster.
-struct Forgetful;
-
-impl Target for Forgetful {
-    fn name(&self) -> &'static str {
-        "forgetful"
-    }
-
-    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
-        Err("no spec".into())
-    }
-
-    fn operations(&self, _: &Options) -> Result<Operations, TargetError> {
-        Operations::new(list_operations())
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        Ok(Box::new(Cluster::<List>::new(options.nodes, ())?))
-    }
-}
-
 #[test]
 fn mistakes_in_an_adapter_are_no_failures() {
     let with = |name| simulation([Operation::new(name)]);
+    check_mistake(&with("push"), "reads the argument `value` of `push`, but");
+    check_mistake(&with("pop"), "declares the operation `pop`, but");
+    check_mistake(&with("confuse"), "no client has made call 1001");
+    check_mistake(&with("a b"), "`a b` is not a name");
+
     let with_writes = Simulation::<List<true>>::new("list");
+    check_mistake(&with_writes, "const HAS_WRITES: bool = false;");
+}
 
-    let cases: [(&dyn Target, &str); 6] = [
-        (&with("push"), "reads the argument `value` of `push`, but"),
-        (&with("pop"), "declares the operation `pop`, but"),
-        (&with("confuse"), "no client has made call 1001"),
-        (&with("a b"), "`a b` is not a name"),
-        (&with_writes, "const HAS_WRITES: bool = false;"),
-        (
-            &Forgetful,
-            "[push, drop, watch], but its system has the operations []",
-        ),
-    ];
-    for (target, expected) in cases {
-        let folder = tempdir().unwrap();
-        let TestError::Setup(message) = error(target, folder.path()) else {
-            panic!("expected an error with `{expected}`, but found a failure");
-        };
+#[track_caller]
+fn check_mistake<N>(simulation: &Simulation<N>, expected: &str) {
+    let folder = tempdir().unwrap();
+    let TestError::Setup(message) = error(simulation, folder.path()) else {
+        panic!("expected an error with `{expected}`, but found a failure");
+    };
 
-        assert!(message.contains(expected), "{message}");
-        assert_eq!(folder.path().read_dir().unwrap().count(), 0);
-    }
+    assert!(message.contains(expected), "{message}");
+    assert_eq!(folder.path().read_dir().unwrap().count(), 0);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
+use modelfuzz_adapter::Target;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,8 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use modelfuzz::{
-    Boot, Context, Event, Kind, Node, NodeId, Simulation, SpecFiles, Summary, Target, TestError,
-    Value,
+    Boot, Context, Event, Kind, Node, NodeId, Simulation, SpecFiles, Summary, TestError, Value,
 };
 use tempfile::tempdir;
 

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use modelfuzz::cluster::System;
 use modelfuzz::{Boot, Cluster, Context, Event, Node, NodeId, Simulation, Timer, Value};
+use modelfuzz_adapter::cluster::System;
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_millis(250);

@@ -9,6 +9,7 @@
 //! ```no_run,ignore-aarch64
 //! use modelfuzz_adapter::Target;
 //! use modelfuzz_adapter::schedule::text::TextFormat;
+//! use modelfuzz_adapter::schedule::text::TextFormat;
 //! use modelfuzz_server::Server;
 //!
 //! let mut options = Server.defaults();
@@ -49,11 +50,11 @@ mod system;
 mod workload;
 
 use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::observation::{Observe, declared};
-use modelfuzz_adapter::operation::Operations;
+use modelfuzz_adapter::observation::declared;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::schedule::fault::FaultTable;
-use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError, Variant};
+use modelfuzz_adapter::{
+    Description, Options, Owner, Profile, Runtime, SpecFiles, Target, TargetError, TargetOption,
+};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
@@ -69,17 +70,6 @@ pub struct Server;
 /// The option that names the cluster file.
 const CLUSTER: &str = "cluster";
 
-/// One line of help for each option that only this target has.
-const OPTION_HELP: [(&str, &str); 4] = [
-    (
-        CLUSTER,
-        "the file that describes the servers, such as redis.toml",
-    ),
-    changes::OPTIONS[0],
-    changes::OPTIONS[1],
-    changes::OPTIONS[2],
-];
-
 /// The spec of a cluster without a spec of its own. Its states are only coverage.
 const SPEC: &str = include_str!("../Servers.tla");
 
@@ -88,26 +78,43 @@ impl Target for Server {
         "server"
     }
 
-    fn defaults(&self) -> Options {
-        let extra = OPTION_HELP.map(|(name, _)| (name.to_owned(), String::new()));
-        Options {
-            choices: 60,
-            extra: extra.into(),
-            ..Options::default()
+    fn description(&self) -> Description {
+        // No schedule may set these options. The cluster file and its variables name programs, and
+        // the other options hide failures.
+        let help = "the file that describes the servers, such as redis.toml";
+        let mut options = vec![TargetOption::new(CLUSTER, "", help)];
+        options.extend(changes::OPTIONS);
+
+        Description {
+            defaults: Options {
+                choices: 60,
+                ..Options::default()
+            },
+            options,
+            injected_bugs: &[],
+            faults: system::fault_table(),
+            runtime: Runtime::Processes,
+            owner: Owner::Modelfuzz,
         }
     }
 
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &OPTION_HELP
-    }
+    fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
+        // Some commands only convert schedules, and need no cluster file.
+        if options.extra_or(CLUSTER, "").is_empty() {
+            return Ok(Profile::default());
+        }
 
-    fn schedule_may_set(&self, _: &str) -> bool {
-        // The cluster file and its variables name programs. The other options hide failures.
-        false
-    }
-
-    fn owner(&self) -> Owner {
-        Owner::Modelfuzz
+        let file = cluster_file(options)?;
+        Ok(Profile {
+            operations: file.plans.operations.clone(),
+            api: file.api()?,
+            observe: Some(declared),
+            ignored_events: vec!["Crash", "Restart"],
+            healing_choices: None,
+            unused: unused_choices(&file),
+            left_out: file.left_out,
+            ignored_failures: file.ignore,
+        })
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
@@ -129,73 +136,6 @@ impl Target for Server {
         ))
     }
 
-    fn api(&self, options: &Options) -> Result<Option<Api>, TargetError> {
-        Ok(cluster_file(options)?.api()?)
-    }
-
-    fn operations(&self, options: &Options) -> Result<Operations, TargetError> {
-        // Some commands only convert schedules, and need no cluster file.
-        if options.extra_or(CLUSTER, "").is_empty() {
-            return Ok(Operations::default());
-        }
-        Ok(cluster_file(options)?.plans.operations.clone())
-    }
-
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["Crash", "Restart"]
-    }
-
-    fn unused_choices(&self, options: &Options) -> Vec<Kind> {
-        let mut unused = vec![Kind::Duplicate, Kind::Write, Kind::Read];
-
-        // `system` reports an error in the file.
-        if let Ok(file) = cluster_file(options) {
-            if !left_out::may_go_down(&file.left_out, &file.optional_choices()) {
-                unused.push(Kind::Restart);
-            }
-
-            let faults = self
-                .faults()
-                .rows()
-                .map(|(position, _)| Kind::Fault(position));
-            let optional = file.optional_choices();
-            unused.extend(faults.filter(|kind| !optional.contains(kind)));
-        }
-        unused
-    }
-
-    fn left_out_choices(&self, options: &Options) -> Vec<Kind> {
-        cluster_file(options).map_or(Vec::new(), |file| file.left_out.kinds)
-    }
-
-    fn left_out_variants(&self, options: &Options) -> Vec<Variant> {
-        cluster_file(options).map_or(Vec::new(), |file| file.left_out.variants)
-    }
-
-    fn ignored_failures(&self, options: &Options) -> Vec<String> {
-        cluster_file(options).map_or(Vec::new(), |file| file.ignore)
-    }
-
-    fn faults(&self) -> FaultTable {
-        system::fault_table()
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(declared)
-    }
-
-    fn ticks_deliver_messages(&self) -> bool {
-        true
-    }
-
-    fn is_slow(&self) -> bool {
-        true
-    }
-
-    fn detects_hangs(&self) -> bool {
-        true
-    }
-
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         let file = cluster_file(options)?;
         let nodes = file.node_count(options.nodes)?;
@@ -203,6 +143,21 @@ impl Target for Server {
 
         Ok(Box::new(Servers::start(file, nodes, reader)?))
     }
+}
+
+/// Lists the kinds of choice that have no effect on the servers of a cluster file.
+fn unused_choices(file: &ClusterFile) -> Vec<Kind> {
+    let mut unused = vec![Kind::Duplicate, Kind::Write, Kind::Read];
+    if !left_out::may_go_down(&file.left_out, &file.optional_choices()) {
+        unused.push(Kind::Restart);
+    }
+
+    let optional = file.optional_choices();
+    let faults = system::fault_table()
+        .rows()
+        .map(|(position, _)| Kind::Fault(position));
+    unused.extend(faults.filter(|kind| !optional.contains(kind)));
+    unused
 }
 
 fn cluster_file(options: &Options) -> Result<ClusterFile, String> {

@@ -21,44 +21,58 @@
 //! # Ok::<(), modelfuzz_adapter::TargetError>(())
 //! ```
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::cluster::foreign::{Foreign, Library, Settings};
-use modelfuzz_adapter::observation::{Observe, declared};
-use modelfuzz_adapter::operation::Operations;
+use modelfuzz_adapter::cluster::foreign::{ForeignCode, Library};
+use modelfuzz_adapter::observation::declared;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Api, Options, Owner, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{
+    Description, Options, Owner, Profile, SpecFiles, Target, TargetError, TargetOption,
+};
 
 /// The target `shared_library`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SharedLibrary;
 
-/// One line of help for each option that only this target has. All options except the seed are
-/// empty by default.
-const OPTION_HELP: [(&str, &str); 6] = [
-    (
-        "library",
-        "the shared library that contains the system, such as ./libprotocol.so",
-    ),
-    ("spec", "the root module of the spec, such as Protocol.tla"),
-    (
+const LIBRARY: TargetOption = TargetOption::new(
+    "library",
+    "",
+    "the shared library that contains the system, such as ./libprotocol.so",
+);
+
+const SPEC: TargetOption = TargetOption::new(
+    "spec",
+    "",
+    "the root module of the spec, such as Protocol.tla",
+);
+
+const OPTIONS: [TargetOption; 6] = [
+    LIBRARY,
+    SPEC,
+    TargetOption::new(
         "config",
+        "",
         "the configuration of the spec [default: the file of the spec with the extension .cfg]",
     ),
-    (
+    // Only the library knows what this option means, so the option may name code, too.
+    TargetOption::new(
         "options",
+        "",
         "options for the library: key=value, separated by commas",
     ),
-    (
+    TargetOption::new(
         "library-seed",
+        "0",
         "the seed for random numbers that the library draws",
-    ),
-    (
+    )
+    .allow_in_schedules(),
+    TargetOption::new(
         "unused",
+        "",
         "kinds of choice that have no effect on the system, such as tick,read",
-    ),
+    )
+    .allow_in_schedules(),
 ];
 
 impl Target for SharedLibrary {
@@ -66,30 +80,31 @@ impl Target for SharedLibrary {
         "shared_library"
     }
 
-    fn defaults(&self) -> Options {
-        let default = |name| if name == "library-seed" { "0" } else { "" };
-        let extra = OPTION_HELP.map(|(name, _)| (name.to_owned(), default(name).to_owned()));
-        Options {
-            extra: BTreeMap::from(extra),
-            ..Options::default()
+    fn description(&self) -> Description {
+        Description {
+            options: OPTIONS.into(),
+            owner: Owner::Modelfuzz,
+            ..Description::default()
         }
     }
 
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &OPTION_HELP
-    }
+    fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
+        let declaration = open(options)?.declaration()?;
 
-    fn schedule_may_set(&self, option: &str) -> bool {
-        // Only the library knows what `--options` means, so this option may name code, too.
-        matches!(option, "library-seed" | "unused")
-    }
-
-    fn owner(&self) -> Owner {
-        Owner::Modelfuzz
+        // The path of a spec starts at the folder of the library.
+        let folder = required_file(options, LIBRARY)?.with_file_name("");
+        Ok(Profile {
+            operations: declaration.operations(),
+            api: declaration.api(&folder)?,
+            observe: Some(declared),
+            ignored_events: vec!["DropMessage", "DuplicateMessage"],
+            unused: unused(options)?,
+            ..Profile::default()
+        })
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let spec = required_file(options, "spec").map_err(|error| {
+        let spec = required_file(options, SPEC).map_err(|error| {
             error + "\nhelp: to run without a spec of the protocol, pass `--no-model`"
         })?;
         let config = match value(options, "config") {
@@ -98,29 +113,6 @@ impl Target for SharedLibrary {
         };
 
         SpecFiles::read(spec, config)
-    }
-
-    fn operations(&self, options: &Options) -> Result<Operations, TargetError> {
-        Ok(open(options)?.declaration().operations())
-    }
-
-    fn api(&self, options: &Options) -> Result<Option<Api>, TargetError> {
-        // The path of a spec starts at the folder of the library.
-        let folder = required_file(options, "library")?.with_file_name("");
-        open(options)?.declaration().api(&folder)
-    }
-
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "DuplicateMessage"]
-    }
-
-    fn unused_choices(&self, options: &Options) -> Vec<Kind> {
-        // `system` reports an invalid value.
-        unused(options).unwrap_or_default()
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(declared)
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
@@ -133,19 +125,17 @@ impl Target for SharedLibrary {
                 u64::MAX
             )
         })?;
-        unused(options)?;
 
-        let settings = Settings {
-            library,
-            seed,
-            options: for_library(options)?,
-        };
-        Ok(Box::new(Foreign::new(options.nodes, settings)?))
+        let mut library = library.with_seed(seed);
+        for (name, value) in for_library(options)? {
+            library = library.with_option(&name, &value);
+        }
+        library.start(options)
     }
 }
 
 fn open(options: &Options) -> Result<Library, String> {
-    let path = required_file(options, "library")?;
+    let path = required_file(options, LIBRARY)?;
     Library::open(path).map_err(|error| format!("--library={}: {error}", path.display()))
 }
 
@@ -161,10 +151,10 @@ fn items<'a>(options: &'a Options, name: &str) -> impl Iterator<Item = &'a str> 
         .filter(|item| !item.is_empty())
 }
 
-fn required_file<'a>(options: &'a Options, name: &str) -> Result<&'a Path, String> {
+fn required_file(options: &Options, option: TargetOption) -> Result<&Path, String> {
+    let TargetOption { name, help, .. } = option;
     let path = value(options, name);
     if path.is_empty() {
-        let help = BTreeMap::from(OPTION_HELP)[name];
         return Err(format!("missing option `--{name}=FILE`: {help}"));
     }
     Ok(Path::new(path))

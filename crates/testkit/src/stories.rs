@@ -75,7 +75,7 @@ fn update() -> bool {
 ///
 /// An input `cluster NODES [BUG] [OPTION=VALUE]` starts a new cluster. Any other input is a
 /// schedule for the current cluster, and the output is the applied choices with their events.
-pub fn check_cluster_stories(target: &'static dyn Target) {
+pub fn check_cluster_stories(target: &dyn Target) {
     check_stories("", || {
         let mut system: Option<Box<dyn System>> = None;
         move |input| match input.lines().find_map(|line| line.strip_prefix("cluster ")) {

@@ -9,10 +9,7 @@ use crate::runner::{DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS,
 fn errors_name_the_argument() {
     let folder = Folder::new();
     for (arguments, message) in [
-        (
-            "--nodes=5",
-            "canary has no configuration for 5 nodes: expected 3",
-        ),
+        ("--nodes=5", "invalid number of nodes 5: expected 3"),
         ("--nodez=3", "unexpected argument '--nodez' found"),
         (
             "--inject=segfalt",
@@ -103,8 +100,8 @@ fn check_target_finds_a_restart_that_loses_writes() {
 fn coverage_starts_with_what_was_not_reached() {
     let folder = Folder::new();
     folder.create("corpus");
-    folder.write("corpus/one", bytes("write n1\nwrite n2\nwrite n1\n"));
-    folder.write("corpus/two", bytes("write n1\nwrite n2\n"));
+    folder.write("corpus/one", bytes("timeout n1\ntimeout n2\ntimeout n1\n"));
+    folder.write("corpus/two", bytes("timeout n1\ntimeout n2\n"));
 
     let output = folder.canary("coverage corpus", SUCCESS);
     let start = "# canary: coverage of 2 schedules of the corpus\n\n## Not reached\n";
@@ -284,7 +281,7 @@ fn replay_finds_nondeterminism() {
 #[test]
 fn a_trace_spec_needs_no_init_in_the_configuration() {
     let folder = Folder::new();
-    folder.write("file", bytes("write n1\ncrash n1 lose\n"));
+    folder.write("file", bytes("timeout n1\ncrash n1 lose\n"));
     folder.canary("replay file --format=tla --out=trace", SUCCESS);
 
     let module = folder.text("trace/ExplainedTrace.tla");

@@ -222,7 +222,7 @@ fn child_processes_inherit_the_options() {
 
     run("-runs=1")
         .with_code(USAGE)
-        .reports("no configuration for 5 nodes");
+        .reports("invalid number of nodes 5");
     run("-runs=1 --nodes=3").with_code(SUCCESS);
 }
 

@@ -21,18 +21,18 @@ pub const OUT_OF_MEMORY: i32 = 71;
 pub const INTERRUPTED: i32 = 72;
 pub const CRASH: i32 = 77;
 
-/// A schedule that triggers the fatal bugs of `canary`: it writes five times to the first register
-/// while the last node is down. Six choices are enough.
-pub const FAILING_SCHEDULE: &str = "write n1\n\
-                                    write n2\n\
+/// A schedule that triggers the fatal bugs of `canary`: the first node has five timeouts while the
+/// last node is down. Six choices are enough.
+pub const FAILING_SCHEDULE: &str = "timeout n1\n\
+                                    timeout n2\n\
                                     crash n3 lose\n\
-                                    write n1\n\
-                                    restart n1\n\
-                                    write n1\n\
-                                    write n2\n\
-                                    write n1\n\
-                                    write n1\n\
-                                    write n2\n";
+                                    timeout n1\n\
+                                    heal\n\
+                                    timeout n1\n\
+                                    timeout n2\n\
+                                    timeout n1\n\
+                                    timeout n1\n\
+                                    timeout n2\n";
 
 /// A temporary folder for one test. It is removed at the end, unless the test fails.
 pub struct Folder(TempDir);

@@ -81,9 +81,9 @@ fn check_injected_bugs(
     options: &str,
     expected: impl Fn(&str) -> &'static str,
 ) {
-    assert!(!target.injected_bugs().is_empty());
+    assert!(!target.description().injected_bugs.is_empty());
 
-    for (bug, _) in target.injected_bugs() {
+    for (bug, _) in target.description().injected_bugs {
         let options = format!("--oracles=conformance,progress --choices=240 {options}");
         assert_eq!(oracle(target.name(), bug, &options), expected(bug), "{bug}");
     }
@@ -110,10 +110,10 @@ fn the_small_systems_pass_a_short_run() {
 fn two_phase_commit() {
     check("two_phase_commit", "--oracles=all");
 
-    let target = two_phase_commit_target::TwoPhaseCommit;
+    let target = two_phase_commit_target::simulation();
     check_injected_bugs(&target, "--runs=20000", |_| "conformance");
 
-    for (bug, _) in target.injected_bugs() {
+    for (bug, _) in target.description().injected_bugs {
         let oracle = oracle(
             "two_phase_commit",
             bug,
@@ -154,7 +154,7 @@ fn micro_raft() {
 fn micro_raft_bugs_are_found_and_minimised() {
     let folder = Folder::new();
     let mut sizes = Vec::new();
-    for (bug, _) in micro_raft_target::MicroRaft.injected_bugs() {
+    for (bug, _) in micro_raft_target::simulation().description().injected_bugs {
         let options = "--runs=4000 --choices=60 --max-failures=1 --oracles=conformance,progress";
         let arguments = format!("random {options} --inject={bug} --out={bug}");
         let output = Output::of(&mut folder.command("micro_raft", &arguments));
@@ -215,7 +215,7 @@ fn minimize_is_at_least_as_good_as_libfuzzer() {
 fn omnipaxos() {
     check("omnipaxos", "--oracles=all");
     check_injected_bugs(
-        &omnipaxos_target::OmniPaxos,
+        &omnipaxos_target::simulation(),
         "--runs=3000",
         |_| "conformance",
     );
@@ -239,7 +239,7 @@ fn openraft() {
     let ignored = "--ignore-bug=late_entries";
     check("openraft", &format!("--oracles=all {ignored}"));
     check_injected_bugs(
-        &openraft_target::OpenRaft,
+        &openraft_target::simulation(),
         &format!("--runs=3000 {ignored}"),
         |bug| match bug {
             "apply_panics" => "crash",

@@ -1,26 +1,18 @@
 //! The option `ignore-bug`: it makes the spec accept known bugs of an implementation, so that
 //! fuzzing continues past them.
 
-use std::collections::BTreeMap;
-
-use modelfuzz_adapter::{Options, TargetError};
-
-/// The name of the option.
-const OPTION: &str = "ignore-bug";
+use modelfuzz::{Options, TargetError, TargetOption};
 
 /// The value that ignores no bug.
 pub const NOTHING: &str = "nothing";
 
-/// One line of help for [`Target::option_help`](modelfuzz_adapter::Target::option_help).
-pub const HELP: (&str, &str) = (
-    OPTION,
+/// The option.
+pub const OPTION: TargetOption = TargetOption::new(
+    "ignore-bug",
+    NOTHING,
     "known bugs to ignore, separated by commas, or `nothing`",
-);
-
-/// Returns the option with its default, for [`Options::extra`].
-pub fn defaults() -> BTreeMap<String, String> {
-    BTreeMap::from([(OPTION.to_owned(), NOTHING.to_owned())])
-}
+)
+.allow_in_schedules();
 
 /// Adds the ignored bugs to the constant `KnownBugs` of a configuration. `known` contains the name
 /// of each bug for users and its name in the spec.
@@ -33,14 +25,14 @@ pub fn configure(
     options: &Options,
     known: &[(&str, &str)],
 ) -> Result<String, TargetError> {
-    let value = options.extra.get(OPTION).map_or(NOTHING, String::as_str);
+    let value = options.extra_or(OPTION.name, NOTHING);
 
     let mut ignored = Vec::new();
     for name in value.split(',').filter(|name| *name != NOTHING) {
         let Some((_, name_in_spec)) = known.iter().find(|(bug, _)| *bug == name) else {
             let names: Vec<&str> = known.iter().map(|(bug, _)| *bug).collect();
             let expected = format!("{NOTHING} or some of {}", names.join(", "));
-            return Err(TargetError::invalid_value(OPTION, value, expected));
+            return Err(TargetError::invalid_value(OPTION.name, value, expected));
         };
         ignored.push(format!("\"{name_in_spec}\""));
     }
@@ -54,7 +46,7 @@ mod tests {
     use super::*;
 
     fn ignoring(value: &str) -> Result<String, TargetError> {
-        let extra = BTreeMap::from([(OPTION.to_owned(), value.to_owned())]);
+        let extra = [(OPTION.name.to_owned(), value.to_owned())].into();
         let options = Options {
             extra,
             ..Options::default()

@@ -6,14 +6,14 @@
 //! A target combines the shared modules with its own configuration:
 //!
 //! ```
-//! use modelfuzz_adapter::SpecFiles;
+//! use modelfuzz::SpecFiles;
 //! use raft_spec::{EVENTS, RAFT};
 //!
 //! let config = ("Fuzz.cfg", "CONSTANT Server = {n1, n2, n3}");
 //! let modules = RAFT.into_iter().chain([EVENTS]);
 //! let spec = SpecFiles::new(modules, EVENTS.0, config).with_nodes("Server", 5)?;
 //! assert_eq!(spec.root, "RaftEvents.tla");
-//! # Ok::<(), modelfuzz_adapter::TargetError>(())
+//! # Ok::<(), modelfuzz::TargetError>(())
 //! ```
 
 pub mod known_bugs;

@@ -1,8 +1,7 @@
 //! Translates events into observations for the oracles that need no spec.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, Observation, ReadResult};
-use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz::observation::{Entry, Observation, ReadResult};
+use modelfuzz::{Event, Fields, NodeId, Value};
 
 /// Translates an event of `RaftEvents.tla`.
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {

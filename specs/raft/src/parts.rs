@@ -1,7 +1,6 @@
 //! Optional parts of Raft. Each part is an option of a target and a module of the spec.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::{Options, TargetError};
+use modelfuzz::{NodeId, Options, TargetError, TargetOption};
 
 use crate::modules;
 
@@ -44,30 +43,23 @@ const OFF: &str = "off";
 pub struct Parts(Vec<Part>);
 
 impl Parts {
-    /// One line of help for each option, for
-    /// [`Target::option_help`](modelfuzz_adapter::Target::option_help).
-    pub const HELP: [(&str, &str); 5] = [
-        ("retry-reads", "let clients repeat reads: on or off"),
-        (
+    /// The options that enable the parts.
+    pub const OPTIONS: [TargetOption; 5] = [
+        TargetOption::switch("retry-reads", "let clients repeat reads: on or off"),
+        TargetOption::switch(
             "pre-vote",
             "let nodes ask for pre-votes before an election: on or off",
         ),
-        (
+        TargetOption::switch(
             "transfer",
             "let clients ask for a transfer of the leadership: on or off",
         ),
-        ("snapshots", "compact logs and send snapshots: on or off"),
-        (
+        TargetOption::switch("snapshots", "compact logs and send snapshots: on or off"),
+        TargetOption::switch(
             "membership",
             "change the members: off, on (one by one) or joint (joint consensus)",
         ),
     ];
-
-    /// Returns the options of all parts with their defaults, for [`Options::extra`].
-    pub fn defaults() -> impl Iterator<Item = (String, String)> {
-        ALL.iter()
-            .map(|(name, _, _)| ((*name).to_owned(), OFF.to_owned()))
-    }
 
     /// Returns the parts that the options enable.
     ///
@@ -295,10 +287,7 @@ mod tests {
 
     #[test]
     fn options_enable_parts() {
-        let mut options = Options {
-            extra: Parts::defaults().collect(),
-            ..Options::default()
-        };
+        let mut options = Options::default();
         assert_eq!(Parts::from_options(&options), Ok(Parts::default()));
         assert_eq!(Parts::default().modules(), []);
 

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::process::Command;
 
 use super::Project;
-use crate::new::names;
 use crate::new::outline::tests::VOTES;
 
 /// The file with the events for each language.
@@ -218,29 +217,6 @@ fn the_build_script_of_go_names_the_files_of_other_modules() {
             .any(|line| line == format!("cargo:rerun-if-changed={}", file.display())),
         "{found}"
     );
-}
-
-/// A target with any name must compile, so its type must not have the name of a type that the files
-/// import.
-#[test]
-fn the_type_of_a_target_has_its_own_name() {
-    for system in ["c", "go"] {
-        let text = generated(VOTES, system, "fuzz/votes/src/lib.rs");
-
-        // Names in comments, in strings and at the end of paths are no conflicts.
-        let lines = text.lines().filter(|line| !line.trim().starts_with("//"));
-        let code: String = lines.flat_map(|line| line.split('"').step_by(2)).collect();
-        let code = code.replace("::", "::_");
-
-        let types: Vec<&str> = code
-            .split(|c| !names::is_word_char(c))
-            .filter(|word| word.starts_with(char::is_uppercase) && !word.starts_with("Votes"))
-            .collect();
-        assert!(types.contains(&"Options"), "{types:?}");
-        for name in types {
-            assert_ne!(names::type_name(&names::snake(name)), name);
-        }
-    }
 }
 
 #[test]

@@ -8,16 +8,9 @@
 //! modelfuzz run c_raft --nodes=5
 //! ```
 
-use modelfuzz_adapter::cluster::{System, check_nodes};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz::{Kind, Library, Options, Simulation, SpecFiles, TargetError, TargetOption};
 use raft_spec::known_bugs::{self, NOTHING};
 use raft_spec::{EVENTS, PAPER, RAFT};
-
-/// The target `c_raft`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct CRaft;
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
@@ -38,85 +31,50 @@ const KNOWN_BUGS: [(&str, &str); 4] = [
 /// The known bug that `--patch-bug` may name. The adapter corrects the wrong messages.
 const PATCHED: &str = "success_echoes_last_index";
 
-impl Target for CRaft {
-    fn name(&self) -> &'static str {
-        "c_raft"
-    }
+const PATCH_BUG: TargetOption = TargetOption::new(
+    "patch-bug",
+    NOTHING,
+    "the known bug that the adapter corrects: success_echoes_last_index or `nothing`",
+)
+.allow_in_schedules();
 
-    fn defaults(&self) -> Options {
-        let mut extra = known_bugs::defaults();
-        extra.insert("patch-bug".to_owned(), NOTHING.to_owned());
-        Options {
-            extra,
-            ..Options::default()
-        }
-    }
-
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &[
-            known_bugs::HELP,
-            (
-                "patch-bug",
-                "the known bug that the adapter corrects: success_echoes_last_index or `nothing`",
-            ),
-        ]
-    }
-
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
-        let modules = RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]);
-
-        SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
-    }
-
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
-    /// nothing, and all servers start in the initial state.
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "DuplicateMessage", "Ignored", "Started"]
-    }
-
-    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        vec![Kind::Read]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(raft_spec::observe)
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+/// Returns the target `c_raft`.
+pub fn simulation() -> Simulation<Library> {
+    Simulation::foreign("c_raft", library)
         // A single server leads without an election, which the spec does not allow.
-        check_nodes(options.nodes, 2..=16)?;
+        .node_range(2..=16)
+        .options([known_bugs::OPTION, PATCH_BUG])
+        .spec(spec)
+        // Ignored messages change nothing, and all servers start in the initial state.
+        .ignore_events(&["Ignored", "Started"])
+        .observe(raft_spec::observe)
+        .unused(&[Kind::Read])
+}
 
-        let bug = options.extra_or("patch-bug", NOTHING);
-        match bug {
-            NOTHING => system(options.nodes, Vec::new()),
-            PATCHED => system(
-                options.nodes,
-                vec![("patch-bug".to_owned(), PATCHED.to_owned())],
-            ),
-            _ => Err(TargetError::invalid_value(
-                "patch-bug",
-                bug,
-                format!("{NOTHING} or {PATCHED}"),
-            )),
+fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
+    let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
+    let modules = RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]);
+
+    SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
+}
+
+fn library(options: &Options) -> Result<Library, TargetError> {
+    match options.extra_or(PATCH_BUG.name, NOTHING) {
+        NOTHING => linked_library(),
+        PATCHED => Ok(linked_library()?.with_option(PATCH_BUG.name, PATCHED)),
+        other => {
+            let expected = format!("{NOTHING} or {PATCHED}");
+            Err(TargetError::invalid_value(PATCH_BUG.name, other, expected))
         }
     }
 }
 
 #[cfg(libraft)]
-fn system(nodes: u8, options: Vec<(String, String)>) -> Result<Box<dyn System>, TargetError> {
-    use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
-
-    let library = modelfuzz_adapter::linked_library!()?;
-    let settings = Settings {
-        library,
-        seed: 0,
-        options,
-    };
-    Ok(Box::new(Foreign::new(nodes, settings)?))
+fn linked_library() -> Result<Library, TargetError> {
+    Ok(modelfuzz::linked_library!()?)
 }
 
 #[cfg(not(libraft))]
-fn system(_: u8, _: Vec<(String, String)>) -> Result<Box<dyn System>, TargetError> {
+fn linked_library() -> Result<Library, TargetError> {
     Err("this build does not contain C-Raft: install libraft-dev (Debian) and build again".into())
 }

@@ -2,15 +2,15 @@
 //!
 //! The tests are skipped if C-Raft is not installed.
 
-use c_raft_target::{CRaft, IS_BUILT};
+use c_raft_target::{IS_BUILT, simulation};
 use modelfuzz_testkit::{failure, is_built, options, recorded_schedule};
 
 /// Returns the class of the failure in a recorded schedule.
 fn class(file: &str, changes: &[&str]) -> Option<String> {
     failure(
-        &CRaft,
-        &recorded_schedule(&CRaft, file),
-        &options(&CRaft, changes),
+        &simulation(),
+        &recorded_schedule(&simulation(), file),
+        &options(&simulation(), changes),
     )
 }
 

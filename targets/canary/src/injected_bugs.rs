@@ -7,12 +7,12 @@
 )]
 
 use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hasher};
 use std::hint;
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
-use modelfuzz_adapter::TargetError;
-use modelfuzz_adapter::schedule::Rng;
+use modelfuzz::TargetError;
 
 /// The names of the bugs and their descriptions.
 pub const NAMES: &[(&str, &str)] = &[
@@ -180,5 +180,7 @@ pub fn by_address(registers: u8, number: u64) -> u8 {
 
 /// Selects a register that depends on a number.
 fn one_of(registers: u8, number: u64) -> u8 {
-    Rng::new(number).below(usize::from(registers)) as u8
+    let mut hasher = DefaultHasher::new();
+    hasher.write_u64(number);
+    (hasher.finish() % u64::from(registers)) as u8
 }

@@ -7,14 +7,8 @@
 //! modelfuzz run etcd_raft --nodes=5
 //! ```
 
-use modelfuzz_adapter::cluster::{System, check_nodes};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz::{Library, Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, PAPER, Parts, RAFT, RETRIED_READS};
-
-/// The target `etcd_raft`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct EtcdRaft;
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
@@ -30,75 +24,46 @@ const MAPPING: (&str, &str) = ("EtcdRaft.tla", include_str!("../EtcdRaft.tla"));
 /// The same module with all optional parts.
 const WITH_PARTS: (&str, &str) = ("EtcdRaftParts.tla", include_str!("../EtcdRaftParts.tla"));
 
-impl Target for EtcdRaft {
-    fn name(&self) -> &'static str {
-        "etcd_raft"
-    }
-
-    fn defaults(&self) -> Options {
-        Options {
-            extra: Parts::defaults().collect(),
-            ..Options::default()
-        }
-    }
-
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &Parts::HELP
-    }
-
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = configuration(options)?;
-        let parts = Parts::from_options(options)?.modules();
-
-        let mut modules = RAFT.to_vec();
-        modules.extend([EVENTS, PAPER, MAPPING]);
-        let mut root = MAPPING;
-        if !parts.is_empty() {
-            modules.extend(parts);
-            modules.push(WITH_PARTS);
-            root = WITH_PARTS;
-        }
-
-        SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
-    }
-
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
-    /// nothing.
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "DuplicateMessage", "Ignored"]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(raft_spec::observe)
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+/// Returns the target `etcd_raft`.
+pub fn simulation() -> Simulation<Library> {
+    Simulation::foreign("etcd_raft", library)
         // A joint consensus of two nodes can leave a single member, whose election the spec does
         // not describe.
-        check_nodes(options.nodes, 3..=16)?;
+        .node_range(3..=16)
+        .options(Parts::OPTIONS)
+        .spec(spec)
+        // Ignored messages change nothing.
+        .ignore_events(&["Ignored"])
+        .observe(raft_spec::observe)
+}
 
-        // A run without the model must reject invalid options too.
-        configuration(options)?;
+fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
+    let config = configuration(options)?;
+    let parts = Parts::from_options(options)?.modules();
 
-        system(options)
+    let mut modules = RAFT.to_vec();
+    modules.extend([EVENTS, PAPER, MAPPING]);
+    let mut root = MAPPING;
+    if !parts.is_empty() {
+        modules.extend(parts);
+        modules.push(WITH_PARTS);
+        root = WITH_PARTS;
     }
+
+    SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
 }
 
 #[cfg(go)]
-fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
-    use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
-
-    let library = modelfuzz_adapter::linked_library!()?;
-    let settings = Settings {
-        library,
-        seed: 0,
-        options: Parts::from_options(options)?.library_options(),
-    };
-    Ok(Box::new(Foreign::new(options.nodes, settings)?))
+fn library(options: &Options) -> Result<Library, TargetError> {
+    let mut library = modelfuzz::linked_library!()?;
+    for (name, value) in Parts::from_options(options)?.library_options() {
+        library = library.with_option(&name, &value);
+    }
+    Ok(library)
 }
 
 #[cfg(not(go))]
-fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
+fn library(_: &Options) -> Result<Library, TargetError> {
     Err(TargetError::Other(format!(
         "this build does not contain etcd_raft: {}",
         env!("ETCD_RAFT_LEFT_OUT")

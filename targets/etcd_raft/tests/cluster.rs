@@ -1,7 +1,6 @@
 //! Tests of simulated clusters. They are skipped if Go is not installed.
 
-use etcd_raft_target::{CONTEXTS_NAME_READS, EtcdRaft, IS_BUILT};
-use modelfuzz_adapter::Target;
+use etcd_raft_target::{CONTEXTS_NAME_READS, IS_BUILT, simulation};
 use modelfuzz_testkit::{check_determinism, check_sizes, failure, is_built, options};
 
 const GO: &str = "Go 1.26 or newer";
@@ -16,11 +15,14 @@ const OPTIONAL_PARTS: [&str; 4] = [
 #[test]
 fn the_system_is_deterministic() {
     if is_built(IS_BUILT, GO) {
-        check_determinism(&EtcdRaft, &EtcdRaft.defaults());
+        check_determinism(&simulation(), &options(&simulation(), &[]));
         for membership in ["membership=on", "membership=joint"] {
             check_determinism(
-                &EtcdRaft,
-                &options(&EtcdRaft, &[&OPTIONAL_PARTS[..], &[membership]].concat()),
+                &simulation(),
+                &options(
+                    &simulation(),
+                    &[&OPTIONAL_PARTS[..], &[membership]].concat(),
+                ),
             );
         }
     }
@@ -34,9 +36,9 @@ fn an_old_heartbeat_response_confirms_a_read_only_in_old_releases() {
             .parse()
             .unwrap();
         let class = failure(
-            &EtcdRaft,
+            &simulation(),
             &schedule,
-            &options(&EtcdRaft, &["retry-reads=on", "oracles=all"]),
+            &options(&simulation(), &["retry-reads=on", "oracles=all"]),
         );
         assert_eq!(
             class.as_deref(),
@@ -48,6 +50,6 @@ fn an_old_heartbeat_response_confirms_a_read_only_in_old_releases() {
 #[test]
 fn small_and_large_clusters_work() {
     if is_built(IS_BUILT, GO) {
-        check_sizes(&EtcdRaft, &[], 3..=16);
+        check_sizes(&simulation(), &[], 3..=16);
     }
 }

@@ -7,16 +7,10 @@
 //! modelfuzz run hashicorp_raft --nodes=5
 //! ```
 
-use modelfuzz_adapter::cluster::{System, check_nodes};
-use modelfuzz_adapter::observation::{Entry, Observation, Observe, declared};
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::trace::{Event, Fields};
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz::observation::{Entry, Observation, declared};
+use modelfuzz::{Event, Fields, Options, Simulation, SpecFiles, TargetError, TargetOption};
+use modelfuzz_go::Program;
 use raft_spec::{EVENTS, RAFT, known_bugs};
-
-/// The target `hashicorp_raft`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct HashicorpRaft;
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
@@ -33,9 +27,10 @@ const KNOWN_BUGS: [(&str, &str); 6] = [
     ("snapshot_members", "SnapshotMembers"),
 ];
 
-/// The option that replaces the included node program, and its help.
-const PROGRAM: (&str, &str) = (
+/// The option that replaces the included node program.
+const PROGRAM: TargetOption = TargetOption::new(
     "program",
+    "",
     "file with another node program, for example with a changed library",
 );
 
@@ -71,95 +66,47 @@ const STORED: &str = "  CommittedIsStored\n";
 /// The module with the steps of the library.
 const STEPS: (&str, &str) = ("HashicorpRaft.tla", include_str!("../HashicorpRaft.tla"));
 
-impl Target for HashicorpRaft {
-    fn name(&self) -> &'static str {
-        "hashicorp_raft"
-    }
-
-    fn is_slow(&self) -> bool {
-        true
-    }
-
-    fn defaults(&self) -> Options {
-        let mut extra = known_bugs::defaults();
-        for (name, _, _) in PARTS {
-            extra.insert(name.to_owned(), "off".to_owned());
-        }
-        extra.insert(PROGRAM.0.to_owned(), String::new());
-        Options {
-            extra,
-            ..Options::default()
-        }
-    }
-
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        const HELP: [(&str, &str); 6] = [
-            known_bugs::HELP,
-            PROGRAM,
-            (PARTS[0].0, PARTS[0].1),
-            (PARTS[1].0, PARTS[1].1),
-            (PARTS[2].0, PARTS[2].1),
-            (PARTS[3].0, PARTS[3].1),
-        ];
-        &HELP
-    }
-
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = configuration(options)?;
-        let modules = RAFT.into_iter().chain([EVENTS, STEPS]);
-
-        SpecFiles::new(modules, STEPS.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
-    }
-
-    /// In the spec, messages can be lost at any time. All nodes start with the same log.
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "Started"]
-    }
-
-    /// The library uses TCP connections.
-    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        vec![Kind::Duplicate, Kind::Reorder]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(observe)
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        // Other numbers are not tested.
-        check_nodes(options.nodes, 3..=5)?;
-
+/// Returns the target `hashicorp_raft`.
+pub fn simulation() -> Simulation<Program> {
+    Simulation::foreign("hashicorp_raft", |options| {
         // A run without the model must reject invalid options too.
         configuration(options)?;
+        program(options)
+    })
+    // Other numbers are not tested.
+    .node_range(3..=5)
+    .options([known_bugs::OPTION, PROGRAM])
+    .options(PARTS.map(|(name, help, _)| TargetOption::switch(name, help)))
+    .spec(spec)
+    // All nodes start with the same log.
+    .ignore_events(&["Started"])
+    .observe(observe)
+}
 
-        system(options)
-    }
+fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
+    let config = configuration(options)?;
+    let modules = RAFT.into_iter().chain([EVENTS, STEPS]);
+
+    SpecFiles::new(modules, STEPS.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
 }
 
 #[cfg(go)]
-fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
-    use std::path::Path;
+fn program(options: &Options) -> Result<Program, TargetError> {
+    let cache = std::path::Path::new(env!("OUT_DIR"));
+    // SAFETY: only this target writes to its `OUT_DIR`.
+    let load = |wasm: &[u8]| unsafe { Program::load(wasm, cache) };
 
-    let included: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
-    let cache = Path::new(env!("OUT_DIR"));
-    let program = match options.extra.get(PROGRAM.0).filter(|file| !file.is_empty()) {
-        Some(file) => {
-            let program =
-                std::fs::read(file).map_err(|error| format!("could not read {file}: {error}"))?;
-            // SAFETY: only this target writes to its `OUT_DIR`.
-            unsafe { modelfuzz_go::Program::load(&program, cache) }
-                .map_err(|error| format!("{file}: {error}"))?
-        }
-        // SAFETY: only this target writes to its `OUT_DIR`.
-        None => unsafe { modelfuzz_go::Program::load(included, cache) }?,
-    };
+    let file = options.extra_or(PROGRAM.name, "");
+    if file.is_empty() {
+        return load(include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm")));
+    }
 
-    let options_of_node: Vec<_> = options.extra.clone().into_iter().collect();
-    modelfuzz_go::cluster(&program, options.nodes, &options_of_node)
+    let wasm = std::fs::read(file).map_err(|error| format!("could not read {file}: {error}"))?;
+    Ok(load(&wasm).map_err(|error| format!("{file}: {error}"))?)
 }
 
 #[cfg(not(go))]
-fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
+fn program(_: &Options) -> Result<Program, TargetError> {
     Err(TargetError::Other(format!(
         "this build does not contain hashicorp_raft: {}",
         env!("LEFT_OUT")

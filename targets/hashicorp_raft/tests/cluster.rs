@@ -1,6 +1,6 @@
 //! Tests of simulated clusters. They are skipped if Go is not installed.
 
-use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
+use hashicorp_raft_target::{IS_BUILT, simulation};
 use modelfuzz_adapter::Target;
 use modelfuzz_engine::scheduler::Kinds;
 use modelfuzz_testkit::{
@@ -20,8 +20,8 @@ const ALL_PARTS: [&str; 5] = [
 #[test]
 fn the_system_is_deterministic() {
     if is_built(IS_BUILT, GO) {
-        let options = options(&HashicorpRaft, &ALL_PARTS);
-        let run = || random_traces(&HashicorpRaft, &options, 100);
+        let options = options(&simulation(), &ALL_PARTS);
+        let run = || random_traces(&simulation(), &options, 100);
         let traces = run();
 
         assert!(traces == run());
@@ -32,9 +32,9 @@ fn the_system_is_deterministic() {
 #[test]
 fn a_snapshot_equals_its_prefix() {
     if is_built(IS_BUILT, GO) {
-        let options = options(&HashicorpRaft, &ALL_PARTS);
+        let options = options(&simulation(), &ALL_PARTS);
         check_snapshots(
-            &mut *HashicorpRaft.system(&options).unwrap(),
+            &mut *simulation().system(&options).unwrap(),
             &Kinds::default(),
             0..30,
         );
@@ -52,11 +52,11 @@ fn check_bug(bug: &str, parts: &[&str], others: &str, expected: &str) {
 /// Does the checks of [`check_bug`] with the schedule in `file`.
 #[track_caller]
 fn check_schedule(file: &str, bug: &str, parts: &[&str], others: &str, expected: &str) {
-    let schedule = recorded_schedule(&HashicorpRaft, file);
+    let schedule = recorded_schedule(&simulation(), file);
     let class = |ignored: String| {
-        let mut options = options(&HashicorpRaft, parts);
+        let mut options = options(&simulation(), parts);
         options.extra.insert("ignore-bug".to_owned(), ignored);
-        failure(&HashicorpRaft, &schedule, &options)
+        failure(&simulation(), &schedule, &options)
     };
 
     let found = class(others.to_owned()).expect("the schedule fails");
@@ -122,9 +122,9 @@ fn a_snapshot_that_replaces_newer_members_is_found() {
 #[test]
 fn a_follower_may_store_entries_that_its_snapshot_contains() {
     if is_built(IS_BUILT, GO) {
-        let schedule = recorded_schedule(&HashicorpRaft, "entries_of_snapshot.txt");
-        let options = options(&HashicorpRaft, &ALL_PARTS);
+        let schedule = recorded_schedule(&simulation(), "entries_of_snapshot.txt");
+        let options = options(&simulation(), &ALL_PARTS);
 
-        assert_eq!(failure(&HashicorpRaft, &schedule, &options), None);
+        assert_eq!(failure(&simulation(), &schedule, &options), None);
     }
 }

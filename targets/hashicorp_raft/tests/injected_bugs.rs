@@ -10,7 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
+use hashicorp_raft_target::{IS_BUILT, simulation};
 use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
@@ -175,10 +175,9 @@ fn injected_bugs_are_found() {
     for bug in &BUGS {
         let program = format!("program={}", build(bug, folder).display());
         let ignored = "ignore-bug=torn_vote,snapshot_conflict";
-        let options = options(&HashicorpRaft, &[ignored, bug.option, &program]);
-        let mut runs = Runs(
-            Execution::new(&HashicorpRaft, &options).unwrap_or_else(|error| panic!("{error}")),
-        );
+        let options = options(&simulation(), &[ignored, bug.option, &program]);
+        let mut runs =
+            Runs(Execution::new(&simulation(), &options).unwrap_or_else(|error| panic!("{error}")));
         let schedule = |seed| Random::with_macros(10).schedule(&mut Rng::new(seed), 120);
 
         // The minimiser ends at different schedules, so it starts from several executions.

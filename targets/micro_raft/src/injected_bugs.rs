@@ -1,6 +1,6 @@
 //! The injected bugs: realistic mistakes in an implementation of Raft.
 
-modelfuzz_adapter::injected_bugs! {
+modelfuzz::injected_bugs! {
     "micro_raft",
     VoteTwice("vote_twice", "a node votes for every candidate of its term"),
     VoteNotPersisted("vote_not_persisted", "a vote is not written to the disk"),

@@ -1,6 +1,6 @@
 //! The leader's side of replication: it sends entries, commits them and answers clients.
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz::NodeId;
 
 use crate::injected_bugs::Bug;
 use crate::log::{Entry, Nodes};

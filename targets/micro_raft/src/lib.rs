@@ -19,17 +19,10 @@ mod node;
 mod observe;
 mod report;
 
-use modelfuzz_adapter::cluster::{Cluster, System};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError, harm_only};
+use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
 
 use injected_bugs::Bug;
-use node::{MicroRaft as Node, Settings};
-
-/// The target `micro_raft`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct MicroRaft;
+use node::{MicroRaft, Settings};
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
@@ -50,59 +43,33 @@ const MODULES: [(&str, &str); 4] = [
     ("MicroRaft.tla", include_str!("../MicroRaft.tla")),
 ];
 
-impl Target for MicroRaft {
-    fn name(&self) -> &'static str {
-        "micro_raft"
-    }
+/// Returns the target `micro_raft`.
+pub fn simulation() -> Simulation<MicroRaft> {
+    Simulation::from_options("micro_raft", settings)
+        .options([harm_only::OPTION])
+        .injected_bugs(injected_bugs::DESCRIPTIONS)
+        .spec(spec)
+        // A request of a client takes effect only when a leader appends it.
+        .ignore_events(&["Ignored", "Asked"])
+        .observe(observe::observe)
+        // The nodes do not count ticks. Their timers can fire at any time.
+        .unused(&[Kind::Tick])
+}
 
-    fn defaults(&self) -> Options {
-        Options {
-            extra: [(harm_only::OPTION.to_owned(), "off".to_owned())].into(),
-            ..Options::default()
-        }
-    }
+fn settings(options: &Options) -> Result<Settings, TargetError> {
+    let bug = Bug::from_options(options)?;
+    Ok(Settings { bug })
+}
 
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &[harm_only::HELP]
-    }
+fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
+    let modules = raft_spec::SHARED.into_iter().chain(MODULES);
+    let files = if options.is_on(harm_only::OPTION.name)? {
+        let config = harm_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
+        let modules = modules.chain([mistakes::MODULE]);
+        SpecFiles::new(modules, mistakes::MODULE.0, (CONFIG.0, &config))
+    } else {
+        SpecFiles::new(modules, "MicroRaft.tla", CONFIG)
+    };
 
-    fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
-        injected_bugs::DESCRIPTIONS
-    }
-
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let modules = raft_spec::SHARED.into_iter().chain(MODULES);
-        let files = if options.is_on(harm_only::OPTION)? {
-            let config = harm_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
-            let modules = modules.chain([mistakes::MODULE]);
-            SpecFiles::new(modules, mistakes::MODULE.0, (CONFIG.0, &config))
-        } else {
-            SpecFiles::new(modules, "MicroRaft.tla", CONFIG)
-        };
-
-        files.with_nodes("Server", options.nodes)
-    }
-
-    /// In the spec, messages can be lost or duplicated at any time. A request of a client takes
-    /// effect only when a leader appends it.
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "DuplicateMessage", "Ignored", "Asked"]
-    }
-
-    /// The nodes do not count ticks. Their timers can fire at any time.
-    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        vec![Kind::Tick]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(observe::observe)
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        let bug = Bug::from_options(options)?;
-        Ok(Box::new(Cluster::<Node>::new(
-            options.nodes,
-            Settings { bug },
-        )?))
-    }
+    files.with_nodes("Server", options.nodes)
 }

@@ -1,7 +1,6 @@
 //! The log: a snapshot and the entries after it.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz::{NodeId, Value};
 
 /// An entry of the log. Indices start at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -191,7 +190,7 @@ fn bit(node: NodeId) -> u16 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_adapter::node::NodeId;
+    use modelfuzz::NodeId;
 
     fn entry(term: u64, request: u64) -> Entry {
         Entry {

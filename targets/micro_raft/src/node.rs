@@ -3,9 +3,7 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz::{Boot, Context, Durable, Node, NodeId, Value};
 
 use crate::injected_bugs::Bug;
 use crate::leader::{Read, is_change};

@@ -1,7 +1,6 @@
 //! Creates the events that nodes report.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz::{Event, NodeId, Value};
 
 use crate::log::Entry;
 use crate::message::{self, Message};

@@ -1,20 +1,19 @@
 //! Tests of simulated clusters.
 
-use micro_raft_target::MicroRaft;
-use modelfuzz_adapter::Target;
-use modelfuzz_testkit::{check_cluster_stories, check_determinism, check_sizes};
+use micro_raft_target::simulation;
+use modelfuzz_testkit::{check_cluster_stories, check_determinism, check_sizes, options};
 
 #[test]
 fn choices_have_the_expected_events() {
-    check_cluster_stories(&MicroRaft);
+    check_cluster_stories(&simulation());
 }
 
 #[test]
 fn the_system_is_deterministic() {
-    check_determinism(&MicroRaft, &MicroRaft.defaults());
+    check_determinism(&simulation(), &options(&simulation(), &[]));
 }
 
 #[test]
 fn small_and_large_clusters_work() {
-    check_sizes(&MicroRaft, &[], 1..=16);
+    check_sizes(&simulation(), &[], 1..=16);
 }

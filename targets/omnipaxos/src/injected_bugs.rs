@@ -1,6 +1,6 @@
 //! The injected bugs: data that the node does not write to its disk.
 
-modelfuzz_adapter::injected_bugs! {
+modelfuzz::injected_bugs! {
     "omnipaxos",
     Promise("promise_not_persisted", "promises are not written to the disk"),
     Round("round_not_persisted",

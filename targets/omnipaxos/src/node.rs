@@ -1,8 +1,6 @@
 //! A node that runs a server of the omnipaxos crate.
 
-use modelfuzz_adapter::cluster::{Boot, Context, Node};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Value as Term};
+use modelfuzz::{Boot, Context, Event, Node, NodeId, Value as Term};
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 
 use crate::injected_bugs::Bug;

@@ -1,8 +1,8 @@
 //! Translates events into observations for the oracles that need no spec. Entries in Omni-Paxos
 //! have no terms.
 
-use modelfuzz_adapter::observation::{Entry, Observation};
-use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz::observation::{Entry, Observation};
+use modelfuzz::{Event, Fields, Value};
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
     let fields = Fields(&event.fields);
@@ -122,7 +122,7 @@ fn decides(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::node::NodeId;
+    use modelfuzz::NodeId;
 
     use super::*;
 

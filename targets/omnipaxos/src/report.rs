@@ -1,7 +1,6 @@
 //! The events that a node reports.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Value as Term};
+use modelfuzz::{Event, NodeId, Value as Term};
 use omnipaxos::util::LogEntry;
 
 use crate::message::{self, Wire};

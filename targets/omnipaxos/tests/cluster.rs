@@ -1,20 +1,19 @@
 //! Tests of simulated clusters.
 
-use modelfuzz_adapter::Target;
-use modelfuzz_testkit::{check_cluster_stories, check_determinism, check_sizes};
-use omnipaxos_target::OmniPaxos;
+use modelfuzz_testkit::{check_cluster_stories, check_determinism, check_sizes, options};
+use omnipaxos_target::simulation;
 
 #[test]
 fn choices_have_the_expected_events() {
-    check_cluster_stories(&OmniPaxos);
+    check_cluster_stories(&simulation());
 }
 
 #[test]
 fn the_system_is_deterministic() {
-    check_determinism(&OmniPaxos, &OmniPaxos.defaults());
+    check_determinism(&simulation(), &options(&simulation(), &[]));
 }
 
 #[test]
 fn small_and_large_clusters_work() {
-    check_sizes(&OmniPaxos, &[], 2..=15);
+    check_sizes(&simulation(), &[], 2..=15);
 }

@@ -1,12 +1,12 @@
 //! Schedules that show the harm of injected bugs that a search rarely finds.
 
 use modelfuzz_testkit::check_bug;
-use omnipaxos_target::OmniPaxos;
+use omnipaxos_target::simulation;
 
 #[test]
 fn a_lost_ballot_replaces_a_chosen_entry() {
     check_bug(
-        &OmniPaxos,
+        &simulation(),
         include_str!("../../../benches/hard_bugs/schedules/round_needs_entries.txt"),
         &[],
         &["inject=round_needs_entries", "harm-only=on"],

@@ -4,7 +4,7 @@
 use crate::storage::Write;
 use crate::types::Vote;
 
-modelfuzz_adapter::injected_bugs! {
+modelfuzz::injected_bugs! {
     "openraft",
     Vote("vote_not_persisted", "votes are not written to the disk"),
     Victory("victory_not_persisted", "the disk does not record that a vote has won"),

@@ -20,18 +20,11 @@ mod storage;
 mod types;
 mod watched;
 
-use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
 use injected_bugs::Bug;
 use node::{Server, Settings};
-
-/// The target `openraft`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct OpenRaft;
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
@@ -41,62 +34,36 @@ const KNOWN_BUGS: [(&str, &str); 1] = [("late_entries", "LateEntries")];
 /// The module that describes how the crate's protocol differs from Raft.
 const ROOT: (&str, &str) = ("OpenRaft.tla", include_str!("../OpenRaft.tla"));
 
-impl Target for OpenRaft {
-    fn name(&self) -> &'static str {
-        "openraft"
-    }
-
-    fn defaults(&self) -> Options {
-        Options {
-            extra: known_bugs::defaults(),
-            ..Options::default()
-        }
-    }
-
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &[known_bugs::HELP]
-    }
-
-    fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
-        injected_bugs::DESCRIPTIONS
-    }
-
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = configuration(options)?;
-        let modules = RAFT.into_iter().chain([EVENTS, ROOT]);
-
-        SpecFiles::new(modules, ROOT.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
-    }
-
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
-    /// nothing.
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "DuplicateMessage", "Ignored"]
-    }
-
-    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        vec![Kind::Read]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(raft_spec::observe)
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+/// Returns the target `openraft`.
+pub fn simulation() -> Simulation<Server> {
+    Simulation::from_options("openraft", settings)
         // A single server commits entries before the adapter syncs its disk.
-        check_nodes(options.nodes, 2..=16)?;
+        .node_range(2..=16)
+        .options([known_bugs::OPTION])
+        .injected_bugs(injected_bugs::DESCRIPTIONS)
+        .spec(spec)
+        // Ignored messages change nothing.
+        .ignore_events(&["Ignored"])
+        .observe(raft_spec::observe)
+        .unused(&[Kind::Read])
+}
 
-        // A run without the model must reject invalid options too.
-        configuration(options)?;
+fn settings(options: &Options) -> Result<Settings, TargetError> {
+    // A run without the model must reject invalid options too.
+    configuration(options)?;
 
-        let bug = Bug::from_options(options)?;
-        let settings = Settings {
-            bug,
-            config: server::configuration(),
-            calls: Default::default(),
-        };
-        Ok(Box::new(Cluster::<Server>::new(options.nodes, settings)?))
-    }
+    Ok(Settings {
+        bug: Bug::from_options(options)?,
+        config: server::configuration(),
+        calls: Default::default(),
+    })
+}
+
+fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
+    let config = configuration(options)?;
+    let modules = RAFT.into_iter().chain([EVENTS, ROOT]);
+
+    SpecFiles::new(modules, ROOT.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {

@@ -1,7 +1,6 @@
 //! Messages and their representation in the spec.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz::{NodeId, Text, Value};
 
 use crate::network::{Answer, Appended, Request};
 use crate::storage::Record;

@@ -5,10 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use modelfuzz_adapter::CheckError;
-use modelfuzz_adapter::cluster::{Boot, Context, Node};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz::{Boot, CheckError, Context, Event, Node, NodeId, Value};
 use openraft::raft::ClientWriteResult;
 use openraft::{Config, ServerState};
 use tokio::sync::oneshot;

@@ -1,7 +1,6 @@
 //! The events that a node reports.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz::{Event, NodeId, Value};
 use openraft::ServerState;
 
 use crate::message::{self, Content, Wire};

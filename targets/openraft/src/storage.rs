@@ -8,7 +8,7 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use modelfuzz_adapter::cluster::Durable;
+use modelfuzz::Durable;
 use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{
     AnyError, CommittedLeaderId, EntryPayload, LogId, LogState, Membership, OptionalSend,

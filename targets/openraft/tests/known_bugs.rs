@@ -1,17 +1,17 @@
 //! A known bug of the crate, and a panic that tokio would hide.
 
 use modelfuzz_testkit::{failure, options, recorded_schedule};
-use openraft_target::OpenRaft;
+use openraft_target::simulation;
 
 /// README.md describes the bug.
 #[test]
 fn late_entries_of_an_old_leader_lose_a_write() {
-    let schedule = recorded_schedule(&OpenRaft, "lost_write.txt");
+    let schedule = recorded_schedule(&simulation(), "lost_write.txt");
     let class = |changes: &[&str]| {
         failure(
-            &OpenRaft,
+            &simulation(),
             &schedule,
-            &options(&OpenRaft, &[&["nodes=5"], changes].concat()),
+            &options(&simulation(), &[&["nodes=5"], changes].concat()),
         )
     };
 
@@ -36,11 +36,11 @@ fn a_panic_of_a_task_is_found() {
     let round_trip = "deliver n1->n2 8\ndeliver n2->n1 8\n";
     let schedule = format!("timeout n1\n{0}{0}write n1\n{0}{0}", round_trip);
     let options = options(
-        &OpenRaft,
+        &simulation(),
         &["inject=apply_panics", "model=off", "oracles=none"],
     );
 
-    let class = failure(&OpenRaft, &schedule.parse().unwrap(), &options);
+    let class = failure(&simulation(), &schedule.parse().unwrap(), &options);
     let expected = "check: a task of the crate panicked: injected bug: the state machine panics";
     assert_eq!(class.as_deref(), Some(expected));
 }

@@ -22,14 +22,14 @@ use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_engine::search::Search;
-use raft_rs_target::RaftRs;
+use raft_rs_target::simulation;
 
 /// The percentage of macros in random schedules. It is the default of the schedulers on the command
 /// line.
 const MACROS: u8 = 10;
 
 fn options() -> Options {
-    let mut options = RaftRs.defaults();
+    let mut options = simulation().defaults();
     options.extra.insert(
         "ignore-bug".to_owned(),
         "next_index_not_above_match".to_owned(),
@@ -54,7 +54,8 @@ impl Observer for Events {
 /// Returns the events of random schedules.
 fn record(traces: u64) -> Vec<Vec<Event>> {
     let options = options();
-    let mut execution = Execution::new(&RaftRs, &options).unwrap_or_else(|error| panic!("{error}"));
+    let mut execution =
+        Execution::new(&simulation(), &options).unwrap_or_else(|error| panic!("{error}"));
 
     let mut recorded = Vec::new();
     for seed in 0..traces {
@@ -92,7 +93,10 @@ fn without_invariants(mut spec: SpecFiles) -> SpecFiles {
 /// Checks all events several times and prints the steps per second.
 fn steps(what: &str, files: &SpecFiles, traces: &[Vec<Event>], rounds: usize) {
     let options = options();
-    let mut model = Model::load(files, RaftRs.ignored_events(), &options)
+    let profile = simulation()
+        .profile(&options)
+        .expect("the options are valid");
+    let mut model = Model::load(files, &profile.ignored_events, &options)
         .unwrap_or_else(|error| panic!("{}", error.render()));
 
     // The fastest round is the least disturbed by other processes.
@@ -129,8 +133,14 @@ fn check_events(
 /// Runs the search without libFuzzer.
 fn fuzz(duration: Duration) {
     let options = options();
-    let mut execution = Execution::new(&RaftRs, &options).unwrap_or_else(|error| panic!("{error}"));
-    let mut search = Search::new(&RaftRs, &options, CoverageSource::Model, &mut execution);
+    let mut execution =
+        Execution::new(&simulation(), &options).unwrap_or_else(|error| panic!("{error}"));
+    let mut search = Search::new(
+        &simulation(),
+        &options,
+        CoverageSource::Model,
+        &mut execution,
+    );
 
     let start = Instant::now();
     let before = resident();
@@ -169,9 +179,7 @@ fn main() {
     };
 
     let traces = record(traces);
-    let files = RaftRs
-        .spec(&options())
-        .unwrap_or_else(|error| panic!("{error}"));
+    let files = Target::spec(&simulation(), &options()).unwrap_or_else(|error| panic!("{error}"));
     let runs = [
         ("steps", without_invariants(files.clone())),
         ("invariants", files),

@@ -1,7 +1,6 @@
 //! Members and changes of members.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz::{NodeId, Text, Value};
 use raft::eraftpb::{
     ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState,
 };

@@ -1,6 +1,6 @@
 //! The contents of a node's disk.
 
-use modelfuzz_adapter::cluster::Durable;
+use modelfuzz::Durable;
 use raft::eraftpb::{Entry, EntryType, Snapshot};
 
 use crate::change::{Change, Members};
@@ -217,7 +217,7 @@ impl Durable for Contents {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::node::NodeId;
+    use modelfuzz::NodeId;
 
     use super::*;
 

@@ -5,7 +5,7 @@ use std::hint::black_box;
 use raft::eraftpb::{Message, MessageType};
 use raft::{RawNode, StateRole, Storage};
 
-modelfuzz_adapter::injected_bugs! {
+modelfuzz::injected_bugs! {
     "raft_rs",
     DoubleVote("double_vote",
         "a candidate that receives a vote counts one vote too many; this elects it in clusters \

@@ -1,7 +1,6 @@
 //! The representation of messages and entries in the spec.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz::{NodeId, Text, Value};
 use raft::eraftpb::{Message, MessageType};
 
 use crate::disk::{Base, Record};

@@ -2,9 +2,7 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz_adapter::cluster::{Boot, Context, Node};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz::{Boot, Context, Node, NodeId, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Config, RawNode, StateRole};
 use raft_spec::{Part, Parts, Transition, changed_member, retried, transferee, wanted_members};

@@ -1,6 +1,6 @@
 //! The implementation of the crate's asynchronous `Ready` interface.
 
-use modelfuzz_adapter::cluster::{Context, Disk};
+use modelfuzz::{Context, Disk};
 use raft::eraftpb::{Entry, EntryType};
 use raft::{INVALID_ID, RawNode, Ready, SnapshotStatus, StateRole};
 use raft_spec::{COMPACT_EVERY, Part};

@@ -1,7 +1,6 @@
 //! The events that a node reports.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Text, Value};
+use modelfuzz::{Event, NodeId, Text, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Raft, ReadState, StateRole};
 

@@ -1,6 +1,6 @@
 //! The events about changes of members.
 
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz::{Event, Value};
 use raft::StateRole;
 
 use crate::change::{Change, Members};

@@ -138,7 +138,7 @@ impl Storage for Log {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::cluster::Durable;
+    use modelfuzz::Durable;
 
     use super::*;
     use crate::disk::{NO_OP, Write};

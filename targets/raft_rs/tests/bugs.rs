@@ -3,26 +3,26 @@
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
 use modelfuzz_testkit::{failure, options, recorded_schedule};
-use raft_rs_target::RaftRs;
+use raft_rs_target::simulation;
 
 /// Runs a schedule, whose choices are separated by line breaks or semicolons.
 fn class(schedule: &str, changes: &[&str]) -> Option<String> {
     let schedule = schedule.replace("; ", "\n").parse().unwrap();
-    failure(&RaftRs, &schedule, &options(&RaftRs, changes))
+    failure(&simulation(), &schedule, &options(&simulation(), changes))
 }
 
 /// tikv/raft-rs issue 555.
 #[test]
 fn next_index_not_above_match() {
-    let schedule = recorded_schedule(&RaftRs, "next_index_not_above_match");
+    let schedule = recorded_schedule(&simulation(), "next_index_not_above_match");
     let expected = "conformance: HandleAppendResponse needs next > match";
     assert_eq!(
-        failure(&RaftRs, &schedule, &options(&RaftRs, &[])).as_deref(),
+        failure(&simulation(), &schedule, &options(&simulation(), &[])).as_deref(),
         Some(expected)
     );
 
-    let ignored = options(&RaftRs, &["ignore-bug=next_index_not_above_match"]);
-    assert_eq!(failure(&RaftRs, &schedule, &ignored), None);
+    let ignored = options(&simulation(), &["ignore-bug=next_index_not_above_match"]);
+    assert_eq!(failure(&simulation(), &schedule, &ignored), None);
 }
 
 /// etcd issue 20418, which the crate has, too. Only clients that repeat reads are affected.

@@ -1,12 +1,12 @@
 //! Schedules that show the harm of injected bugs that a search rarely finds.
 
 use modelfuzz_testkit::check_bug;
-use raft_rs_target::RaftRs;
+use raft_rs_target::simulation;
 
 #[test]
 fn lost_votes_elect_two_leaders() {
     check_bug(
-        &RaftRs,
+        &simulation(),
         include_str!("../../../benches/hard_bugs/schedules/lone_vote_not_persisted.txt"),
         &["nodes=5", "ignore-bug=next_index_not_above_match"],
         &["inject=lone_vote_not_persisted", "harm-only=on"],
@@ -17,7 +17,7 @@ fn lost_votes_elect_two_leaders() {
 #[test]
 fn conflicting_entries_return_after_a_restart() {
     check_bug(
-        &RaftRs,
+        &simulation(),
         include_str!("../../../benches/hard_bugs/schedules/restore_keeps_tail.txt"),
         &[
             "nodes=7",

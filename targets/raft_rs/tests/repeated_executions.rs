@@ -5,7 +5,7 @@
 use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer, Visit};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use raft_rs_target::RaftRs;
+use raft_rs_target::simulation;
 
 /// The number of schedules. Half of them start like an earlier one.
 const SCHEDULES: u64 = 40;
@@ -46,12 +46,13 @@ fn schedule(number: u64) -> Schedule {
 
 #[test]
 fn earlier_executions_do_not_change_the_steps() {
-    let options = modelfuzz_testkit::options(&RaftRs, &["ignore-bug=next_index_not_above_match"]);
-    let mut used = Execution::new(&RaftRs, &options).unwrap();
+    let options =
+        modelfuzz_testkit::options(&simulation(), &["ignore-bug=next_index_not_above_match"]);
+    let mut used = Execution::new(&simulation(), &options).unwrap();
 
     for number in 0..SCHEDULES {
         let schedule = schedule(number);
-        let mut fresh = Execution::new(&RaftRs, &options).unwrap();
+        let mut fresh = Execution::new(&simulation(), &options).unwrap();
         let (after_others, end) = steps(&mut used, &schedule);
         let (alone, other) = steps(&mut fresh, &schedule);
 

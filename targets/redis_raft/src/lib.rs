@@ -8,15 +8,8 @@
 //! modelfuzz run redis_raft --nodes=5
 //! ```
 
-use modelfuzz_adapter::cluster::{System, check_nodes};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz::{Kind, Library, Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, PAPER, RAFT, known_bugs};
-
-/// The target `redis_raft`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct RedisRaft;
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
@@ -32,66 +25,33 @@ const KNOWN_BUGS: [(&str, &str); 2] = [
     ("next_index_not_above_match", "NextIndexNotAboveMatch"),
 ];
 
-impl Target for RedisRaft {
-    fn name(&self) -> &'static str {
-        "redis_raft"
-    }
-
-    fn defaults(&self) -> Options {
-        Options {
-            extra: known_bugs::defaults(),
-            ..Options::default()
-        }
-    }
-
-    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        &[known_bugs::HELP]
-    }
-
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
-        let modules = RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]);
-
-        SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
-    }
-
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
-    /// nothing.
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "DuplicateMessage", "Ignored"]
-    }
-
-    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        vec![Kind::Read]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(raft_spec::observe)
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+/// Returns the target `redis_raft`.
+pub fn simulation() -> Simulation<Library> {
+    Simulation::foreign("redis_raft", library)
         // The spec does not describe a single server.
-        check_nodes(options.nodes, 2..=16)?;
+        .node_range(2..=16)
+        .options([known_bugs::OPTION])
+        .spec(spec)
+        // Ignored messages change nothing.
+        .ignore_events(&["Ignored"])
+        .observe(raft_spec::observe)
+        .unused(&[Kind::Read])
+}
 
-        system(options.nodes)
-    }
+fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
+    let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
+    let modules = RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]);
+
+    SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
 }
 
 #[cfg(redis_raft)]
-fn system(nodes: u8) -> Result<Box<dyn System>, TargetError> {
-    use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
-
-    let library = modelfuzz_adapter::linked_library!()?;
-    let settings = Settings {
-        library,
-        seed: 0,
-        options: Vec::new(),
-    };
-    Ok(Box::new(Foreign::new(nodes, settings)?))
+fn library(_: &Options) -> Result<Library, TargetError> {
+    Ok(modelfuzz::linked_library!()?)
 }
 
 #[cfg(not(redis_raft))]
-fn system(_: u8) -> Result<Box<dyn System>, TargetError> {
+fn library(_: &Options) -> Result<Library, TargetError> {
     Err(TargetError::other(
         "this build does not contain RedisRaft's library: set the environment variable \
          REDIS_RAFT_DIR to a folder that contains its raft.h, raft_types.h and libraft.a, \

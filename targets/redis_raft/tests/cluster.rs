@@ -1,10 +1,9 @@
 //! Tests of simulated clusters. They are skipped if the build does not contain the library.
 
-use modelfuzz_adapter::Target;
 use modelfuzz_testkit::{
     check_determinism, check_sizes, failure, options, recorded_schedule, skip_optional,
 };
-use redis_raft_target::{IS_BUILT, RedisRaft};
+use redis_raft_target::{IS_BUILT, simulation};
 
 /// Returns whether the tests can run. CI skips them, because only users can provide the library.
 fn is_built() -> bool {
@@ -18,7 +17,7 @@ fn is_built() -> bool {
 #[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
 fn the_system_is_deterministic() {
     if is_built() {
-        check_determinism(&RedisRaft, &RedisRaft.defaults());
+        check_determinism(&simulation(), &options(&simulation(), &[]));
     }
 }
 
@@ -29,9 +28,9 @@ fn check(file: &str, expected: &str) {
     if is_built() {
         let class = |changes: &[&str]| {
             failure(
-                &RedisRaft,
-                &recorded_schedule(&RedisRaft, file),
-                &options(&RedisRaft, changes),
+                &simulation(),
+                &recorded_schedule(&simulation(), file),
+                &options(&simulation(), changes),
             )
         };
         assert_eq!(class(&[]).as_deref(), Some(expected));
@@ -62,7 +61,7 @@ fn next_index_not_above_match() {
 fn small_and_large_clusters_work() {
     if is_built() {
         check_sizes(
-            &RedisRaft,
+            &simulation(),
             &["ignore-bug=next_index_not_above_match,commit_past_request"],
             2..=16,
         );

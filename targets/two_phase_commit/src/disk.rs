@@ -1,6 +1,6 @@
 //! The contents of the disks: logs of the transaction manager and of the resource managers.
 
-use modelfuzz_adapter::cluster::Durable;
+use modelfuzz::Durable;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Record {

@@ -1,6 +1,6 @@
 //! The injected bugs: realistic mistakes in an implementation of two-phase commit.
 
-modelfuzz_adapter::injected_bugs! {
+modelfuzz::injected_bugs! {
     "two_phase_commit",
     DecisionNotLogged("decision_not_logged", "the manager does not log that it commits"),
     DecisionNotForced("decision_not_forced",

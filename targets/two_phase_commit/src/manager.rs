@@ -2,8 +2,7 @@
 //! transaction until all resource managers have acknowledged it. If it does not know a transaction,
 //! the transaction was aborted ("presumed abort"). So it does not log aborted transactions.
 
-use modelfuzz_adapter::cluster::Boot;
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz::{Boot, NodeId};
 
 use crate::disk::{Decisions, Record};
 use crate::injected_bugs::Bug;

@@ -1,7 +1,6 @@
 //! Messages and their representation in the spec.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz::{NodeId, Text, Value};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Message {

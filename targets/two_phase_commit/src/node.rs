@@ -1,8 +1,6 @@
 //! A node: the first one is the transaction manager, and the others are resource managers.
 
-use modelfuzz_adapter::cluster::{Boot, Context, Node};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz::{Boot, Context, Node, NodeId, Value};
 
 use crate::disk::{Contents, Record};
 use crate::injected_bugs::Bug;

@@ -2,9 +2,8 @@
 //! its committed transactions. The transaction for whose outcome a resource manager waits is the
 //! next entry of its log. If the transaction is aborted, the entry is removed.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, Observation};
-use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz::observation::{Entry, Observation};
+use modelfuzz::{Event, Fields, NodeId, Value};
 
 use crate::node::MANAGER;
 

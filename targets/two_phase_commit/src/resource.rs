@@ -1,8 +1,7 @@
 //! A resource manager. It votes on a transaction. After a vote to commit, it waits for the outcome,
 //! however long it takes.
 
-use modelfuzz_adapter::cluster::Boot;
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz::{Boot, NodeId};
 
 use crate::disk::{Ledger, Record};
 use crate::injected_bugs::Bug;

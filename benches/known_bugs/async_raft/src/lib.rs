@@ -10,62 +10,35 @@ mod report;
 mod server;
 mod storage;
 
-use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz::{Options, Simulation, SpecFiles, TargetError, Kind};
 
 use node::{Server, Settings};
 
-/// The target `async_raft`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct AsyncRaft;
-
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../../omnipaxos_early/Fuzz.cfg"));
 
-impl Target for AsyncRaft {
-    fn name(&self) -> &'static str {
-        "async_raft"
-    }
+/// Returns the target `async_raft`.
+pub fn simulation() -> Simulation<Server> {
+Simulation::from_options("async_raft", settings)
+// `disk::members` takes too long for large clusters.
+.node_range(3..=5)
+.spec(spec)
+// Only the checks without a spec use these events.
+.ignore_events(&["Asked", "Acknowledge", "Handle", "Pass", "ReadAsked", "ReadDone"])
+.observe(report::observe)
+.unused(&[Kind::Tick])
+}
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
+fn settings(_: &Options) -> Result<Settings, TargetError> {
+    Ok(Settings {
+        config: server::configuration(),
+        calls: Default::default(),
+    })
+}
+
+fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
         let module = (
             "ReplicatedLog.tla",
             include_str!("../../omnipaxos_early/ReplicatedLog.tla"),
         );
         SpecFiles::new([module], module.0, CONFIG).with_nodes("Server", options.nodes)
     }
-
-    /// Only the checks without a spec use these events.
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &[
-            "Asked",
-            "Acknowledge",
-            "DropMessage",
-            "DuplicateMessage",
-            "Handle",
-            "Pass",
-            "ReadAsked",
-            "ReadDone",
-        ]
-    }
-
-    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        vec![Kind::Tick]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(report::observe)
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        // `disk::members` takes too long for large clusters.
-        check_nodes(options.nodes, 3..=5)?;
-
-        let settings = Settings {
-            config: server::configuration(),
-            calls: Default::default(),
-        };
-        Ok(Box::new(Cluster::<Server>::new(options.nodes, settings)?))
-    }
-}

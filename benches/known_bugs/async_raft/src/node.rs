@@ -6,10 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use async_raft::Config;
-use modelfuzz_adapter::CheckError;
-use modelfuzz_adapter::cluster::{Boot, Context, Node};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz::{CheckError, Boot, Context, Node, NodeId, Text, Value};
 use tokio::sync::oneshot;
 
 use crate::disk::Contents;

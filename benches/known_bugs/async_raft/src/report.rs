@@ -1,8 +1,7 @@
 //! The events of the spec, and the observations for the checks without a spec.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, Observation, ReadResult};
-use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz::{NodeId, Event, Fields, Value};
+use modelfuzz::observation::{Entry, Observation, ReadResult};
 
 use crate::disk::{Contents, Record};
 

@@ -1,8 +1,6 @@
 //! A server of the crate as a node of the simulated cluster.
 
-use modelfuzz_adapter::cluster::{Boot, Context, Node};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value as Term};
+use modelfuzz::{Boot, Context, Node, NodeId, Text, Value as Term};
 use omnipaxos::messages::Message;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 

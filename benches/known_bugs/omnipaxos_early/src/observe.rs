@@ -1,7 +1,7 @@
 //! Derives the observations for the checks without a spec.
 
-use modelfuzz_adapter::observation::{Entry, Observation};
-use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz::observation::{Entry, Observation};
+use modelfuzz::{Event, Fields, Value};
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
     let fields = Fields(&event.fields);

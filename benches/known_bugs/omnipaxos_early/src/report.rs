@@ -1,7 +1,6 @@
 //! The events of the spec.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Value as Term};
+use modelfuzz::{NodeId, Event, Value as Term};
 use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::util::LogEntry;
 

@@ -12,18 +12,12 @@ mod options;
 mod report;
 mod storage;
 
-use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz::{Options, Simulation, SpecFiles, TargetError, };
 use raft_spec::{EVENTS, PAPER, PRE_VOTE, RAFT, known_bugs};
 
 use message::HAS_COMMIT_INDEX;
 use node::RaftNode;
 use options::{SWITCHES, Settings};
-
-/// The target `raft_early`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct RaftEarly;
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
@@ -38,53 +32,32 @@ const MODULES: [(&str, &str); 2] = [
     ("EarlyRaft.tla", include_str!("../EarlyRaft.tla")),
 ];
 
-impl Target for RaftEarly {
-    fn name(&self) -> &'static str {
-        "raft_early"
-    }
+/// Returns the target `raft_early`.
+pub fn simulation() -> Simulation<RaftNode> {
+Simulation::from_options("raft_early", settings)
+// Other numbers are not tested.
+.node_range(3..=5)
+.options([known_bugs::OPTION])
+.options(SWITCHES)
+.spec(spec)
+.ignore_events(&["Ignored", "PassRead"])
+.observe(raft_spec::observe)
+}
 
-    fn defaults(&self) -> Options {
-        let mut extra = known_bugs::defaults();
-        for name in SWITCHES {
-            extra.insert(name.to_owned(), "off".to_owned());
-        }
+fn settings(options: &Options) -> Result<Settings, TargetError> {
+    // A run without the model must reject invalid options too.
+    configuration(options)?;
 
-        Options {
-            extra,
-            ..Options::default()
-        }
-    }
+    Settings::of(options)
+}
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
+fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
         let config = configuration(options)?;
         let modules = [&RAFT[..], &[EVENTS, PAPER, PRE_VOTE], &MODULES].concat();
 
         SpecFiles::new(modules, "EarlyRaft.tla", (CONFIG.0, &config))
             .with_nodes("Server", options.nodes)
     }
-
-    /// The network of the spec may lose and duplicate messages at any time.
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "DuplicateMessage", "Ignored", "PassRead"]
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(raft_spec::observe)
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        // Other numbers are not tested.
-        check_nodes(options.nodes, 3..=5)?;
-
-        // A run without the model must reject invalid options too.
-        configuration(options)?;
-
-        Ok(Box::new(Cluster::<RaftNode>::new(
-            options.nodes,
-            Settings::of(options)?,
-        )?))
-    }
-}
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
     let mut config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;

@@ -1,7 +1,6 @@
 //! Converts messages and entries to the values of the spec.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz::{NodeId, Text, Value};
 use raft::eraftpb::{Message, MessageType};
 
 use crate::disk::{Record, number};

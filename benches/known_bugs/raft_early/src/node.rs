@@ -1,8 +1,6 @@
 //! A node of the crate in the simulated cluster.
 
-use modelfuzz_adapter::cluster::{Boot, Context, Node};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz::{Boot, Context, Node, NodeId, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Config, INVALID_ID, RawNode, ReadOnlyOption, StateRole};
 

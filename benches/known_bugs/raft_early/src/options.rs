@@ -1,7 +1,6 @@
 //! Options of the target.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::{Options, TargetError};
+use modelfuzz::{NodeId, Options, TargetError, TargetOption};
 
 use crate::node::config;
 
@@ -15,7 +14,11 @@ pub struct Settings {
     pub leases: bool,
 }
 
-pub const SWITCHES: [&str; 3] = ["pre-vote", "forward-reads", "lease-reads"];
+pub const SWITCHES: [TargetOption; 3] = [
+    TargetOption::switch("pre-vote", "let nodes ask for pre-votes before an election"),
+    TargetOption::switch("forward-reads", "let followers forward reads"),
+    TargetOption::switch("lease-reads", "let leaders answer reads with a lease"),
+];
 
 impl Settings {
     /// Reads the options. Versions that reject such leases get safe reads.
@@ -24,7 +27,7 @@ impl Settings {
     ///
     /// Returns an error if a value is neither `on` nor `off`.
     pub fn of(options: &Options) -> Result<Settings, TargetError> {
-        let [pre_vote, forwards, leases] = SWITCHES.map(|name| options.is_on(name));
+        let [pre_vote, forwards, leases] = SWITCHES.map(|switch| options.is_on(switch.name));
         let mut settings = Settings {
             pre_vote: pre_vote?,
             forwards: forwards?,

@@ -1,7 +1,6 @@
 //! Derives events from the state of a node before and after it acts.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Text, Value};
+use modelfuzz::{NodeId, Event, Text, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Raft, ReadState, StateRole};
 

@@ -82,7 +82,8 @@ impl<N: Node> Checks<N> {
         self.after_healing.push((name, Rc::new(condition)));
     }
 
-    pub(super) fn needs_healing(&self) -> bool {
+    /// Returns whether any condition must hold after the cluster has healed.
+    pub fn needs_healing(&self) -> bool {
         !self.after_healing.is_empty()
     }
 

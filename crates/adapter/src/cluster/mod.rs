@@ -13,7 +13,7 @@
 //! | `Crash(i, kept)` | `i` lost its memory; `kept` says whether its unsynced writes reached the disk |
 //!
 //! The spec either has actions with these names or the target ignores the events
-//! ([`Target::ignored_events`](crate::Target::ignored_events)). The field `m` contains the result
+//! ([`Profile::ignored_events`](crate::Profile::ignored_events)). The field `m` contains the result
 //! of [`Node::describe`]. Reordering messages, partitioning the network and healing it change only
 //! the order of later deliveries. They are not events.
 //!
@@ -41,7 +41,7 @@ pub use node::{Boot, Context, Disk, Durable, Node};
 pub use pending::{Pending, PendingLinks};
 pub use simulation::{Cluster, NODES, check_nodes};
 pub use snapshot::{Restorable, Snapshot};
-pub use system::{Applied, Moved, Movement, System};
+pub use system::{Applied, Moved, Movement, Processes, System};
 
 /// The names of the events that the cluster reports.
 pub const EVENTS: [&str; 3] = ["DropMessage", "DuplicateMessage", "Crash"];

@@ -242,7 +242,7 @@ pub enum Boot {
 /// [`Node::tick`], [`Node::call`], [`Node::write`] and [`Node::read`] always start with a synced
 /// disk. If [`Node::synced`] writes again, the cluster syncs again, at most 16 times in a row.
 ///
-/// The documentation of the [crate](crate) has a complete example.
+/// The documentation of the crate `modelfuzz` has a complete example.
 pub trait Node: Sized {
     /// The messages that nodes send to each other.
     type Message: Clone;
@@ -317,7 +317,7 @@ pub trait Node: Sized {
         true
     }
 
-    /// Handles a call of one of the [operations](crate::Target::operations) of the target.
+    /// Handles a call of one of the [operations](crate::operation) of the target.
     ///
     /// Report the outcome now or later, for example with [`Context::succeed`] or [`Context::fail`].
     ///

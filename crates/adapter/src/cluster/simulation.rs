@@ -9,7 +9,7 @@ use super::node::{Boot, Context, Disk, Node, SendWhen};
 use super::pending::PendingLinks;
 use super::system::{Applied, Moved, Movement, System};
 use crate::node::NodeId;
-use crate::operation::{Operations, Workload};
+use crate::operation::Workload;
 use crate::schedule::{Choice, LinkRef, NodeRef, Unsynced};
 use crate::trace::{Event, Trace, Value};
 use crate::{CheckError, Owner, TargetError};
@@ -62,8 +62,6 @@ impl<N: Node> Default for Host<N> {
 
 /// A cluster of nodes with simulated disks and a simulated network. Choices control it through
 /// [`System`].
-///
-/// The documentation of the [crate](crate) has an example.
 pub struct Cluster<N: Node> {
     pub(super) options: N::Options,
     pub(super) hosts: Vec<Host<N>>,
@@ -364,10 +362,6 @@ impl<N: Node> System for Cluster<N> {
         Applied::Done(resolved)
     }
 
-    fn operations(&self) -> Option<Operations> {
-        Some(self.workload.operations().clone())
-    }
-
     fn setup_error(&self) -> Option<String> {
         self.mistake.clone()
     }
@@ -384,11 +378,6 @@ impl<N: Node> System for Cluster<N> {
             }
         }
         self.checks.check_invariants(self)
-    }
-
-    fn healing_choices(&self) -> Option<usize> {
-        let checks = &self.checks;
-        checks.needs_healing().then_some(checks.healing_choices)
     }
 
     fn check_healed(&mut self) -> Result<(), CheckError> {

@@ -9,7 +9,7 @@ use crate::operation::Workload;
 
 /// A node that can save its state and return to it.
 ///
-/// Most adapters do not need this trait, because their nodes repeat a prefix quickly. A slow system
+/// Nodes in Rust and C repeat a prefix quickly. The system of Go programs is slow, so it
 /// wraps its [`Cluster`], and calls [`Cluster::save`] in
 /// [`System::save_snapshot`](super::System::save_snapshot).
 pub trait Restorable: Node<Durable: Clone + Durable<Write: Clone>> {

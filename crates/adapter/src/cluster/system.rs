@@ -4,7 +4,6 @@ use std::path::Path;
 
 use super::PendingLinks;
 use crate::node::NodeId;
-use crate::operation::Operations;
 use crate::schedule::Choice;
 use crate::trace::{Trace, Value};
 use crate::{CheckError, TargetError};
@@ -78,14 +77,6 @@ pub trait System {
     /// effect.
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied;
 
-    /// Returns the operations that the system can call, if it knows them.
-    ///
-    /// An execution does not start if they differ from
-    /// [`Target::operations`](crate::Target::operations), because its calls would be lost.
-    fn operations(&self) -> Option<Operations> {
-        None
-    }
-
     /// Checks the system's own invariants and assertions. It is called after every choice.
     ///
     /// # Errors
@@ -93,14 +84,6 @@ pub trait System {
     /// Returns the bug that the system found.
     fn check(&mut self) -> Result<(), CheckError> {
         Ok(())
-    }
-
-    /// Returns the number of choices within which [`System::check_healed`] must succeed, or `None`
-    /// if the system has no conditions for a healed cluster.
-    ///
-    /// With a number, each execution ends by restarting all nodes and repairing the network.
-    fn healing_choices(&self) -> Option<usize> {
-        None
     }
 
     /// Checks the conditions that must become true after the cluster has healed. The execution
@@ -174,43 +157,38 @@ pub trait System {
         Vec::new()
     }
 
+    /// Returns the processes of the system, if its nodes are processes.
+    fn processes(&mut self) -> Option<&mut dyn Processes> {
+        None
+    }
+}
+
+/// The things that a [`System`] has only if its nodes are processes.
+pub trait Processes {
     /// Returns the complete lines that nodes have printed since the last call or reset, in order
     /// and without their line breaks. `replay` shows them beside the choices.
     ///
     /// A system records lines only while [`System::watch_messages`] is on. The number after the
     /// last node stands for the client.
-    fn take_output(&mut self) -> Vec<(NodeId, String)> {
-        Vec::new()
-    }
+    fn take_output(&mut self) -> Vec<(NodeId, String)>;
 
     /// Lists the things outside of the target on which executions depend, each with a name and a
     /// version, such as `("program etcd", "1:8f3d0c5b7a9e1f24")`.
     ///
     /// A stored failure records the list, and `replay` warns if a version differs.
-    fn dependencies(&self) -> Vec<(String, String)> {
-        Vec::new()
-    }
+    fn dependencies(&self) -> Vec<(String, String)>;
 
     /// Measures the system and proposes values for its settings, for `check-target`. The first line
     /// of each text has a proposal, and the other lines say how it was found.
     ///
     /// The system needs a reset afterwards.
-    fn propose_settings(&mut self) -> Vec<String> {
-        Vec::new()
-    }
+    fn propose_settings(&mut self) -> Vec<String>;
 
     /// Creates a folder, and writes the current files and memory of all nodes to it. Returns the
     /// commands that open the memory in a debugger, each as a list of words.
     ///
     /// # Errors
     ///
-    /// Fails if the system has no such files, or if the folder exists or cannot be written.
-    fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
-        let _ = folder;
-        Err(
-            "this target has no folders or core files, because its nodes are not processes\n\
-             help: to debug a node, run the binary of the target in a debugger"
-                .into(),
-        )
-    }
+    /// Fails if the folder exists or cannot be written.
+    fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError>;
 }

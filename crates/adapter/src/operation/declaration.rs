@@ -65,12 +65,12 @@ impl Declaration {
         LINES.iter().any(|(keyword, _)| *keyword == word)
     }
 
-    /// Returns the result for [`Target::operations`](crate::Target::operations).
+    /// Returns the declared operations.
     pub fn operations(&self) -> Operations {
         self.operations.clone()
     }
 
-    /// Returns the result for [`Target::api`](crate::Target::api). If the spec is a file, its path
+    /// Returns the declared API. If the spec is a file, its path
     /// starts at `folder`.
     ///
     /// # Errors

@@ -45,7 +45,7 @@ use super::line::Line;
 use super::{Choice, Kind, LinkRef, NodeRef, Schedule, Unsynced};
 use crate::node::NodeId;
 use crate::operation::Operations;
-use crate::{Options, Target, TargetError};
+use crate::{Options, Profile, Target, TargetError};
 
 /// The text format for one target, which has the words of its operations and faults.
 ///
@@ -59,16 +59,21 @@ pub struct TextFormat {
 }
 
 impl TextFormat {
-    /// Asks a target for its operations and faults.
+    /// Creates the format for the operations and faults of a target.
+    pub fn new(target: &dyn Target, profile: &Profile) -> TextFormat {
+        TextFormat {
+            operations: profile.operations.clone(),
+            faults: target.description().faults,
+        }
+    }
+
+    /// Asks a target for its profile, and creates the format.
     ///
     /// # Errors
     ///
-    /// Fails if the declaration of an operation is invalid.
+    /// Fails like [`Target::profile`].
     pub fn of(target: &dyn Target, options: &Options) -> Result<TextFormat, TargetError> {
-        Ok(TextFormat {
-            operations: target.operations(options)?,
-            faults: target.faults(),
-        })
+        Ok(TextFormat::new(target, &target.profile(options)?))
     }
 
     /// Returns the text of a choice.

@@ -130,7 +130,7 @@ pub(super) fn run(
 fn propose_settings(runner: &mut Runner<'_>) -> Option<CheckResult> {
     let mut result = CheckResult::new("settings", "proposals from experiments".to_owned());
 
-    for proposal in runner.system_mut().propose_settings() {
+    for proposal in runner.system_mut().processes()?.propose_settings() {
         push_line!(result.table, "{}", proposal.replace('\n', "\n  "));
     }
     (!result.table.is_empty()).then_some(result)

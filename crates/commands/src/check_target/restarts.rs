@@ -21,12 +21,13 @@ pub(super) fn check_restarts(
 ) -> Result<CheckResult, CommandError> {
     let mut runner = Runner::new(target, &settings.options)?;
     let mut result = CheckResult::new("restart", String::new());
-    let known = IgnoredFailures::of(target, &settings.options);
+    let profile = runner.profile().clone();
+    let known = IgnoredFailures::of(&profile);
     let mut restarted = 0;
 
     // Each restart of a server gets other random numbers, so all of its events may differ.
-    let is_server = target.ticks_deliver_messages();
-    let is_compared = |name: &str| !is_server && !target.ignored_events().contains(&name);
+    let is_server = target.description().runtime.ticks_deliver_messages();
+    let is_compared = |name: &str| !is_server && !profile.ignored_events.contains(&name);
 
     for (run, schedule) in schedules.iter().enumerate() {
         // The nodes take turns.

@@ -3,7 +3,7 @@
 use modelfuzz_adapter::cluster::{EVENTS, NODES};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::schedule::fault::FaultTable;
-use modelfuzz_adapter::{LeftOut, Target};
+use modelfuzz_adapter::{Profile, Target};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::values::node_value;
 use modelfuzz_tla::Spec;
@@ -24,15 +24,12 @@ pub(super) fn check_spec(
     runner: &mut Runner<'_>,
 ) -> Vec<CheckResult> {
     let options = &settings.options;
-    let unused = modelfuzz_adapter::unused(target, options);
-    let mut choices = check_choices(
-        target.faults(),
-        &unused,
-        counts,
-        target.ticks_deliver_messages(),
-    );
+    let profile = runner.profile().clone();
+    let description = target.description();
+    let is_server = description.runtime.ticks_deliver_messages();
+    let mut choices = check_choices(description.faults, &profile.not_drawn(), counts, is_server);
 
-    let left_out = LeftOut::of(target, options);
+    let left_out = &profile.left_out;
     if !left_out.is_empty() {
         choices.notes.push(format!(
             "left out, so bugs that need them are not found: {left_out}"
@@ -42,7 +39,7 @@ pub(super) fn check_spec(
     let mut results = vec![choices];
     let nodes = runner.nodes();
     if let Some(model) = runner.model_mut() {
-        results.push(check_events(target, model, counts));
+        results.push(check_events(&profile, model, counts));
         results.push(check_actions(model.spec(), counts));
 
         // A system that sets its own number of nodes may have several roles. For example, the spec
@@ -53,7 +50,7 @@ pub(super) fn check_spec(
     results
 }
 
-fn check_events(target: &dyn Target, model: &mut Model, counts: &Counts) -> CheckResult {
+fn check_events(profile: &Profile, model: &mut Model, counts: &Counts) -> CheckResult {
     let mut events = CheckResult::new(
         "events",
         format!("{} kinds of events happened", counts.events.len()),
@@ -68,7 +65,7 @@ fn check_events(target: &dyn Target, model: &mut Model, counts: &Counts) -> Chec
         .problems
         .extend(missing_conditions(model.spec(), counts));
 
-    let ignored = target.ignored_events().iter().copied();
+    let ignored = profile.ignored_events.iter().copied();
     let unseen: Vec<&str> = ignored
         .filter(|name| !counts.events.contains_key(*name))
         .collect();
@@ -155,8 +152,8 @@ fn check_choices(
             if done > 0 {
                 result.problems.push(format!(
                     "{word}: had an effect {done} times (such as a sync of the disk before it), \
-                     but `Target::unused_choices` names it; to skip choices that have an effect, \
-                     use `Target::left_out_choices`"
+                     but `Simulation::unused` names it; to skip choices that have an effect, \
+                     use `Simulation::leave_out`"
                 ));
             }
         } else if done == 0 && (1..MIN_SKIPPED).contains(&skipped) {
@@ -191,7 +188,7 @@ fn advice_for_no_effect(kind: Kind, has_calls: bool) -> Option<&'static str> {
              the result of an earlier call",
         ),
         _ => Some(
-            "if the system does not support it, add it to `Target::unused_choices`, or to the \
+            "if the system does not support it, add it to `Simulation::unused`, or to the \
              option --unused if the target has one",
         ),
     }

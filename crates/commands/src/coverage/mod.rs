@@ -7,8 +7,8 @@ mod statistics;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::{Profile, Target};
 use modelfuzz_cli::{CommandError, Console, CoverageArgs, Exit, Outcome, Progress, ReportFormat};
 use modelfuzz_engine::model::Model;
 use modelfuzz_tla::source::Span;
@@ -50,6 +50,7 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
 /// The schedules of a corpus, or random schedules.
 struct Inputs {
     settings: Settings,
+    profile: Profile,
     count: u64,
     /// The files of the corpus, or none for random schedules.
     files: Vec<String>,
@@ -96,6 +97,7 @@ impl Inputs {
             files.len() as u64
         };
         Ok(Inputs {
+            profile: files::profile(target, &settings.options)?,
             settings,
             count,
             files,

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Target};
 use modelfuzz_cli::{Block, Document};
 use modelfuzz_engine::model::{Condition, Model};
 use serde::Serialize;
@@ -80,7 +80,7 @@ impl Report {
         coverage: SpecCoverage,
         conditions: Conditions,
     ) -> Report {
-        let faults = target.faults();
+        let faults = target.description().faults;
         let choices = |kind: Kind| (faults.word(kind).to_owned(), counts.choices(kind));
         Report {
             target: target.name().to_owned(),
@@ -269,7 +269,7 @@ impl Gaps {
             gaps.actions_never_taken.insert(action.to_string(), lines);
         }
 
-        for &event in target.ignored_events() {
+        for &event in &inputs.profile.ignored_events {
             if !counts.events.contains_key(event) {
                 gaps.events_never_seen.push(event.to_owned());
             }
@@ -281,8 +281,8 @@ impl Gaps {
             }
         }
 
-        let unused = target::unused(target, &inputs.settings.options);
-        let faults = target.faults();
+        let unused = inputs.profile.not_drawn();
+        let faults = target.description().faults;
         for kind in faults.all_kinds() {
             let (done, _) = counts.choices(kind);
             if done == 0 && !unused.contains(&kind) {

@@ -1,12 +1,12 @@
 //! Commands with a system that works like a cluster of servers: it ignores `--nodes`, its nodes
 //! print lines, and a node can crash during any choice.
 
-use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::cluster::{Applied, Processes, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Unsynced;
 use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable, Number, Role};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Options, ScopedTarget, SpecFiles, TargetError};
+use modelfuzz_adapter::{Description, Options, ScopedTarget, SpecFiles, TargetError};
 
 use super::*;
 
@@ -74,8 +74,26 @@ impl System for Servers {
         self.is_watched = on;
     }
 
+    fn processes(&mut self) -> Option<&mut dyn Processes> {
+        Some(self)
+    }
+}
+
+impl Processes for Servers {
     fn take_output(&mut self) -> Vec<(NodeId, String)> {
         std::mem::take(&mut self.output)
+    }
+
+    fn dependencies(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    fn propose_settings(&mut self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn dump(&mut self, _: &std::path::Path) -> Result<Vec<Vec<String>>, TargetError> {
+        unreachable!("the tests of the crate of servers check dumps")
     }
 }
 
@@ -84,19 +102,19 @@ impl Target for Servers {
         "servers"
     }
 
-    fn defaults(&self) -> Options {
-        Options {
-            model: false,
-            ..Options::default()
+    fn description(&self) -> Description {
+        Description {
+            defaults: Options {
+                model: false,
+                ..Options::default()
+            },
+            faults: FAULTS,
+            ..Description::default()
         }
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         Err("the servers have no spec".into())
-    }
-
-    fn faults(&self) -> FaultTable {
-        FAULTS
     }
 
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
@@ -196,9 +214,10 @@ fn the_output_before_a_panic_belongs_to_its_choice() {
 #[test]
 fn a_target_without_processes_has_no_dump() {
     let folder = Folder::new();
-    let dump = folder.file("schedule", b"heal") + ".dump";
+    let file = folder.file("schedule", b"heal");
+    let dump = format!("{file}.dump");
 
-    let (_, err, exit) = replay("heal", &format!("--dump={dump}"));
+    let (_, err, exit) = run_line_on(&Toy, &format!("replay {file} --dump={dump}"));
     assert!(
         exit == Exit::Usage && err.contains("no folders or core files"),
         "{err}"

@@ -2,11 +2,13 @@
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Observe, declared};
+use modelfuzz_adapter::observation::declared;
 use modelfuzz_adapter::operation::{Operation, Operations, Range, Workload};
 use modelfuzz_adapter::schedule::{Kind, Unsynced};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{CheckError, Options, SpecFiles, TargetError, Variant};
+use modelfuzz_adapter::{
+    CheckError, Description, LeftOut, Options, Profile, SpecFiles, TargetError, Variant,
+};
 use modelfuzz_engine::features::CoverageSource;
 
 use super::*;
@@ -97,46 +99,43 @@ impl Target for Store {
         "store"
     }
 
-    fn defaults(&self) -> Options {
-        Options {
-            model: false,
-            choices: 60,
-            ..Options::default()
+    fn description(&self) -> Description {
+        Description {
+            defaults: Options {
+                model: false,
+                choices: 60,
+                ..Options::default()
+            },
+            ..Description::default()
         }
+    }
+
+    fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        Ok(Profile {
+            operations: Operations::new([
+                Operation::new("get"),
+                Operation::new("put"),
+                Operation::new("lock"),
+                Operation::new("unlock").with("token", Range::result("lock", "token")),
+            ])?,
+            observe: Some(declared),
+            left_out: LeftOut {
+                kinds: self.left_out.clone(),
+                variants: self.variants.clone(),
+                ..LeftOut::default()
+            },
+            ignored_failures: self.ignored.iter().copied().map(String::from).collect(),
+            ..Profile::default()
+        })
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         Err("the store has no spec".into())
     }
 
-    fn operations(&self, _: &Options) -> Result<Operations, TargetError> {
-        Operations::new([
-            Operation::new("get"),
-            Operation::new("put"),
-            Operation::new("lock"),
-            Operation::new("unlock").with("token", Range::result("lock", "token")),
-        ])
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        Some(declared)
-    }
-
-    fn left_out_choices(&self, _: &Options) -> Vec<Kind> {
-        self.left_out.clone()
-    }
-
-    fn left_out_variants(&self, _: &Options) -> Vec<Variant> {
-        self.variants.clone()
-    }
-
-    fn ignored_failures(&self, _: &Options) -> Vec<String> {
-        self.ignored.iter().copied().map(String::from).collect()
-    }
-
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         Ok(Box::new(Running {
-            workload: Workload::new(self.operations(options)?),
+            workload: Workload::new(self.profile(options)?.operations),
             error: None,
         }))
     }

@@ -30,13 +30,13 @@ impl Execution {
     /// Returns the number of choices within which the cluster must heal, or `None` if there is no
     /// condition for a healed cluster.
     pub(super) fn healing_choices(&mut self) -> Option<usize> {
-        let of_system = self.system.healing_choices();
+        let of_system = self.profile.healing_choices;
         let Some(model) = self.model_with_condition() else {
             return of_system;
         };
 
         let limit = model.healing_choices().or(of_system);
-        Some(limit.unwrap_or(if self.ticks_deliver_messages {
+        Some(limit.unwrap_or(if self.runtime.ticks_deliver_messages() {
             DEFAULT_TICK_CHOICES
         } else {
             DEFAULT_CHOICES
@@ -155,13 +155,13 @@ impl Repair<'_> {
     /// idle, or if another check fails before that.
     pub fn check_healing(&mut self, limit: usize) -> Result<(), Failure> {
         // A cluster cannot heal without restarts or timeouts, even if its schedules have none.
-        let left_out = std::mem::take(&mut self.execution.left_out);
-        let result = if self.execution.ticks_deliver_messages {
+        let left_out = std::mem::take(&mut self.execution.profile.left_out);
+        let result = if self.execution.runtime.ticks_deliver_messages() {
             self.wait_with_ticks(limit)
         } else {
             self.wait_with_timers(limit)
         };
-        self.execution.left_out = left_out;
+        self.execution.profile.left_out = left_out;
         result
     }
 

@@ -22,7 +22,7 @@ use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{LeftOut, Options, Owner, Target, TargetError};
+use modelfuzz_adapter::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_tla::LoadError;
 use progress::Progress;
 
@@ -121,8 +121,8 @@ pub struct Execution {
     model_stopped: bool,
     trace: Trace,
     max_choices: usize,
-    left_out: LeftOut,
-    ticks_deliver_messages: bool,
+    profile: Profile,
+    runtime: Runtime,
     text_format: TextFormat,
     selection: Selection,
     oracles: Oracles,
@@ -157,21 +157,21 @@ impl Execution {
             )));
         }
 
-        let text_format = TextFormat::of(target, options)?;
-        check_operations(&*system, &text_format.operations)?;
+        let profile = target.profile(options)?;
 
         let model = if options.model {
             let files = target.spec(options)?;
-            Some(Model::load(&files, target.ignored_events(), options).map_err(SetUpError::Spec)?)
+            Some(Model::load(&files, &profile.ignored_events, options).map_err(SetUpError::Spec)?)
         } else {
             None
         };
 
         let mut oracles = Oracles::new(options.oracles);
-        let api = target
-            .api(options)?
+        let api = profile
+            .api
+            .as_ref()
             .filter(|_| options.oracles != Selection::NONE);
-        if let Some(api) = &api {
+        if let Some(api) = api {
             oracles
                 .check_api(api)
                 .map_err(|error| SetUpError::Options(error.to_string()))?;
@@ -180,14 +180,14 @@ impl Execution {
         // Observations cost time, so the execution makes them only if an oracle reads them.
         let needs_observations = !oracles.is_empty() || options.oracles.has(Kind::Progress);
         let observe = if needs_observations {
-            target.observe().or(api.is_some().then_some(declared))
+            profile.observe.or(api.is_some().then_some(declared))
         } else {
             None
         };
         if needs_observations && observe.is_none() {
             return Err(SetUpError::Options(format!(
-                "invalid value '{}' for '--oracles': {} supports only `conformance`; implement \
-                 `Target::observe` to use the others",
+                "invalid value '{}' for '--oracles': {} supports only `conformance`; call \
+                 `Simulation::observe` to use the others",
                 options.oracles,
                 target.name()
             )));
@@ -199,14 +199,14 @@ impl Execution {
             model_stopped: false,
             trace: Trace::new(),
             max_choices: options.choices,
-            left_out: LeftOut::of(target, options),
-            ticks_deliver_messages: target.ticks_deliver_messages(),
-            text_format,
+            runtime: target.description().runtime,
+            text_format: TextFormat::new(target, &profile),
             selection: options.oracles,
             oracles,
             progress: Progress::default(),
             observe,
             has_api: api.is_some(),
+            profile,
             observations: Vec::new(),
             checkpoint: None,
             recorded: None,
@@ -258,7 +258,12 @@ impl Execution {
 
     /// Returns the operations of the target.
     pub fn operations(&self) -> &Operations {
-        &self.text_format.operations
+        &self.profile.operations
+    }
+
+    /// Returns the profile of the target.
+    pub fn profile(&self) -> &Profile {
+        &self.profile
     }
 
     /// Returns the text format for the schedules of the target.
@@ -342,8 +347,10 @@ impl Execution {
         for movement in self.system.take_movements() {
             observer.movement(&movement);
         }
-        for (node, line) in self.system.take_output() {
-            observer.output(node, &line);
+        if let Some(processes) = self.system.processes() {
+            for (node, line) in processes.take_output() {
+                observer.output(node, &line);
+            }
         }
     }
 
@@ -395,7 +402,7 @@ impl Execution {
     /// Applies a choice, unless the target leaves the choice out or the progress oracle needs the
     /// remaining calls.
     pub(crate) fn apply_unchecked(&mut self, choice: Choice) -> Applied {
-        if self.left_out.contains(choice) {
+        if self.profile.left_out.contains(choice) {
             return Applied::Skipped;
         }
         if matches!(choice, Choice::Call { .. })
@@ -495,19 +502,5 @@ impl Execution {
         } else {
             Ok(())
         }
-    }
-}
-
-/// Checks that the system has the operations from which schedulers draw calls.
-fn check_operations(system: &dyn System, of_target: &Operations) -> Result<(), SetUpError> {
-    match system.operations() {
-        Some(of_system) if of_system != *of_target => Err(SetUpError::Options(format!(
-            "the target declares the operations [{}], but its system has the operations [{}]\n\
-             help: pass the result of `Target::operations` to `Cluster::with_operations`; for C or \
-             Go, return `declaration().operations()` in `Target::operations`",
-            of_target.names(),
-            of_system.names()
-        ))),
-        _ => Ok(()),
     }
 }

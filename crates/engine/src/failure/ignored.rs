@@ -1,20 +1,20 @@
 //! Known failures that a target ignores.
 
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::Profile;
 
 use super::{Class, SETUP, SPEC};
 
-/// The result of [`Target::ignored_failures`].
+/// The entries of [`Profile::ignored_failures`].
 #[derive(Clone, Debug, Default)]
 pub struct IgnoredFailures {
     entries: Vec<String>,
 }
 
 impl IgnoredFailures {
-    /// Asks a target for the failures that it ignores.
-    pub fn of(target: &dyn Target, options: &Options) -> IgnoredFailures {
+    /// Returns the failures that a target ignores.
+    pub fn of(profile: &Profile) -> IgnoredFailures {
         IgnoredFailures {
-            entries: target.ignored_failures(options),
+            entries: profile.ignored_failures.clone(),
         }
     }
 

@@ -37,7 +37,7 @@ mod tests;
 use std::ops::Range;
 
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
-use modelfuzz_adapter::{LeftOut, Options, Target, unused};
+use modelfuzz_adapter::{Options, Target};
 
 use crate::execution::Execution;
 use crate::failure::Failure;
@@ -170,16 +170,18 @@ impl Search {
         }
 
         let nodes = execution.system().nodes();
-        let unused = unused(target, options);
+        let runtime = target.description().runtime;
+        let profile = execution.profile();
+        let unused = profile.not_drawn();
         let faults = execution.text_format().faults;
         let kinds = Kinds::new(faults, &unused);
         let extractor = Extractor::new(coverage, execution.model(), nodes, faults);
-        let budget = Budget::new(coverage != CoverageSource::None, target.is_slow());
-        let has_costly_features = extractor.uses_relations() && !target.is_slow();
+        let budget = Budget::new(coverage != CoverageSource::None, runtime.is_slow());
+        let has_costly_features = extractor.uses_relations() && !runtime.is_slow();
 
         let calls = Calls::new(execution.operations().clone(), &unused)
-            .with_recovery(target.ticks_deliver_messages());
-        let (main_scheduler, mix): (Box<dyn Chooser>, _) = if target.ticks_deliver_messages() {
+            .with_recovery(runtime.ticks_deliver_messages());
+        let (main_scheduler, mix): (Box<dyn Chooser>, _) = if runtime.ticks_deliver_messages() {
             (Box::new(Outages::new(&kinds)), MIX_WITH_OUTAGES)
         } else {
             (Box::new(Rounds::new(nodes, &kinds)), MIX_WITH_ROUNDS)
@@ -190,8 +192,8 @@ impl Search {
             Box::new(NoveltyScheduler::new(&kinds)),
         ];
 
-        let left_out = LeftOut::of(target, options);
-        let complete = |chooser| Allowed::chooser(calls.add_to_chooser(chooser), &left_out);
+        let left_out = &profile.left_out;
+        let complete = |chooser| Allowed::chooser(calls.add_to_chooser(chooser), left_out);
 
         Search {
             feedback: Feedback::new(extractor, budget, has_costly_features),
@@ -203,7 +205,7 @@ impl Search {
             tails_left: 0,
             prefix_check: PrefixCheck::Unneeded,
             used_prefix: 0,
-            totals: Totals::new(target, options, execution),
+            totals: Totals::new(options, execution),
             executions: 0,
             checked: 0,
         }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{CheckError, SpecFiles, TargetError};
+use modelfuzz_adapter::{CheckError, Description, Runtime, SpecFiles, TargetError};
 
 use super::*;
 
@@ -78,8 +78,15 @@ impl Target for Sum {
         "sum"
     }
 
-    fn is_slow(&self) -> bool {
-        self.is_slow
+    fn description(&self) -> Description {
+        Description {
+            runtime: if self.is_slow {
+                Runtime::WebAssembly
+            } else {
+                Runtime::Native
+            },
+            ..Description::default()
+        }
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {

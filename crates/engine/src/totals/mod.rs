@@ -11,7 +11,7 @@ use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::{Event, OBSERVATION};
-use modelfuzz_adapter::{LeftOut, Options, Target};
+use modelfuzz_adapter::{LeftOut, Options};
 
 use crate::execution::Execution;
 use crate::failure::{Failure, IgnoredFailures};
@@ -48,8 +48,9 @@ pub struct Totals {
 
 impl Totals {
     /// Starts a run.
-    pub fn new(target: &dyn Target, options: &Options, execution: &Execution) -> Totals {
-        let ignored = IgnoredFailures::of(target, options);
+    pub fn new(options: &Options, execution: &Execution) -> Totals {
+        let profile = execution.profile();
+        let ignored = IgnoredFailures::of(profile);
         let has_after_healing = execution.model().is_some_and(Model::has_after_healing);
 
         Totals {
@@ -57,10 +58,10 @@ impl Totals {
             calls: CallCounts::new(execution.operations()),
             undecided: 0,
             undecided_before: 0,
-            has_api: target.api(options).is_ok_and(|api| api.is_some()),
+            has_api: profile.api.is_some(),
             ended: vec![0; ignored.entries().len()],
             ignored,
-            left_out: LeftOut::of(target, options),
+            left_out: profile.left_out.clone(),
             left_out_choices: 0,
             skips_after_healing: has_after_healing && !options.oracles.has(Kind::Conformance),
             new_choices: 0..0,

@@ -114,7 +114,7 @@ pub fn report_stored(
     let Some(failure) = &explanation.failure else {
         return Ok(None);
     };
-    let ignored = IgnoredFailures::of(runner.target, &runner.options);
+    let ignored = IgnoredFailures::of(runner.execution().profile());
     if ignored.entry(&failure.class).is_some() {
         return Ok(None);
     }

@@ -14,6 +14,7 @@ use modelfuzz_cli::print_message;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::search::Search;
 
+use crate::Simulation;
 use runner::Runner;
 use sanity::SanityChecks;
 
@@ -22,10 +23,10 @@ const DEFAULT_RUNS: u64 = 1000;
 /// The folder in the user's package that has a folder of failures for each target.
 const FAILURES: &str = "modelfuzz-failures";
 
-/// Prepares a test of a target, such as a [`Simulation`](crate::Simulation).
+/// Prepares a test of a simulation.
 ///
 /// ```no_run
-/// # fn check(simulation: &dyn modelfuzz::Target) {
+/// # fn check(simulation: &modelfuzz::Simulation<()>) {
 /// modelfuzz::test(simulation).runs(5000).run();
 /// # }
 /// ```
@@ -46,15 +47,15 @@ const FAILURES: &str = "modelfuzz-failures";
 /// The test runs in the current thread. It cannot store the schedule of an endless loop or a stack
 /// overflow, and it does not see panics in other threads. A [fuzz target](crate::fuzz_target)
 /// handles these failures, too.
-pub fn test(target: &dyn Target) -> Test<'_> {
+pub fn test<N>(simulation: &Simulation<N>) -> Test<'_> {
     Test {
         target: ScopedTarget {
-            target,
+            target: simulation,
             after_choice: None,
         },
         budget: Budget::Runs(DEFAULT_RUNS),
         seed: 0,
-        failures: Some(Path::new(FAILURES).join(target.name())),
+        failures: Some(Path::new(FAILURES).join(simulation.name())),
     }
 }
 
@@ -242,7 +243,7 @@ impl Test<'_> {
         let options = runner.options.clone();
         let coverage = CoverageSource::default();
         let mut search = Search::new(&self.target, &options, coverage, runner.execution());
-        let mut sanity = SanityChecks::new(&self.target, &options);
+        let mut sanity = SanityChecks::new(runner.execution().profile(), &options);
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);

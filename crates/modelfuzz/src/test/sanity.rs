@@ -4,7 +4,7 @@
 use modelfuzz_adapter::cluster::{EVENTS, Moved, Movement};
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::trace::{Event, OBSERVATION, Value};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{Options, Profile};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_report::ExecutionLog;
@@ -21,7 +21,7 @@ pub const DETERMINISM_HELP: &str = "help: look for a `HashMap` whose order is vi
 
 pub struct SanityChecks {
     schedules: usize,
-    ignored_events: &'static [&'static str],
+    ignored_events: Vec<&'static str>,
     /// Whether the target has a spec that has not seen an event of a node yet.
     lacks_events: bool,
     /// Whether the cluster has several nodes, and none has sent a message or reported an event yet.
@@ -31,10 +31,10 @@ pub struct SanityChecks {
 }
 
 impl SanityChecks {
-    pub fn new(target: &dyn Target, options: &Options) -> SanityChecks {
+    pub fn new(profile: &Profile, options: &Options) -> SanityChecks {
         SanityChecks {
             schedules: 0,
-            ignored_events: target.ignored_events(),
+            ignored_events: profile.ignored_events.clone(),
             lacks_events: options.model,
             lacks_activity: options.nodes > 1,
             sent: Vec::new(),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::{LeftOut, Options, Target};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_report::ReproFile;
 
@@ -47,7 +47,8 @@ pub fn replay_all(target: &dyn Target, folder: &Path) -> Result<usize, TestError
         }
 
         // The choices that did not run might still cause the failure.
-        if let Some(left_out) = LeftOut::of(target, &options).describe_in(&schedule.0) {
+        let left_out = &runner.execution().profile().left_out;
+        if let Some(left_out) = left_out.describe_in(&schedule.0) {
             return Err(TestError::Setup(format!(
                 "could not replay {}: {left_out}\n\
                  help: allow these choices again, or delete the file",

@@ -4,20 +4,22 @@
 //! --set=program=/opt/etcd,snapshots=5 --without=defragment,crash+lose --ignore=out+of+range
 //! ```
 
-use modelfuzz_adapter::Options;
+use modelfuzz_adapter::{Options, TargetOption};
 
-/// The names of the options, with one line of help each.
-pub(crate) const OPTIONS: [(&str, &str); 3] = [
-    (
+pub(crate) const OPTIONS: [TargetOption; 3] = [
+    TargetOption::new(
         "set",
+        "",
         "values for the variables of the cluster file, such as program=/opt/etcd,size=5",
     ),
-    (
+    TargetOption::new(
         "without",
+        "",
         "faults and operations to leave out, such as partition,crash+lose (+ is a space)",
     ),
-    (
+    TargetOption::new(
         "ignore",
+        "",
         "parts of the causes of known failures, separated by commas (+ is a space)",
     ),
 ];

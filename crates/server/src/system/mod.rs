@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-use modelfuzz_adapter::cluster::{Applied, Movement, PendingLinks, System};
+use modelfuzz_adapter::cluster::{Applied, Movement, PendingLinks, Processes, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Trace;
@@ -218,6 +218,12 @@ impl System for Servers {
         }
     }
 
+    fn processes(&mut self) -> Option<&mut dyn Processes> {
+        Some(self)
+    }
+}
+
+impl Processes for Servers {
     fn take_output(&mut self) -> Vec<(NodeId, String)> {
         let recorded = self.cluster.output.recorded.as_mut().map(std::mem::take);
 

@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::cluster::{Applied, Processes, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Call, Choice, NodeRef, Unsynced};
 use modelfuzz_adapter::trace::Trace;

@@ -48,7 +48,9 @@ fn assert_redis_passes(setup: &Setup, schedule: &str) {
     events(&mut *system, schedule);
     assert_eq!(system.setup_error(), None);
 
-    let schedule = TextFormat::from(Server.faults()).parse(schedule).unwrap();
+    let schedule = TextFormat::from(Server.description().faults)
+        .parse(schedule)
+        .unwrap();
     assert_eq!(failure(&Server, &schedule, &setup.options), None);
 }
 

@@ -143,7 +143,10 @@ fn a_hang_has_a_stack_and_the_output_after_sigquit() {
 
     system.watch_messages(true);
     assert_eq!(failure(&mut *system), text);
-    assert_eq!(system.take_output().pop().unwrap().1, "got signal 3");
+    assert_eq!(
+        system.processes().unwrap().take_output().pop().unwrap().1,
+        "got signal 3"
+    );
 }
 
 #[test]
@@ -160,7 +163,11 @@ fn gdb_shows_all_threads_of_a_failed_server() {
     let mut system = setup.start();
     events(&mut *system, "call n1 write\ncall n1 write\ncall n1 read");
 
-    let commands = system.dump(&setup.path("dump")).unwrap();
+    let commands = system
+        .processes()
+        .unwrap()
+        .dump(&setup.path("dump"))
+        .unwrap();
     assert_eq!(commands.len(), 2);
     let questions = [
         "thread apply all bt",
@@ -196,7 +203,15 @@ fn a_dump_has_the_folders_of_all_nodes() {
     events(&mut *system, "call n1 read\ncrash n1 keep");
 
     // The node that is down has no core file.
-    assert_eq!(system.dump(&setup.path("dump")).unwrap().len(), 1);
+    assert_eq!(
+        system
+            .processes()
+            .unwrap()
+            .dump(&setup.path("dump"))
+            .unwrap()
+            .len(),
+        1
+    );
     for name in ["n1.tmp/lock", "n2", "n2.core"] {
         assert!(setup.path("dump").join(name).exists(), "{name}");
     }
@@ -211,7 +226,11 @@ fn a_dump_has_the_folders_of_all_nodes() {
     assert_eq!((metadata.size(), metadata.mode() & 0o7022), (64 << 20, 0));
     assert!(metadata.blocks() * 512 < 1 << 20);
 
-    let error = system.dump(&setup.path("dump")).unwrap_err();
+    let error = system
+        .processes()
+        .unwrap()
+        .dump(&setup.path("dump"))
+        .unwrap_err();
     assert_contains(&error.to_string(), "could not create the folder");
 }
 
@@ -225,13 +244,13 @@ fn hashes_depend_on_the_content_of_files_but_not_on_their_folder() {
         "",
     );
     setup.write("config", "fast");
-    let mut before = setup.start().dependencies();
+    let mut before = setup.start().processes().unwrap().dependencies();
 
     let other = Setup::new();
     for name in ["fail", "libfail.so", "config", "cluster.toml"] {
         fs::copy(setup.path(name), other.path(name)).unwrap();
     }
-    assert_eq!(other.start().dependencies(), before);
+    assert_eq!(other.start().processes().unwrap().dependencies(), before);
     assert_contains(&before[2].1, "(family ");
 
     for (file, expected) in [
@@ -244,7 +263,7 @@ fn hashes_depend_on_the_content_of_files_but_not_on_their_folder() {
             [fs::read(other.path(file)).unwrap(), vec![b' ']].concat(),
         );
 
-        let after = other.start().dependencies();
+        let after = other.start().processes().unwrap().dependencies();
         let changed = after.iter().filter(|entry| !before.contains(entry));
         assert_eq!(
             changed.map(|(name, _)| name).collect::<Vec<_>>(),

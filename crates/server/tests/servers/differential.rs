@@ -84,7 +84,7 @@ impl Program {
         let ending = system.check().expect_err("the program must end");
         crate::assert_contains(&ending.to_string(), "exited with code 0");
 
-        let lines = system.take_output().into_iter();
+        let lines = system.processes().unwrap().take_output().into_iter();
         lines.map(|(_, line)| line + "\n").collect()
     }
 

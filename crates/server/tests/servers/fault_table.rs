@@ -7,7 +7,9 @@ use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Rng, Schedule, codec};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{CheckError, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{
+    CheckError, Description, Options, Profile, Runtime, SpecFiles, Target, TargetError,
+};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::{AppliedChoices, FailedRun, Runner, minimize};
@@ -22,7 +24,7 @@ const NODES: u8 = 3;
 const KEEP: u8 = 0;
 
 fn table() -> FaultTable {
-    modelfuzz_server::Server.faults()
+    modelfuzz_server::Server.description().faults
 }
 
 fn word(choice: Choice) -> &'static str {
@@ -170,11 +172,6 @@ impl System for Servers {
         Ok(())
     }
 
-    fn healing_choices(&self) -> Option<usize> {
-        // Without healing, the schedule itself must have the restart that shows a bug.
-        (self.bug == Bug::None).then_some(10)
-    }
-
     fn check_healed(&mut self) -> Result<(), CheckError> {
         if self.nodes.iter().any(|node| node.is_down) {
             return Err("a node is down".into());
@@ -188,32 +185,30 @@ impl Target for Servers {
         "servers"
     }
 
-    fn defaults(&self) -> Options {
-        Options {
-            choices: 60,
-            model: false,
-            ..Options::default()
+    fn description(&self) -> Description {
+        Description {
+            defaults: Options {
+                choices: 60,
+                model: false,
+                ..Options::default()
+            },
+            faults: table(),
+            runtime: Runtime::Processes,
+            ..Description::default()
         }
+    }
+
+    fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        Ok(Profile {
+            unused: unused(&self.optional),
+            // Without healing, the schedule itself must have the restart that shows a bug.
+            healing_choices: (self.bug == Bug::None).then_some(10),
+            ..Profile::default()
+        })
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         Err("the servers have no spec".into())
-    }
-
-    fn faults(&self) -> FaultTable {
-        table()
-    }
-
-    fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        unused(&self.optional)
-    }
-
-    fn ticks_deliver_messages(&self) -> bool {
-        true
-    }
-
-    fn is_slow(&self) -> bool {
-        true
     }
 
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {

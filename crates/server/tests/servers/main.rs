@@ -129,7 +129,7 @@ fn write_and_read(write: &str, read: &str) -> String {
 fn text_format() -> TextFormat {
     TextFormat {
         operations: Operations::new(["write", "read"].map(Operation::new)).unwrap(),
-        faults: Server.faults(),
+        faults: Server.description().faults,
     }
 }
 
@@ -167,7 +167,7 @@ fn output(system: &mut dyn System, schedule: &str) -> Vec<String> {
         panic!("{schedule}\n{failure}");
     }
 
-    let lines = system.take_output().into_iter();
+    let lines = system.processes().unwrap().take_output().into_iter();
     lines.map(|(id, line)| format!("{id}: {line}")).collect()
 }
 

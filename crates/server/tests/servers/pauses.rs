@@ -101,7 +101,7 @@ fn a_snapshot_keeps_a_paused_thread() {
     for _ in 0..2 {
         system.restore_snapshot();
         system.apply("heal".parse().unwrap(), &mut Vec::new());
-        assert_eq!(system.take_output()[0].1, "written");
+        assert_eq!(system.processes().unwrap().take_output()[0].1, "written");
     }
 }
 

@@ -95,7 +95,12 @@ fn a_snapshot_keeps_locked_mapped_and_removed_files() {
             system.apply(choice, &mut Vec::new());
         }
 
-        let lines = system.take_output().into_iter().map(|(_, line)| line);
+        let lines = system
+            .processes()
+            .unwrap()
+            .take_output()
+            .into_iter()
+            .map(|(_, line)| line);
         assert_eq!(
             lines.collect::<Vec<_>>(),
             [r"b'\x03' b'aaa' b'd'", "locked", r"b'\x04' b'aaaa' b'e'"]

@@ -16,7 +16,9 @@ use crate::operation::Declaration;
 pub struct Library {
     pub(super) functions: Functions,
     pub(super) names: Rc<[Line]>,
-    declaration: Declaration,
+    pub(super) declaration: Declaration,
+    pub(super) seed: u64,
+    pub(super) options: Vec<(String, String)>,
 }
 
 /// The error for a library that cannot be used.
@@ -110,12 +112,23 @@ impl Library {
             functions,
             names: names.into(),
             declaration,
+            seed: 0,
+            options: Vec::new(),
         })
     }
 
-    /// Returns the operations and the API spec that the schema declares.
-    pub fn declaration(&self) -> &Declaration {
-        &self.declaration
+    /// Adds the line `name=value` to the options that `mf_create` gets. The texts must not contain
+    /// line breaks or zero bytes.
+    #[must_use]
+    pub fn with_option(mut self, name: &str, value: &str) -> Library {
+        self.options.push((name.to_owned(), value.to_owned()));
+        self
+    }
+
+    /// Sets the seed for random numbers that the library draws. The default is 0.
+    #[must_use]
+    pub fn with_seed(self, seed: u64) -> Library {
+        Library { seed, ..self }
     }
 
     /// Loads a shared library. It is never unloaded.

@@ -2,8 +2,8 @@
 //!
 //! A [`Library`] contains the state machines of the nodes and the contents of their disks. It is
 //! loaded from a shared object ([`Library::open`]) or linked into the program
-//! ([`linked_library!`](crate::linked_library)). [`Foreign`] is a cluster of its nodes. Network,
-//! crashes and choices work as in every [`Cluster`].
+//! ([`linked_library!`](crate::linked_library)). Network, crashes and choices work as in every
+//! [`Cluster`].
 //!
 //! The header documents the interface. If a library writes invalid output, the execution ends with
 //! a failure: [`System::check`] returns the error.
@@ -24,27 +24,51 @@ pub use library::{Library, LibraryError};
 pub use records::SchemaError;
 
 use super::{Applied, Cluster, Movement, NODES, PendingLinks, System, check_nodes};
-use crate::operation::Operations;
-use crate::schedule::Choice;
+use crate::operation::Declaration;
+use crate::schedule::{Choice, Kind};
 use crate::trace::Trace;
-use crate::{CheckError, TargetError};
+use crate::{CheckError, Options, Runtime, TargetError};
 use instance::{Instance, Plan};
 use node::{LibraryNode, SharedInstance};
 
-/// The settings of a cluster inside a library.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// The library.
-    pub library: Library,
-    /// The seed for random numbers that the system draws.
-    pub seed: u64,
-    /// Names and values of options for the library. They must not contain line breaks or zero
-    /// bytes.
-    pub options: Vec<(String, String)>,
+/// The code of nodes in another language than Rust: a [`Library`] or a Go program.
+pub trait ForeignCode {
+    /// The way in which the nodes run.
+    const RUNTIME: Runtime;
+
+    /// The kinds of choice that have no effect on any such nodes.
+    const UNUSED: &[Kind];
+
+    /// Returns the operations and the API spec that the code declares.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if the code fails or its declaration is invalid.
+    fn declaration(&self) -> Result<Declaration, TargetError>;
+
+    /// Starts a cluster that has the declared operations.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if the nodes do not start with these options.
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
+}
+
+impl ForeignCode for Library {
+    const RUNTIME: Runtime = Runtime::Native;
+    const UNUSED: &[Kind] = &[];
+
+    fn declaration(&self) -> Result<Declaration, TargetError> {
+        Ok(self.declaration.clone())
+    }
+
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(Foreign::new(options.nodes, self)?))
+    }
 }
 
 /// A cluster of nodes inside a library, on a simulated network.
-pub struct Foreign {
+struct Foreign {
     cluster: Cluster<LibraryNode>,
     instance: SharedInstance,
 }
@@ -56,16 +80,16 @@ impl Foreign {
     ///
     /// Fails if an option is invalid, if the library cannot create the cluster, or if
     /// [`Cluster::new`] fails.
-    pub fn new(nodes: u8, settings: Settings) -> Result<Foreign, TargetError> {
+    fn new(nodes: u8, library: &Library) -> Result<Foreign, TargetError> {
         // Libraries keep their nodes in arrays of a fixed size, so they must not see other numbers.
         check_nodes(nodes, NODES)?;
 
-        let options = option_lines(&settings.options)?;
-        let operations = settings.library.declaration().operations();
+        let options = option_lines(&library.options)?;
+        let operations = library.declaration.operations();
         let instance = Instance::new(Plan {
-            library: settings.library,
+            library: library.clone(),
             nodes,
-            seed: settings.seed,
+            seed: library.seed,
             options,
         })?;
         let instance = Rc::new(RefCell::new(instance));
@@ -87,10 +111,6 @@ impl System for Foreign {
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         self.cluster.apply(choice, trace)
-    }
-
-    fn operations(&self) -> Option<Operations> {
-        self.cluster.operations()
     }
 
     fn setup_error(&self) -> Option<String> {

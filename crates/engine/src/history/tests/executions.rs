@@ -5,7 +5,7 @@ use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::oracle::Selection;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Target, TargetError};
+use modelfuzz_adapter::{Options, Profile, Target, TargetError};
 
 use super::*;
 use crate::execution::Execution;
@@ -37,16 +37,16 @@ impl Target for Recorded {
         "recorded"
     }
 
+    fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        Ok(Profile {
+            api: self.api.clone(),
+            observe: self.observe,
+            ..Profile::default()
+        })
+    }
+
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         unreachable!("the tests use no model")
-    }
-
-    fn api(&self, _: &Options) -> Result<Option<Api>, TargetError> {
-        Ok(self.api.clone())
-    }
-
-    fn observe(&self) -> Option<Observe> {
-        self.observe
     }
 
     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {

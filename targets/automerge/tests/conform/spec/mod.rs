@@ -2,11 +2,11 @@
 
 pub mod events;
 
-use modelfuzz::{Node, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Simulation, SpecFiles, TargetError};
 
 /// Lets a simulation check each event against the spec.
-pub fn add_to<N: Node>(simulation: Simulation<N>) -> Simulation<N> {
-    simulation.spec(files)
+pub fn add_to<N>(simulation: Simulation<N>) -> Simulation<N> {
+    simulation.spec(|options| files(options.nodes))
 }
 
 /// Returns the spec `Sync` for a number of nodes.

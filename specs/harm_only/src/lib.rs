@@ -1,23 +1,20 @@
-//! The option `harm-only`: the spec allows the mistake of the injected bug.
+//! The option `harm-only` of the benchmarks: the spec allows the mistake of the injected bug.
 //!
 //! The correct spec rejects most injected bugs at their first wrong step. With this option, a
 //! search must reach the harm of the bug, as it must for a mistake in the design of a protocol.
 
-use crate::{Options, TargetError};
+use modelfuzz::{Options, TargetError, TargetOption};
 
-/// The name of the option.
-pub const OPTION: &str = "harm-only";
-
-/// The name of the option and its line of help.
-pub const HELP: (&str, &str) = (
-    OPTION,
+/// The option.
+pub const OPTION: TargetOption = TargetOption::switch(
+    "harm-only",
     "the spec allows the injected bug, so only its harm is a failure",
 );
 
 /// Adds the replacements that allow the injected bug to a configuration.
 ///
 /// ```
-/// use modelfuzz_adapter::{Options, harm_only};
+/// use modelfuzz::Options;
 ///
 /// let replacements = [("vote_twice", "Vote <- VoteAgain")];
 /// let mut options = Options::default();
@@ -46,5 +43,5 @@ pub fn configure(
 
     let bugs: Vec<&str> = replacements.iter().map(|(bug, _)| *bug).collect();
     let bugs = bugs.join(", ");
-    Err(format!("`--{OPTION}` needs `--inject` with one of these bugs: {bugs}").into())
+    Err(format!("`--harm-only` needs `--inject` with one of these bugs: {bugs}").into())
 }

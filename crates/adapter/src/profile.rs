@@ -1,0 +1,50 @@
+//! The facts about a target that depend on options.
+
+use crate::observation::Observe;
+use crate::operation::Operations;
+use crate::schedule::Kind;
+use crate::{Api, LeftOut};
+
+/// The result of [`Target::profile`](crate::Target::profile).
+#[derive(Clone, Debug, Default)]
+pub struct Profile {
+    /// The operations that clients can call.
+    pub operations: Operations,
+    /// The spec against which executions check the results of all calls.
+    pub api: Option<Api>,
+    /// The function that translates events for the oracles that need no spec.
+    pub observe: Option<Observe>,
+    /// The names of events that need no action in the spec. Any other event without an action is an
+    /// error in the target.
+    pub ignored_events: Vec<&'static str>,
+    /// Known failures, each as a part of its cause, such as `invariant: Durable`.
+    ///
+    /// Such a failure ends its execution, but the search goes on. `replay` still shows the failure.
+    /// An error of the setup or of the spec is never ignored. Neither is a system that hangs or
+    /// ends the process of modelfuzz.
+    pub ignored_failures: Vec<String>,
+    /// The number of choices within which [`System::check_healed`] must succeed, or `None` if the
+    /// system has no conditions for a healed cluster.
+    ///
+    /// With a number, each execution ends by restarting all nodes and repairing the network.
+    ///
+    /// [`System::check_healed`]: crate::cluster::System::check_healed
+    pub healing_choices: Option<usize>,
+    /// The choices that the user has left out. Executions skip them, and reports warn about them.
+    pub left_out: LeftOut,
+    /// The kinds of choice that have no effect on the system. Schedulers save their time.
+    pub unused: Vec<Kind>,
+}
+
+impl Profile {
+    /// Lists the kinds of choice that schedulers do not draw.
+    pub fn not_drawn(&self) -> Vec<Kind> {
+        let mut kinds = self.unused.clone();
+        kinds.extend(&self.left_out.kinds);
+
+        if self.operations.is_empty() {
+            kinds.push(Kind::Call);
+        }
+        kinds
+    }
+}

@@ -1,0 +1,91 @@
+//! Simulations whose nodes are written in C, Go or another language.
+
+use std::any::Any;
+use std::cell::RefCell;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::foreign::ForeignCode;
+use modelfuzz_adapter::observation::declared;
+use modelfuzz_adapter::{Options, Profile, TargetError};
+
+use super::{FromOptions, Nodes, Simulation};
+
+/// Nodes whose code is a library or a Go program.
+struct ForeignNodes<C> {
+    load: FromOptions<C>,
+    /// The code for the latest options. A command needs the code several times, and a Go program
+    /// loads slowly.
+    loaded: RefCell<Option<(Options, Rc<C>)>>,
+    api_folder: PathBuf,
+}
+
+impl<C: ForeignCode + 'static> Simulation<C> {
+    /// Creates a simulation of three nodes in another language than Rust. `load` returns a
+    /// [`Library`](crate::Library) with the C interface, or a `go::Program`:
+    ///
+    /// ```ignore
+    /// Simulation::foreign("register", |_| Ok(modelfuzz::linked_library!()?))
+    /// ```
+    ///
+    /// The library or the program declares the operations and the API spec.
+    pub fn foreign(
+        name: &'static str,
+        load: impl Fn(&Options) -> Result<C, TargetError> + 'static,
+    ) -> Simulation<C> {
+        let nodes = ForeignNodes {
+            load: Box::new(load),
+            loaded: RefCell::new(None),
+            api_folder: PathBuf::new(),
+        };
+
+        let mut simulation = Simulation::of(name, Box::new(nodes));
+        simulation.description.runtime = C::RUNTIME;
+        simulation
+    }
+
+    /// Sets the folder at which the path of the declared API spec starts, if this spec is a file.
+    /// The default is the current folder.
+    pub fn api_folder(mut self, folder: impl Into<PathBuf>) -> Self {
+        let nodes: &mut dyn Any = &mut *self.nodes;
+        let nodes: &mut ForeignNodes<C> =
+            nodes.downcast_mut().expect("`foreign` creates these nodes");
+
+        nodes.api_folder = folder.into();
+        self
+    }
+}
+
+impl<C> ForeignNodes<C> {
+    fn code(&self, options: &Options) -> Result<Rc<C>, TargetError> {
+        let mut loaded = self.loaded.borrow_mut();
+        if let Some((latest, code)) = &*loaded
+            && latest == options
+        {
+            return Ok(Rc::clone(code));
+        }
+
+        let code = Rc::new((self.load)(options)?);
+        *loaded = Some((options.clone(), Rc::clone(&code)));
+        Ok(code)
+    }
+}
+
+impl<C: ForeignCode + 'static> Nodes for ForeignNodes<C> {
+    fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
+        let declaration = self.code(options)?.declaration()?;
+
+        Ok(Profile {
+            operations: declaration.operations(),
+            api: declaration.api(&self.api_folder)?,
+            observe: Some(declared),
+            unused: C::UNUSED.to_vec(),
+            ..Profile::default()
+        })
+    }
+
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        self.code(options)?.start(options)
+    }
+}

@@ -1,0 +1,243 @@
+//! A target that consists of nodes in the process of modelfuzz, with its checks.
+
+mod foreign;
+mod rust;
+
+use std::any::Any;
+use std::marker::PhantomData;
+use std::ops::RangeInclusive;
+
+use modelfuzz_adapter::cluster::{NODES, System, check_nodes};
+use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{
+    Api, Description, Options, Profile, SpecFiles, Target, TargetError, TargetOption,
+};
+
+/// The events of the simulated network. Most specs never remove a message, so they need no action
+/// for these events.
+const NETWORK_EVENTS: [&str; 2] = ["DropMessage", "DuplicateMessage"];
+
+/// A function of the user that returns a value for the options of a run.
+type FromOptions<T> = Box<dyn Fn(&Options) -> Result<T, TargetError>>;
+
+/// The part of a simulation that depends on the language of its nodes.
+///
+/// The code of a trait object is compiled once, in the crate that creates the simulation. Generic
+/// methods would be compiled again in each binary and each test.
+trait Nodes: Any {
+    /// Returns the facts that follow from the nodes alone.
+    fn profile(&self, options: &Options) -> Result<Profile, TargetError>;
+
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
+}
+
+/// A cluster of nodes, with the checks that it must pass.
+///
+/// `N` is a type that implements [`Node`](crate::Node), or the code of nodes in
+/// [another language](Simulation::foreign).
+///
+/// The documentation of the [crate](crate) has an example. Pass the simulation to [`test`] or
+/// [`fuzz_target!`].
+///
+/// [`test`]: crate::test()
+/// [`fuzz_target!`]: crate::fuzz_target
+#[must_use]
+pub struct Simulation<N> {
+    name: &'static str,
+    nodes: Box<dyn Nodes>,
+    node_type: PhantomData<fn() -> N>,
+    description: Description,
+    /// Whether the user has set the number of nodes.
+    has_nodes: bool,
+    node_range: RangeInclusive<u8>,
+    api: Option<Api>,
+    spec: Option<FromOptions<SpecFiles>>,
+    observe: Option<Observe>,
+    ignored_events: Vec<&'static str>,
+    ignored_failures: Vec<String>,
+    left_out: Vec<Kind>,
+    unused: Vec<Kind>,
+}
+
+impl<N> Simulation<N> {
+    fn of(name: &'static str, nodes: Box<dyn Nodes>) -> Simulation<N> {
+        let mut description = Description::default();
+        description.defaults.model = false;
+
+        Simulation {
+            name,
+            nodes,
+            node_type: PhantomData,
+            description,
+            has_nodes: false,
+            node_range: NODES,
+            api: None,
+            spec: None,
+            observe: None,
+            ignored_events: NETWORK_EVENTS.into(),
+            ignored_failures: Vec::new(),
+            left_out: Vec::new(),
+            unused: Vec::new(),
+        }
+    }
+
+    /// Sets the number of nodes, from 1 to 16. The default is 3.
+    pub fn nodes(mut self, nodes: u8) -> Self {
+        self.description.defaults.nodes = nodes;
+        self.has_nodes = true;
+        self
+    }
+
+    /// Sets the number of nodes, unless [`Simulation::nodes`] sets it. Generated code calls this
+    /// method with the number of nodes in the configuration of the spec.
+    pub fn default_nodes(mut self, nodes: u8) -> Self {
+        if !self.has_nodes {
+            self.description.defaults.nodes = nodes;
+        }
+        self
+    }
+
+    /// Limits the numbers of nodes that `--nodes` may select. The default is `1..=16`.
+    pub fn node_range(mut self, supported: RangeInclusive<u8>) -> Self {
+        self.node_range = supported;
+        self
+    }
+
+    /// Sets the maximum number of choices in a schedule. The default is 240.
+    pub fn choices(mut self, choices: usize) -> Self {
+        self.description.defaults.choices = choices;
+        self
+    }
+
+    /// Adds options to the command line of the fuzz target. A test uses their defaults.
+    ///
+    /// The functions of [`Simulation::from_options`] and [`Simulation::spec`] read the values with
+    /// [`Options::is_on`] and [`Options::extra_or`].
+    pub fn options(mut self, options: impl IntoIterator<Item = TargetOption>) -> Self {
+        self.description.options.extend(options);
+        self
+    }
+
+    /// Lists the bugs that `--inject` may select, as pairs of name and description.
+    ///
+    /// The selected name is [`Options::injected_bug`]. The macro
+    /// [`injected_bugs!`](crate::injected_bugs) defines such a list together with an enum.
+    pub fn injected_bugs(mut self, bugs: &'static [(&'static str, &'static str)]) -> Self {
+        self.description.injected_bugs = bugs;
+        self
+    }
+
+    /// Checks the results of all calls against an API spec, which has one action for each
+    /// operation:
+    ///
+    /// ```ignore
+    /// simulation.api(ApiSpec::shipped("KeyValue"))
+    /// simulation.api(ApiSpec::module("Store.tla", include_str!("Store.tla")))
+    /// ```
+    ///
+    /// The calls must be linearizable. For other settings, pass an [`Api`].
+    pub fn api(mut self, api: impl Into<Api>) -> Self {
+        self.api = Some(api.into());
+        self
+    }
+
+    /// Checks each event against a TLA+ spec, whose states also guide the search. `files` returns
+    /// the spec for the options of a run:
+    ///
+    /// ```ignore
+    /// simulation.spec(|options| {
+    ///     include_spec!("Lock.cfg", "Lock.tla").with_nodes("Node", options.nodes)
+    /// })
+    /// ```
+    ///
+    /// Each event must be a step of the action with the same name. The cluster reports a crash as
+    /// the event `Crash(i, kept)`. If the spec has no action for this event, use
+    /// [`Simulation::leave_out`] or [`Simulation::ignore_events`].
+    pub fn spec(
+        mut self,
+        files: impl Fn(&Options) -> Result<SpecFiles, TargetError> + 'static,
+    ) -> Self {
+        self.spec = Some(Box::new(files));
+        self.description.defaults.model = true;
+        self
+    }
+
+    /// Translates events into [observations](crate::observation), such as "this node has applied an
+    /// entry". The oracles that `--oracles` selects check these observations without a spec.
+    pub fn observe(mut self, observe: Observe) -> Self {
+        self.observe = Some(observe);
+        self
+    }
+
+    /// Names events that need no action in the spec. `DropMessage` and `DuplicateMessage` never
+    /// need an action. If the spec has an action for an event, the spec still checks the event.
+    pub fn ignore_events(mut self, names: &[&'static str]) -> Self {
+        self.ignored_events.extend(names);
+        self
+    }
+
+    /// Names a known failure by a part of its cause, such as `invariant: Durable`.
+    ///
+    /// Such a failure ends its execution, but the search goes on. `replay` still shows the failure.
+    /// An error of the setup or of the spec is never ignored. Neither is a system that hangs or
+    /// ends the process.
+    pub fn ignore_failure(mut self, cause: impl Into<String>) -> Self {
+        self.ignored_failures.push(cause.into());
+        self
+    }
+
+    /// Removes kinds of choice from all schedules, for faults that the system need not survive. For
+    /// example, nodes never crash without [`Kind::Crash`]. The healing still uses all kinds.
+    pub fn leave_out(mut self, kinds: &[Kind]) -> Self {
+        self.left_out.extend(kinds);
+        if kinds.contains(&Kind::Crash) {
+            self.left_out.push(Kind::Restart);
+        }
+        self
+    }
+
+    /// Names kinds of choice that have no effect on the nodes, such as [`Kind::Tick`] for nodes
+    /// without a clock. The search then spends no time on them.
+    ///
+    /// `modelfuzz check-target` reports a kind that has an effect after all.
+    pub fn unused(mut self, kinds: &[Kind]) -> Self {
+        self.unused.extend(kinds);
+        self
+    }
+}
+
+#[doc(hidden)]
+impl<N> Target for Simulation<N> {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn description(&self) -> Description {
+        self.description.clone()
+    }
+
+    fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
+        let mut profile = self.nodes.profile(options)?;
+
+        profile.api = self.api.clone().or(profile.api);
+        profile.observe = self.observe.or(profile.observe);
+        profile.ignored_events.extend(&self.ignored_events);
+        profile.ignored_failures = self.ignored_failures.clone();
+        profile.left_out.kinds.extend(&self.left_out);
+        profile.unused.extend(&self.unused);
+        Ok(profile)
+    }
+
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
+        match &self.spec {
+            Some(files) => files(options),
+            None => Err(format!("the target {} has no spec", self.name).into()),
+        }
+    }
+
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        check_nodes(options.nodes, self.node_range.clone())?;
+        self.nodes.start(options)
+    }
+}

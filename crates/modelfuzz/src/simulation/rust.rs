@@ -1,0 +1,138 @@
+//! Simulations whose nodes are written in Rust.
+
+use std::any::Any;
+
+use modelfuzz_adapter::cluster::{Checks, Cluster, Node, System, Verdict};
+use modelfuzz_adapter::observation::declared;
+use modelfuzz_adapter::operation::{Operation, Operations};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{Options, Profile, TargetError};
+
+use super::{FromOptions, Nodes, Simulation};
+
+/// Nodes of the type `N`, with their operations and their checks.
+struct RustNodes<N: Node> {
+    node_options: FromOptions<N::Options>,
+    operations: Vec<Operation>,
+    checks: Checks<N>,
+}
+
+impl<N: Node + 'static> Simulation<N> {
+    /// Creates a simulation of three nodes, in which only panics and [`Node::check`] are failures.
+    ///
+    /// The name selects the folder of stored failures. A fuzz target must have the same name.
+    pub fn new(name: &'static str) -> Simulation<N>
+    where
+        N::Options: Default,
+    {
+        Simulation::from_options(name, |_| Ok(N::Options::default()))
+    }
+
+    /// Creates a simulation that passes `options` to [`Node::start`].
+    pub fn with_options(name: &'static str, options: N::Options) -> Simulation<N>
+    where
+        N::Options: Clone,
+    {
+        Simulation::from_options(name, move |_| Ok(options.clone()))
+    }
+
+    /// Creates a simulation whose nodes depend on the command line. `node_options` returns the
+    /// value for [`Node::start`]:
+    ///
+    /// ```ignore
+    /// Simulation::from_options("raft", |options| options.is_on("pre-vote"))
+    ///     .options([TargetOption::switch("pre-vote", "ask for pre-votes before an election")])
+    /// ```
+    pub fn from_options(
+        name: &'static str,
+        node_options: impl Fn(&Options) -> Result<N::Options, TargetError> + 'static,
+    ) -> Simulation<N> {
+        let nodes = RustNodes::<N> {
+            node_options: Box::new(node_options),
+            operations: Vec::new(),
+            checks: Checks::default(),
+        };
+        Simulation::of(name, Box::new(nodes))
+    }
+
+    /// Adds an operation that clients can call. [`Node::call`] receives the calls.
+    ///
+    /// ```ignore
+    /// simulation.operation(Operation::new("get").with("key", Range::keys(2)))
+    /// ```
+    pub fn operation(mut self, operation: Operation) -> Self {
+        self.rust_nodes().operations.push(operation);
+        self
+    }
+
+    /// Adds a condition that must hold after each choice.
+    ///
+    /// The condition reads nodes and disks with [`Cluster::running`], [`Cluster::node`] and
+    /// [`Cluster::disks`]. It returns a `bool`, or a `Result` whose error appears in the report.
+    pub fn invariant<V: Verdict>(
+        mut self,
+        name: &'static str,
+        condition: impl Fn(&Cluster<N>) -> V + 'static,
+    ) -> Self {
+        self.rust_nodes().checks.add_invariant(name, condition);
+        self
+    }
+
+    /// Adds a condition that must become true after the cluster has healed.
+    ///
+    /// After each schedule, modelfuzz restarts all nodes and repairs the network. Then it delivers
+    /// all messages and fires timers in order, until all these conditions hold at the same time. A
+    /// condition may be false at first, so it must return its result instead of asserting.
+    pub fn after_healing<V: Verdict>(
+        mut self,
+        name: &'static str,
+        condition: impl Fn(&Cluster<N>) -> V + 'static,
+    ) -> Self {
+        self.rust_nodes().checks.add_after_healing(name, condition);
+        self
+    }
+
+    /// Sets the number of choices within which the conditions of [`Simulation::after_healing`] must
+    /// become true. The default is 2,000. A system with short timers and long timeouts may need
+    /// more.
+    pub fn healing_choices(mut self, choices: usize) -> Self {
+        self.rust_nodes().checks.healing_choices = choices;
+        self
+    }
+
+    fn rust_nodes(&mut self) -> &mut RustNodes<N> {
+        let nodes: &mut dyn Any = &mut *self.nodes;
+        nodes
+            .downcast_mut()
+            .expect("the constructors for a `Node` create these nodes")
+    }
+}
+
+impl<N: Node + 'static> Nodes for RustNodes<N> {
+    fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        let mut unused = Vec::new();
+        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
+            unused.extend([Kind::Duplicate, Kind::Reorder]);
+        }
+        if !N::HAS_WRITES {
+            unused.push(Kind::Write);
+        }
+
+        let checks = &self.checks;
+        Ok(Profile {
+            operations: Operations::new(self.operations.clone())?,
+            // This function lets the oracle `progress` see the calls.
+            observe: (!self.operations.is_empty()).then_some(declared),
+            healing_choices: checks.needs_healing().then_some(checks.healing_choices),
+            unused,
+            ..Profile::default()
+        })
+    }
+
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        let cluster = Cluster::<N>::new(options.nodes, (self.node_options)(options)?)?
+            .with_operations(Operations::new(self.operations.clone())?)
+            .with_checks(self.checks.clone());
+        Ok(Box::new(cluster))
+    }
+}

@@ -1,0 +1,99 @@
+//! The options, the range of nodes and the known failures of a simulation.
+
+#![allow(clippy::unwrap_used, reason = "a failed test panics")]
+
+use modelfuzz::{Boot, Context, Node, NodeId, Simulation, TargetOption, Value};
+use modelfuzz_adapter::{Options, Target};
+use modelfuzz_engine::execution::Execution;
+
+/// A node that counts its timeouts.
+struct Counter {
+    count: u64,
+    step: u64,
+}
+
+impl Node for Counter {
+    type Message = ();
+    type Durable = ();
+    /// Whether each timeout counts twice.
+    type Options = bool;
+
+    const HAS_WRITES: bool = false;
+
+    fn start(_: NodeId, _: u8, double: &bool, _: Boot, _: &mut Context<'_, Self>) -> Counter {
+        let step = if *double { 2 } else { 1 };
+        Counter { count: 0, step }
+    }
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        self.count += self.step;
+        for peer in cx.peers() {
+            cx.send(peer, ());
+        }
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+
+    fn describe((): &()) -> Value {
+        Value::constant("Nil")
+    }
+}
+
+fn simulation() -> Simulation<Counter> {
+    let help = "count each timeout twice";
+    Simulation::from_options("counter", |options| options.is_on("double"))
+        .options([TargetOption::switch("double", help)])
+        .node_range(2..=4)
+        .invariant("below two", |cluster: &modelfuzz::Cluster<Counter>| {
+            cluster.running().all(|node| node.count < 2)
+        })
+}
+
+/// Returns whether one timeout passes, or the error of the options.
+fn passes(options: &Options) -> Result<bool, String> {
+    let mut execution =
+        Execution::new(&simulation(), options).map_err(|error| error.to_string())?;
+    Ok(execution
+        .run(&"timeout n1".parse().unwrap(), &mut ())
+        .is_ok())
+}
+
+#[test]
+fn the_nodes_get_the_options_of_the_command_line() {
+    let mut options = simulation().defaults();
+    assert_eq!(options.extra["double"], "off");
+    assert_eq!(passes(&options), Ok(true));
+
+    options.extra.insert("double".into(), "on".into());
+    assert_eq!(passes(&options), Ok(false));
+
+    options.extra.insert("double".into(), "maybe".into());
+    let error = passes(&options).unwrap_err();
+    assert!(
+        error.starts_with("invalid value `maybe` for `--double`"),
+        "{error}"
+    );
+}
+
+#[test]
+fn other_numbers_of_nodes_are_refused() {
+    let error = passes(&simulation().nodes(5).defaults()).unwrap_err();
+    assert_eq!(error, "invalid number of nodes 5: expected 2 to 4");
+}
+
+#[test]
+fn the_search_goes_on_after_a_known_failure() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |simulation: Simulation<Counter>| {
+        let test = modelfuzz::test(&simulation).failures(folder.path());
+        test.runs(20).try_run()
+    };
+
+    let summary = run(simulation().ignore_failure("below two")).unwrap();
+    assert!(
+        summary
+            .totals
+            .contains("the ignored failure \"below two\" ended")
+    );
+    assert!(run(simulation().ignore_failure("above two")).is_err());
+}
