@@ -1,43 +1,53 @@
-//! Embeds the sources of the library `modelfuzz` in the program. `modelfuzz new` copies them into
-//! the user's project.
+//! Tells `modelfuzz new` where a project gets the library `modelfuzz`. The script embeds the sources
+//! of the crates, and looks for a git remote that has these sources.
+
+#[path = "src/new/remote.rs"]
+#[expect(dead_code, reason = "the program uses the other functions")]
+mod remote;
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-/// The folders in `crates` that the library needs, with all its features.
-const CRATES: [&str; 10] = [
-    "adapter",
-    "cli",
-    "commands",
-    "engine",
-    "go",
-    "libfuzzer",
-    "modelfuzz",
-    "report",
-    "syntax",
-    "tla",
-];
+use remote::{Remote, git};
 
 #[expect(
     clippy::disallowed_methods,
     reason = "cargo configures build scripts with environment variables"
 )]
 fn main() -> io::Result<()> {
-    println!("cargo::rerun-if-changed=build.rs");
+    let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
+    fs::write(out.join("library_sources.rs"), sources()?)?;
 
-    // A package from a registry lacks these folders. Projects then get the library from there, too.
-    let mut paths = Vec::new();
-    if Path::new("crates/modelfuzz").is_dir() {
-        paths.extend(["Cargo.toml", "LICENSE-APACHE", "LICENSE-MIT"].map(PathBuf::from));
-        for name in CRATES {
-            for part in ["Cargo.toml", "build.rs", "src"] {
-                let path = Path::new("crates").join(name).join(part);
-                if path.exists() {
-                    println!("cargo::rerun-if-changed={}", path.display());
-                    add_files(path, &mut paths)?;
-                }
-            }
+    let remote = Remote::of_clone(Path::new("."));
+    let remote = remote.map(|remote| remote.to_string()).unwrap_or_default();
+    println!("cargo::rustc-env=MODELFUZZ_REMOTE={remote}");
+
+    // After an edit, the remote lacks the sources. After a push, it has them again.
+    watch(Path::new("src"));
+    for name in ["config", "refs/remotes"] {
+        if let Some(path) = git(Path::new("."), &["rev-parse", "--git-path", name]) {
+            watch(Path::new(&path));
         }
+    }
+    Ok(())
+}
+
+/// Returns an expression with the paths and texts of the sources of all crates.
+fn sources() -> io::Result<String> {
+    // A package from a registry lacks these folders. Projects then get the library from there, too.
+    let mut roots = Vec::new();
+    if Path::new("crates/modelfuzz").is_dir() {
+        roots.extend(["Cargo.toml", "LICENSE-APACHE", "LICENSE-MIT"].map(PathBuf::from));
+        for entry in fs::read_dir("crates")? {
+            let folder = entry?.path();
+            roots.extend(["Cargo.toml", "build.rs", "src"].map(|part| folder.join(part)));
+        }
+    }
+
+    let mut paths = Vec::new();
+    for root in roots.into_iter().filter(|root| root.exists()) {
+        watch(&root);
+        add_files(root, &mut paths)?;
     }
     paths.sort();
 
@@ -47,10 +57,15 @@ fn main() -> io::Result<()> {
         let text = format!("include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/{path}\"))");
         list += &format!("    (\"{path}\", {text}),\n");
     }
-    list += "]\n";
+    Ok(list + "]\n")
+}
 
-    let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
-    fs::write(out.join("library_sources.rs"), list)
+/// Lets cargo run this script again if a file or a folder changes.
+fn watch(path: &Path) {
+    // Cargo would treat a missing path as changed in each build.
+    if path.exists() {
+        println!("cargo::rerun-if-changed={}", path.display());
+    }
 }
 
 /// Adds a file, or all files in a folder. Leaves out tests, and the hidden files of editors.

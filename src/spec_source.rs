@@ -19,7 +19,7 @@ pub struct SpecSource {
 impl SpecSource {
     /// Finds the files of a spec. The default of `config` is the file `SPEC.cfg`, or a
     /// configuration in the spec's own file. Other modules come from the folders of the spec and of
-    /// its configuration, and from the folder `library`.
+    /// its configuration, and from the folders `libraries`.
     ///
     /// # Errors
     ///
@@ -27,7 +27,7 @@ impl SpecSource {
     pub fn new(
         spec: &Path,
         config: Option<&Path>,
-        library: Option<&Path>,
+        libraries: &[PathBuf],
     ) -> Result<SpecSource, CommandError> {
         if config.is_none() {
             check_default_config(spec)?;
@@ -37,12 +37,7 @@ impl SpecSource {
         for path in [spec, &config] {
             regular(path)?;
         }
-        if let Some(library) = library.filter(|library| !library.is_dir()) {
-            return Err(CommandError::usage(format!(
-                "no such folder: {}",
-                library.display()
-            )));
-        }
+        check_libraries(libraries)?;
 
         let mut folders = vec![folder(spec), folder(&config)];
         folders.dedup();
@@ -55,7 +50,7 @@ impl SpecSource {
             std::path::absolute(&config)?.to_string_lossy().into_owned()
         };
 
-        folders.extend(library.map(Path::to_owned));
+        folders.extend_from_slice(libraries);
         Ok(SpecSource {
             loader: Snapshot::new(Directories::new(folders)),
             root: name(spec),
@@ -107,6 +102,17 @@ pub fn inputs(env: &[String], allow_read: &[PathBuf]) -> Result<Inputs, CommandE
         }
     }
     Ok(inputs)
+}
+
+/// Fails if a value of `--library` is not a folder.
+pub fn check_libraries(libraries: &[PathBuf]) -> Result<(), CommandError> {
+    for library in libraries {
+        if !library.is_dir() {
+            let message = format!("no such folder: {}", library.display());
+            return Err(CommandError::usage(message));
+        }
+    }
+    Ok(())
 }
 
 /// Fails if `SPEC.cfg` is a symbolic link. The user has not named this file, and a syntax error

@@ -9,7 +9,7 @@ use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use modelfuzz_cli::{CommandError, Console, Exit, FuzzArgs, TargetCommand};
 
 use crate::project::{FuzzProject, current_folder, similar_target};
-use crate::{Ended, built_in};
+use crate::{Ended, built_in, new};
 
 /// Arguments that the binary of a target parses. The first one is the name of the target.
 #[derive(Args, Clone, Debug)]
@@ -125,6 +125,15 @@ impl Binary {
                 root: PathBuf::new(),
             });
         };
+
+        if new::update_dependencies(&folder.join(&project.root), name)? {
+            let manifest = project.manifest();
+            writeln!(
+                console.err,
+                "note: updated the dependencies in {}",
+                manifest.display()
+            )?;
+        }
 
         let command = if !is_built_in {
             Command::new(project.build(name)?)

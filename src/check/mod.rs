@@ -119,7 +119,7 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
     let _watchdog = Watchdog::start(time, memory);
     let monitor = Arc::new(Monitor::new(time, memory));
 
-    let source = SpecSource::new(&args.spec, args.config.as_deref(), args.library.as_deref())?;
+    let source = SpecSource::new(&args.spec, args.config.as_deref(), args.library.as_slice())?;
     let inputs = inputs(&args.env, &args.allow_read)?;
     let load = || source.load_with_inputs(inputs.clone());
     let spec = load().map_err(|error| CommandError::Usage(error.render()))?;

@@ -32,6 +32,11 @@ impl Changes {
         }
     }
 
+    /// Returns whether a manifest exists after these changes.
+    pub fn will_exist(&self, manifest: &Path) -> bool {
+        exists(manifest) || self.replaced.iter().any(|(path, _)| path == manifest)
+    }
+
     /// Writes a file that depends on the spec. If the user has edited the file, the new text goes
     /// to a file whose name ends with `.new`.
     ///

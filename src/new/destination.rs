@@ -45,7 +45,7 @@ impl Destination {
         self.root.join("fuzz")
     }
 
-    /// Returns the folder with the lock file and the copy of the library.
+    /// Returns the folder with the lock file and the archive of the library.
     pub fn top(&self) -> &Path {
         self.workspace.as_deref().unwrap_or(&self.root)
     }

@@ -1,22 +1,24 @@
 //! `modelfuzz new`: creates a target, or updates the files that a target derives from its spec.
 
 mod actions;
+mod archive;
 mod c_files;
 mod changes;
 mod ci;
 mod command;
 mod constants;
 mod crate_files;
+mod dependencies;
 mod destination;
 mod example;
 mod generated;
 mod go_files;
-mod library_copy;
 mod mapping;
 mod names;
 mod outline;
 mod package;
 mod paths;
+mod remote;
 mod source;
 mod spec_files;
 mod summary;
@@ -37,14 +39,12 @@ use changes::Changes;
 pub use command::NewCommand;
 use destination::Destination;
 use outline::Outline;
-use source::SourceArgs;
+use source::Source;
 use summary::Summary;
 use target_files::{System, TargetFiles, provide_library};
 
 /// Arguments of `new`.
 #[derive(Args, Clone, Debug)]
-// clap leaves the group of a struct empty if the struct has a flattened field.
-#[group(args = ["name"])]
 pub struct NewArgs {
     /// Name of the target, such as `lock_service`
     #[arg(value_parser = parse_name)]
@@ -55,11 +55,16 @@ pub struct NewArgs {
     /// Configuration for TLC [default: FILE.cfg, if it exists]
     #[arg(long, value_name = "FILE.cfg", requires = "spec")]
     config: Option<PathBuf>,
+    /// Folder with further modules of the spec. Can be repeated
+    #[arg(long, value_name = "FOLDER", requires = "spec")]
+    library: Vec<PathBuf>,
     /// Language of the system [default: rust]
     #[arg(long, value_enum)]
     system: Option<System>,
-    #[command(flatten)]
-    source: SourceArgs,
+    /// Source of the crate `modelfuzz`: URL#REVISION of a git repository, a version, a folder, or
+    /// `archive` [default: the git remote of this program, or else `archive`]
+    #[arg(long, value_name = "SOURCE")]
+    modelfuzz: Option<String>,
 }
 
 fn parse_name(name: &str) -> Result<String, String> {
@@ -71,16 +76,43 @@ pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
     run_in(&current_folder()?, args, console)
 }
 
+/// Passes the dependencies of a project on to its cargo-fuzz package, if `name` is a test of the
+/// project. Returns whether the manifest of the cargo-fuzz package has changed.
+///
+/// # Errors
+///
+/// Returns an error if that manifest cannot be read or written.
+pub fn update_dependencies(project: &Path, name: &str) -> Result<bool, CommandError> {
+    let destination = Destination::around(project);
+    let target = TargetFiles::find(&destination, name);
+    if target.is_none_or(|target| target.system != System::Rust) {
+        return Ok(false);
+    }
+
+    let _lock = write::lock(destination.top());
+    let mut changes = Changes::default();
+    dependencies::update(&destination, &mut changes)?;
+    Ok(!changes.apply()?.is_empty())
+}
+
 fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
     let outline = match &args.spec {
-        Some(spec) => Some(Outline::from_files(spec, args.config.as_deref())?),
+        Some(spec) => Some(Outline::from_files(
+            spec,
+            args.config.as_deref(),
+            &args.library,
+        )?),
         None => None,
     };
     let destination = Destination::around(folder);
     let _lock = write::lock(destination.top());
 
+    let given = match &args.modelfuzz {
+        Some(text) => Some(Source::parse(text, &destination)?),
+        None => None,
+    };
     let mut changes = Changes::default();
-    let source = provide_library(&destination, args.source.source()?, &mut changes)?;
+    let source = provide_library(&destination, given, &mut changes)?;
 
     let existing = TargetFiles::find(&destination, &args.name);
     let is_new = existing.is_none();
@@ -99,6 +131,9 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
     if is_new {
         target.create(outline.as_ref(), &source, &mut changes)?;
     }
+    if target.system == System::Rust {
+        dependencies::update(&destination, &mut changes)?;
+    }
 
     let written = changes.apply()?;
     if written.is_empty() && outline.is_none() {
@@ -112,6 +147,7 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
     let summary = Summary {
         target: &target,
         is_new,
+        source: &source,
         outline: outline.as_ref(),
         written: &written,
         conflicts: &changes.conflicts,

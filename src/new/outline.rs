@@ -23,7 +23,7 @@ use super::actions::{Action, Events};
 use super::constants::config_text;
 use super::mapping;
 use super::names::distinct_names;
-use crate::spec_source::{SpecSource, check_default_config, default_config};
+use crate::spec_source::{SpecSource, check_default_config, check_libraries, default_config};
 use draft::Draft;
 pub use nodes::Nodes;
 use nodes::{DEFAULT_NODES, node_name};
@@ -81,7 +81,11 @@ impl Outline {
     /// # Errors
     ///
     /// Fails if a file cannot be read. See also [`Outline::read`].
-    pub fn from_files(spec: &Path, config: Option<&Path>) -> Result<Outline, CommandError> {
+    pub fn from_files(
+        spec: &Path,
+        config: Option<&Path>,
+        libraries: &[PathBuf],
+    ) -> Result<Outline, CommandError> {
         regular(spec)?;
         if config.is_none() {
             check_default_config(spec)?;
@@ -89,11 +93,12 @@ impl Outline {
 
         let path = config.map_or_else(|| default_config(spec), Path::to_owned);
         if config.is_none() && !path.exists() {
-            let loader = Directories::new(vec![folder(spec)]);
+            check_libraries(libraries)?;
+            let loader = Directories::new([&[folder(spec)], libraries].concat());
             return Outline::read(&loader, &name(spec), None).map_err(CommandError::usage);
         }
 
-        let source = SpecSource::new(spec, config, None)?;
+        let source = SpecSource::new(spec, config, libraries)?;
         let (_, text) = source
             .loader
             .load(&source.config)

@@ -79,16 +79,8 @@ pub fn prepare_fuzz_package(manifest: &mut DocumentMut, library: InlineTable) ->
     Ok(())
 }
 
-/// Makes the file of a test a binary of the cargo-fuzz package. `project` is the name of the
-/// project's library, if there is one.
-pub fn add_rust_target(manifest: &mut DocumentMut, name: &str, project: Option<&str>) -> Edited {
-    if let Some(project) = project
-        && !has_renamed_dependency(manifest, project)
-    {
-        let parent = InlineTable::from_iter([("path", "..")]);
-        set_if_missing(manifest, &["dependencies"], project, parent)?;
-    }
-
+/// Makes the file of a test a binary of the cargo-fuzz package.
+pub fn add_rust_target(manifest: &mut DocumentMut, name: &str) -> Edited {
     let path = format!("../tests/{name}/main.rs");
     add_to_list(manifest, "bin", binary(name, &path))
 }
@@ -165,15 +157,6 @@ pub fn copy_patches(workspace: &DocumentMut, from: &Path, manifest: &mut Documen
     }
 }
 
-/// Returns whether a manifest depends on a package under another name. Cargo allows only one name.
-fn has_renamed_dependency(manifest: &DocumentMut, package: &str) -> bool {
-    let dependencies = manifest.get("dependencies").and_then(Item::as_table_like);
-    dependencies.is_some_and(|table| {
-        let mut packages = table.iter().filter_map(|(_, entry)| entry.get("package"));
-        packages.any(|name| name.as_str() == Some(package))
-    })
-}
-
 fn has_package(manifest: &DocumentMut) -> bool {
     manifest.get("package").is_some_and(Item::is_table_like)
 }
@@ -183,7 +166,7 @@ fn name_is_taken(kind: &str, name: &str) -> String {
 }
 
 /// Returns a nested table of the manifest. Creates the table if necessary.
-fn table<'m>(
+pub fn table<'m>(
     manifest: &'m mut DocumentMut,
     path: &[&str],
 ) -> Result<&'m mut dyn TableLike, String> {

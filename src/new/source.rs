@@ -1,31 +1,19 @@
 //! The place from which a project gets the library `modelfuzz`.
 
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use cargo_metadata::semver::Version;
-use clap::Args;
 use modelfuzz_cli::CommandError;
-use toml_edit::{InlineTable, Item};
+use toml_edit::{DocumentMut, InlineTable, Item};
 
+use super::archive;
+use super::destination::Destination;
 use super::paths::{real, relative};
+use super::remote::Remote;
 
-/// The folder of the library in the sources of modelfuzz, and in a copy.
-const LIBRARY: &str = "crates/modelfuzz";
-
-/// Options that replace the copy of the library.
-#[derive(Args, Clone, Debug)]
-#[command(next_help_heading = "Library [default: a copy in third_party/modelfuzz]")]
-pub struct SourceArgs {
-    /// Depend on a published version or a source folder of modelfuzz
-    #[arg(long, value_name = "VERSION|FOLDER", conflicts_with = "git")]
-    modelfuzz: Option<String>,
-    /// Depend on a git repository of modelfuzz
-    #[arg(long, value_name = "URL", requires = "rev")]
-    git: Option<String>,
-    /// Commit or tag in the git repository
-    #[arg(long, value_name = "REVISION", requires = "git")]
-    rev: Option<String>,
-}
+/// The folder of the library in the sources of modelfuzz, and beside the archive.
+pub const LIBRARY: &str = "crates/modelfuzz";
 
 /// The source of the library.
 #[derive(Clone, Debug)]
@@ -36,39 +24,57 @@ pub enum Source {
     Remote(InlineTable),
 }
 
-impl SourceArgs {
-    /// Returns the source that the options select, if they select one.
+impl Source {
+    /// Reads the value of `--modelfuzz`.
     ///
     /// # Errors
     ///
-    /// Returns an error if `--modelfuzz` is neither a version nor a source folder.
-    pub fn source(&self) -> Result<Option<Source>, CommandError> {
-        if let (Some(git), Some(rev)) = (&self.git, &self.rev) {
-            let keys = InlineTable::from_iter([("git", git), ("rev", rev)]);
-            return Ok(Some(Source::Remote(keys)));
-        }
-
-        match self.modelfuzz.as_deref() {
-            None => Ok(None),
-            Some(text) if is_version(text) => Ok(Some(Source::version(text))),
-            Some(text) if Path::new(text).join(LIBRARY).is_dir() => {
-                Ok(Some(Source::in_folder(&real(Path::new(text)))))
-            }
-            Some(text) => Err(CommandError::usage(format!(
-                "invalid value '{text}' for '--modelfuzz': expected a version such as {} or the \
-                 source folder of modelfuzz",
+    /// Returns an error if the text names no source.
+    pub fn parse(text: &str, destination: &Destination) -> Result<Source, CommandError> {
+        if text == "archive" && archive::is_available() {
+            Ok(Source::archive(destination))
+        } else if is_version(text) {
+            Ok(Source::version(text))
+        } else if let Some(remote) = Remote::parse(text) {
+            Ok(Source::git(&remote))
+        } else if Path::new(text).join(LIBRARY).is_dir() {
+            Ok(Source::in_folder(&real(Path::new(text))))
+        } else {
+            Err(CommandError::usage(format!(
+                "invalid value '{text}' for '--modelfuzz': expected URL#REVISION of a git \
+                 repository, a version such as {}, the source folder of modelfuzz, or `archive`",
                 env!("CARGO_PKG_VERSION")
-            ))),
+            )))
         }
     }
-}
 
-impl Source {
-    pub fn version(version: &str) -> Source {
+    /// Returns a source that has the same version as this program, and that works in each clone of
+    /// the project.
+    pub fn of_this_program(destination: &Destination) -> Source {
+        if let Some(remote) = remote_of_this_program() {
+            Source::git(&remote)
+        } else if archive::is_available() {
+            Source::archive(destination)
+        } else {
+            // Only a package from a registry lacks the sources.
+            Source::version(env!("CARGO_PKG_VERSION"))
+        }
+    }
+
+    fn archive(destination: &Destination) -> Source {
+        Source::in_folder(&destination.top().join(archive::FOLDER))
+    }
+
+    fn git(remote: &Remote) -> Source {
+        let keys = [("git", &remote.url), ("rev", &remote.revision)];
+        Source::Remote(InlineTable::from_iter(keys))
+    }
+
+    fn version(version: &str) -> Source {
         Source::Remote(InlineTable::from_iter([("version", version)]))
     }
 
-    /// Returns the library in the sources of modelfuzz, or in a copy.
+    /// Returns the library in the sources of modelfuzz, or beside the archive.
     pub fn in_folder(folder: &Path) -> Source {
         Source::Path(folder.join(LIBRARY))
     }
@@ -91,6 +97,14 @@ impl Source {
         (!keys.is_empty()).then_some(Source::Remote(keys))
     }
 
+    /// Returns the URL if the source is a git repository.
+    pub fn git_url(&self) -> Option<&str> {
+        match self {
+            Source::Remote(keys) => keys.get("git")?.as_str(),
+            Source::Path(_) => None,
+        }
+    }
+
     /// Returns the dependency for the manifest in `folder`.
     pub fn entry(&self, folder: &Path, feature: Option<&str>) -> InlineTable {
         let mut entry = match self {
@@ -103,6 +117,33 @@ impl Source {
         }
         entry
     }
+}
+
+/// Returns the remote that has the sources of this program, if colleagues can reach it.
+fn remote_of_this_program() -> Option<Remote> {
+    // build.rs examines a clone. The checkout of `cargo install --git` has only a local remote.
+    let cloned = Remote::parse(env!("MODELFUZZ_REMOTE"));
+    cloned.or_else(|| installed_from(&env::current_exe().ok()?))
+}
+
+/// Returns the remote from which `cargo install --git` has installed a program.
+fn installed_from(program: &Path) -> Option<Remote> {
+    let root = program.parent().filter(|folder| folder.ends_with("bin"))?;
+    let list = fs::read_to_string(root.with_file_name(".crates.toml")).ok()?;
+    let list: DocumentMut = list.parse().ok()?;
+
+    // A key has the form `NAME VERSION (git+URL#COMMIT)`.
+    let start = concat!(
+        env!("CARGO_PKG_NAME"),
+        " ",
+        env!("CARGO_PKG_VERSION"),
+        " (git+"
+    );
+    let mut packages = list.get("v1")?.as_table_like()?.iter();
+    let source = packages.find_map(|(package, _)| package.strip_prefix(start))?;
+
+    let (url, commit) = source.strip_suffix(')')?.rsplit_once('#')?;
+    Remote::shared(url, commit)
 }
 
 /// Returns whether a text is a version, such as `1`, `0.3`, `0.3.1` or `0.3.1-beta.2`.
@@ -121,6 +162,29 @@ fn is_version(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cargo_knows_the_remote_of_an_installed_program() {
+        let root = tempfile::tempdir().unwrap();
+        let remote = |folder: &str, source: &str| {
+            let version = env!("CARGO_PKG_VERSION");
+            let list = format!(
+                "[v1]\n'other 1.0.0 (git+https://example.com/other#1)' = ['other']\n\
+                 'modelfuzz-program {version} ({source})' = ['modelfuzz']"
+            );
+            fs::write(root.path().join(".crates.toml"), list).unwrap();
+            installed_from(&root.path().join(folder).join("modelfuzz"))
+        };
+
+        let git = "git+https://me:secret@example.com/m?branch=main#abc";
+        assert_eq!(
+            remote("bin", git).unwrap().to_string(),
+            "https://example.com/m#abc"
+        );
+        assert_eq!(remote("other", git), None);
+        assert_eq!(remote("bin", "git+file:///m#abc"), None);
+        assert_eq!(remote("bin", "path+file:///m"), None);
+    }
 
     #[test]
     fn a_version_may_have_fewer_than_three_numbers() {

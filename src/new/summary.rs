@@ -7,13 +7,15 @@ use super::actions::Domain;
 use super::changes::proposal_path;
 use super::outline::Outline;
 use super::paths::relative;
+use super::source::Source;
 use super::target_files::{System, TargetFiles};
-use super::{library_copy, mapping};
+use super::{archive, mapping};
 
 pub struct Summary<'a> {
     pub target: &'a TargetFiles<'a>,
     /// Whether the command has created the target.
     pub is_new: bool,
+    pub source: &'a Source,
     pub outline: Option<&'a Outline>,
     pub written: &'a [PathBuf],
     /// The generated files that are outdated, but have edits.
@@ -28,6 +30,11 @@ impl Summary<'_> {
             self.print_spec(outline, out)?;
         }
 
+        if self.is_new
+            && let Some(url) = self.source.git_url()
+        {
+            writeln!(out, "note: cargo gets the library `modelfuzz` from {url}")?;
+        }
         if self.is_new && self.target.shares_profile() {
             writeln!(
                 out,
@@ -46,17 +53,17 @@ impl Summary<'_> {
     }
 
     fn print_files(&self, out: &mut dyn Write) -> io::Result<()> {
-        let copy = self.target.destination.top().join(library_copy::FOLDER);
-        if self.written.iter().any(|path| path.starts_with(&copy)) {
-            let folder = self.shown(&copy);
+        let library = self.target.destination.top().join(archive::FOLDER);
+        if self.written.iter().any(|path| path.starts_with(&library)) {
+            let folder = self.shown(&library);
             writeln!(
                 out,
-                "wrote {folder} (a copy of the library; commit it, too)"
+                "wrote {folder} (the library as an archive; commit it, too)"
             )?;
         }
 
         for path in self.written {
-            if !path.starts_with(&copy) {
+            if !path.starts_with(&library) {
                 writeln!(out, "wrote {}", self.shown(path))?;
             }
         }

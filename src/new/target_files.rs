@@ -17,7 +17,7 @@ use super::paths::relative;
 use super::source::Source;
 use super::spec_files::{NO_SPEC, SpecFolder};
 use super::template::fill;
-use super::{c_files, crate_files, go_files, library_copy, mapping, package};
+use super::{archive, c_files, crate_files, go_files, mapping, package};
 
 /// The lines of a target that disable crashes.
 pub const NO_CRASHES: &str = "    // TODO: remove this line when the spec describes crashes.
@@ -151,9 +151,8 @@ impl<'a> TargetFiles<'a> {
             package::declare_test(manifest, name)
         })?;
 
-        let has_library = is_new_package || self.destination.has_library();
         self.edit_fuzz_package(source, changes, |manifest| {
-            package::add_rust_target(manifest, name, has_library.then_some(&project))
+            package::add_rust_target(manifest, name)
         })
     }
 
@@ -250,8 +249,8 @@ impl<'a> TargetFiles<'a> {
     }
 }
 
-/// Returns the source of the library for a project. Copies the library into the project if the
-/// project needs the copy and lacks it.
+/// Returns the source of the library for a project. Writes the archive of the library if the
+/// project needs the archive and lacks it.
 ///
 /// # Errors
 ///
@@ -261,8 +260,8 @@ pub fn provide_library(
     given: Option<Source>,
     changes: &mut Changes,
 ) -> Result<Source, CommandError> {
-    let folder = destination.top().join(library_copy::FOLDER);
-    let copy = Source::in_folder(&folder);
+    let folder = destination.top().join(archive::FOLDER);
+    let archived = Source::in_folder(&folder);
     let text = |source: &Source| source.entry(&destination.root, None).to_string();
 
     let source = match (given, destination.known_source()) {
@@ -274,12 +273,11 @@ pub fn provide_library(
             )));
         }
         (Some(source), _) | (None, Some(source)) => source,
-        (None, None) if library_copy::is_available() => copy.clone(),
-        (None, None) => Source::version(env!("CARGO_PKG_VERSION")),
+        (None, None) => Source::of_this_program(destination),
     };
 
-    if text(&source) == text(&copy) && !exists(&folder) && library_copy::is_available() {
-        for (path, text) in library_copy::files() {
+    if text(&source) == text(&archived) && !exists(&folder) && archive::is_available() {
+        for (path, text) in archive::files() {
             changes.create(folder.join(path), text);
         }
 

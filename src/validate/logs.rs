@@ -60,7 +60,7 @@ pub enum MergeOrder {
 impl LogArgs {
     /// Finds the files of a spec.
     pub fn source(&self, spec: &Path) -> Result<SpecSource, CommandError> {
-        SpecSource::new(spec, self.config.as_deref(), self.library.as_deref())
+        SpecSource::new(spec, self.config.as_deref(), self.library.as_slice())
     }
 
     /// Reads the description of the logs.

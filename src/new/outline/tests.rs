@@ -75,7 +75,7 @@ fn actions_are_found_in_the_next_state_relation() {
 /// Reads a spec in `tests/new`.
 fn case(module: &str) -> Outline {
     let path = format!("{}/tests/new/{module}.tla", env!("CARGO_MANIFEST_DIR"));
-    Outline::from_files(Path::new(&path), None).unwrap()
+    Outline::from_files(Path::new(&path), None, &[]).unwrap()
 }
 
 /// Reads a module `A` with this body.
@@ -143,7 +143,7 @@ fn the_configuration_may_be_in_the_file_of_the_spec() {
     )
     .unwrap();
 
-    let outline = Outline::from_files(&path, None).unwrap();
+    let outline = Outline::from_files(&path, None, &[]).unwrap();
     assert!(outline.config.contains("Max = 9"), "{}", outline.config);
 }
 

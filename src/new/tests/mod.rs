@@ -1,5 +1,6 @@
 //! Tests of the command. The tutorial and `.ci/installed` also compile and run its projects.
 
+mod dependencies;
 mod generated_code;
 mod projects;
 
@@ -75,7 +76,7 @@ impl Project {
         }
     }
 
-    /// Runs `modelfuzz new` without copying the library.
+    /// Runs `modelfuzz new` without the archive of the library.
     fn run(&self, line: &str) -> Result<String, String> {
         self.new_in("", &format!("{line} --modelfuzz=0.1"))
     }

@@ -27,7 +27,7 @@ fn members(project: &Project, manifest: &str) -> Vec<String> {
 #[test]
 fn an_empty_folder_becomes_a_project_without_absolute_paths() {
     let project = Project::with(&[("Lock.tla", LOCK)]);
-    let output = project.new_in("", "first").unwrap();
+    let output = project.new_in("", "first --modelfuzz=archive").unwrap();
     assert!(output.contains("wrote tests/first/main.rs\n"), "{output}");
     project.new_in("tests", "b --spec=@/Lock.tla").unwrap();
     project
@@ -53,7 +53,20 @@ fn an_empty_folder_becomes_a_project_without_absolute_paths() {
 }
 
 #[test]
-fn the_copy_of_the_library_stays_out_of_the_workspace() {
+fn a_new_project_has_at_most_30_files() {
+    for system in ["rust", "c"] {
+        let project = Project::with(&[("Lock.tla", LOCK)]);
+        let line = format!("lock --spec=@/Lock.tla --system={system} --modelfuzz=archive");
+        project.new_in("", &line).unwrap();
+        fs::remove_file(project.path("Lock.tla")).unwrap();
+
+        let paths: Vec<_> = project.files().into_iter().map(|(path, _)| path).collect();
+        assert!(paths.len() <= 30, "{paths:?}");
+    }
+}
+
+#[test]
+fn the_archive_of_the_library_stays_out_of_the_workspace() {
     for (members_line, folder) in [
         ("members = ['crates/shop']", "crates/shop"),
         ("members = ['crates/*']", "crates/shop"),
@@ -70,7 +83,7 @@ fn the_copy_of_the_library_stays_out_of_the_workspace() {
             ),
             (&format!("{folder}/src/lib.rs"), ""),
         ]);
-        project.new_in(folder, "lock").unwrap();
+        project.new_in(folder, "lock --modelfuzz=archive").unwrap();
 
         assert!(project.path("third_party/modelfuzz").is_dir());
         assert_eq!(members(&project, "Cargo.toml"), ["shop"]);
@@ -84,9 +97,9 @@ fn the_copy_of_the_library_stays_out_of_the_workspace() {
 }
 
 #[test]
-fn a_deleted_copy_of_the_library_is_written_again() {
+fn a_deleted_archive_of_the_library_is_written_again() {
     let project = Project::with(&[]);
-    project.new_in("", "lock").unwrap();
+    project.new_in("", "lock --modelfuzz=archive").unwrap();
     let before = project.files();
 
     fs::remove_dir_all(project.path("third_party")).unwrap();
@@ -98,7 +111,7 @@ fn a_deleted_copy_of_the_library_is_written_again() {
 fn the_library_can_come_from_git_a_version_or_a_folder() {
     for (option, in_package, in_fuzz) in [
         (
-            "--git=file:///m --rev=v1",
+            "--modelfuzz=file:///m#v1",
             r#"{ git = "file:///m", rev = "v1" }"#,
             r#"{ git = "file:///m", rev = "v1", features = ["libfuzzer"] }"#,
         ),
@@ -169,6 +182,29 @@ fn a_spec_can_be_added_and_changed_later() {
 }
 
 #[test]
+fn modules_can_come_from_several_libraries() {
+    let top = "---- MODULE Top ----\nEXTENDS A, B\nVARIABLE x\nInit == x = Zero\n\
+               Step == x' = One\nNext == Step\n====";
+
+    for config in ["Top.cfg", "Unused.cfg"] {
+        let project = Project::with(&[
+            ("Top.tla", top),
+            (config, "INIT Init NEXT Next"),
+            ("a/A.tla", "---- MODULE A ----\nZero == 0\n===="),
+            ("b/B.tla", "---- MODULE B ----\nOne == 1\n===="),
+        ]);
+        let line = "top --spec=@/Top.tla --library=@/a";
+        assert!(project.run(line).unwrap_err().contains("B.tla"));
+
+        project.run(&format!("{line} --library=@/b")).unwrap();
+        let module = project.read("tests/top/spec/mod.rs");
+        for path in ["\"../../../a/A.tla\"", "\"../../../b/B.tla\""] {
+            assert!(module.contains(path), "{module}");
+        }
+    }
+}
+
+#[test]
 fn a_changed_spec_updates_the_events_of_c_and_go() {
     for (system, events) in [("c", "events.h"), ("go", "go/report.go")] {
         let project = Project::with(&[("Lock.tla", LOCK)]);
@@ -233,7 +269,8 @@ fn invalid_arguments_are_errors() {
             "lock --spec=@/Lock.tla --config=no.cfg",
             "could not read no.cfg",
         ),
-        ("lock --git=file:///m", "--rev <REVISION>"),
+        ("lock --modelfuzz=file:///m", "expected URL#REVISION"),
+        ("lock --spec=@/Lock.tla --library=no", "no such folder: no"),
         (
             "lock --modelfuzz=no",
             "invalid value 'no' for '--modelfuzz'",
@@ -282,18 +319,6 @@ fn the_fuzz_package_builds_the_same_code_as_the_project() {
     let patches = &fuzz["patch"]["crates-io"];
     assert_eq!(patches["a"]["path"].as_str(), Some("../forks/a"));
     assert_eq!(patches["b"]["git"].as_str(), Some("file:///b"));
-}
-
-#[test]
-fn a_renamed_project_is_not_added_again() {
-    let fuzz = "[package]\nname = 'x'\n[dependencies.system]\npackage = 'shop'\npath = '..'";
-    let project = Project::with(&[
-        ("Cargo.toml", PACKAGE),
-        ("src/lib.rs", ""),
-        ("fuzz/Cargo.toml", fuzz),
-    ]);
-    project.run("lock").unwrap();
-    assert_eq!(project.read("fuzz/Cargo.toml").matches("shop").count(), 1);
 }
 
 #[test]

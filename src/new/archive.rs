@@ -1,0 +1,259 @@
+//! The archive of the library `modelfuzz`, for projects that cannot get the library from a remote.
+//!
+//! Cargo reads packaged crates only from a registry, and a local registry needs an entry in
+//! `.cargo/config.toml`. Cargo ignores that file if it starts in another folder. So each crate is
+//! a dependency with a path. Its folder has only a manifest, and a shared build script unpacks the
+//! sources.
+
+use std::collections::BTreeMap;
+
+use toml_edit::{DocumentMut, Item, Table, value};
+
+use super::dependencies;
+use super::source::LIBRARY;
+use super::template::fill;
+
+/// The folder of the archive, in the root of the user's workspace.
+pub const FOLDER: &str = "third_party/modelfuzz";
+
+/// The paths and texts of the files in the repository of modelfuzz that build.rs selects.
+const SOURCES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/library_sources.rs"));
+
+/// The size of a header in a tar file. Each file is padded to a multiple of this size.
+const BLOCK: usize = 512;
+
+/// Returns whether this program contains the sources of the library.
+pub fn is_available() -> bool {
+    !SOURCES.is_empty()
+}
+
+/// Returns the files of [`FOLDER`], as pairs of path and text.
+pub fn files() -> Vec<(String, String)> {
+    let manifests = manifests();
+
+    let mut packed = Vec::new();
+    for &(path, text) in SOURCES {
+        let is_in = |folder: &String| path.starts_with(&format!("{folder}/src/"));
+        if path.starts_with("LICENSE") || manifests.keys().any(is_in) {
+            packed.push((path, text));
+        }
+    }
+
+    let version = [("version", env!("CARGO_PKG_VERSION").to_owned())];
+    let readme = fill(include_str!("templates/archive/readme.md.txt"), &version);
+    let root = include_str!("templates/archive/lib.rs.txt");
+    let unpack = include_str!("templates/archive/build.rs.txt");
+    let mut files = vec![
+        ("README.md".to_owned(), readme),
+        // The user's rules, such as `*.tar`, must not hide these files from git.
+        (".gitignore".to_owned(), "!*\n".to_owned()),
+        ("sources.tar".to_owned(), tar(&packed)),
+        ("lib.rs".to_owned(), root.to_owned()),
+        ("build.rs".to_owned(), unpack.to_owned()),
+    ];
+
+    for (folder, mut manifest) in manifests {
+        let script = format!("{folder}/build.rs");
+        match source(&script) {
+            Some(text) => files.push((script, with_unpacking(text))),
+            None => manifest["package"]["build"] = value("../../build.rs"),
+        }
+
+        let library = "[lib]\npath = \"../../lib.rs\"\ntest = false\ndoctest = false\n";
+        let text = format!("{manifest}\n{library}");
+        files.push((format!("{folder}/Cargo.toml"), text));
+    }
+    files
+}
+
+fn source(path: &str) -> Option<&'static str> {
+    let file = SOURCES.iter().find(|(known, _)| *known == path);
+    file.map(|(_, text)| *text)
+}
+
+/// Returns the folders and the manifests of the library, and of all our crates that it depends on.
+fn manifests() -> BTreeMap<String, DocumentMut> {
+    let read = |path: &str| -> DocumentMut {
+        let text = source(path).expect("the program contains the sources");
+        text.parse().expect("cargo has read the manifest")
+    };
+    let workspace = read("Cargo.toml");
+
+    let mut manifests = BTreeMap::new();
+    let mut needed = vec![LIBRARY.to_owned()];
+    while let Some(folder) = needed.pop() {
+        if !manifests.contains_key(&folder) {
+            let mut manifest = read(&format!("{folder}/Cargo.toml"));
+            needed.extend(make_standalone(&mut manifest, &workspace["workspace"]));
+            manifests.insert(folder, manifest);
+        }
+    }
+    manifests
+}
+
+/// Removes the tests and the references to our workspace from the manifest of a crate. Returns the
+/// folders of our crates that the manifest depends on.
+///
+/// The crates cannot be a workspace themselves, because cargo may count them as members of the
+/// user's workspace.
+fn make_standalone(manifest: &mut DocumentMut, workspace: &Item) -> Vec<String> {
+    for key in ["lib", "bench", "test", "lints"] {
+        manifest.remove(key);
+    }
+
+    let package = manifest["package"].as_table_mut();
+    let package = package.expect("a crate has a package");
+    package.retain(|key, _| !["readme", "include", "exclude", "publish"].contains(&key));
+    for (key, item) in package.iter_mut() {
+        if item.get("workspace").is_some() {
+            *item = workspace["package"][key.get()].clone();
+        }
+    }
+    package.insert("publish", value(false));
+
+    let mut folders = resolve_dependencies(manifest.as_item_mut(), workspace);
+    if let Some(platforms) = manifest.get_mut("target").and_then(Item::as_table_mut) {
+        for (_, platform) in platforms.iter_mut() {
+            folders.extend(resolve_dependencies(platform, workspace));
+        }
+    }
+    folders
+}
+
+/// Replaces each `workspace = true` in the dependencies by the entry of the workspace. Returns the
+/// folders of our own crates.
+fn resolve_dependencies(parent: &mut Item, workspace: &Item) -> Vec<String> {
+    let parent = parent.as_table_mut().expect("cargo has read the manifest");
+    parent.remove("dev-dependencies");
+
+    let mut folders = Vec::new();
+    for kind in ["dependencies", "build-dependencies"] {
+        let Some(table) = parent.get_mut(kind).and_then(Item::as_table_mut) else {
+            continue;
+        };
+
+        let mut resolved = Table::new();
+        for (name, own) in table.iter() {
+            let shared = &workspace["dependencies"][name];
+            let mut entry = dependencies::inherit(shared, own).expect("cargo has read the entry");
+
+            // The shared path starts at the root of the workspace.
+            if let Some(folder) = shared.get("path").and_then(Item::as_str) {
+                entry.insert("path", format!("../../{folder}").into());
+                folders.push(folder.to_owned());
+            }
+            resolved.insert(name, value(entry));
+        }
+        *table = resolved;
+    }
+    folders
+}
+
+/// Returns a build script that unpacks the sources, and then runs the given script.
+fn with_unpacking(script: &str) -> String {
+    let script = [("script", script.replace("\nfn main()", "\npub fn main()"))];
+    fill(include_str!("templates/archive/own_build.rs.txt"), &script)
+}
+
+/// Returns a tar file. The file has no times and no owners, so it depends only on the sources.
+fn tar(files: &[(&str, &str)]) -> String {
+    let mut archive = String::new();
+    for (path, text) in files {
+        archive += &tar_header(path, text.len());
+        archive += text;
+        archive += &"\0".repeat(text.len().next_multiple_of(BLOCK) - text.len());
+    }
+
+    archive + &"\0".repeat(2 * BLOCK)
+}
+
+fn tar_header(path: &str, size: usize) -> String {
+    assert!(path.len() < 100, "the path {path} is too long for tar");
+
+    let (mode, user, group, time) = (0o644, 0, 0, 0);
+    let start =
+        format!("{path:\0<100}{mode:07o}\0{user:07o}\0{group:07o}\0{size:011o}\0{time:011o}\0");
+
+    // The checksum treats its own field as eight spaces.
+    let checksum: u32 = start.bytes().chain([b' '; 8]).map(u32::from).sum();
+    let header = format!("{start}{checksum:07o}\0");
+    format!("{header:\0<BLOCK$}")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn a_manifest_gets_the_values_of_the_workspace() {
+        let workspace: DocumentMut = r#"
+            package.version = "1.2.3"
+            dependencies.near = { version = "1.2.3", path = "crates/near", features = ["a"] }
+            dependencies.far = "4"
+        "#
+        .parse()
+        .unwrap();
+        let mut manifest: DocumentMut = r#"
+            [package]
+            version.workspace = true
+            [dependencies]
+            near = { workspace = true, features = ["b"], optional = true }
+            [target.'cfg(unix)'.dependencies]
+            far.workspace = true
+            [dev-dependencies]
+            missing.workspace = true
+        "#
+        .parse()
+        .unwrap();
+
+        let folders = make_standalone(&mut manifest, workspace.as_item());
+        assert_eq!(folders, ["crates/near"]);
+
+        let manifest = manifest.to_string();
+        assert!(!manifest.contains("workspace"), "{manifest}");
+        for part in [
+            r#"version = "1.2.3""#,
+            r#"path = "../../crates/near", features = ["a", "b"], optional = true }"#,
+            "[target.'cfg(unix)'.dependencies]\nfar = { version = \"4\" }",
+        ] {
+            assert!(manifest.contains(part), "{part}: {manifest}");
+        }
+    }
+
+    #[test]
+    fn the_library_has_at_most_20_files() {
+        let paths: Vec<String> = files().into_iter().map(|(path, _)| path).collect();
+        assert!(paths.len() <= 20, "{paths:?}");
+    }
+
+    /// `include!` rejects the attributes of a crate.
+    #[test]
+    fn the_root_of_each_crate_can_be_included() {
+        for folder in manifests().keys() {
+            let root = source(&format!("{folder}/src/lib.rs")).unwrap();
+            assert!(!root.contains("\n#!["), "{folder}");
+        }
+    }
+
+    #[test]
+    fn the_program_tar_unpacks_the_archive() {
+        let folder = tempfile::tempdir().unwrap();
+        let full_block = "x".repeat(BLOCK);
+        let files = [("a/b.rs", "größe"), ("c", &full_block), ("d", "")];
+        fs::write(folder.path().join("files.tar"), tar(&files)).unwrap();
+
+        let mut command = Command::new("tar");
+        command.args(["-xf", "files.tar"]).current_dir(&folder);
+        let Ok(output) = command.output() else {
+            return modelfuzz_testkit::skip_optional("tar is not installed");
+        };
+        assert!(output.status.success(), "{output:?}");
+
+        for (path, text) in files {
+            assert_eq!(fs::read_to_string(folder.path().join(path)).unwrap(), text);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! The dependencies of a target in Rust.
+//!
+//! The user declares them once, in the manifest of the package. The cargo-fuzz package builds the
+//! same file as a binary, and cargo cannot share dependencies between packages. So modelfuzz keeps
+//! marked copies in the manifest of the cargo-fuzz package.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use modelfuzz_cli::CommandError;
+use toml_edit::{DocumentMut, InlineTable, Item, TableLike, Value};
+
+use super::changes::{Changes, exists};
+use super::destination::{Destination, manifest_in};
+use super::package;
+use super::paths::{real, relative};
+
+/// The comment behind each copied entry. All other entries belong to the user.
+const MARK: &str = "# from ../Cargo.toml";
+
+/// The entries of dependencies. A key is a platform, such as `cfg(unix)`, and a name.
+type Entries = BTreeMap<(Option<String>, String), InlineTable>;
+
+/// Lets the cargo-fuzz package import the same crates as the tests of the project.
+///
+/// # Errors
+///
+/// Returns an error if the manifest of the cargo-fuzz package cannot be read or is invalid.
+pub fn update(destination: &Destination, changes: &mut Changes) -> Result<(), CommandError> {
+    let path = destination.fuzz().join("Cargo.toml");
+    if !changes.will_exist(&path) {
+        return Ok(());
+    }
+
+    let entries = of_tests(destination);
+    changes.edit_manifest(path, "", |manifest| replace_copies(manifest, entries))
+}
+
+/// Returns the crates that a test of the project can import, with paths for the folder `fuzz`.
+fn of_tests(destination: &Destination) -> Entries {
+    let mut entries = Entries::new();
+
+    // A new package gets a library.
+    if destination.has_library() || !exists(&destination.root.join("Cargo.toml")) {
+        let project = InlineTable::from_iter([("path", "..")]);
+        entries.insert((None, destination.package_name()), project);
+    }
+
+    let Some(manifest) = manifest_in(&destination.root) else {
+        return entries;
+    };
+    let enabled = enabled_by_default(&manifest);
+
+    for (platform, parent) in platforms(&manifest) {
+        // An entry for tests replaces an ordinary entry. The library still enables its features.
+        let ordinary = children(parent.get("dependencies"));
+        for (name, item) in ordinary.chain(children(parent.get("dev-dependencies"))) {
+            // Cargo reports an invalid entry.
+            let Some(mut entry) = resolve(destination, name, item) else {
+                continue;
+            };
+
+            let is_optional = entry.remove("optional").and_then(|is| is.as_bool());
+            if is_optional != Some(true) || enabled.contains(&name) {
+                entry.fmt();
+                entries.insert((platform.clone(), name.to_owned()), entry);
+            }
+        }
+    }
+    entries
+}
+
+/// Returns a dependency of the project as an entry for the folder `fuzz`.
+fn resolve(destination: &Destination, name: &str, item: &Item) -> Option<InlineTable> {
+    let (mut entry, folder): (_, &Path) = if item.get("workspace").is_some() {
+        let top = manifest_in(destination.top())?;
+        let shared = top.get("workspace")?.get("dependencies")?.get(name)?;
+        (inherit(shared, item)?, destination.top())
+    } else {
+        (as_entry(item)?, &destination.root)
+    };
+
+    if let Some(path) = entry.get("path").and_then(Value::as_str) {
+        let path = relative(&destination.fuzz(), &real(&folder.join(path)));
+        entry.insert("path", path.into());
+    }
+    Some(entry)
+}
+
+/// Returns the names of the features and dependencies that the default features enable.
+fn enabled_by_default(manifest: &DocumentMut) -> Vec<&str> {
+    let mut enabled = Vec::new();
+    let mut open = vec!["default"];
+    while let Some(text) = open.pop() {
+        // `dep:a` and `a/feature` enable `a`, but `a?/feature` does not.
+        let text = text.trim_start_matches("dep:");
+        let name = text.split_once('/').map_or(text, |(name, _)| name);
+        if enabled.contains(&name) {
+            continue;
+        }
+        enabled.push(name);
+
+        let list = manifest.get("features").and_then(|all| all.get(name));
+        if let Some(list) = list.and_then(Item::as_array) {
+            open.extend(list.iter().filter_map(Value::as_str));
+        }
+    }
+    enabled
+}
+
+/// Replaces the marked entries of a manifest. An entry of the user takes precedence over a copy.
+fn replace_copies(manifest: &mut DocumentMut, mut entries: Entries) -> Result<(), String> {
+    let mut outdated = Vec::new();
+    for (platform, parent) in platforms(manifest) {
+        for (name, item) in children(parent.get("dependencies")) {
+            if is_copy(item) {
+                outdated.push((platform.clone(), name.to_owned()));
+            } else {
+                entries.retain(|(_, other), entry| !is_same_crate(name, item, other, entry));
+            }
+        }
+    }
+
+    // The other copies keep their places, so an unchanged project changes no file.
+    outdated.retain(|key| !entries.contains_key(key));
+    for (platform, name) in outdated {
+        table_of(manifest, platform.as_deref())?.remove(&name);
+    }
+
+    for ((platform, name), mut entry) in entries {
+        *entry.decor_mut() = toml_edit::Decor::new(" ", format!(" {MARK}"));
+        let table = table_of(manifest, platform.as_deref())?;
+        *table.entry(&name).or_insert(Item::None) = Item::Value(entry.into());
+    }
+    Ok(())
+}
+
+fn is_copy(item: &Item) -> bool {
+    let comment = item.as_value().and_then(|value| value.decor().suffix());
+    comment.is_some_and(|comment| comment.as_str().map(str::trim) == Some(MARK))
+}
+
+/// Returns whether two entries have the same name or package. Cargo allows only one of them.
+fn is_same_crate(name: &str, item: &Item, other_name: &str, other: &InlineTable) -> bool {
+    let package = item.get("package").and_then(Item::as_str);
+    let other_package = other.get("package").and_then(Value::as_str);
+    name == other_name || package.unwrap_or(name) == other_package.unwrap_or(other_name)
+}
+
+fn table_of<'m>(
+    manifest: &'m mut DocumentMut,
+    platform: Option<&str>,
+) -> Result<&'m mut dyn TableLike, String> {
+    match platform {
+        Some(platform) => package::table(manifest, &["target", platform, "dependencies"]),
+        None => package::table(manifest, &["dependencies"]),
+    }
+}
+
+/// Returns the parents of the tables of dependencies: the manifest itself, and each platform.
+fn platforms(manifest: &DocumentMut) -> Vec<(Option<String>, &Item)> {
+    let mut parents = vec![(None, manifest.as_item())];
+    for (platform, parent) in children(manifest.get("target")) {
+        parents.push((Some(platform.to_owned()), parent));
+    }
+    parents
+}
+
+/// Returns the keys and values of a table. Returns nothing for other items.
+fn children(item: Option<&Item>) -> impl Iterator<Item = (&str, &Item)> {
+    let table = item.and_then(Item::as_table_like);
+    table.into_iter().flat_map(|table| table.iter())
+}
+
+/// Combines the entry of a dependency in the workspace with its entry in a package. Returns `None`
+/// if an entry is invalid.
+pub fn inherit(shared: &Item, own: &Item) -> Option<InlineTable> {
+    let mut entry = as_entry(shared)?;
+    for (key, own_value) in as_entry(own)? {
+        match (entry.get_mut(&key), own_value) {
+            _ if key == "workspace" => {}
+            (Some(Value::Array(features)), Value::Array(more)) => {
+                features.extend(more);
+                features.fmt();
+            }
+            // A package cannot turn off the default features of a shared entry.
+            (_, Value::Boolean(on)) if key == "default-features" && !on.value() => {}
+            (_, own_value) => drop(entry.insert(key, own_value)),
+        }
+    }
+
+    entry.fmt();
+    Some(entry)
+}
+
+/// Converts each form of a dependency to an inline table.
+fn as_entry(item: &Item) -> Option<InlineTable> {
+    if let Some(version) = item.as_str() {
+        return Some(InlineTable::from_iter([("version", version)]));
+    }
+
+    let mut entry = InlineTable::new();
+    for (key, item) in item.as_table_like()?.iter() {
+        entry.insert(key, item.as_value()?.clone());
+    }
+    Some(entry)
+}

@@ -1,0 +1,92 @@
+//! Tests of the dependencies that the cargo-fuzz package gets from the project.
+
+use super::{PACKAGE, Project};
+use crate::new::update_dependencies;
+
+/// Returns the copied entries of a manifest, without their mark.
+fn copies(manifest: &str) -> Vec<&str> {
+    let lines = manifest.lines();
+    let copies = lines.filter_map(|line| line.strip_suffix(" # from ../Cargo.toml"));
+    copies.collect()
+}
+
+#[test]
+fn the_fuzz_package_gets_each_crate_that_a_test_can_import() {
+    let workspace = "[workspace]\nmembers = ['shop']\n[workspace.dependencies]\n\
+                     shared = { path = 'shared', features = ['a'] }";
+    let package = format!(
+        r#"{PACKAGE}
+        [features]
+        default = ["fast", "weak?/x"]
+        fast = ["dep:on"]
+        [dependencies]
+        both = "1"
+        on = {{ version = "1", optional = true }}
+        off = {{ version = "1", optional = true }}
+        weak = {{ version = "1", optional = true }}
+        [dev-dependencies]
+        both = {{ version = "1", features = ["tests"] }}
+        shared = {{ workspace = true, features = ["b"] }}
+        [build-dependencies]
+        cc = "1"
+        [target.'cfg(unix)'.dev-dependencies.near]
+        path = "near"
+        "#
+    );
+    let project = Project::with(&[
+        ("Cargo.toml", workspace),
+        ("shop/Cargo.toml", &package),
+        ("shop/src/lib.rs", ""),
+    ]);
+    project.new_in("shop", "lock --modelfuzz=0.1").unwrap();
+
+    let fuzz = project.read("shop/fuzz/Cargo.toml");
+    let expected = [
+        r#"both = { version = "1", features = ["tests"] }"#,
+        r#"on = { version = "1" }"#,
+        r#"shared = { path = "../../shared", features = ['a', "b"] }"#,
+        r#"shop = { path = ".." }"#,
+        r#"near = { path = "../near" }"#,
+    ];
+    assert_eq!(copies(&fuzz), expected, "{fuzz}");
+    assert!(fuzz.contains("cfg(unix)"), "{fuzz}");
+}
+
+#[test]
+fn the_copies_follow_the_project_and_other_entries_stay() {
+    let package = format!("{PACKAGE}[dev-dependencies]\nold = '1'\nchanged = '1'\nmine = '1'\n");
+    let project = Project::with(&[
+        ("Cargo.toml", &package),
+        ("fuzz/Cargo.toml", "[package]\n[dependencies]\nmine = '9'\n"),
+    ]);
+    project.run("lock").unwrap();
+
+    let update = |name| update_dependencies(&project.path(""), name).unwrap();
+    assert!(!update("lock"));
+
+    let package = project.read("Cargo.toml").replace("old", "new");
+    project.write("Cargo.toml", &package.replace("'1'", "'2'"));
+    assert!(!update("no_test"));
+    assert!(update("lock"));
+
+    let fuzz = project.read("fuzz/Cargo.toml");
+    let expected = [
+        r#"changed = { version = "2" }"#,
+        r#"new = { version = "2" }"#,
+    ];
+    assert_eq!(copies(&fuzz), expected);
+    assert!(fuzz.contains("\nmine = '9'\n"), "{fuzz}");
+    assert!(fuzz.contains(r#"features = ["libfuzzer"]"#), "{fuzz}");
+}
+
+#[test]
+fn a_renamed_project_is_not_added_again() {
+    let fuzz = "[package]\nname = 'x'\n[dependencies.system]\npackage = 'shop'\npath = '..'";
+    let project = Project::with(&[
+        ("Cargo.toml", PACKAGE),
+        ("src/lib.rs", ""),
+        ("fuzz/Cargo.toml", fuzz),
+    ]);
+    project.run("lock").unwrap();
+    assert_eq!(project.read("fuzz/Cargo.toml").matches("shop").count(), 1);
+}
