@@ -1,13 +1,13 @@
 //! The targets that are part of this program: `server` and `shared_library`.
 //!
-//! The binary of a target starts itself again for jobs, `minimize` and `triage`, and libFuzzer does
+//! The binary of a target starts itself again for jobs and for `minimize`, and libFuzzer does
 //! the same for `-fork`. None of these command lines names the target. So an environment variable
 //! selects the target, and the program then behaves exactly like the binary of this target.
 
 use std::env;
 use std::process::{Command, ExitCode};
 
-use modelfuzz_cli::CommandError;
+use modelfuzz_runner::CommandError;
 
 /// The names of the built-in targets, including those that this build leaves out.
 pub const NAMES: [&str; 2] = ["server", "shared_library"];

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs, io};
 
 use cargo_metadata::{Message, MetadataCommand, Package, Target};
-use modelfuzz_cli::CommandError;
+use modelfuzz_runner::CommandError;
 use modelfuzz_tla::nearest;
 use toml_edit::{DocumentMut, Item};
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use modelfuzz_cli::{CommandError, folder, name, regular};
+use modelfuzz_runner::{CommandError, folder, name, regular};
 use modelfuzz_tla::cfg::embedded_config;
 use modelfuzz_tla::inputs::Inputs;
 use modelfuzz_tla::loader::{Directories, Snapshot};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
-use modelfuzz_cli::{CommandError, Console, Exit, FuzzArgs, TargetCommand};
+use modelfuzz_runner::{CommandError, Console, Exit, FuzzArgs, TargetCommand};
 
 use crate::project::{FuzzProject, current_folder, similar_target};
 use crate::{Ended, built_in, new};

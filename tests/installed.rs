@@ -150,7 +150,7 @@ fn child_processes_of_a_built_in_target_run_the_same_target() {
     );
     assert_contains(&found, ".min ");
 
-    let groups = run("triage", "corpus", 1);
+    let groups = run("minimize", "corpus", 1);
     assert_contains(&groups, "conformance");
 }
 
@@ -170,7 +170,7 @@ fn servers_are_found_on_the_path_of_the_user() {
 
     let start = |cluster: &str, path: &str| {
         home.write("cluster.toml", cluster);
-        let line = "random server --cluster=cluster.toml";
+        let line = "run server --cluster=cluster.toml";
         output(home.command(line).env("PATH", path), 2)
     };
 
@@ -196,7 +196,7 @@ fn the_examples_of_servers_are_complete() {
     ] {
         let home = Home::with_example(name);
         if let Some(model) = model {
-            home.run(&format!("check {model} --states=10"), 0);
+            home.run(&format!("check {model} --limit=10"), 0);
         }
 
         // modelfuzz reads all other files before it fails to start the program. Variants take their
@@ -208,7 +208,7 @@ fn the_examples_of_servers_are_complete() {
             .replace("\"redis-se", "\"no-redis-se");
         home.write("cluster.toml", &text);
 
-        let line = format!("random server --cluster={cluster}");
+        let line = format!("run server --cluster={cluster}");
         assert_contains(&home.run(&line, 2), "is not on PATH");
     }
 }
@@ -242,7 +242,7 @@ fn a_target_of_the_project_replaces_a_built_in_target_with_a_note() {
     assert_contains(&text, "of fuzz/Cargo.toml replaces the built-in target");
 
     // The other built-in target still works, and needs no cargo.
-    assert_contains(&home.run("random shared_library", 2), "missing option");
+    assert_contains(&home.run("run shared_library", 2), "missing option");
     assert_contains(&home.run("run server", 2), "could not run cargo");
 }
 

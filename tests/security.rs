@@ -271,9 +271,9 @@ fn a_search_stops_at_the_limits_of_time_and_memory() {
     let home = Home::new();
     home.write_spec("Init == x = 0\nNext == x' \\in {2 * x + 1, 2 * x + 2}");
 
-    home.run("check M.tla --workers=1 --seconds=1")
+    home.run("check M.tla --jobs=1 --seconds=1")
         .assert(0, "time limit reached");
-    home.run("check M.tla --workers=1 --memory=20")
+    home.run("check M.tla --jobs=1 --memory=20")
         .assert(0, "memory limit reached");
 }
 
@@ -303,7 +303,7 @@ fn damaged_specs_do_not_crash_the_program() {
     for (name, bytes) in files {
         fs::write(home.path(name), bytes).unwrap();
     }
-    home.run("check Mutex.tla --no-deadlock")
+    home.run("check Mutex.tla --ignore=deadlock")
         .assert(0, "no error found");
 
     for (name, bytes) in files {
@@ -315,7 +315,7 @@ fn damaged_specs_do_not_crash_the_program() {
 
             for damaged in [truncated, shortened, invalid_utf8] {
                 fs::write(home.path(name), damaged).unwrap();
-                let run = home.run("check Mutex.tla --states=100");
+                let run = home.run("check Mutex.tla --limit=100");
                 assert!(matches!(run.code, Some(0..=2)), "{name}, {offset}: {run:?}");
             }
         }

@@ -246,7 +246,7 @@ fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
         .args(
             model["workers"]
                 .as_u64()
-                .map(|workers| format!("--workers={workers}")),
+                .map(|workers| format!("--jobs={workers}")),
         )
         .arg(&spec)
         // Some specs read files by a path from here.

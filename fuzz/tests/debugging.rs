@@ -65,16 +65,36 @@ impl Project {
 #[test]
 fn a_dump_shows_the_failure_or_an_earlier_choice() {
     let project = Project::new();
-    project.run("replay bug --dump=end", 1, "/a.out --core=end/n1.core\n");
+    project.run(
+        "replay bug --format=dump --out=end",
+        1,
+        "/a.out --core=end/n1.core\n",
+    );
     assert!(project.has("end/n1/data/log") && !project.has("end/n2/data"));
 
-    project.run("replay bug --dump=first --at=0", 0, "after 0 choices");
+    project.run(
+        "replay bug --format=dump --out=first --at=0",
+        0,
+        "after 0 choices",
+    );
     assert!(project.has("first/n3.core") && !project.has("first/n1/data"));
-    project.run("replay bug --dump=second --at=1", 0, "after 1 choices");
+    project.run(
+        "replay bug --format=dump --out=second --at=1",
+        0,
+        "after 1 choices",
+    );
     assert!(project.has("second/n1/data"));
 
-    project.run("replay bug --dump=end", 2, "end already exists");
-    project.run("replay bug --dump=late --at=4", 2, "has 3 choices");
+    project.run(
+        "replay bug --format=dump --out=end",
+        2,
+        "end already exists",
+    );
+    project.run(
+        "replay bug --format=dump --out=late --at=4",
+        2,
+        "has 3 choices",
+    );
 }
 
 #[test]

@@ -30,8 +30,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
         for command in [
             "replay failures/crash-1",
             "minimize failures/crash-1",
-            "triage failures",
-            "random --runs=100",
+            "minimize failures",
             "check-target",
             "-runs=1000 -seed=1",
         ] {

@@ -97,10 +97,10 @@ fn a_fault_that_is_turned_off_causes_no_failure() {
     cluster.run("replay lose", USAGE, &["(`crash n1 lose`) does not run"]);
 
     cluster.configure("without = ['crash', 'client', 'timeout']", "");
-    cluster.run("random --runs=10", SUCCESS, &[]);
+    cluster.run("-runs=10 -seed=1", SUCCESS, &[]);
 
     cluster.configure("without = ['power']", "");
-    cluster.run("random", USAGE, &["cluster.toml: invalid value `power`"]);
+    cluster.run("-runs=1", USAGE, &["cluster.toml: invalid value `power`"]);
 }
 
 #[test]
@@ -125,7 +125,6 @@ fn an_ignored_failure_does_not_end_a_run() {
     let ended = "the ignored failure \"has_data\" ended ";
 
     cluster.run("-runs=30 -seed=1", SUCCESS, &[ended]);
-    cluster.run("random --runs=10", SUCCESS, &[ended]);
     cluster.run("replay lose", FAILURE, &[LOST_DATA, "note: runs ignore"]);
 
     let parts = ["job 1:\noperation", "job 2:\noperation", ended];

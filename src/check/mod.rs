@@ -14,7 +14,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_cli::{CommandError, Console, Exit, creatable, positive, print_message};
+use modelfuzz_report::print_message;
+use modelfuzz_runner::{CommandError, Console, Exit, creatable, positive};
 use modelfuzz_tla::checker::{
     CheckLimits, CheckResult, Limit, Progress, Simulation, Verdict, Workers, check_with,
     liveness_error, simulate, visit_steps,
@@ -39,9 +40,9 @@ pub struct CheckArgs {
     /// Configuration [default: SPEC.cfg]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Folder with additional modules
+    /// Folder with further modules; can be repeated
     #[arg(long, value_name = "FOLDER")]
-    library: Option<PathBuf>,
+    library: Vec<PathBuf>,
     /// Set an environment variable that the spec reads
     #[arg(long, value_name = "NAME=VALUE")]
     env: Vec<String>,
@@ -50,27 +51,24 @@ pub struct CheckArgs {
     allow_read: Vec<PathBuf>,
     /// Number of threads [default: one for each core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
-    workers: Option<u16>,
-    /// Do not report deadlocks
-    #[arg(long)]
-    no_deadlock: bool,
-    /// Check only the safety parts of properties
-    #[arg(long)]
-    skip_liveness: bool,
+    jobs: Option<u16>,
+    /// Leave out a kind of check
+    #[arg(long, value_enum, value_name = "CHECK", value_delimiter = ',')]
+    ignore: Vec<Ignored>,
     /// Continue after a violation, and report one counterexample for each violated condition
-    #[arg(long = "continue")]
-    all_violations: bool,
+    #[arg(long)]
+    keep_going: bool,
     /// Check this number of random behaviours instead of all states
     #[arg(long, value_name = "N", value_parser = positive)]
-    #[arg(conflicts_with_all = ["all_violations", "states", "dot"])]
-    simulate: Option<u64>,
+    #[arg(conflicts_with_all = ["keep_going", "limit"])]
+    runs: Option<u64>,
     /// Seed of the random behaviours
-    #[arg(long, value_name = "N", default_value_t = 0, requires = "simulate")]
+    #[arg(long, value_name = "N", default_value_t = 0, requires = "runs")]
     seed: u64,
     /// Stop after this number of distinct states
     #[arg(long, value_name = "N", value_parser = positive)]
-    states: Option<u64>,
-    /// Maximum number of states on a path [default: 100 with --simulate]
+    limit: Option<u64>,
+    /// Maximum number of states on a path [default: 100 with --runs]
     #[arg(long, value_name = "N", value_parser = positive)]
     depth: Option<u64>,
     /// Stop after this number of seconds
@@ -79,18 +77,20 @@ pub struct CheckArgs {
     /// Stop when the process uses this much memory, in MiB
     #[arg(long, value_name = "MIB", value_parser = positive)]
     memory: Option<u64>,
-    /// Do not print the number of states for each action
-    #[arg(long)]
-    no_coverage: bool,
-    /// Write a counterexample to this new file, in the Informal Trace Format
-    #[arg(long, value_name = "FILE")]
-    itf: Option<PathBuf>,
-    /// Write the graph of all states to this new file, in the format of Graphviz
-    #[arg(long, value_name = "FILE")]
-    dot: Option<PathBuf>,
     /// Output format
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
+    /// Write the output to this new file, and print only the result as text
+    #[arg(long, value_name = "FILE", required_if_eq_any = [("format", "itf"), ("format", "dot")])]
+    out: Option<PathBuf>,
+}
+
+#[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
+enum Ignored {
+    /// Do not report states without a successor
+    Deadlock,
+    /// Check only the safety parts of properties
+    Liveness,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,18 +99,27 @@ enum Format {
     Text,
     /// One JSON object
     Json,
+    /// The counterexample in the Informal Trace Format; needs --out
+    Itf,
+    /// The graph of all states for Graphviz; needs --out
+    Dot,
 }
 
 /// Runs the command.
 pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
-    // A search can take hours, so report problems with the output files first.
-    for file in args.itf.iter().chain(&args.dot) {
+    // A search can take hours, so report problems with the output file first.
+    if let Some(file) = &args.out {
         creatable(file).map_err(|error| unwritable(file, &error))?;
     }
 
+    if args.format == Format::Dot && args.runs.is_some() {
+        return Err(CommandError::usage(
+            "'--format=dot' needs all states, so it cannot be used with '--runs'",
+        ));
+    }
     if args.memory.is_some() && monitor::resident().is_none() {
         return Err(CommandError::usage(
-            "'--memory' needs the folder /proc of Linux; remove the option, or use '--states'",
+            "'--memory' needs the folder /proc of Linux; remove the option, or use '--limit'",
         ));
     }
 
@@ -119,7 +128,7 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
     let _watchdog = Watchdog::start(time, memory);
     let monitor = Arc::new(Monitor::new(time, memory));
 
-    let source = SpecSource::new(&args.spec, args.config.as_deref(), args.library.as_slice())?;
+    let source = SpecSource::new(&args.spec, args.config.as_deref(), &args.library)?;
     let inputs = inputs(&args.env, &args.allow_read)?;
     let load = || source.load_with_inputs(inputs.clone());
     let spec = load().map_err(|error| CommandError::Usage(error.render()))?;
@@ -132,7 +141,7 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
     let watching = monitor.clone();
     let cores = || std::thread::available_parallelism().map_or(1, usize::from);
     let workers = Workers {
-        count: args.workers.map_or_else(cores, usize::from),
+        count: args.jobs.map_or_else(cores, usize::from),
         load: &|| load().ok(),
         // Standard output contains only the result.
         print: &|line| print_message(format_args!("{line}\n")),
@@ -156,24 +165,28 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
         shown: &shown,
         memory: monitor.allowed(),
     };
-    match args.format {
-        Format::Text => result.print_text(!args.no_coverage, console.out)?,
-        Format::Json => result.print_json(console.out)?,
+    match (&args.out, args.format) {
+        (None, Format::Json) => result.print_json(console.out)?,
+        _ => result.print_text(console.out)?,
     }
 
-    if let Some(file) = &args.itf {
-        write_itf(file, &result, console)?;
-    }
-    if let Some(file) = &args.dot {
-        // A second search visits the steps. It must not go deeper than the first search did.
-        let depth = found.depth;
-        write_dot(file, &spec, CheckLimits { depth, ..limits }, &workers)?;
+    if let Some(file) = &args.out {
+        match args.format {
+            Format::Text => write_file(file, |out| result.print_text(out))?,
+            Format::Json => write_file(file, |out| result.print_json(out))?,
+            Format::Itf => write_itf(file, &result, console)?,
+            Format::Dot => {
+                // A second search visits the steps. It must not go deeper than the first search did.
+                let depth = found.depth;
+                write_dot(file, &spec, CheckLimits { depth, ..limits }, &workers)?;
+            }
+        }
     }
 
     Ok(exit(&found.verdict, args.memory.is_some()).into())
 }
 
-/// Checks all states, or random behaviours with `--simulate`.
+/// Checks all states, or random behaviours with `--runs`.
 fn search(
     args: &CheckArgs,
     spec: &Spec,
@@ -182,7 +195,7 @@ fn search(
     monitor: &Monitor,
 ) -> CheckResult {
     let watch = |progress: &Progress| monitor.poll(progress);
-    let Some(behaviours) = args.simulate else {
+    let Some(behaviours) = args.runs else {
         return check_with(spec, limits, workers, &watch);
     };
 
@@ -206,11 +219,11 @@ fn limits(args: &CheckArgs, spec: &Spec) -> CheckLimits {
     let configured = spec.config().check_deadlock.map(|(check, _)| check);
 
     CheckLimits {
-        states: count_or(args.states, defaults.states),
+        states: count_or(args.limit, defaults.states),
         depth: count_or(args.depth, defaults.depth),
-        deadlock: !args.no_deadlock && configured.unwrap_or(true),
-        liveness: !args.skip_liveness,
-        all_violations: args.all_violations,
+        deadlock: !args.ignore.contains(&Ignored::Deadlock) && configured.unwrap_or(true),
+        liveness: !args.ignore.contains(&Ignored::Liveness),
+        all_violations: args.keep_going,
         ..defaults
     }
 }
@@ -236,7 +249,7 @@ fn check_liveness(
         return Ok(());
     }
 
-    if args.skip_liveness || args.simulate.is_some() {
+    if args.ignore.contains(&Ignored::Liveness) || args.runs.is_some() {
         for part in &spec.properties().liveness {
             writeln!(
                 console.err,
@@ -249,7 +262,7 @@ fn check_liveness(
 
     if let Some(error) = liveness_error(spec) {
         let error = error.note(
-            "help: `--skip-liveness` checks invariants and the parts []P and [][A]_v of properties",
+            "help: `--ignore=liveness` checks invariants and the parts []P and [][A]_v of properties",
         );
         return Err(CommandError::Usage(error.render(spec.sources())));
     }
@@ -356,8 +369,14 @@ fn write_itf(
         writeln!(console.err, "note: {}: {cut}", file.display())?;
     }
 
+    write_file(file, |out| writeln!(out, "{trace:#}"))
+}
+
+fn write_file(
+    file: &Path,
+    write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> Result<(), CommandError> {
     // Another process may have created the file during the search.
-    let written = File::create_new(file)
-        .and_then(|mut created| created.write_all(format!("{trace:#}\n").as_bytes()));
+    let written = File::create_new(file).and_then(|mut created| write(&mut created));
     written.map_err(|error| unwritable(file, &error))
 }

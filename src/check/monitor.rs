@@ -8,7 +8,7 @@
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use modelfuzz_cli::Progress as StatusLine;
+use modelfuzz_runner::Progress as StatusLine;
 use modelfuzz_tla::checker::{Limit, Progress, Stage};
 
 /// The time between two lines of progress where the output is not a terminal.

@@ -104,7 +104,7 @@ fn aliased(
 
 impl Report<'_> {
     /// Prints the verdict, the counterexample, the counts of each action, and the totals.
-    pub(super) fn print_text(&self, coverage: bool, out: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn print_text(&self, out: &mut dyn Write) -> io::Result<()> {
         self.print_verdict(out)?;
         let found = self.found;
         for other in &self.others() {
@@ -125,7 +125,7 @@ impl Report<'_> {
             );
         }
 
-        if coverage && !found.coverage.is_empty() {
+        if !found.coverage.is_empty() {
             writeln!(out, "Actions (distinct states : generated states)")?;
             for action in &found.coverage {
                 writeln!(
@@ -204,8 +204,8 @@ impl Report<'_> {
     /// - `coverage`: for each action its `action`, `distinct` and `generated`;
     /// - `counterexample`: null, or a trace in the Informal Trace Format, of the fields of the
     ///   ALIAS where there is one;
-    /// - `others`: the messages about further violated conditions, with `--continue`;
-    /// - `behaviours`: null, or the number of random behaviours, with `--simulate`.
+    /// - `others`: the messages about further violated conditions, with `--keep-going`;
+    /// - `behaviours`: null, or the number of random behaviours, with `--runs`.
     pub(super) fn print_json(&self, out: &mut dyn Write) -> io::Result<()> {
         let found = self.found;
 

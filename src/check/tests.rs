@@ -78,7 +78,7 @@ fn counting(folder: &TempDir, config: &str) -> String {
 fn a_correct_spec_has_counts_coverage_and_a_probability() {
     let temp = tempdir().unwrap();
     let (out, err, code) = run_line(&format!(
-        "{} --no-deadlock --workers=2",
+        "{} --ignore=deadlock --jobs=2",
         counting(&temp, "")
     ));
 
@@ -108,7 +108,7 @@ fn the_configuration_and_an_option_disable_the_deadlock_check() {
     let configured = counting(&temp, "CHECK_DEADLOCK FALSE");
     assert_eq!(run_line(&configured).2, ExitCode::SUCCESS);
 
-    let option = format!("{} --no-deadlock", counting(&temp, ""));
+    let option = format!("{} --ignore=deadlock", counting(&temp, ""));
     assert_eq!(run_line(&option).2, ExitCode::SUCCESS);
 }
 
@@ -197,7 +197,7 @@ fn a_counterexample_to_liveness_ends_in_a_loop() {
     );
     assert_eq!(code, Exit::Failure.into());
 
-    let (out, err, code) = run_line(&format!("{spec} --skip-liveness"));
+    let (out, err, code) = run_line(&format!("{spec} --ignore=liveness"));
     assert_eq!(err, "skipped: the liveness formula in the property Live\n");
     assert!(
         out.starts_with("no error found") && code == ExitCode::SUCCESS,
@@ -265,7 +265,7 @@ fn the_search_can_continue_after_violations() {
     )
     .unwrap();
 
-    let (out, _, code) = run_line(&format!("{spec} --continue --workers=2"));
+    let (out, _, code) = run_line(&format!("{spec} --keep-going --jobs=2"));
     let messages = [
         "Still is violated",
         "NotOne is violated",
@@ -286,7 +286,7 @@ fn the_search_can_continue_after_violations() {
     );
     assert_eq!(code, Exit::Failure.into());
 
-    let (out, _, _) = run_line(&format!("{spec} --continue --format=json"));
+    let (out, _, _) = run_line(&format!("{spec} --keep-going --format=json"));
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
     assert_eq!(json["others"].as_array().unwrap().len(), 3, "{out}");
 }
@@ -295,8 +295,8 @@ fn the_search_can_continue_after_violations() {
 fn random_behaviours_are_reproducible() {
     let temp = tempdir().unwrap();
     let spec = counting(&temp, "INVARIANT Small");
-    let line = format!("{spec} --simulate=50 --seed=3");
-    let (out, _, code) = run_line(&format!("{line} --workers=1"));
+    let line = format!("{spec} --runs=50 --seed=3");
+    let (out, _, code) = run_line(&format!("{line} --jobs=1"));
     assert!(
         out.starts_with("invariant Small is violated\n\nstate 1 (Init)\n"),
         "{out}"
@@ -307,7 +307,7 @@ fn random_behaviours_are_reproducible() {
     );
     assert_eq!(code, Exit::Failure.into());
 
-    let (out, _, code) = run_line(&format!("{line} --depth=3 --workers=2"));
+    let (out, _, code) = run_line(&format!("{line} --depth=3 --jobs=2"));
     assert_eq!(
         out,
         "no error found\n50 random behaviours, 150 states generated\n"
@@ -316,7 +316,7 @@ fn random_behaviours_are_reproducible() {
 
     let (_, err, code) = run_line(&format!("{spec} --seed=3"));
     assert!(
-        err.contains("--simulate <N>") && code == Exit::Usage.into(),
+        err.contains("--runs <N>") && code == Exit::Usage.into(),
         "{err}"
     );
 }
@@ -327,7 +327,7 @@ fn the_graph_of_states_is_written_for_graphviz() {
     let spec = counting(&temp, "CHECK_DEADLOCK FALSE CONSTRAINT Small");
     let file = Path::new(&spec).with_file_name("states.dot");
 
-    let (out, err, code) = run_line(&format!("{spec} --dot={}", file.display()));
+    let (out, err, code) = run_line(&format!("{spec} --format=dot --out={}", file.display()));
     assert_eq!(code, ExitCode::SUCCESS, "{out}{err}");
 
     let graph = std::fs::read_to_string(&file).unwrap();
@@ -475,11 +475,8 @@ fn errors_name_the_place_or_the_argument() {
         "{err}"
     );
 
-    let (_, err, _) = run_line(&format!("{} --no-deadlok", counting(&temp, "")));
-    assert!(
-        err.contains("a similar argument exists: '--no-deadlock'"),
-        "{err}"
-    );
+    let (_, err, _) = run_line(&format!("{} --ignore=deadlok", counting(&temp, "")));
+    assert!(err.contains("a similar value exists: 'deadlock'"), "{err}");
 }
 
 #[test]
@@ -487,9 +484,8 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     let temp = tempdir().unwrap();
     let spec = counting(&temp, "INVARIANT Small");
     let file = Path::new(&spec).with_file_name("trace.itf.json");
-    let line = format!("{spec} --format=json --itf={}", file.display());
 
-    let (out, _, code) = run_line(&line);
+    let (out, _, code) = run_line(&format!("{spec} --format=json"));
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
     assert_eq!(
         (&json["schema"], &json["verdict"]),
@@ -504,6 +500,8 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     );
     assert_eq!(code, Exit::Failure.into());
 
+    let line = format!("{spec} --format=itf --out={}", file.display());
+    assert!(run_line(&line).0.starts_with("invariant Small is violated"));
     let trace: serde_json::Value =
         serde_json::from_str(&std::fs::read_to_string(&file).unwrap()).unwrap();
     assert_eq!(trace["states"][1]["#meta"]["action"], "Add");
@@ -515,7 +513,7 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     );
 
     // The error is reported before the search, which may take hours.
-    let (out, err, code) = run_line(&format!("{spec} --itf={spec}/below.json"));
+    let (out, err, code) = run_line(&format!("{spec} --format=itf --out={spec}/below.json"));
     assert!(
         err.contains("could not write ")
             && err.contains("Count.tla/below.json: ")
@@ -527,7 +525,7 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     let other = file.with_file_name("other.itf.json");
     assert_eq!(
         run_line(&format!(
-            "{} --itf={}",
+            "{} --format=itf --out={}",
             counting(&temp, ""),
             other.display()
         ))
@@ -539,7 +537,7 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
 
     let fine = counting(&temp, "CHECK_DEADLOCK FALSE");
     assert_eq!(
-        run_line(&format!("{fine} --itf={}", other.display())).2,
+        run_line(&format!("{fine} --format=itf --out={}", other.display())).2,
         ExitCode::SUCCESS
     );
     assert!(!other.exists(), "there is no counterexample");

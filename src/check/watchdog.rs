@@ -6,7 +6,8 @@
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 
-use modelfuzz_cli::{Exit, print_message};
+use modelfuzz_report::print_message;
+use modelfuzz_runner::Exit;
 
 use super::monitor::resident;
 

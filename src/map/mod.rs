@@ -7,10 +7,9 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use modelfuzz_cli::{
-    CommandError, Console, Exit, creatable, create, folder, printable, shell_command,
-};
 use modelfuzz_map::{Case, MapError, Proposal, Settings, SpecFiles, is_name, propose};
+use modelfuzz_report::{create, printable, shell_command};
+use modelfuzz_runner::{CommandError, Console, Exit, creatable, folder};
 use modelfuzz_tla::shorten;
 use modelfuzz_validate::{Log, LogReport, Order, Verdict};
 
@@ -20,8 +19,8 @@ use crate::spec_source::default_config;
 use crate::validate::invalid_spec;
 use crate::validate::logs::{LogArgs, check_paths, open};
 
-/// The unit of `--effort`, in steps of the evaluator.
-const WORK_PER_EFFORT: u64 = 100_000_000;
+/// The unit of `--limit`, in steps of the evaluator.
+const WORK_UNIT: u64 = 100_000_000;
 
 /// The maximum number of ties that the report shows for one event. The module has all of them.
 const MAX_TIES: usize = 3;
@@ -44,10 +43,10 @@ pub struct MapArgs {
     #[arg(
         long,
         value_name = "N",
-        default_value_t = Settings::default().max_work / WORK_PER_EFFORT,
+        default_value_t = Settings::default().max_work / WORK_UNIT,
         value_parser = clap::value_parser!(u64).range(1..=1_000_000)
     )]
-    effort: u64,
+    limit: u64,
 }
 
 /// The name and the text of a log. The command reads each log twice, but standard input can be read
@@ -71,7 +70,7 @@ pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
 
     let settings = Settings {
         unlogged: input.unlogged.into(),
-        max_work: args.effort * WORK_PER_EFFORT,
+        max_work: args.limit * WORK_UNIT,
     };
     let logs = runs.iter().map(|run| logs_of(run)).collect();
     let proposal = propose(&files, &format, logs, settings).map_err(|error| match error {
@@ -84,7 +83,7 @@ pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
     let spec = files.load_extension(&name, &module).map_err(|error| {
         CommandError::Internal(format!("the proposed module does not load\n{error}"))
     })?;
-    let mut validator = input.validator(spec, &format)?;
+    let mut validator = input.validator(spec, &format, None)?;
     let reports: Vec<LogReport> = runs
         .iter()
         .map(|run| validator.check(logs_of(run), input.order(), &mut |_| ()))
@@ -124,7 +123,7 @@ fn module_name(args: &MapArgs, files: &SpecFiles<'_>) -> Result<String, CommandE
     creatable(path).map_err(|error| unwritable(path, &error))?;
 
     // The new module would hide another module with its name.
-    let file = modelfuzz_cli::name(path);
+    let file = modelfuzz_runner::name(path);
     let is_taken =
         |name: &str| files.loader.load(&file).is_some() || modelfuzz_tla::is_standard(name);
     match file.strip_suffix(".tla") {
@@ -202,7 +201,7 @@ fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
     }
     let is_rejected = reports.iter().any(|one| one.verdict != Verdict::Accepted);
     if proposal.reached_limit && (is_rejected || !proposal.has_all_actions()) {
-        text += "note: the search reached its limit; a higher --effort may find a better mapping\n";
+        text += "note: the search reached its limit; a higher --limit may find a better mapping\n";
     }
     text
 }
@@ -249,10 +248,11 @@ fn validate_command(args: &MapArgs, out: &Path) -> String {
 
     // `validate` finds modules beside the new module, beside the configuration, and in a library.
     let spec_folder = folder(&args.spec);
-    if let Some(library) = &input.library {
-        options.push(format!("--library={}", library.display()));
-    } else if spec_folder != folder(out) && spec_folder != folder(&config) {
+    if spec_folder != folder(out) && spec_folder != folder(&config) {
         options.push(format!("--library={}", spec_folder.display()));
+    }
+    for library in &input.library {
+        options.push(format!("--library={}", library.display()));
     }
 
     if let Some(path) = &input.log_format {

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use modelfuzz_cli::CommandError;
+use modelfuzz_runner::CommandError;
 use toml_edit::DocumentMut;
 
 use super::generated::{self, Update};

@@ -1,7 +1,7 @@
 //! Decides whether `modelfuzz new` creates a target, an example or workflows.
 
 use clap::Args;
-use modelfuzz_cli::Console;
+use modelfuzz_runner::Console;
 
 use super::example::{self, Example};
 use super::{NewArgs, ci};

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use modelfuzz_cli::CommandError;
+use modelfuzz_runner::CommandError;
 use toml_edit::{DocumentMut, InlineTable, Item, TableLike, Value};
 
 use super::changes::{Changes, exists};

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::ValueEnum;
-use modelfuzz_cli::{CommandError, Console, Exit};
+use modelfuzz_runner::{CommandError, Console, Exit};
 
 use super::write::{self, Written};
 use crate::Ended;

@@ -31,7 +31,7 @@ mod write;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use modelfuzz_cli::{CommandError, Console, Exit};
+use modelfuzz_runner::{CommandError, Console, Exit};
 
 use crate::Ended;
 use crate::project::current_folder;

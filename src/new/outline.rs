@@ -9,9 +9,9 @@ pub mod tests;
 use std::path::{Path, PathBuf};
 
 use modelfuzz_adapter::Options;
-use modelfuzz_cli::{CommandError, folder, name, not_there, regular};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::values::node_value;
+use modelfuzz_runner::{CommandError, folder, name, not_there, regular};
 use modelfuzz_tla::ast::Module;
 use modelfuzz_tla::cfg::{Config, embedded_config, parse_config};
 use modelfuzz_tla::level::Level;

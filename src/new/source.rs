@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use cargo_metadata::semver::Version;
-use modelfuzz_cli::CommandError;
+use modelfuzz_runner::CommandError;
 use toml_edit::{DocumentMut, InlineTable, Item};
 
 use super::archive;

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
-use modelfuzz_cli::CommandError;
+use modelfuzz_runner::CommandError;
 use toml_edit::DocumentMut;
 
 use super::changes::{Changes, already_exists, exists};

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use modelfuzz_cli::CommandError;
+use modelfuzz_runner::CommandError;
 use tempfile::NamedTempFile;
 
 /// The paths of all written files, in order.
@@ -18,7 +18,7 @@ pub type Written = Vec<PathBuf>;
 pub fn create(path: &Path, text: &str, written: &mut Written) -> Result<(), CommandError> {
     let folder = path.parent().expect("a file is in a folder");
     fs::create_dir_all(folder)
-        .and_then(|()| modelfuzz_cli::create(path, text.as_bytes()))
+        .and_then(|()| modelfuzz_report::create(path, text.as_bytes()))
         .map_err(|error| write_error(path, &error, written))?;
 
     written.push(path.to_owned());

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use clap::Args;
 use modelfuzz_adapter::{Api, ApiSpec, Consistency};
-use modelfuzz_cli::{CommandError, Console};
 use modelfuzz_engine::history::shipped;
+use modelfuzz_runner::{CommandError, Console};
 use modelfuzz_validate::{HistorySettings, HistoryValidator};
 
 use super::logs::{check_paths, open};
@@ -17,19 +17,20 @@ use crate::Ended;
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "Histories")]
 pub struct HistoryArgs {
-    /// Read the logs as histories of clients, and search for an order of their calls
+    /// Read histories of clients, and check that they are linearizable (default) or sequential
     #[arg(
         long,
+        value_name = "CONSISTENCY",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "linearizable",
         conflicts_with_all = [
             "library", "log_format", "order", "unlogged", "max_matching_states", "env", "allow_read"
         ]
     )]
-    pub history: bool,
-    /// Order that the system promises: linearizable or sequential [default: linearizable]
-    #[arg(long, value_name = "NAME", requires = "history")]
-    consistency: Option<Consistency>,
+    history: Option<Consistency>,
     /// Operation that is linearizable although the consistency is sequential
-    #[arg(long, value_name = "OPERATION", requires = "consistency")]
+    #[arg(long, value_name = "OPERATION", requires = "history")]
     linearizable: Vec<String>,
     /// Check an operation with an action that has another name
     #[arg(long, value_name = "OPERATION=ACTION", requires = "history", value_parser = parse_action)]
@@ -37,6 +38,13 @@ pub struct HistoryArgs {
     /// Read each value of a Jepsen history as a pair of a key and a value
     #[arg(long, requires = "history")]
     independent: bool,
+}
+
+impl HistoryArgs {
+    /// Returns whether the logs are histories.
+    pub fn is_on(&self) -> bool {
+        self.history.is_some()
+    }
 }
 
 fn parse_action(text: &str) -> Result<(String, String), &'static str> {
@@ -48,7 +56,13 @@ fn parse_action(text: &str) -> Result<(String, String), &'static str> {
 pub(super) fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     let options = &args.history;
     let mut api = Api::new(find_spec(&args.spec, args.input.config.as_deref())?);
-    api.consistency = options.consistency.unwrap_or_default();
+    api.consistency = options.history.expect("the user has passed --history");
+    if api.consistency == Consistency::Linearizable && !options.linearizable.is_empty() {
+        return Err(CommandError::usage(
+            "'--linearizable' needs '--history=sequential'",
+        ));
+    }
+
     api.actions.extend(options.action.iter().cloned());
     for operation in &options.linearizable {
         api.linearizable.insert(operation.replace('-', "_"));
@@ -57,7 +71,7 @@ pub(super) fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     let settings = HistorySettings {
         is_independent: options.independent,
         ignored: args.input.ignore.clone(),
-        search_limit: args.input.search_limit,
+        search_limit: args.limit,
     };
     let new_checker = || -> Result<Checker<'_>, CommandError> {
         let mut validator = HistoryValidator::new(&api, settings.clone())

@@ -5,7 +5,7 @@ use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_cli::CommandError;
+use modelfuzz_runner::CommandError;
 use modelfuzz_tla::Spec;
 use modelfuzz_validate::{Log, LogFormat, Order, Settings, Validator};
 
@@ -21,9 +21,9 @@ pub struct LogArgs {
     /// Configuration [default: SPEC.cfg]
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// Folder with further modules
+    /// Folder with further modules; can be repeated
     #[arg(long, value_name = "FOLDER")]
-    pub library: Option<PathBuf>,
+    pub library: Vec<PathBuf>,
     /// Description of the log: its syntax, and names that differ from the spec
     #[arg(long, value_name = "FILE.toml")]
     pub log_format: Option<PathBuf>,
@@ -44,9 +44,6 @@ pub struct LogArgs {
         hide_short_help = true
     )]
     pub max_matching_states: usize,
-    /// Give the verdict "unknown" after this number of steps of a depth-first search
-    #[arg(long, value_name = "N")]
-    pub search_limit: Option<u64>,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,7 +57,7 @@ pub enum MergeOrder {
 impl LogArgs {
     /// Finds the files of a spec.
     pub fn source(&self, spec: &Path) -> Result<SpecSource, CommandError> {
-        SpecSource::new(spec, self.config.as_deref(), self.library.as_slice())
+        SpecSource::new(spec, self.config.as_deref(), &self.library)
     }
 
     /// Reads the description of the logs.
@@ -89,14 +86,18 @@ impl LogArgs {
         })
     }
 
-    /// Creates a validator with these options.
-    pub fn validator(&self, spec: Spec, format: &LogFormat) -> Result<Validator, CommandError> {
+    /// Creates a validator with these options. `limit` is the maximum number of steps of a
+    /// depth-first search.
+    pub fn validator(
+        &self,
+        spec: Spec,
+        format: &LogFormat,
+        limit: Option<u64>,
+    ) -> Result<Validator, CommandError> {
         let settings = Settings {
             unlogged: self.unlogged.into(),
             max_matching_states: self.max_matching_states,
-            search_limit: self
-                .search_limit
-                .unwrap_or(Settings::default().search_limit),
+            search_limit: limit.unwrap_or(Settings::default().search_limit),
         };
         Validator::new(spec, format, settings).map_err(invalid_spec)
     }

@@ -14,8 +14,9 @@ use std::sync::mpsc;
 use std::thread;
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_cli::{CommandError, Console, Progress, creatable, create};
 use modelfuzz_engine::history::shipped;
+use modelfuzz_report::create;
+use modelfuzz_runner::{CommandError, Console, Progress, creatable};
 use modelfuzz_tla::{LoadError, load_modules};
 use modelfuzz_validate::{LogReport, Validator};
 
@@ -40,6 +41,9 @@ pub struct ValidateArgs {
     /// Allow a trace spec to read this file, or the files in this folder, besides the log
     #[arg(long, value_name = "PATH")]
     allow_read: Vec<PathBuf>,
+    /// Give the verdict "unknown" after this number of steps of a depth-first search
+    #[arg(long, value_name = "N")]
+    limit: Option<u64>,
     /// Form of the result
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
@@ -74,7 +78,7 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
         creatable(path).map_err(|error| unwritable(path, &error))?;
     }
 
-    if args.history.history {
+    if args.history.is_on() {
         return history::run(args, console);
     }
     if shipped::text(&args.spec.to_string_lossy()).is_some() {
@@ -92,9 +96,11 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 
     check_paths(&args.input.logs)?;
     let log_format = args.input.format()?;
-    let mut validator = args
-        .input
-        .validator(source.load().map_err(invalid_spec)?, &log_format)?;
+    let mut validator = args.input.validator(
+        source.load().map_err(invalid_spec)?,
+        &log_format,
+        args.limit,
+    )?;
     for property in &validator.spec().config().properties {
         writeln!(
             console.err,
@@ -109,9 +115,11 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     } else {
         // Threads cannot share a spec, so each thread loads its own.
         let new_checker = || -> Result<Checker<'_>, CommandError> {
-            let mut validator = args
-                .input
-                .validator(source.load().map_err(invalid_spec)?, &log_format)?;
+            let mut validator = args.input.validator(
+                source.load().map_err(invalid_spec)?,
+                &log_format,
+                args.limit,
+            )?;
             Ok(Box::new(move |path| {
                 Ok(validator.check(vec![open(path)?], None, &mut |_| ()))
             }))

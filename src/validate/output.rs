@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_cli::{Block, CommandError, Console, Document, Exit, escape, printable};
-use modelfuzz_report::history_html;
+use modelfuzz_report::{Block, Document, escape, history_html, printable};
+use modelfuzz_runner::{CommandError, Console, Exit};
 use modelfuzz_validate::{LogReport, Rejection, Verdict};
 use serde_json::json;
 
@@ -146,7 +146,7 @@ impl<'a> Results<'a> {
             totals.rejected,
             totals.invalid
         );
-        if totals.rejected > 0 && self.args.history.history {
+        if totals.rejected > 0 && self.args.history.is_on() {
             text += "help: check a rejected history alone to see the reason\n";
         } else if totals.rejected > 0 {
             text += "help: check a rejected log alone to see its last lines and the state of the \
@@ -157,7 +157,7 @@ impl<'a> Results<'a> {
 
     /// Returns a text such as `3 logs`.
     fn count(&self) -> String {
-        let noun = if self.args.history.history {
+        let noun = if self.args.history.is_on() {
             "histories"
         } else {
             "logs"
@@ -167,7 +167,7 @@ impl<'a> Results<'a> {
 
     /// Lists the actions and variables that the logs contain, and the missing actions.
     fn coverage(&self, missing: &[String]) -> String {
-        let actions = if self.args.history.history {
+        let actions = if self.args.history.is_on() {
             "successes"
         } else {
             "actions"
@@ -252,7 +252,7 @@ impl<'a> Results<'a> {
         for name in missing {
             actions.push(vec![name.clone(), "never".to_owned()]);
         }
-        if self.args.history.history {
+        if self.args.history.is_on() {
             document.table(&["operation", "successes"], actions);
         } else {
             document.table(&["action", "events"], actions);

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Parser;
-use modelfuzz_cli::Exit;
+use modelfuzz_runner::Exit;
 
 use super::*;
 
@@ -199,7 +199,10 @@ fn histories(arguments: &str) -> (String, String, ExitCode) {
     let correct: String = text.split_inclusive('\n').take(7).collect();
 
     let folder = tempfile::tempdir().unwrap();
-    let arguments = format!("--history {arguments}");
+    let mut arguments = arguments.to_owned();
+    if !arguments.contains("--history") {
+        arguments += " --history";
+    }
     validate_in(folder.path(), &[&correct, &text[..120]], &arguments)
 }
 
@@ -207,7 +210,7 @@ fn histories(arguments: &str) -> (String, String, ExitCode) {
 fn each_verdict_for_a_history_has_its_own_exit_code() {
     let accepted = "0.log: accepted (3 calls: 2 succeeded, 0 failed, 1 unknown)\n\
                     successes: cas 0, read 1, write 1\n";
-    let sequential = format!("{STALE_READ} --consistency=sequential");
+    let sequential = format!("{STALE_READ} --history=sequential");
 
     for (arguments, expected, exit) in [
         ("LOG0", accepted, Exit::Success),
@@ -222,9 +225,14 @@ fn each_verdict_for_a_history_has_its_own_exit_code() {
             "rejected",
             Exit::Failure,
         ),
+        (
+            "LOG0 --linearizable=read",
+            "needs '--history=sequential'",
+            Exit::Usage,
+        ),
         ("LOG0 --action=write=Read", "rejected", Exit::Failure),
         (
-            "LOG0 --search-limit=1",
+            "LOG0 --limit=1",
             "0.log: unknown: the search",
             Exit::Unknown,
         ),

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Mutex;
 
-use modelfuzz_cli::{CommandError, Console, print_message, regular};
+use modelfuzz_report::print_message;
+use modelfuzz_runner::{CommandError, Console, regular};
 use modelfuzz_validate::{LogReport, check_log};
 
 use super::output::Results;

@@ -9,7 +9,7 @@ use modelfuzz_adapter::{Api, ApiSpec};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{Class, Failure};
 use modelfuzz_engine::history::{Checker, History, Verdict};
-use modelfuzz_report::{Explanation, Recording, Subject, html, mermaid, text, text_with_output};
+use modelfuzz_report::{Explanation, Recording, Subject, html, text, text_with_output};
 
 use crate::page::{attribute, open, tags};
 
@@ -125,7 +125,6 @@ no failure in 1 choices
     assert_eq!(text(&explanation), expected);
 
     // A timeout is no reply.
-    assert_eq!(mermaid(&explanation).matches("-->>client").count(), 2);
     assert_eq!(
         html(&explanation)
             .matches("<line class=\"client in\"")

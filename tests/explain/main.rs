@@ -6,7 +6,6 @@ mod calls;
 mod echo;
 mod page;
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
@@ -16,8 +15,7 @@ use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_report::{
-    End, Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
-    trace_spec,
+    End, Explanation, Recording, Subject, TRACE_MODULE, html, itf, text, trace_spec,
 };
 use modelfuzz_testkit::tlc;
 use page::{attribute, lines, pixels, rows, tags};
@@ -97,14 +95,7 @@ type Render = fn(&Explanation) -> String;
 #[test]
 fn all_formats_have_the_expected_output() {
     let explanation = explain(EVERYTHING);
-    let formats: [(&str, Render); 6] = [
-        ("html", html),
-        ("txt", text),
-        ("mmd", mermaid),
-        ("shiviz.log", shiviz),
-        ("itf.json", itf),
-        ("ndjson", ndjson),
-    ];
+    let formats: [(&str, Render); 3] = [("html", html), ("txt", text), ("itf.json", itf)];
 
     for (extension, print) in formats {
         let name = format!("tests/explain/expected/everything.{extension}");
@@ -296,41 +287,6 @@ fn a_page_can_have_five_hundred_choices() {
 }
 
 #[test]
-fn the_shiviz_log_has_valid_vector_clocks() {
-    let log = shiviz(&explain(EVERYTHING));
-    let mut entries: BTreeMap<String, u64> = BTreeMap::new();
-    let lines: Vec<&str> = log.lines().collect();
-    assert!(lines.len().is_multiple_of(2) && lines.len() > 40, "{log}");
-
-    for entry in lines.chunks(2) {
-        let (host, clock) = entry[0].split_once(' ').unwrap();
-        let clock: BTreeMap<String, u64> = serde_json::from_str(clock).unwrap();
-        let own = entries.entry(host.to_owned()).or_default();
-        *own += 1;
-        assert_eq!(
-            clock[host], *own,
-            "the clock of a host counts its entries: {}",
-            entry[0]
-        );
-        for (other, count) in &clock {
-            assert!(
-                *count <= entries[other],
-                "{host} knows later entries of {other}"
-            );
-        }
-    }
-    let last = lines
-        .iter()
-        .rposition(|line| line.contains("receives m10"))
-        .unwrap();
-    assert!(
-        lines[last - 1].contains("\"n2\":"),
-        "the receiver knows the clock of the sender: {}",
-        lines[last - 1]
-    );
-}
-
-#[test]
 fn itf_contains_the_states_of_the_spec() {
     let explanation = explain(EVERYTHING);
     let (states, actions) = explanation.followed();
@@ -344,41 +300,6 @@ fn itf_contains_the_states_of_the_spec() {
     let itf: serde_json::Value = serde_json::from_str(&itf(&explanation)).unwrap();
     assert_eq!(itf["vars"], serde_json::json!(["heard", "last"]));
     assert_eq!(itf["states"].as_array().unwrap().len(), states.len());
-}
-
-#[test]
-fn ndjson_starts_with_a_version_and_every_line_has_a_kind() {
-    let text = ndjson(&explain(EVERYTHING));
-    let lines: Vec<serde_json::Value> = text
-        .lines()
-        .map(|line| serde_json::from_str(line).unwrap())
-        .collect();
-
-    assert_eq!(
-        (&lines[0]["kind"], &lines[0]["version"]),
-        (&"modelfuzz".into(), &1.into())
-    );
-
-    let count = |kind: &str| lines.iter().filter(|line| line["kind"] == kind).count();
-    assert_eq!(
-        lines.len(),
-        1 + [
-            "choice", "send", "copy", "deliver", "lose", "unsend", "event", "model", "failure"
-        ]
-        .map(count)
-        .iter()
-        .sum::<usize>()
-    );
-    assert_eq!(
-        [
-            count("choice"),
-            count("copy"),
-            count("lose"),
-            count("unsend"),
-            count("failure")
-        ],
-        [17, 1, 2, 2, 1]
-    );
 }
 
 #[test]

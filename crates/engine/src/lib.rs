@@ -54,6 +54,8 @@ pub mod minimize;
 pub mod model;
 pub mod observer;
 pub mod oracle;
+pub mod panics;
+pub mod runner;
 pub mod scheduler;
 pub mod search;
 pub mod state_counter;

@@ -12,22 +12,23 @@ use std::time::{Duration, Instant};
 use libfuzzer_sys as _;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_cli::{CommandError, print_message};
-use modelfuzz_commands::log::Log;
-use modelfuzz_commands::{ExecutionLog, ReproFile, Runner};
+use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::Feature;
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
+use modelfuzz_report::{ExecutionLog, ReproFile, print_message};
+use modelfuzz_runner::CommandError;
+use modelfuzz_runner::fuzz::artifacts::Folders;
+use modelfuzz_runner::fuzz::flags::CommandLine;
+use modelfuzz_runner::fuzz::keep_going::{self, Causes};
+use modelfuzz_runner::fuzz::status::Status;
+use modelfuzz_runner::fuzz::{jobs, shutdown};
+use modelfuzz_runner::log::Log;
 use modelfuzz_tla::hash::{Set, stable128};
 
-use crate::artifacts::Folders;
 use crate::engine::Input;
-use crate::flags::CommandLine;
-use crate::keep_going::{self, Causes};
-use crate::status::Status;
-use crate::{
-    counters, input_recorder, internal_error, jobs, report, shutdown, signals, timeout_watchdog,
-};
+use crate::{counters, input_recorder, panic_handlers, report, signals, timeout_watchdog};
 
 /// The environment variable with a path to which the schedule is written as text, instead of
 /// executing it. `cargo fuzz fmt`, and `cargo fuzz run` and `tmin` after a crash, set this variable
@@ -91,7 +92,7 @@ impl Driver {
         log: Option<Log>,
     ) -> Result<Driver, CommandError> {
         let settings = &line.settings;
-        let mut runner = Runner::without_panic_hook(target, &settings.options)?;
+        let mut runner = Runner::new(target, &settings.options)?;
 
         // This flag marks the child process of `-set_cover_merge`. `-merge` reads only new
         // features.
@@ -100,7 +101,11 @@ impl Driver {
             search.report_all_features();
         }
 
-        let file = settings.repro_file(target, runner.system_mut(), &Schedule::default());
+        let file = settings.repro_file(
+            target,
+            runner.execution_mut().system_mut(),
+            &Schedule::default(),
+        );
         Ok(Driver {
             search,
             runner,
@@ -132,7 +137,7 @@ impl Driver {
         // `libfuzzer-sys` installs a panic hook that aborts, just before the first input.
         let ignores_failures = !self.search.totals().ignored().entries().is_empty();
         if (self.causes.is_some() || ignores_failures) && self.loaded.is_empty() {
-            self.runner.install_panic_hook();
+            panic_handlers::continue_after_panic();
         }
 
         // libFuzzer reads recent files again after a second. If these inputs changed the search,
@@ -168,7 +173,7 @@ impl Driver {
         &mut self,
         input: &mut Input,
         plan: Option<Plan>,
-    ) -> Result<Option<Failure>, CommandError> {
+    ) -> Result<Option<Failure>, SetUpError> {
         let count = |index| input_recorder::CHOICE.store(index, Ordering::Relaxed);
         count(0);
 
@@ -225,7 +230,7 @@ impl Driver {
         self.report_end();
         keep_going::print_summary(false);
         print_message(format_args!("error: {error}\n"));
-        internal_error::exit_without_failure(error.exit())
+        panic_handlers::exit_without_failure(error.exit())
     }
 
     /// Prints and minimises the new causes of failures.
@@ -396,13 +401,20 @@ pub(crate) extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
 pub(crate) fn test(mut input: Input) -> libc::c_int {
     // Both calls replace signal handlers of libFuzzer, which exist only after libFuzzer has
     // started.
-    shutdown::poll();
+    shutdown::poll(finish);
     timeout_watchdog::install();
 
     let mut driver = driver().borrow_mut();
     if let Some(path) = &driver.debug_path {
         let schedule = Schedule::from_bytes(input.bytes(), driver.choices);
-        write_as_text(path, &driver.runner.text_format().show_schedule(&schedule));
+        write_as_text(
+            path,
+            &driver
+                .runner
+                .execution()
+                .text_format()
+                .show_schedule(&schedule),
+        );
         return ACCEPT;
     }
 

@@ -13,8 +13,8 @@ use std::process::ExitCode;
 
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
-use modelfuzz_cli::Exit;
 use modelfuzz_engine::search::Plan;
+use modelfuzz_runner::Exit;
 
 use crate::{driver, input_recorder, signals};
 

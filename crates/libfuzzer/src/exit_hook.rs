@@ -1,13 +1,13 @@
-//! Reports a system that ends the process or hangs while a command such as `random` runs it.
+//! Reports a system that ends the process or hangs while a command such as `replay` runs it.
 //!
 //! Without this, the command would end as if there were no failure, or never end.
 
-use std::io::{Cursor, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use modelfuzz_cli::Exit;
-use modelfuzz_commands::{CURRENT_EXECUTION, STARTED_EXECUTIONS};
+use modelfuzz_engine::panics::current_execution;
+use modelfuzz_runner::Exit;
+use modelfuzz_runner::fuzz::signals::write;
 
 use crate::signals;
 
@@ -15,8 +15,8 @@ use crate::signals;
 static IS_RUNNING: AtomicBool = AtomicBool::new(false);
 
 const HELP: &str = "\n\
-                    help: `modelfuzz minimize` and `modelfuzz triage` run schedules in child \
-                    processes, and report crashes and hangs\n";
+                    help: `modelfuzz minimize` runs schedules in child processes, and reports \
+                    crashes and hangs\n";
 
 /// Starts to watch the process, until [`remove`] is called. An execution may take `timeout_seconds`.
 pub(crate) fn install(timeout_seconds: u32) {
@@ -42,7 +42,7 @@ fn report_hang(timeout_seconds: u32) {
     // A clock would go on while a debugger stops the process, so this loop counts the seconds.
     while seconds < timeout_seconds {
         std::thread::sleep(Duration::from_secs(1));
-        let current = CURRENT_EXECUTION.load(Ordering::Relaxed);
+        let current = current_execution();
         // The number is 0 between executions.
         if current != 0 && current == execution {
             seconds += 1;
@@ -64,22 +64,7 @@ extern "C" fn report_exit() {
 /// Prints an error and ends the process. Signal handlers may call this function.
 pub(crate) fn fail(message: &str) -> ! {
     for text in ["error: ", message, HELP] {
-        signals::write(text.as_bytes());
+        write(text.as_bytes());
     }
-    write_execution();
     signals::exit(Exit::Failure as i32)
-}
-
-/// Prints the number of the current execution of `random`.
-fn write_execution() {
-    // Other commands do not count their executions here.
-    let number = STARTED_EXECUTIONS.load(Ordering::Relaxed);
-    if number == 0 {
-        return;
-    }
-
-    // Signal handlers must not allocate memory.
-    let mut line = Cursor::new([0; 64]);
-    writeln!(line, "modelfuzz: in execution {number}").expect("the line fits");
-    signals::write(&line.get_ref()[..line.position() as usize]);
 }

@@ -5,12 +5,12 @@ use std::sync::OnceLock;
 
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_cli::print_message;
-use modelfuzz_commands::{ExecutionLog, ReproFile, Settings, next_commands, write_text_beside};
-use modelfuzz_engine::failure::{CRASH, Failure, panicked};
+use modelfuzz_engine::failure::{CRASH, Failure};
+use modelfuzz_report::{ExecutionLog, ReproFile, print_message};
+use modelfuzz_runner::fuzz::artifacts::Artifacts;
+use modelfuzz_runner::{Settings, next_commands, write_text_beside};
 
-use crate::artifacts::Artifacts;
-use crate::{input_recorder, signals};
+use crate::signals;
 
 static CONTEXT: OnceLock<Context> = OnceLock::new();
 
@@ -34,34 +34,11 @@ pub(crate) fn install(
 ) {
     CONTEXT.get_or_init(|| Context {
         target: target.name(),
-        options: settings.to_args(target),
+        options: settings.replay_args(target),
         choices: settings.options.choices,
         file,
         artifacts,
     });
-}
-
-/// Reports panics of the system, in all threads, as failures.
-///
-/// The process ends before the panic unwinds. So a panic that the system would catch is reported,
-/// too, and a panic in another thread is not lost.
-pub(crate) fn install_panic_hook() {
-    let previous_hook = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |info| {
-        input_recorder::freeze();
-
-        // This call does not return if modelfuzz itself has panicked.
-        previous_hook(info);
-
-        if let Some((input, choice)) = input_recorder::current() {
-            let failure = Failure {
-                choice: Some(choice),
-                ..panicked(info)
-            };
-            print(&failure, &input, &ExecutionLog::default());
-        }
-        store_input_and_exit();
-    }));
 }
 
 /// Lets libFuzzer store the input of the reported failure, and ends the process.

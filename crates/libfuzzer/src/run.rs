@@ -9,24 +9,25 @@ use std::time::UNIX_EPOCH;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::{Owner, ScopedTarget, Target};
-use modelfuzz_cli::{
-    CommandError, Console, is_test_panic_requested, not_there, print_message, test_panic,
+use modelfuzz_report::{ReproFile, join_options, print_message};
+use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
+use modelfuzz_runner::fuzz::keep_going::Causes;
+use modelfuzz_runner::fuzz::{jobs, recorded_input, shutdown};
+use modelfuzz_runner::log::Log;
+use modelfuzz_runner::{
+    CommandError, Console, Settings, is_test_panic_requested, not_there, test_panic,
 };
-use modelfuzz_commands::log::Log;
-use modelfuzz_commands::{ReproFile, Settings};
 
 use crate::driver::{self, DEBUG_PATH_VARIABLE, Driver};
-use crate::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
-use crate::internal_error;
-use crate::keep_going::Causes;
-use crate::{engine, exit_hook, input_recorder, jobs, report, shutdown, signals};
+use crate::panic_handlers;
+use crate::{engine, exit_hook, input_recorder, report, signals};
 
 /// Runs the binary of a target: a command if the first argument names one, otherwise libFuzzer.
 ///
 /// The function returns after a command or an error. libFuzzer ends the process itself.
 pub fn run(target: &'static dyn Target) -> ExitCode {
     let _scope = Owner::Modelfuzz.enter();
-    internal_error::install_panic_hook();
+    panic_handlers::continue_after_panic();
 
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let mut console = Console {
@@ -53,7 +54,7 @@ fn dispatch(
     follow_parent()?;
 
     if let Some(first) = arguments.get(1).and_then(|first| first.to_str()) {
-        if modelfuzz_commands::is_command(first) {
+        if modelfuzz_runner::is_command(first) {
             return run_command(target, &arguments[1..], console);
         }
         reject_mistyped_command(first)?;
@@ -174,7 +175,7 @@ fn run_command(
     if words[0] != "verdict" {
         exit_hook::install(timeout_seconds(target));
     }
-    let exit = modelfuzz_commands::run(target, &words, console);
+    let exit = modelfuzz_runner::run(target, &words, console);
     exit_hook::remove();
 
     Ok(exit.expect("the first argument names a command").into())
@@ -187,7 +188,7 @@ fn reject_mistyped_command(name: &str) -> Result<(), CommandError> {
         return Ok(());
     }
 
-    match modelfuzz_commands::similar_command(name) {
+    match modelfuzz_runner::similar_command(name) {
         Some(similar) => Err(CommandError::usage(format!(
             "no such file, folder or command: {name}; a command with a similar name exists: \
              '{similar}'"
@@ -205,7 +206,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     };
 
     // SAFETY: this is the only thread, so no other one reads the environment.
-    unsafe { std::env::set_var(OPTIONS_VARIABLE, settings.to_args(target).join(" ")) };
+    unsafe { std::env::set_var(OPTIONS_VARIABLE, join_options(&settings.to_args(target))) };
 
     // The system may add handlers that call these handlers. For example, the runtime of Go programs
     // handles SIGILL to report a panic. So this call comes before the system starts, and before
@@ -218,7 +219,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     if let Some(folders) = &line.folders {
         folders.check()?;
         let current = describe_run(target, settings);
-        for message in input_recorder::recover(line.artifacts.prefix(), &current)? {
+        for message in recorded_input::recover(line.artifacts.prefix(), &current)? {
             print_message(message);
         }
         warn_about_left_out_choices(target, settings);
@@ -234,7 +235,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     }
 
     report::install(target, settings, file, line.artifacts.clone());
-    report::install_panic_hook();
+    panic_handlers::exit_after_panic();
     #[cfg(not(any(fuzzing, sanitized)))]
     crate::sanitizer::install(line);
 
@@ -244,7 +245,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
 /// Returns a text file with the target, the options and the operations of this run.
 fn describe_run(target: &dyn Target, settings: &Settings) -> ReproFile {
     let mut file = ReproFile::new(target, &settings.options, &Schedule::default());
-    file.options = settings.to_args(target);
+    file.options = settings.file_args(target);
     file
 }
 

@@ -11,7 +11,8 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 
-use crate::flags::CommandLine;
+use modelfuzz_runner::fuzz::flags::CommandLine;
+
 use crate::{input_recorder, signals};
 
 /// The function of libFuzzer that stores the current input.

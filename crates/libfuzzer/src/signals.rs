@@ -17,6 +17,8 @@ use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use modelfuzz_runner::fuzz::signals::{check, current_action, write};
+
 use crate::exit_hook;
 
 /// The signals of crashes with their messages.
@@ -121,32 +123,6 @@ fn handle(signal: libc::c_int, handler: libc::sighandler_t, flags: libc::c_int) 
     check(unsafe { libc::sigaction(signal, &raw const action, ptr::null_mut()) })
 }
 
-/// Returns the current action of a signal.
-///
-/// # Errors
-///
-/// Returns an error if the signal does not exist.
-pub(crate) fn current_action(signal: libc::c_int) -> io::Result<libc::sigaction> {
-    let mut action = MaybeUninit::<libc::sigaction>::uninit();
-    // SAFETY: the pointer is to memory for an action.
-    check(unsafe { libc::sigaction(signal, ptr::null(), action.as_mut_ptr()) })?;
-    // SAFETY: the call succeeded, so it has initialised the action.
-    Ok(unsafe { action.assume_init() })
-}
-
-/// Returns an error if a function of the C library returned another value than 0.
-///
-/// # Errors
-///
-/// Returns the last error of the operating system.
-pub(crate) fn check(result: libc::c_int) -> io::Result<()> {
-    if result == 0 {
-        Ok(())
-    } else {
-        Err(io::Error::last_os_error())
-    }
-}
-
 /// Handles a crash during a command.
 extern "C" fn report_exit(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut libc::c_void) {
     write_message(signal);
@@ -167,12 +143,6 @@ fn write_message(signal: libc::c_int) {
             write(message.as_bytes());
         }
     }
-}
-
-/// Writes to standard error. Signal handlers may call this function.
-pub(crate) fn write(text: &[u8]) {
-    // SAFETY: the pointer and the length belong to one slice, and signal handlers may call `write`.
-    unsafe { libc::write(libc::STDERR_FILENO, text.as_ptr().cast(), text.len()) };
 }
 
 /// Discards everything that the process writes to standard error from now on.

@@ -10,7 +10,9 @@ use std::ptr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::signals::{self, check, current_action};
+use modelfuzz_runner::fuzz::signals::{check, current_action, write};
+
+use crate::signals;
 
 /// The number of seconds that libFuzzer's handler may take.
 const TIMEOUT_SECONDS: libc::time_t = 10;
@@ -137,6 +139,6 @@ fn set_timer(timer: usize, seconds: libc::time_t) {
 
 /// Ends the process without exit handlers, because they could block, too.
 extern "C" fn end_process(_: libc::c_int) {
-    signals::write(MESSAGE.as_bytes());
+    write(MESSAGE.as_bytes());
     signals::exit(EXIT_CODE);
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::observation::{Observation, declared};
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_cli::printable;
 use modelfuzz_engine::history::History;
 
+use crate::printable;
 use crate::recording::Step;
 
 /// The requests and nodes of the calls of an execution, by the numbers of the calls.

@@ -13,26 +13,26 @@ macro_rules! push_line {
 }
 
 mod calls;
+mod document;
 mod execution_log;
 mod explanation;
 mod history;
 mod html;
-mod mermaid;
-mod ndjson;
+mod output;
+mod quote;
 mod recording;
 mod repro_file;
-mod shiviz;
 mod text;
 mod trace_spec;
 
+pub use document::{Block, Document, escape};
 pub use execution_log::{ExecutionLog, LoggedStep};
 pub use explanation::{Explanation, Subject};
 pub use history::history_html;
 pub use html::html;
-pub use mermaid::mermaid;
-pub use ndjson::{VERSION as NDJSON_VERSION, ndjson};
+pub use output::{create, print_message};
+pub use quote::{join_options, printable, quoted, quoted_or, shell_command, split_options};
 pub use recording::{End, Message, RecordedEvent, Recording, SpecStep, Step};
 pub use repro_file::{RecordedStep, ReproFile, ReproFileError};
-pub use shiviz::shiviz;
 pub use text::{itf, text, text_with_output};
 pub use trace_spec::{MODULE as TRACE_MODULE, TraceSpecError, trace_spec};

@@ -8,10 +8,11 @@ use modelfuzz_adapter::schedule::fault::{Fault, Role};
 use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::schedule::{Choice, LinkRef};
 use modelfuzz_adapter::trace::{Event, Fields, Value};
-use modelfuzz_cli::printable;
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::State;
+
+use crate::printable;
 
 /// The maximum number of deliveries that reports list for a choice other than `deliver`.
 const MAX_LISTED_DELIVERIES: usize = 4;

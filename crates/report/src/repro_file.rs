@@ -8,7 +8,7 @@
 //! # modelfuzz schedule, format 1
 //! # target raft_rs
 //! # nodes 5
-//! # options --nodes=5
+//! # options --nodes=5 '--set=name=a b'
 //! # spec 1:8f3d0c5b7a9e1f24        version of the hash, and XXH3-64 of the modules
 //! # config 1:02a4b1c93d5e6f70      the same for the configuration
 //! # uses program etcd = 1:5c0e...  a dependency of the system, with its version
@@ -32,6 +32,7 @@ use modelfuzz_engine::failure::{Class, Failure};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use super::execution_log::{ExecutionLog, LoggedStep};
+use super::quote::{join_options, split_options};
 
 /// The start of the first line. The number of the format follows.
 const MAGIC: &str = "# modelfuzz schedule, format ";
@@ -81,6 +82,8 @@ pub struct RecordedStep {
 pub enum ReproFileError {
     /// The first line names a format that this version cannot read.
     Format(String),
+    /// A quote in the line `# options` is not closed.
+    OpenQuote,
     /// A line is not a choice.
     Schedule(TextError),
 }
@@ -93,6 +96,9 @@ impl fmt::Display for ReproFileError {
                 "unsupported format '{format}': this version reads format {FORMAT}; use the \
                  version of modelfuzz that wrote the file, or a newer one"
             ),
+            ReproFileError::OpenQuote => {
+                f.write_str("a quote in the line '# options' is not closed")
+            }
             ReproFileError::Schedule(error) => error.fmt(f),
         }
     }
@@ -182,7 +188,7 @@ impl ReproFile {
     ///
     /// # Errors
     ///
-    /// Returns an error if the format is newer than this version.
+    /// Returns an error if the format is newer than this version, or if the options are not valid words.
     pub fn parse_comments(text: &str) -> Result<ReproFile, ReproFileError> {
         let first = text.lines().next().unwrap_or("");
         let format = first.strip_prefix(MAGIC).unwrap_or("").trim();
@@ -207,14 +213,14 @@ impl ReproFile {
                 && let Some(comment) = line.strip_prefix("# ")
                 && let Some((key, value)) = comment.split_once(' ')
             {
-                file.set(key, value.trim());
+                file.set(key, value.trim())?;
             }
         }
 
         Ok(file)
     }
 
-    fn set(&mut self, key: &str, value: &str) {
+    fn set(&mut self, key: &str, value: &str) -> Result<(), ReproFileError> {
         let text = Some(value.to_owned());
         match key {
             "target" => self.target = text,
@@ -222,7 +228,7 @@ impl ReproFile {
             "spec" => self.spec = text,
             "config" => self.config = text,
             "finding" => self.failure = text,
-            "options" => self.options = value.split_whitespace().map(str::to_owned).collect(),
+            "options" => self.options = split_options(value).ok_or(ReproFileError::OpenQuote)?,
             "uses" => {
                 if let Some((name, version)) = value.rsplit_once(" = ") {
                     self.dependencies
@@ -231,6 +237,7 @@ impl ReproFile {
             }
             _ => {}
         }
+        Ok(())
     }
 
     /// Describes each recorded dependency that the system no longer has in this version. The texts
@@ -315,7 +322,7 @@ impl ReproFile {
     /// Returns the text of the file.
     pub fn text(&self) -> String {
         let mut text = format!("{MAGIC}{FORMAT}\n");
-        let options = Some(self.options.join(" ")).filter(|options| !options.is_empty());
+        let options = Some(join_options(&self.options)).filter(|options| !options.is_empty());
         let head = [
             ("target", &self.target),
             ("nodes", &self.nodes),

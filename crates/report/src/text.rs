@@ -51,7 +51,7 @@ fn print(explanation: &Explanation, shows_output: bool) -> String {
     if printed > 0 && !shows_output {
         push_line!(
             text,
-            "\nthe nodes printed {}; to see the output, replay with --output",
+            "\nthe nodes printed {}; to see the output, replay with --format=verbose",
             lines_of_output(printed)
         );
     }

@@ -209,10 +209,9 @@ impl Search<'_, '_> {
             log: record.log.to_string(),
             line: Some(record.line),
             message: format!("the search visited {limit} states and did not get past this line"),
-            help:
-                "raise --search-limit, log more values of the state, or use a smaller number for \
+            help: "raise --limit, log more values of the state, or use a smaller number for \
                    --unlogged"
-                    .to_owned(),
+                .to_owned(),
         })
     }
 }

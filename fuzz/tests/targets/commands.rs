@@ -3,7 +3,9 @@
 
 use serde_json::Value;
 
-use crate::runner::{DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes};
+use crate::runner::{
+    CRASH, DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, bytes,
+};
 
 #[test]
 fn errors_name_the_argument() {
@@ -234,11 +236,8 @@ fn a_text_file_replays_with_the_recorded_options() {
 #[test]
 fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
     let folder = Folder::new();
-    folder.micro_raft(
-        "random --inject=vote_twice --runs=20000 --max-failures=1 --out=found",
-        FAILURE,
-    );
-    let file = format!("{}.txt", folder.schedule("found", ""));
+    folder.micro_raft(&format!("{RANDOM} -runs=20000 --inject=vote_twice"), CRASH);
+    let file = format!("{}.txt", folder.schedule(".", "crash-"));
     folder.micro_raft(&format!("replay {file}"), FAILURE);
 
     let text = folder.text(&file);

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::time::{Duration, SystemTime};
 
-use modelfuzz_commands::log;
+use modelfuzz_runner::log;
 
 use crate::runner::{FAILING_SCHEDULE, FAILURE, Folder, SUCCESS, USAGE, bytes};
 
@@ -50,10 +50,7 @@ fn merge_keeps_all_features_in_fewer_schedules() {
     features(&folder, "-runs=100 -seed=1 corpus");
     let all = features(&folder, "-runs=0 corpus");
 
-    folder.micro_raft(
-        "merge --choices=20 --max-schedules=3 pruned corpus",
-        SUCCESS,
-    );
+    folder.micro_raft("merge --choices=20 --limit=3 pruned corpus", SUCCESS);
     assert_eq!(folder.files("pruned").len(), 3);
 
     folder.micro_raft("merge --choices=20 pruned corpus", SUCCESS);
@@ -161,7 +158,7 @@ fn a_run_that_only_loads_its_corpus_says_so() {
 #[test]
 fn the_warnings_of_jobs_are_shown_once() {
     let folder = Folder::new();
-    folder.canary("random --seeds=corpus --runs=20 --choices=3", SUCCESS);
+    folder.create_corpus("corpus", 20, 3);
 
     let output = folder.canary("--jobs=2 -runs=3 -max_time=1 corpus", SUCCESS);
     for warning in ["tried no new schedule", "unrecognized flag '-max_time=1'"] {

@@ -20,10 +20,7 @@ fn a_panic_of_modelfuzz_is_never_a_failure_of_the_system() {
         "corpus/input",
         "replay corpus/input",
         "minimize corpus/input --out=found/small",
-        "triage corpus --out=found",
-        "random --runs=1 --out=found",
-        // This scheduler runs the system and catches its panics.
-        "random --runs=1 --scheduler=novelty --seeds=found",
+        "minimize corpus --out=found",
         "coverage corpus",
         "check-target --runs=1",
     ] {
@@ -44,7 +41,7 @@ fn a_closed_pipe_does_not_turn_a_failure_into_success() {
     let folder = Folder::new();
     folder.write("input", bytes(FAILING_SCHEDULE));
 
-    for arguments in ["replay input", "random", "triage ."] {
+    for arguments in ["replay input", "minimize ."] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
 

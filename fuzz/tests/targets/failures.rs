@@ -1,5 +1,5 @@
-//! All kinds of failure. Fuzzing finds each failure, reports it and keeps the input; `minimize` and
-//! `triage` work on the input.
+//! All kinds of failure. Fuzzing finds each failure, reports it and keeps the input; `minimize`
+//! works on the input.
 
 use crate::runner::{CRASH, FAILING_SCHEDULE, FAILURE, Folder, SUCCESS, TIMEOUT, bytes};
 
@@ -121,9 +121,9 @@ fn inputs_that_crash_can_be_minimised() {
 }
 
 #[test]
-fn triage_groups_inputs_that_crash() {
+fn minimize_groups_inputs_that_crash() {
     for (bug, class) in CRASHES {
-        check_triage(bug, class);
+        check_folder(bug, class);
     }
 }
 
@@ -132,7 +132,7 @@ fn triage_groups_inputs_that_crash() {
 fn inputs_that_hang_can_be_minimised_and_grouped() {
     let class = "crash: no end within the time for one execution";
     check_minimize("hang", class);
-    check_triage("hang", class);
+    check_folder("hang", class);
 }
 
 fn check_minimize(bug: &str, class: &str) {
@@ -153,7 +153,7 @@ fn check_minimize(bug: &str, class: &str) {
     assert!(text.contains(class), "{text}");
 }
 
-fn check_triage(bug: &str, class: &str) {
+fn check_folder(bug: &str, class: &str) {
     let (folder, options) = failing_schedule(bug);
 
     // The command must continue after the input that ends the process.
@@ -165,7 +165,7 @@ fn check_triage(bug: &str, class: &str) {
     )
     .unwrap();
 
-    let output = folder.canary(&format!("triage found --out=out {options}"), FAILURE);
+    let output = folder.canary(&format!("minimize found --out=out {options}"), FAILURE);
     output.prints(class);
     output.prints("2 files, such as found/file; minimised to 6 choices:");
     output.prints("1 causes; 2 files do not fail");
@@ -173,6 +173,6 @@ fn check_triage(bug: &str, class: &str) {
 
     // The text files of schedules are not counted.
     folder
-        .canary(&format!("triage out --seconds=0 {options}"), FAILURE)
+        .canary(&format!("minimize out --seconds=0 {options}"), FAILURE)
         .prints("1 files, such as out/");
 }

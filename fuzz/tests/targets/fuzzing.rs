@@ -1,8 +1,8 @@
-//! Fuzz runs: coverage, schedulers, the flags of libFuzzer and corpora.
+//! Fuzz runs: coverage, the flags of libFuzzer and corpora.
 
 use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 
-use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE};
+use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE};
 
 #[test]
 fn coverage_can_be_selected() {
@@ -73,61 +73,33 @@ fn the_printed_seed_repeats_a_run() {
 fn symmetry_merges_states() {
     let folder = Folder::new();
     let states = |option: &str| {
-        let output =
-            folder.micro_raft(&format!("random --runs=300 --choices=60 {option}"), SUCCESS);
-        let summary = output.stdout.lines().last().unwrap().to_owned();
-        let number = summary
-            .split(", ")
-            .find_map(|part| part.strip_suffix(" spec states"))
-            .unwrap()
-            .to_owned();
+        let output = folder.micro_raft(
+            &format!("coverage --runs=300 --choices=60 {option}"),
+            SUCCESS,
+        );
+        let (_, row) = output.stdout.split_once("| spec states | ").unwrap();
+        let (number, _) = row.split_once(' ').unwrap();
         number.trim_start_matches('~').parse::<u64>().unwrap()
     };
 
     let (plain, symmetric) = (states(""), states("--symmetry"));
     assert!(symmetric * 10 < plain * 8, "{symmetric} of {plain}");
-    folder.micro_raft("random --runs=1 --nodes=6 --symmetry", USAGE);
+    folder.micro_raft("coverage --runs=1 --nodes=6 --symmetry", USAGE);
 }
 
 #[test]
-fn schedulers_write_schedules_that_replay() {
+fn the_printed_command_repeats_a_failure_of_random_schedules() {
     let folder = Folder::new();
     let options = "--inject=stale_append --no-model --oracles=agreement,quorum";
-    for scheduler in ["swarm", "rounds", "novelty"] {
-        let arguments = format!(
-            "random --scheduler={scheduler} --runs=3000 --max-failures=1 --out={scheduler} \
-             {options}"
-        );
-        folder.micro_raft(&arguments, FAILURE);
-        folder.micro_raft(
-            &format!("replay {} {options}", folder.schedule(scheduler, "")),
-            FAILURE,
-        );
-    }
-}
-
-#[test]
-fn the_printed_command_repeats_a_failure() {
-    let folder = Folder::new();
-    let bug = "--inject=stale_append";
-    let output = folder.micro_raft(
-        &format!("random --scheduler=novelty --max-failures=1 --first=7 {bug}"),
-        FAILURE,
-    );
+    let output = folder.micro_raft(&format!("{RANDOM} -runs=9000 {options}"), CRASH);
 
     let (_, rest) = output
-        .stdout
-        .split_once("modelfuzz random micro_raft ")
+        .stderr
+        .split_once("modelfuzz replay micro_raft ")
         .unwrap();
-    let command = rest.lines().next().unwrap();
-
-    assert_eq!(
-        folder
-            .micro_raft(&format!("random {command}"), FAILURE)
-            .failure(),
-        output.failure(),
-        "{command}"
-    );
+    let arguments = rest.lines().next().unwrap();
+    let replayed = folder.micro_raft(&format!("replay {arguments}"), FAILURE);
+    assert_eq!(replayed.failure(), output.failure(), "{arguments}");
 }
 
 /// The search replaces choices during an execution, so libFuzzer must write the new choices.
@@ -297,7 +269,7 @@ fn a_corpus_may_contain_any_file() {
 #[ignore = "slow"]
 fn a_corpus_may_have_fifty_thousand_files() {
     let folder = Folder::new();
-    folder.canary("random --seeds=corpus --runs=50000 --choices=8", SUCCESS);
+    folder.create_corpus("corpus", 50_000, 8);
     let files = folder.files("corpus");
     assert!(files.len() > 45_000, "{} files", files.len());
 
@@ -318,7 +290,7 @@ fn a_corpus_may_have_fifty_thousand_files() {
 
     folder.canary("coverage corpus", SUCCESS).prints("states");
     folder
-        .canary("triage corpus --seconds=1", SUCCESS)
+        .canary("minimize corpus --seconds=1", SUCCESS)
         .prints("0 causes;");
     assert!(
         files.iter().map(read).eq(before),

@@ -8,8 +8,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use modelfuzz_commands::log;
-use modelfuzz_libfuzzer::{RECORDER_FOLDER, RecorderFile, input_name};
+use modelfuzz_runner::fuzz::recorded_input::{FOLDER as RECORDER_FOLDER, RecorderFile, input_name};
+use modelfuzz_runner::log;
 
 use crate::runner::{
     CRASH, Folder, INTERNAL, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary,
@@ -28,7 +28,7 @@ struct Corpus {
 impl Corpus {
     fn new() -> Corpus {
         let folder = Folder::new();
-        folder.canary("random --seeds=corpus --runs=20 --choices=3", SUCCESS);
+        folder.create_corpus("corpus", 20, 3);
         folder.create("found");
 
         let mut corpus = Corpus {
@@ -248,7 +248,7 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
     assert_eq!(fs::read(corpus.folder.path().join(&kept)).unwrap(), input);
 
     let output = corpus.folder.canary(
-        &format!("minimize {kept}.txt --out=small --timeout=1 --executions=1"),
+        &format!("minimize {kept}.txt --out=small --timeout=1 --runs=1"),
         SUCCESS,
     );
     output.prints("no end within the time for one execution");

@@ -1,6 +1,6 @@
 //! `--keep-going`: a fuzz run continues after failures.
 
-use modelfuzz_libfuzzer::input_name;
+use modelfuzz_runner::fuzz::recorded_input::input_name;
 
 use crate::runner::{CRASH, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, bytes};
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE, repository};
+use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, repository};
 use crate::shared_library::{CONFIG, SPEC, compile, library};
 
 /// The options for the store of the guide, if its copies answer reads.
@@ -80,7 +80,7 @@ fn a_wrong_argument_is_an_error_and_no_failure() {
         ),
     ] {
         let folder = library(bug);
-        for command in ["random --runs=20", "-runs=100 -seed=1"] {
+        for command in ["check-target --runs=20", "-runs=100 -seed=1"] {
             let expected = format!("error: the adapter reads the argument {message}");
             run(&folder, command, USAGE).reports(&expected);
         }
@@ -89,19 +89,16 @@ fn a_wrong_argument_is_an_error_and_no_failure() {
 }
 
 #[test]
-fn each_scheduler_finds_the_bug_and_no_false_failure() {
+fn random_schedules_find_the_bug_and_no_false_failure() {
     let folder = store();
-    for scheduler in ["random", "swarm", "rounds", "outages", "novelty"] {
-        let command = format!("random --scheduler={scheduler} --max-failures=1");
-        run(
-            &folder,
-            &format!("{command} --runs=20 --choices=60"),
-            SUCCESS,
-        );
+    run(
+        &folder,
+        &format!("{RANDOM} -runs=100 --choices=60"),
+        SUCCESS,
+    );
 
-        let output = run(&folder, &format!("{command} --runs=200 {STALE}"), FAILURE);
-        assert!(output.failure().starts_with("linearizability: "));
-    }
+    let output = run(&folder, &format!("{RANDOM} -runs=200 {STALE}"), CRASH);
+    assert!(output.failure().starts_with("linearizability: "));
 }
 
 #[test]
@@ -110,7 +107,7 @@ fn all_formats_show_calls_by_name() {
     let file = find_stale_read(&folder);
     assert!(folder.text(&format!("{file}.txt")).contains(" put key="));
 
-    for format in ["text", "html", "mermaid", "shiviz"] {
+    for format in ["text", "html"] {
         let command = format!("replay {file} --format={format} {STALE}");
         run(&folder, &command, FAILURE).prints(" put key=");
     }
@@ -130,7 +127,7 @@ fn all_formats_show_calls_by_name() {
 }
 
 #[test]
-fn minimize_and_triage_remove_calls_without_changing_the_others() {
+fn minimize_removes_calls_without_changing_the_others() {
     let folder = store();
     folder.create("found");
     folder.write(
@@ -140,7 +137,7 @@ fn minimize_and_triage_remove_calls_without_changing_the_others() {
     );
 
     // The read of n1 syncs the disk, so that the write returns. A timeout has the same effect.
-    let output = run(&folder, &format!("triage found {STALE}"), FAILURE);
+    let output = run(&folder, &format!("minimize found {STALE}"), FAILURE);
     output.prints("    call 4 n1 put key=0\n");
 
     let output = run(
@@ -265,7 +262,7 @@ fn check_target_and_coverage_count_calls() {
 #[test]
 fn the_progress_oracle_calls_operations() {
     let folder = store();
-    let command = "random --runs=20 --choices=60 --oracles=progress --max-failures=1";
+    let command = &format!("{RANDOM} -runs=20 --choices=60 --oracles=progress");
     run(&folder, command, SUCCESS);
 
     // The oracle still has numbers for its calls after a long schedule.
@@ -285,7 +282,7 @@ fn the_progress_oracle_calls_operations() {
         "step->node != PRIMARY",
         "s->node[PRIMARY].disk.version > 1",
     );
-    let output = run(&folder, command, FAILURE);
+    let output = run(&folder, command, CRASH);
     assert_eq!(output.failure(), "progress: no write succeeds");
 }
 
@@ -293,7 +290,7 @@ fn the_progress_oracle_calls_operations() {
 fn a_library_can_name_a_file_as_its_api_spec() {
     let folder = store();
     change_store(&folder, "api KeyValue", "api Forgetful.tla");
-    run(&folder, "random --runs=20", USAGE).reports("Forgetful.tla");
+    run(&folder, "-runs=20", USAGE).reports("Forgetful.tla");
 
     folder.write(
         "Forgetful.tla",
@@ -305,7 +302,7 @@ fn a_library_can_name_a_file_as_its_api_spec() {
          Get(key) == result' = Nil\n\
          ====",
     );
-    let output = run(&folder, "random --runs=20 --max-failures=1", FAILURE);
+    let output = run(&folder, &format!("{RANDOM} -runs=20"), CRASH);
     assert!(output.failure().starts_with("linearizability: "));
 }
 

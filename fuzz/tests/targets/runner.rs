@@ -4,7 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
+use modelfuzz_adapter::schedule::{Rng, Schedule};
 use tempfile::TempDir;
 
 /// Exit codes of commands.
@@ -20,6 +21,9 @@ pub const TIMEOUT: i32 = 70;
 pub const OUT_OF_MEMORY: i32 = 71;
 pub const INTERRUPTED: i32 = 72;
 pub const CRASH: i32 = 77;
+
+/// The arguments of a repeatable run that only draws random schedules.
+pub const RANDOM: &str = "--coverage=none -seed=1 -verbosity=0";
 
 /// A schedule that triggers the fatal bugs of `canary`: the first node has five timeouts while the
 /// last node is down. Six choices are enough.
@@ -108,6 +112,18 @@ impl Folder {
     /// Creates a folder in this folder.
     pub fn create(&self, name: &str) {
         fs::create_dir(self.path().join(name)).unwrap();
+    }
+
+    /// Creates a folder with files of random bytes. Each file is a schedule.
+    pub fn create_corpus(&self, name: &str, files: u64, choices: usize) {
+        self.create(name);
+        for number in 0..files {
+            let mut rng = Rng::new(number);
+            let bytes: Vec<u8> = (0..choices * CHOICE_BYTES)
+                .map(|_| rng.below(256) as u8)
+                .collect();
+            self.write(&format!("{name}/{number}"), bytes);
+        }
     }
 
     /// Writes a file.

@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::process::Command;
 
 use modelfuzz_adapter::schedule::Rng;
-use modelfuzz_libfuzzer::RECORDER_FOLDER;
+use modelfuzz_runner::fuzz::recorded_input::FOLDER as RECORDER_FOLDER;
 
 use crate::runner::{
     CRASH, DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes,
@@ -38,7 +38,7 @@ fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
     for arguments in [
         "replay reports/crash",
         "minimize reports/crash",
-        "triage reports",
+        "minimize reports",
         "coverage reports",
         "reports/text",
         "-runs=1 reports",
@@ -124,7 +124,7 @@ fn links_do_not_turn_other_files_into_the_spec_of_a_target() {
         fs::remove_file(folder.path().join(link)).unwrap();
         symlink(target, folder.path().join(link)).unwrap();
 
-        let output = folder.run("server", "random --runs=1 --cluster=mine.toml", USAGE);
+        let output = folder.run("server", "-runs=1 --cluster=mine.toml", USAGE);
         output.reports(&format!("{link} is a symbolic link"));
         assert!(!output.stderr.contains("hunter2"), "{output:#?}");
     }
@@ -188,13 +188,13 @@ fn a_schedule_cannot_inject_code_into_printed_commands() {
     // Without a model, the view may have any name.
     folder.write(
         code,
-        report(&format!("options --inject=panic --no-model --view={code}")),
+        report(&format!(
+            "options --inject=panic --no-model \"--view={code}\""
+        )),
     );
     let output = folder.canary(&format!("minimize {code}"), SUCCESS);
     let (_, command) = output.stdout.split_once("replay: ").unwrap();
-    shell(&folder, command).prints(&format!(
-        "{code}.min\n--inject=panic\n--no-model\n--view={code}\n"
-    ));
+    shell(&folder, command).prints(&format!("{code}.min\n--inject=panic\n--no-model\n"));
 
     folder.write("other", report(&format!("target {code}")));
     let output = folder.canary("replay other", USAGE);
@@ -218,7 +218,7 @@ fn a_schedule_cannot_inject_code_into_printed_commands() {
 fn the_name_of_a_corpus_cannot_inject_code_into_child_processes() {
     let folder = Folder::new();
     folder.create("merged");
-    folder.canary("random --runs=1 --seeds=a;>injected;", SUCCESS);
+    folder.create_corpus("a;>injected;", 1, 3);
 
     for flag in ["-set_cover_merge=1", "-merge=1", "-jobs=1", "-fork=1"] {
         folder
@@ -299,7 +299,7 @@ fn damaged_schedules_and_corpora_cause_no_panic() {
     let commands = [
         "replay",
         "replay --format=html",
-        "replay --format=shiviz",
+        "replay --format=events",
         "minimize",
         "coverage",
     ];
@@ -320,7 +320,7 @@ fn damaged_schedules_and_corpora_cause_no_panic() {
     assert!(codes.contains(&SUCCESS) && codes.contains(&USAGE));
 
     folder.canary("corpus -runs=0", SUCCESS);
-    folder.canary("triage corpus", USAGE);
+    folder.canary("minimize corpus", USAGE);
 }
 
 #[test]

@@ -3,7 +3,9 @@
 
 use std::process::Command;
 
-use crate::runner::{CRASH, DIFFERS, FAILURE, Folder, Output, SUCCESS, TIMEOUT, USAGE, repository};
+use crate::runner::{
+    CRASH, DIFFERS, FAILURE, Folder, Output, RANDOM, SUCCESS, TIMEOUT, USAGE, repository,
+};
 
 /// The bugs of `shared_library.c`. Each one is a macro with its index as value.
 const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP APPLY JUNK CUT NAME \
@@ -91,7 +93,7 @@ fn a_correct_library_passes_and_its_injected_bug_is_found() {
         folder.run("shared_library", &format!("{arguments} {options}"), code)
     };
 
-    run("random --runs=100 --oracles=all", SUCCESS);
+    run(&format!("{RANDOM} -runs=100 --oracles=all"), SUCCESS);
     run("check-target --runs=10 --unused=tick", SUCCESS);
 
     let bug = "--options=bug=stale_ack_counted";
@@ -126,13 +128,13 @@ fn libraries_that_cannot_be_used_are_rejected() {
         ),
         ("CREATE", "out of licences"),
     ] {
-        run(bug, "random --runs=50", USAGE).1.reports(message);
+        run(bug, "-runs=50", USAGE).1.reports(message);
     }
 }
 
 #[test]
 fn a_library_of_the_first_version_still_works() {
-    run("OLD", "random --runs=20", SUCCESS);
+    run("OLD", "-runs=20", SUCCESS);
 }
 
 #[test]
@@ -159,7 +161,7 @@ fn errors_name_the_option() {
         ),
     ] {
         folder
-            .run("shared_library", &format!("random {options}"), USAGE)
+            .run("shared_library", &format!("-runs=1 {options}"), USAGE)
             .reports(message);
     }
 }
@@ -201,14 +203,12 @@ fn bugs_of_a_library_are_failures() {
         ),
     ] {
         assert_eq!(
-            run(bug, "random --runs=50 --max-failures=1", FAILURE)
-                .1
-                .failure(),
+            run(bug, &format!("{RANDOM} -runs=50"), CRASH).1.failure(),
             class
         );
     }
 
-    run("NONE", "random --runs=50", SUCCESS);
+    run("NONE", &format!("{RANDOM} -runs=50"), SUCCESS);
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn fuzzing_keeps_inputs_that_crash_or_hang() {
 
 #[test]
 fn commands_report_that_the_system_ended_the_process() {
-    for command in ["random --runs=20", "check-target --runs=20"] {
+    for command in ["coverage --runs=20", "check-target --runs=20"] {
         run("EXIT", command, FAILURE)
             .1
             .reports("the system ended the process");
@@ -243,13 +243,9 @@ fn commands_report_that_the_system_ended_the_process() {
 
 #[test]
 fn minimize_keeps_the_message_of_the_library() {
-    let (folder, _) = run(
-        "CHECK",
-        "random --runs=50 --max-failures=1 --out=found",
-        FAILURE,
-    );
+    let (folder, _) = run("CHECK", &format!("{RANDOM} -runs=50"), CRASH);
 
-    let file = folder.schedule("found", "");
+    let file = folder.schedule(".", "crash-");
     let options = "--library=libsystem.so --spec=Any.tla --out=small";
     let output = folder.run(
         "shared_library",

@@ -13,7 +13,7 @@ use std::fs;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 
-use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE, repository};
+use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, repository};
 
 /// Options for all checks that do not need the spec.
 const WITHOUT_SPEC: &str =
@@ -25,15 +25,19 @@ fn check(target: &str, options: &str) {
     check_corpus(target, options);
     let folder = Folder::new();
 
-    for command in [
-        "random --runs=500",
-        "random --runs=100 --nodes=4 --choices=120",
-        "random --runs=100 --nodes=5 --choices=120",
-        "random --runs=20 --compare-evaluators",
-        "check-target --runs=30",
+    for arguments in [
+        "-runs=500",
+        "-runs=100 --nodes=4 --choices=120",
+        "-runs=100 --nodes=5 --choices=120",
+        "-runs=20 --compare-evaluators",
     ] {
-        folder.run(target, &format!("{command} {options}"), SUCCESS);
+        folder.run(target, &format!("{RANDOM} {arguments} {options}"), SUCCESS);
     }
+    folder.run(
+        target,
+        &format!("check-target --runs=30 {options}"),
+        SUCCESS,
+    );
 
     let statistics = folder
         .run(
@@ -45,16 +49,17 @@ fn check(target: &str, options: &str) {
     assert!(statistics.features > 200, "{statistics:?}");
 }
 
-/// Checks that the corpus of a target passes, and has more features than as many random schedules.
+/// Checks that the corpus of a target passes, and has more features than as many new schedules.
 fn check_corpus(target: &str, options: &str) {
     let folder = Folder::new();
     let corpus = repository(&format!("corpus/{target}"));
     std::os::unix::fs::symlink(corpus, folder.path().join("corpus")).unwrap();
 
     let count = folder.files("corpus").len();
+    folder.create("drawn");
     folder.run(
         target,
-        &format!("random --seeds=drawn --runs={count} --choices=240"),
+        &format!("-runs={count} -seed=1 drawn {options}"),
         SUCCESS,
     );
 
@@ -68,8 +73,8 @@ fn check_corpus(target: &str, options: &str) {
 /// Returns the name of the oracle that finds an injected bug first in random schedules.
 fn oracle(target: &str, bug: &str, options: &str) -> String {
     let folder = Folder::new();
-    let arguments = format!("random --max-failures=1 --out={bug} --inject={bug} {options}");
-    let output = folder.run(target, &arguments, FAILURE);
+    let arguments = format!("{RANDOM} --inject={bug} {options}");
+    let output = folder.run(target, &arguments, CRASH);
 
     let (oracle, _) = output.failure().split_once(':').unwrap();
     oracle.to_owned()
@@ -100,7 +105,7 @@ fn the_small_systems_pass_a_short_run() {
         #[cfg(feature = "two_phase_commit")]
         "two_phase_commit",
     ] {
-        folder.run(target, "random --runs=20 --oracles=all", SUCCESS);
+        folder.run(target, &format!("{RANDOM} -runs=20 --oracles=all"), SUCCESS);
     }
 }
 
@@ -111,13 +116,13 @@ fn two_phase_commit() {
     check("two_phase_commit", "--oracles=all");
 
     let target = two_phase_commit_target::simulation();
-    check_injected_bugs(&target, "--runs=20000", |_| "conformance");
+    check_injected_bugs(&target, "-runs=20000", |_| "conformance");
 
     for (bug, _) in target.description().injected_bugs {
         let oracle = oracle(
             "two_phase_commit",
             bug,
-            &format!("--runs=20000 {WITHOUT_SPEC}"),
+            &format!("-runs=20000 {WITHOUT_SPEC}"),
         );
         assert!(
             *bug != "inquiry_not_answered" || oracle == "progress",
@@ -137,11 +142,11 @@ fn c_register() {
 #[ignore = "slow"]
 fn micro_raft() {
     check("micro_raft", "--oracles=all");
-    Folder::new().micro_raft("random --runs=1000 --oracles=all", SUCCESS);
+    Folder::new().micro_raft(&format!("{RANDOM} -runs=1000 --oracles=all"), SUCCESS);
 
     for bug in ["read_without_quorum", "read_before_commit"] {
         assert_eq!(
-            oracle("micro_raft", bug, &format!("--runs=4000 {WITHOUT_SPEC}")),
+            oracle("micro_raft", bug, &format!("-runs=4000 {WITHOUT_SPEC}")),
             "linearizability",
             "{bug}"
         );
@@ -155,8 +160,9 @@ fn micro_raft_bugs_are_found_and_minimised() {
     let folder = Folder::new();
     let mut sizes = Vec::new();
     for (bug, _) in micro_raft_target::simulation().description().injected_bugs {
-        let options = "--runs=4000 --choices=60 --max-failures=1 --oracles=conformance,progress";
-        let arguments = format!("random {options} --inject={bug} --out={bug}");
+        let options = "-runs=4000 --choices=60 --oracles=conformance,progress";
+        let arguments = format!("{RANDOM} {options} --inject={bug} -artifact_prefix={bug}/");
+        folder.create(bug);
         let output = Output::of(&mut folder.command("micro_raft", &arguments));
 
         let expected = match *bug {
@@ -183,11 +189,8 @@ fn micro_raft_bugs_are_found_and_minimised() {
 fn minimize_is_at_least_as_good_as_libfuzzer() {
     for bug in ["applied_twice", "commit_old_term"] {
         let folder = Folder::new();
-        folder.micro_raft(
-            &format!("random --runs=20000 --max-failures=1 --out=found --inject={bug}"),
-            FAILURE,
-        );
-        let file = folder.schedule("found", "");
+        folder.micro_raft(&format!("{RANDOM} -runs=20000 --inject={bug}"), CRASH);
+        let file = folder.schedule(".", "crash-");
 
         folder.micro_raft(
             &format!("minimize {file} --inject={bug} --out=ours"),
@@ -216,14 +219,14 @@ fn omnipaxos() {
     check("omnipaxos", "--oracles=all");
     check_injected_bugs(
         &omnipaxos_target::simulation(),
-        "--runs=3000",
+        "-runs=3000",
         |_| "conformance",
     );
 
     let oracle = oracle(
         "omnipaxos",
         "last_entry_not_persisted",
-        &format!("--runs=3000 {WITHOUT_SPEC}"),
+        &format!("-runs=3000 {WITHOUT_SPEC}"),
     );
     // With debug assertions, the crate detects some of these bugs itself.
     assert!(
@@ -240,15 +243,15 @@ fn openraft() {
     check("openraft", &format!("--oracles=all {ignored}"));
     check_injected_bugs(
         &openraft_target::simulation(),
-        &format!("--runs=3000 {ignored}"),
+        &format!("-runs=3000 {ignored}"),
         |bug| match bug {
             "apply_panics" => "crash",
             _ => "conformance",
         },
     );
 
-    let output = Folder::new().run("openraft", "random --runs=1 --first=291", FAILURE);
-    output.prints("SendLate needs");
+    let output = Folder::new().run("openraft", &format!("{RANDOM} -runs=20000"), CRASH);
+    output.reports("SendLate needs");
 }
 
 #[cfg(feature = "raft_rs")]
@@ -264,7 +267,7 @@ fn raft_rs() {
         let oracle = oracle(
             "raft_rs",
             bug,
-            &format!("--runs=60000 --nodes={nodes} {WITHOUT_SPEC}"),
+            &format!("-runs=60000 --nodes={nodes} {WITHOUT_SPEC}"),
         );
         let oracles = [
             "agreement",
@@ -352,7 +355,7 @@ fn redis_raft() {
 
 /// Checks the target of a system that is not in the build.
 fn check_missing(target: &str, message: &str) {
-    let output = Folder::new().run(target, "random --runs=1", USAGE);
+    let output = Folder::new().run(target, "-runs=1", USAGE);
     output.reports(message);
 }
 

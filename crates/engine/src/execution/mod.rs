@@ -24,6 +24,7 @@ use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 use modelfuzz_adapter::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_tla::LoadError;
+use modelfuzz_tla::value::Symbol;
 use progress::Progress;
 
 /// An error that prevents executions of a target.
@@ -279,6 +280,11 @@ impl Execution {
     /// Returns the system. A choice that the caller applies to it is not checked.
     pub fn system_mut(&mut self) -> &mut dyn System {
         &mut *self.system
+    }
+
+    /// Returns the variables of the spec, or none without a model.
+    pub fn variables(&self) -> &[Symbol] {
+        self.model().map_or(&[], |model| model.spec().variables())
     }
 
     /// Returns the model, if the options ask for one.

@@ -15,15 +15,9 @@ pub struct AppliedChoices {
     done: Vec<(usize, Choice)>,
     /// The choice that the system has begun, but not completed.
     interrupted: Option<(usize, Choice)>,
-    last_index: Option<usize>,
 }
 
 impl AppliedChoices {
-    /// Returns the index of the last choice that the system began.
-    pub fn last_index(&self) -> Option<usize> {
-        self.last_index
-    }
-
     /// Combines the class of a failure with the choices that led to the failure.
     pub fn failed_run(self, schedule: &Schedule, class: Class) -> FailedRun {
         // The healing belongs to the check for these failures. For other failures, its choices are
@@ -43,7 +37,6 @@ impl AppliedChoices {
 impl Observer for AppliedChoices {
     fn before_choice(&mut self, index: usize, choice: Choice) {
         self.interrupted = Some((index, choice));
-        self.last_index = Some(index);
     }
 
     fn choice(&mut self, index: usize, _: Choice, applied: &Applied) {

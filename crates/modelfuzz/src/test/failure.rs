@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_engine::failure::{Failure, IgnoredFailures};
 use modelfuzz_engine::minimize::{self, FailedRun};
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, html, text};
 
-use super::runner::Runner;
 use super::sanity::DETERMINISM_HELP;
 use super::{TestError, stored};
 
@@ -50,7 +50,7 @@ pub fn report_new(
     let failure = explanation.failure.as_ref().unwrap_or(&found.failure);
     let mut report = format!(
         "modelfuzz found a failure of {} in run {}",
-        runner.target.name(),
+        runner.target().name(),
         found.executions
     );
     if explanation.failure.is_some() {
@@ -74,7 +74,7 @@ pub fn report_new(
 
     if let Some(folder) = folder {
         // The file has no events, because a fix changes them.
-        let mut file = ReproFile::new(runner.target, &runner.options, schedule);
+        let mut file = ReproFile::new(runner.target(), runner.options(), schedule);
         file.nodes = Some(runner.execution().nodes().to_string());
         report += &store(folder, &file.with_class(&failure.class));
     }
@@ -123,7 +123,7 @@ pub fn report_stored(
         cause: failure.class.to_string(),
         explanation: format!(
             "a stored schedule of {} fails with its {} nodes:\n\n{}schedule: {}",
-            runner.target.name(),
+            runner.target().name(),
             explanation.subject.nodes,
             describe(&explanation, schedule),
             path.display()
@@ -133,13 +133,12 @@ pub fn report_stored(
 
 fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, TestError> {
     let mut recording = Recording::new(schedule.0.len(), runner.execution().text_format());
-    let (failure, _) = runner.run(schedule, &mut recording)?;
+    let failure = runner.run(schedule, &mut recording)?;
 
     let nodes = runner.execution().nodes();
-    let model = runner.execution().model();
-    let variables = model.map_or(Vec::new(), |model| model.spec().variables().to_vec());
+    let variables = runner.execution().variables().to_vec();
     let subject = Subject {
-        target: runner.target.name().to_owned(),
+        target: runner.target().name().to_owned(),
         options: Vec::new(),
         nodes,
         variables,
@@ -181,8 +180,7 @@ impl minimize::Runner for Minimizer<'_, '_> {
     type Error = TestError;
 
     fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, TestError> {
-        let (failure, applied) = self.runner.run(schedule, &mut ())?;
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure.class)))
+        Ok(self.runner.failed_run(schedule)?)
     }
 
     fn may_go_on(&mut self) -> bool {

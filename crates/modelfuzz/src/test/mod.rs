@@ -1,7 +1,6 @@
 //! The search for failures in `cargo test`.
 
 mod failure;
-mod runner;
 mod sanity;
 mod stored;
 
@@ -10,12 +9,13 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use modelfuzz_adapter::{Owner, ScopedTarget, Target};
-use modelfuzz_cli::print_message;
+use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
+use modelfuzz_report::print_message;
 
 use crate::Simulation;
-use runner::Runner;
 use sanity::SanityChecks;
 
 const DEFAULT_RUNS: u64 = 1000;
@@ -113,6 +113,12 @@ pub enum TestError {
 impl TestError {
     fn setup(message: impl fmt::Display) -> TestError {
         TestError::Setup(message.to_string())
+    }
+}
+
+impl From<SetUpError> for TestError {
+    fn from(error: SetUpError) -> TestError {
+        TestError::setup(error)
     }
 }
 
@@ -240,9 +246,8 @@ impl Test<'_> {
     #[expect(clippy::disallowed_methods, reason = "the user can limit the time")]
     fn search(&self, runner: &mut Runner<'_>) -> Result<Search, TestError> {
         let start = Instant::now();
-        let options = runner.options.clone();
-        let coverage = CoverageSource::default();
-        let mut search = Search::new(&self.target, &options, coverage, runner.execution());
+        let options = runner.options().clone();
+        let mut search = runner.new_search(CoverageSource::default());
         let mut sanity = SanityChecks::new(runner.execution().profile(), &options);
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
@@ -258,7 +263,7 @@ impl Test<'_> {
 
             let mut plan = search.plan(&[], options.choices, first_seed.wrapping_add(run));
             let mut failure =
-                runner.catch(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
+                runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
             if failure.is_none() {
                 failure = sanity.check(runner, plan.schedule())?;
             }

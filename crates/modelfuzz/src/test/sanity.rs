@@ -7,10 +7,10 @@ use modelfuzz_adapter::trace::{Event, OBSERVATION, Value};
 use modelfuzz_adapter::{Options, Profile};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::ExecutionLog;
 
 use super::TestError;
-use super::runner::Runner;
 
 /// The number of schedules that run twice more, to see whether the system is deterministic.
 const REPEATED_SCHEDULES: usize = 10;
@@ -55,14 +55,14 @@ impl SanityChecks {
         }
 
         let mut first = ExecutionLog::default();
-        let (failure, _) = runner.run(schedule, &mut (&mut first, &mut *self))?;
+        let failure = runner.run(schedule, &mut (&mut first, &mut *self))?;
         let first_sent = std::mem::take(&mut self.sent);
         if failure.is_some() || !needs_repetition {
             return Ok(failure);
         }
 
         let mut second = ExecutionLog::default();
-        let (failure, _) = runner.run(schedule, &mut (&mut second, &mut *self))?;
+        let failure = runner.run(schedule, &mut (&mut second, &mut *self))?;
         let second_sent = std::mem::take(&mut self.sent);
         if failure.is_some() {
             return Ok(failure);

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::{Options, Target};
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_report::ReproFile;
 
-use super::runner::Runner;
 use super::{TestError, failure};
 
 /// Writes a schedule to a new file in a folder, and returns its path.
@@ -19,7 +19,7 @@ pub fn store(folder: &Path, file: &ReproFile) -> io::Result<PathBuf> {
     let path = folder.join(format!("{:.16}.txt", file_name(text.as_bytes())));
     fs::create_dir_all(folder)?;
 
-    match modelfuzz_cli::create(&path, text.as_bytes()) {
+    match modelfuzz_report::create(&path, text.as_bytes()) {
         // The name is a hash of the text, so another test has stored the same failure.
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(path),
         result => result.map(|()| path),
@@ -80,7 +80,10 @@ fn files_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// Reads a schedule and the options with which it failed.
 fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String> {
-    modelfuzz_cli::regular(path).map_err(|error| error.to_string())?;
+    // Reading a named pipe could block forever.
+    if !path.is_file() {
+        return Err("expected a regular file".to_owned());
+    }
     let bytes = fs::read(path).map_err(|error| error.to_string())?;
 
     // Any bytes are an input of libFuzzer, so a damaged file would silently become another
@@ -102,7 +105,7 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
             return Err(format!(
                 "a test cannot apply the option `{}`\n\
                  help: make the option a default of the target, and remove it from the file",
-                modelfuzz_cli::printable(option)
+                modelfuzz_report::printable(option)
             ));
         }
     }

@@ -4,13 +4,14 @@
 mod importance;
 mod time_line;
 
-use modelfuzz_cli::escape;
 use modelfuzz_engine::history::{
     Blocked, Call, Consistency, Explanation, Outcome, Step, Variables,
 };
 
 use importance::times;
 use time_line::TimeLine;
+
+use crate::escape;
 
 /// The number of steps at the end of the order that are visible at first.
 const LAST_STEPS: usize = 8;

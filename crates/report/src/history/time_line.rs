@@ -5,12 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_adapter::trace::Value;
-use modelfuzz_cli::escape;
 use modelfuzz_engine::history::{Explanation, Outcome, Step};
 use unicode_width::UnicodeWidthStr;
 
 use super::importance::{by_importance, times};
 use super::{cut, label, step_text};
+use crate::escape;
 
 /// The width of a time line that fits on the screen, in characters of its labels.
 const SCREEN_WIDTH: usize = 148;

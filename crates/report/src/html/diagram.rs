@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_cli::escape;
 
 use super::Row;
+use crate::escape;
 use crate::explanation::{Explanation, active_nodes, choice_node};
 use crate::recording::{End, Message};
 

@@ -9,7 +9,6 @@ mod diagram;
 use diagram::{Lanes, draw};
 use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_cli::{escape, quoted};
 use modelfuzz_tla::state_changes;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
@@ -17,6 +16,7 @@ use super::explanation::Explanation;
 use super::history::history_html;
 use super::recording::{RecordedEvent, Step};
 use super::text::lines_of_output;
+use crate::{escape, quoted};
 
 /// Returns the page.
 pub fn html(explanation: &Explanation) -> String {

@@ -214,7 +214,7 @@ fn unknown(log: &str) -> Verdict {
     Verdict::Unknown(InputError::new(
         log,
         "the search reached its limit, so the history may be correct or wrong",
-        "raise --search-limit, or record a history with more keys and fewer unknown outcomes",
+        "raise --limit, or record a history with more keys and fewer unknown outcomes",
     ))
 }
 

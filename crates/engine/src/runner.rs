@@ -1,0 +1,198 @@
+//! Runs schedules for tests, commands and fuzz runs. A panic of the system is a failure like any
+//! other.
+
+use std::panic::resume_unwind;
+
+use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_adapter::{Options, Target};
+
+use crate::execution::{Execution, Observer, SetUpError};
+use crate::failure::Failure;
+use crate::features::CoverageSource;
+use crate::minimize::{AppliedChoices, FailedRun};
+use crate::panics;
+use crate::search::Search;
+use crate::totals::Totals;
+
+/// An [`Execution`] that survives panics of the system.
+#[expect(missing_debug_implementations, reason = "a target has nothing to show")]
+pub struct Runner<'a> {
+    target: &'a dyn Target,
+    options: Options,
+    /// The execution. It is only missing while the runner replaces it.
+    execution: Option<Execution>,
+    /// Whether the search needs no views.
+    skips_views: bool,
+}
+
+impl<'a> Runner<'a> {
+    /// Starts a system for a target and loads its spec.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the options do not fit the target or the spec has errors.
+    pub fn new(target: &'a dyn Target, options: &Options) -> Result<Runner<'a>, SetUpError> {
+        panics::install_hook();
+
+        Ok(Runner {
+            target,
+            options: options.clone(),
+            execution: Some(start(target, options)?),
+            skips_views: false,
+        })
+    }
+
+    /// Returns the target.
+    pub fn target(&self) -> &'a dyn Target {
+        self.target
+    }
+
+    /// Returns the options of the executions.
+    pub fn options(&self) -> &Options {
+        &self.options
+    }
+
+    /// Returns the execution, in its state after the last schedule.
+    pub fn execution(&self) -> &Execution {
+        self.execution.as_ref().expect("the system has started")
+    }
+
+    /// Returns the execution for changes. Use [`Runner::run_with`] to run the system.
+    pub fn execution_mut(&mut self) -> &mut Execution {
+        self.execution.as_mut().expect("the system has started")
+    }
+
+    /// Creates a search for this runner. [`Runner::run_with`] then computes views only if the
+    /// search needs them.
+    pub fn new_search(&mut self, coverage: CoverageSource) -> Search {
+        self.skips_views = coverage != CoverageSource::View;
+
+        let execution = self.execution.as_mut().expect("the system has started");
+        Search::new(self.target, &self.options, coverage, execution)
+    }
+
+    /// Creates the totals for a run without a search.
+    pub fn new_totals(&self) -> Totals {
+        Totals::new(&self.options, self.execution())
+    }
+
+    /// Runs a schedule and returns its failure, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the setup is wrong, or if the system panicked and cannot be started
+    /// again.
+    pub fn run(
+        &mut self,
+        schedule: &Schedule,
+        observer: &mut dyn Observer,
+    ) -> Result<Option<Failure>, SetUpError> {
+        panics::set_choice(0);
+
+        self.run_with(|execution| {
+            // The text file of a failure records the hashes of views.
+            if let Some(model) = execution.model_mut() {
+                model.compute_views();
+            }
+            execution.run(schedule, &mut (&mut ChoiceCounter, observer))
+        })
+    }
+
+    /// Runs a schedule like [`Runner::run`], and adds the execution to the totals.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn run_counted(
+        &mut self,
+        schedule: &Schedule,
+        totals: &mut Totals,
+        observer: &mut dyn Observer,
+    ) -> Result<Option<Failure>, SetUpError> {
+        totals.begin(self.execution(), 0..schedule.0.len());
+        let failure = self.run(schedule, &mut (&mut *totals, observer))?;
+        totals.end(self.execution());
+        Ok(failure)
+    }
+
+    /// Runs a schedule and returns its failure with the choices that had an effect, for the
+    /// minimiser.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn failed_run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
+        let mut applied = AppliedChoices::default();
+        let failure = self.run(schedule, &mut applied)?;
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.class)))
+    }
+
+    /// Calls a function that runs a schedule, and returns the failure, if there is one. The failure
+    /// of a panic does not name the right choice.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn run_with(
+        &mut self,
+        run: impl FnOnce(&mut Execution) -> Result<(), Failure>,
+    ) -> Result<Option<Failure>, SetUpError> {
+        if self.skips_views
+            && let Some(model) = self.execution_mut().model_mut()
+        {
+            model.skip_views();
+        }
+
+        let outcome = panics::executing(|| run(self.execution_mut()));
+        if let Some(panic) = panics::take() {
+            self.replace_system()?;
+            return Ok(Some(panic));
+        }
+
+        match outcome {
+            Ok(Ok(())) => Ok(None),
+            Ok(Err(failure)) if failure.is_setup_error() => {
+                Err(SetUpError::Options(failure.reason))
+            }
+            Ok(Err(failure)) => Ok(Some(failure)),
+            // modelfuzz has panicked, or other code has replaced the hook. The execution is
+            // incomplete, so it must not count as passed.
+            Err(panic) => resume_unwind(panic),
+        }
+    }
+
+    /// Starts a new system, because a panic may have left the old system in an inconsistent state.
+    fn replace_system(&mut self) -> Result<(), SetUpError> {
+        let mut old = self.execution.take().expect("the system has started");
+
+        // A broken node may panic again when it is dropped, and two such panics at once would abort
+        // the process. A reset drops one node after the other.
+        let mut attempts = 0..=self.options.nodes;
+        if attempts.any(|_| panics::executing(|| old.reset_system()).is_ok()) {
+            // The old nodes must release their resources before new nodes start.
+            drop(old);
+        } else {
+            std::mem::forget(old);
+        }
+
+        self.execution = Some(start(self.target, &self.options)?);
+        Ok(())
+    }
+}
+
+fn start(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
+    let execution = Execution::new(target, options);
+
+    // Earlier panics are no failure of the next schedule.
+    panics::take();
+    execution
+}
+
+/// An observer that tells the panic hook which choice the system is applying.
+struct ChoiceCounter;
+
+impl Observer for ChoiceCounter {
+    fn before_choice(&mut self, index: usize, _: Choice) {
+        panics::set_choice(index);
+    }
+}

@@ -1,0 +1,27 @@
+//! Writes messages and new files.
+
+use std::fmt::Display;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+
+/// Prints a text to standard error, and ignores errors.
+///
+/// `eprint!` would panic if the pipe is closed, as in `modelfuzz check SPEC.tla 2>&1 | head`.
+pub fn print_message(text: impl Display) {
+    let _ = write!(io::stderr(), "{text}");
+}
+
+/// Writes a new file. Removes the file again if it cannot be written completely.
+///
+/// # Errors
+///
+/// Returns an error if the file exists or cannot be written.
+pub fn create(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let written = File::create_new(path)?.write_all(bytes);
+    if written.is_err() {
+        // The first error explains more than an error of the removal.
+        let _ = fs::remove_file(path);
+    }
+    written
+}

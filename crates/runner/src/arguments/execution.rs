@@ -1,0 +1,173 @@
+//! Options for executions, which most commands about a target accept.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use clap::Args;
+
+/// The largest number of choices that a schedule may have.
+pub const MAX_CHOICES: usize = 1 << 20;
+
+/// Options for executions. Options without a value use the default of the target.
+#[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
+#[command(next_help_heading = "Execution")]
+pub struct ExecutionArgs {
+    /// Number of nodes [default: 3]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..))]
+    pub nodes: Option<u8>,
+
+    /// Maximum number of choices in an execution [default: 240, for servers 60]
+    #[arg(long, value_name = "N", value_parser = number(1, MAX_CHOICES))]
+    pub choices: Option<usize>,
+
+    /// Run the system without checking it against the spec
+    #[arg(long)]
+    pub no_model: bool,
+
+    /// Checks to apply, separated by commas, or `all` [default: conformance]
+    #[arg(long, value_name = "NAMES")]
+    pub oracles: Option<String>,
+
+    /// Inject a bug into the system, to check that modelfuzz finds it
+    #[arg(long, value_name = "BUG")]
+    pub inject: Option<String>,
+
+    /// Compare the results of both evaluators, to find bugs of modelfuzz itself
+    #[arg(long, hide_short_help = true)]
+    pub compare_evaluators: bool,
+
+    /// Maximum number of spec states that may match the events
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = number(1, 1 << 20))]
+    pub max_matching_states: Option<usize>,
+
+    /// Options that only this target knows, by name.
+    #[arg(skip)]
+    pub extra: BTreeMap<String, String>,
+}
+
+impl ExecutionArgs {
+    /// Returns these options with the default coverage.
+    pub fn to_search_args(&self) -> SearchArgs {
+        SearchArgs {
+            execution: self.clone(),
+            ..SearchArgs::default()
+        }
+    }
+
+    /// Adds the options of a recorded schedule. Options that are already set win.
+    #[must_use]
+    pub fn or(self, recorded: ExecutionArgs) -> ExecutionArgs {
+        let mut extra = recorded.extra;
+        extra.extend(self.extra);
+
+        ExecutionArgs {
+            nodes: self.nodes.or(recorded.nodes),
+            choices: self.choices.or(recorded.choices),
+            no_model: self.no_model || recorded.no_model,
+            oracles: self.oracles.or(recorded.oracles),
+            inject: self.inject.or(recorded.inject),
+            compare_evaluators: self.compare_evaluators || recorded.compare_evaluators,
+            max_matching_states: self.max_matching_states.or(recorded.max_matching_states),
+            extra,
+        }
+    }
+}
+
+/// Options for the commands that compute features.
+#[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
+#[command(next_help_heading = "Coverage")]
+pub struct SearchArgs {
+    /// Coverage that guides the search: model, view, events or none [default: model]
+    #[arg(long, value_name = "KIND")]
+    pub coverage: Option<String>,
+
+    /// Operator of the spec that replaces the VIEW of the configuration
+    #[arg(long, value_name = "OPERATOR", hide_short_help = true)]
+    pub view: Option<String>,
+
+    /// Count states as equal if they differ only in the names of nodes
+    #[arg(long, hide_short_help = true)]
+    pub symmetry: bool,
+
+    #[expect(missing_docs, reason = "clap would show the comment as help")]
+    #[command(flatten)]
+    pub execution: ExecutionArgs,
+}
+
+impl SearchArgs {
+    /// Adds the options of a recorded schedule. Options that are already set win.
+    #[must_use]
+    pub fn or(self, recorded: SearchArgs) -> SearchArgs {
+        SearchArgs {
+            coverage: self.coverage.or(recorded.coverage),
+            view: self.view.or(recorded.view),
+            symmetry: self.symmetry || recorded.symmetry,
+            execution: self.execution.or(recorded.execution),
+        }
+    }
+}
+
+/// An error for the value of an option that takes a number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InvalidNumber {
+    /// The value is not between this minimum and this maximum.
+    OutOfRange(usize, usize),
+    /// The value is not a number above 0.
+    NotPositive,
+}
+
+impl fmt::Display for InvalidNumber {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::OutOfRange(min, max) => write!(f, "expected a number from {min} to {max}"),
+            Self::NotPositive => f.write_str("expected a positive number"),
+        }
+    }
+}
+
+impl std::error::Error for InvalidNumber {}
+
+/// Returns a parser for numbers from `min` to `max`.
+fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, InvalidNumber> + Clone {
+    move |text| match text.parse() {
+        Ok(number) if (min..=max).contains(&number) => Ok(number),
+        _ => Err(InvalidNumber::OutOfRange(min, max)),
+    }
+}
+
+/// Parses a number above 0.
+///
+/// # Errors
+///
+/// Fails for all other texts.
+pub fn positive(text: &str) -> Result<u64, InvalidNumber> {
+    match text.parse() {
+        Ok(number) if number > 0 => Ok(number),
+        _ => Err(InvalidNumber::NotPositive),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_line_wins_over_recorded_options() {
+        let given = ExecutionArgs {
+            nodes: Some(5),
+            ..ExecutionArgs::default()
+        };
+        let recorded = ExecutionArgs {
+            nodes: Some(4),
+            choices: Some(60),
+            no_model: true,
+            ..ExecutionArgs::default()
+        };
+
+        let both = given.or(recorded);
+        assert_eq!(
+            (both.nodes, both.choices, both.no_model),
+            (Some(5), Some(60), true)
+        );
+    }
+}

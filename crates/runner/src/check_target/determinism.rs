@@ -1,0 +1,339 @@
+//! Checks that equal schedules give equal executions.
+
+use std::process::{Command, Stdio};
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::totals::Totals;
+use modelfuzz_report::shell_command;
+
+use super::{CheckResult, run_logged};
+use crate::child_process::check_for_own_bug;
+use crate::coverage::Counts;
+use crate::{
+    CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
+};
+
+/// The kinds of [`Observations`].
+const KINDS: [&str; 5] = [
+    "choice",
+    "event",
+    "spec state",
+    "failure",
+    "hash of the system",
+];
+
+/// Everything that can be observed of an execution, as text.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Observations {
+    /// Pairs of a kind and a text of one line.
+    lines: Vec<(&'static str, String)>,
+}
+
+impl Observations {
+    fn new(log: &ExecutionLog, failure: Option<&Failure>, digest: Option<u64>) -> Observations {
+        let [choice, event, state, failed, hash] = KINDS;
+        let mut lines = Vec::new();
+        for (number, step) in log.steps.iter().enumerate() {
+            // Step 0 is the start of the system, which has no choice.
+            if let Some(applied) = step.choice {
+                lines.push((choice, applied.to_string()));
+            } else if number > 0 {
+                lines.push((choice, "no effect".to_owned()));
+            }
+
+            for text in &step.events {
+                lines.push((event, text.clone()));
+            }
+            for fingerprint in &step.states {
+                lines.push((state, format!("{fingerprint:016x}")));
+            }
+        }
+
+        let class = failure.map_or_else(|| "none".to_owned(), |failure| failure.class.to_string());
+        lines.push((failed, class.replace(['\n', '\r'], " ")));
+        if let Some(digest) = digest {
+            lines.push((hash, format!("{digest:016x}")));
+        }
+
+        Observations { lines }
+    }
+
+    /// Runs a schedule and records all observations.
+    fn record(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Observations, CommandError> {
+        let (log, failure) = run_logged(runner, schedule, &mut ())?;
+        Ok(Observations::new(
+            &log,
+            failure.as_ref(),
+            runner.execution_mut().digest(),
+        ))
+    }
+
+    fn text(&self) -> String {
+        self.lines
+            .iter()
+            .map(|(kind, text)| format!("{kind}: {text}\n"))
+            .collect()
+    }
+
+    /// Adds a line of [`Observations::text`]. Ignores other lines, because the system may print,
+    /// too.
+    fn parse_line(&mut self, line: &str) {
+        if let Some((name, text)) = line.split_once(": ")
+            && let Some(kind) = KINDS.into_iter().find(|kind| *kind == name)
+        {
+            self.lines.push((kind, text.to_owned()));
+        }
+    }
+
+    /// Describes the first difference of each kind.
+    pub(super) fn difference(&self, other: &Observations) -> Option<String> {
+        if self == other {
+            return None;
+        }
+
+        let mut differences = Vec::new();
+        for kind in KINDS {
+            let first = self.of_kind(kind);
+            let second = other.of_kind(kind);
+            if first == second {
+                continue;
+            }
+
+            let index = first
+                .iter()
+                .zip(&second)
+                .take_while(|(a, b)| a == b)
+                .count();
+            differences.push(format!(
+                "{kind} {}\n  first execution:  {}\n  second execution: {}",
+                index + 1,
+                first.get(index).unwrap_or(&"(none)"),
+                second.get(index).unwrap_or(&"(none)")
+            ));
+        }
+        Some(differences.join("\n"))
+    }
+
+    fn of_kind(&self, kind: &str) -> Vec<&str> {
+        self.lines
+            .iter()
+            .filter(|(other, _)| *other == kind)
+            .map(|(_, text)| text.as_str())
+            .collect()
+    }
+}
+
+/// Runs every schedule three times: twice on the same system, and once on a new one. Returns the
+/// first observations.
+pub(super) fn check_repetition(
+    target: &dyn Target,
+    settings: &Settings,
+    schedules: &[Schedule],
+    counts: &mut Counts,
+) -> Result<(Vec<CheckResult>, Vec<Observations>), CommandError> {
+    let count = schedules.len();
+    let mut same = CheckResult::new(
+        "same system",
+        format!("{count} schedules ran twice on one system"),
+    );
+    let mut observations = Vec::new();
+    let mut failures = Vec::new();
+
+    let mut runner = Runner::new(target, &settings.options)?;
+    let mut totals = runner.new_totals();
+    for (run, schedule) in schedules.iter().enumerate() {
+        let mut log = ExecutionLog::default();
+        let observer = &mut (&mut log, &mut *counts);
+        let failure = runner.run_counted(schedule, &mut totals, observer)?;
+        let first = Observations::new(&log, failure.as_ref(), runner.execution_mut().digest());
+        same.compare(run, &first, &Observations::record(&mut runner, schedule)?);
+        observations.push(first);
+        failures.extend(failure.filter(|failure| !totals.count_if_ignored(failure)));
+    }
+    // Only one system exists at a time, because nodes may own resources such as files.
+    drop(runner);
+
+    let mut new = CheckResult::new(
+        "new system",
+        format!("{count} schedules ran again on a new system"),
+    );
+    let mut runner = Runner::new(target, &settings.options)?;
+    for (run, (first, schedule)) in observations.iter().zip(schedules).enumerate() {
+        new.compare(run, first, &Observations::record(&mut runner, schedule)?);
+    }
+
+    let executions = check_failures(target, settings, &failures, count);
+    let results = [
+        Some(executions),
+        check_totals(&totals),
+        Some(same),
+        Some(new),
+    ];
+    Ok((results.into_iter().flatten().collect(), observations))
+}
+
+/// Shows the calls and the ignored failures, if there are any. A warning of a run is only a note
+/// here, because a few random schedules may not reach the states in which an operation succeeds.
+fn check_totals(totals: &Totals) -> Option<CheckResult> {
+    let mut result = CheckResult::new(
+        "totals",
+        "the first execution of each schedule counts".to_owned(),
+    );
+    result.table = totals.text();
+    result.notes = totals.warnings();
+
+    let is_empty = result.table.is_empty() && result.notes.is_empty();
+    (!is_empty).then_some(result)
+}
+
+/// Reports the executions that ended in a failure. The target may still be deterministic and fit
+/// its spec.
+fn check_failures(
+    target: &dyn Target,
+    settings: &Settings,
+    failures: &[Failure],
+    count: usize,
+) -> CheckResult {
+    let mut result = CheckResult::new(
+        "executions",
+        format!("{count} schedules ran without a failure"),
+    );
+    let Some(example) = failures.first() else {
+        return result;
+    };
+
+    result.problem = "FAILURE";
+    result.checked = format!("{} of {count} schedules ended in a failure", failures.len());
+
+    let command = shell_command(&["run", target.name()], &settings.to_args(target));
+    result.problems = vec![
+        format!("for example, {}", example.class),
+        format!("run `{command}` to find and minimise a failure"),
+    ];
+    if failures.len() == count {
+        result
+            .problems
+            .push("fix this first: the other checks see nothing after a failure".to_owned());
+    }
+    result
+}
+
+/// The start of the line before the observations of a schedule.
+const HEADER: &str = "modelfuzz check-target run ";
+
+/// Prints the observations of all schedules, for the parent process.
+pub(super) fn print_observations(
+    target: &dyn Target,
+    settings: &Settings,
+    schedules: &[Schedule],
+    console: &mut Console<'_>,
+) -> Outcome {
+    let mut runner = Runner::new(target, &settings.options)?;
+    for (run, schedule) in schedules.iter().enumerate() {
+        let observations = Observations::record(&mut runner, schedule)?;
+        write!(console.out, "{HEADER}{run}\n{}", observations.text())?;
+    }
+    Ok(Exit::Success)
+}
+
+/// Runs all schedules again in another process, where addresses and the seeds of hash maps are
+/// different.
+pub(super) fn check_other_process(
+    target: &dyn Target,
+    settings: &Settings,
+    args: &CheckTargetArgs,
+    observations: &[Observations],
+) -> Result<CheckResult, CommandError> {
+    let checked = format!(
+        "{} schedules ran again in another process",
+        observations.len()
+    );
+    let mut result = CheckResult::new("other process", checked);
+
+    let failed =
+        |error| CommandError::Internal(format!("could not start another process: {error}"));
+    let output = Command::new(std::env::current_exe().map_err(failed)?)
+        .args(["check-target", "--print-observations"])
+        .arg(format!("--runs={}", args.runs))
+        .arg(format!("--seed={}", args.seed))
+        .args(settings.to_args(target))
+        .stdin(Stdio::null())
+        .output()
+        .map_err(failed)?;
+
+    if !output.status.success() {
+        let message = String::from_utf8_lossy(&output.stderr);
+        check_for_own_bug(&message)?;
+        result.problems.push(format!(
+            "the other process failed ({}):\n{}",
+            output.status,
+            message.trim_end()
+        ));
+        return Ok(result);
+    }
+
+    let mut others: Vec<Observations> = Vec::new();
+    for line in String::from_utf8_lossy(&output.stdout).lines() {
+        if line.starts_with(HEADER) {
+            others.push(Observations::default());
+        } else if let Some(last) = others.last_mut() {
+            last.parse_line(line);
+        }
+    }
+
+    // A missing execution counts as a difference.
+    others.resize_with(observations.len(), Observations::default);
+    for (run, (first, other)) in observations.iter().zip(&others).enumerate() {
+        result.compare(run, first, other);
+    }
+    Ok(result)
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_adapter::schedule::Choice;
+
+    use super::*;
+    use crate::LoggedStep;
+
+    fn observations(events: &[&str]) -> Observations {
+        let events = events.iter().map(|event| (*event).to_owned()).collect();
+        let step = LoggedStep {
+            choice: Some(Choice::Heal),
+            events,
+            states: vec![1],
+        };
+        let log = ExecutionLog {
+            steps: vec![LoggedStep::default(), step, LoggedStep::default()],
+        };
+        Observations::new(&log, None, Some(7))
+    }
+
+    #[test]
+    fn the_first_difference_of_each_kind_is_described() {
+        let difference =
+            observations(&["A()", "B()"]).difference(&observations(&["A()", "C()", "D()"]));
+        assert_eq!(
+            difference.unwrap(),
+            "event 2\n  first execution:  B()\n  second execution: C()"
+        );
+        assert_eq!(
+            observations(&["A()"]).difference(&observations(&["A()"])),
+            None
+        );
+    }
+
+    #[test]
+    fn observations_survive_a_round_trip() {
+        let one = observations(&["A()", "B()"]);
+
+        let mut other = Observations::default();
+        for line in one.text().lines() {
+            other.parse_line(line);
+        }
+        other.parse_line("a line that the system printed");
+        assert_eq!(one, other);
+    }
+}

@@ -1,0 +1,175 @@
+//! Checks that a node restarts in the same state if it loses no writes.
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule, Unsynced};
+use modelfuzz_engine::failure::{Failure, HEALING, IgnoredFailures};
+
+use super::{CheckResult, run_logged};
+use crate::{CommandError, ExecutionLog, LoggedStep, Runner, Settings};
+
+/// The number of choices that [`with_restarts`] adds.
+const ADDED_CHOICES: usize = 5;
+
+/// Lets one node crash and restart twice in the middle of every schedule, and compares the
+/// restarts.
+pub(super) fn check_restarts(
+    target: &dyn Target,
+    settings: &Settings,
+    schedules: &[Schedule],
+) -> Result<CheckResult, CommandError> {
+    let mut runner = Runner::new(target, &settings.options)?;
+    let mut result = CheckResult::new("restart", String::new());
+    let profile = runner.execution().profile().clone();
+    let known = IgnoredFailures::of(&profile);
+    let mut restarted = 0;
+
+    // Each restart of a server gets other random numbers, so all of its events may differ.
+    let is_server = target.description().runtime.ticks_deliver_messages();
+    let is_compared = |name: &str| !is_server && !profile.ignored_events.contains(&name);
+
+    for (run, schedule) in schedules.iter().enumerate() {
+        // The nodes take turns.
+        let node = NodeId((run % usize::from(runner.execution().nodes())) as u8);
+        let (schedule, first) = with_restarts(schedule, settings.options.choices, node);
+        let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
+        if failure
+            .as_ref()
+            .is_some_and(|failure| known.entry(&failure.class).is_some())
+        {
+            continue;
+        }
+
+        let Some(compared) = compare_restarts(&log, failure.as_ref(), first, node, &is_compared)
+        else {
+            continue;
+        };
+
+        restarted += 1;
+        if let Err(problem) = compared
+            && result.problems.is_empty()
+        {
+            result.problems.push(format!("{problem} (run {run})"));
+        }
+    }
+
+    result.checked = format!("{restarted} nodes crashed and restarted twice without losing writes");
+    if restarted == 0 {
+        result
+            .notes
+            .push("no node could crash and restart".to_owned());
+    }
+    Ok(result)
+}
+
+/// Returns the first half of a schedule with two crashes and restarts, and the index of the first
+/// crash.
+fn with_restarts(schedule: &Schedule, max_choices: usize, node: NodeId) -> (Schedule, usize) {
+    let mut choices = schedule.0.clone();
+    choices.truncate((choices.len() / 2).min(max_choices.saturating_sub(ADDED_CHOICES)));
+
+    // The faults of the target could last into the restarts, and make them differ.
+    choices.retain(|choice| !matches!(choice, Choice::Fault(_)));
+
+    // The first half may have left the node down.
+    let node = NodeRef::to(node);
+    choices.push(Choice::Restart { node });
+
+    let first = choices.len();
+    for _ in 0..2 {
+        choices.extend([
+            Choice::Crash {
+                node,
+                unsynced: Unsynced::Kept,
+            },
+            Choice::Restart { node },
+        ]);
+    }
+    (Schedule(choices), first)
+}
+
+/// Compares the events of two restarts, except ignored ones, such as the lines of a log. Returns
+/// `None` if the node did not restart twice.
+fn compare_restarts(
+    log: &ExecutionLog,
+    failure: Option<&Failure>,
+    first: usize,
+    node: NodeId,
+    is_compared: &dyn Fn(&str) -> bool,
+) -> Option<Result<(), String>> {
+    if let Some(failure) = failure {
+        // Only a failure in the two crashes and the two restarts concerns this check.
+        // A failure of the healing names the last choice, too.
+        if !(first..first + 4).contains(&failure.choice?) || failure.class.oracle == HEALING {
+            return None;
+        }
+        return Some(Err(format!(
+            "{node} crashes, keeps its writes and restarts, and then:\n{failure}"
+        )));
+    }
+
+    // The first step of the log is the start of the system.
+    let steps = log.steps.get(first + 1..)?.first_chunk::<4>()?;
+    if steps.iter().any(|step| step.choice.is_none()) {
+        return None;
+    }
+
+    let [crash, restart, second_crash, second_restart] = steps;
+    let once = compared_events(restart, is_compared).join("\n");
+    let twice = compared_events(second_restart, is_compared).join("\n");
+
+    // Before the first crash, the node may also report what it did until then.
+    let last_event = |step| compared_events(step, is_compared).pop();
+    if last_event(crash) == last_event(second_crash) && once == twice {
+        return Some(Ok(()));
+    }
+    Some(Err(format!(
+        "{node} restarted twice without losing writes, but reported\n{once}\nand then\n{twice}"
+    )))
+}
+
+/// Returns the events of a step whose names `is_compared` accepts.
+fn compared_events(step: &LoggedStep, is_compared: &dyn Fn(&str) -> bool) -> Vec<String> {
+    let mut events = step.events.clone();
+    events.retain(|event| {
+        let (name, _) = event
+            .split_once('(')
+            .expect("an event is printed as a call");
+        is_compared(name.trim())
+    });
+    events
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn restarts_may_differ_in_ignored_events() {
+        let step = |events: &[&str]| LoggedStep {
+            choice: Some(Choice::Heal),
+            events: events.iter().map(|event| (*event).to_owned()).collect(),
+            ..LoggedStep::default()
+        };
+        let restarts = [
+            &["Log(id = 1)", "Recover()"][..],
+            &["Log(id = 2)", "Recover()"],
+        ];
+        let [once, twice] = restarts.map(step);
+        let log = ExecutionLog {
+            steps: vec![
+                LoggedStep::default(),
+                step(&["Crash()"]),
+                once,
+                step(&["Crash()"]),
+                twice,
+            ],
+        };
+
+        let compare = |ignored: &[&str]| {
+            compare_restarts(&log, None, 0, NodeId(0), &|name| !ignored.contains(&name)).unwrap()
+        };
+        assert_eq!(compare(&["Log"]), Ok(()));
+        assert!(compare(&[]).is_err());
+    }
+}

@@ -1,0 +1,308 @@
+//! Checks that a system fits the description of its target, and its spec.
+
+use modelfuzz_adapter::cluster::{EVENTS, NODES};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::schedule::fault::FaultTable;
+use modelfuzz_adapter::{Profile, Target};
+use modelfuzz_engine::model::Model;
+use modelfuzz_engine::values::node_value;
+use modelfuzz_tla::Spec;
+
+use super::CheckResult;
+use crate::coverage::Counts;
+use crate::{Runner, Settings};
+
+/// The number of choices without an effect that shows that a system does not support their kind.
+const MIN_SKIPPED: u64 = 10;
+
+/// Checks that the choices, events and nodes of the system fit the target's own description and the
+/// spec.
+pub(super) fn check_spec(
+    target: &dyn Target,
+    settings: &Settings,
+    counts: &Counts,
+    runner: &mut Runner<'_>,
+) -> Vec<CheckResult> {
+    let options = &settings.options;
+    let profile = runner.execution().profile().clone();
+    let description = target.description();
+    let is_server = description.runtime.ticks_deliver_messages();
+    let mut choices = check_choices(description.faults, &profile.not_drawn(), counts, is_server);
+
+    let left_out = &profile.left_out;
+    if !left_out.is_empty() {
+        choices.notes.push(format!(
+            "left out, so bugs that need them are not found: {left_out}"
+        ));
+    }
+
+    let mut results = vec![choices];
+    let nodes = runner.execution().nodes();
+    if let Some(model) = runner.execution_mut().model_mut() {
+        results.push(check_events(&profile, model, counts));
+        results.push(check_actions(model.spec(), counts));
+
+        // A system that sets its own number of nodes may have several roles. For example, the spec
+        // of Sentinel describes the sentinels, but not the servers that they watch.
+        let may_lack_nodes = nodes != options.nodes;
+        results.push(check_constants(model.spec(), nodes, may_lack_nodes));
+    }
+    results
+}
+
+fn check_events(profile: &Profile, model: &mut Model, counts: &Counts) -> CheckResult {
+    let mut events = CheckResult::new(
+        "events",
+        format!("{} kinds of events happened", counts.events.len()),
+    );
+
+    for event in counts.examples() {
+        if let Err(why) = model.takes(event) {
+            events.problems.push(format!("{event}\n{why}"));
+        }
+    }
+    events
+        .problems
+        .extend(missing_conditions(model.spec(), counts));
+
+    let ignored = profile.ignored_events.iter().copied();
+    let unseen: Vec<&str> = ignored
+        .filter(|name| !counts.events.contains_key(*name))
+        .collect();
+    if !unseen.is_empty() {
+        events.notes.push(format!(
+            "ignored by the model, but never happened: {}",
+            unseen.join(", ")
+        ));
+    }
+
+    events
+}
+
+fn check_actions(spec: &Spec, counts: &Counts) -> CheckResult {
+    let mut actions = CheckResult::new("actions", "every action of the spec occurred".to_owned());
+
+    let never = counts.actions_never_taken(spec);
+    if !never.is_empty() {
+        actions.checked = "some actions of the spec never occurred".to_owned();
+        actions
+            .notes
+            .push(format!("never taken: {}", never.join(", ")));
+    }
+
+    actions
+}
+
+/// Describes the conditions of the next-state relation that the actions of events lack, such as `m
+/// \in msgs`.
+///
+/// The events of the simulated cluster are left out, because the cluster only reports messages and
+/// nodes that exist.
+fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
+    let mut problems = Vec::new();
+    for unchecked in spec.unchecked_parameters() {
+        let action = &*unchecked.action;
+        if !counts.events.contains_key(action) || EVENTS.contains(&action) {
+            continue;
+        }
+
+        let parameter = &unchecked.parameter;
+        let words: Vec<&str> = spec
+            .sources()
+            .text(unchecked.set)
+            .split_whitespace()
+            .collect();
+        let set = words.join(" ");
+        // An action of another module may have no name in the root module.
+        let params = match spec.definition(action) {
+            Some(definition) => definition.params.join(", "),
+            None => "...".to_owned(),
+        };
+
+        problems.push(format!(
+            "{action}({params}): the next-state relation requires {parameter} \\in {set}, but \
+             {action} does not check this, so the model accepts every {parameter}\n\
+             add {action}Event({params}) == {parameter} \\in {set} /\\ {action}({params}) to the \
+             mapping module, and report the event {action}Event instead"
+        ));
+    }
+    problems
+}
+
+/// Compares the unused kinds of a target with the choices that had an effect.
+fn check_choices(
+    faults: FaultTable,
+    unused: &[Kind],
+    counts: &Counts,
+    is_server: bool,
+) -> CheckResult {
+    let checked = format!(
+        "{} kinds, of which the system does not use {}",
+        faults.all_kinds().count(),
+        unused.len()
+    );
+    let mut result = CheckResult::new("choices", checked);
+    let has_calls = !unused.contains(&Kind::Call);
+
+    for kind in faults.all_kinds() {
+        let (done, skipped) = counts.choices(kind);
+        let word = faults.word(kind);
+
+        if unused.contains(&kind) {
+            if done > 0 {
+                result.problems.push(format!(
+                    "{word}: had an effect {done} times (such as a sync of the disk before it), \
+                     but `Simulation::unused` names it; to skip choices that have an effect, \
+                     use `Simulation::leave_out`"
+                ));
+            }
+        } else if done == 0 && (1..MIN_SKIPPED).contains(&skipped) {
+            result.notes.push(format!(
+                "{word}: rarely drawn, and had no effect; raise --runs"
+            ));
+        } else if done == 0 && skipped > 0 {
+            let fact = format!("{word}: had no effect in any of {skipped} cases");
+
+            // The user of a cluster file has no adapter to change.
+            match advice_for_no_effect(kind, has_calls).filter(|_| !is_server) {
+                Some(advice) => result.problems.push(format!("{fact}; {advice}")),
+                None => result.notes.push(fact),
+            }
+        } else if done == 0 {
+            result
+                .notes
+                .push(format!("{word}: never drawn; raise --runs"));
+        }
+    }
+    result
+}
+
+/// Returns the remedy for a kind of choice that never has an effect, or `None` if this is usual.
+fn advice_for_no_effect(kind: Kind, has_calls: bool) -> Option<&'static str> {
+    match kind {
+        // Nodes have clocks, timeouts and reads only if their adapter asks for them.
+        Kind::Tick | Kind::Timeout | Kind::Read => None,
+        Kind::Write if has_calls => None,
+        Kind::Call => Some(
+            "the target declares operations, but no node accepts calls, or each operation needs \
+             the result of an earlier call",
+        ),
+        _ => Some(
+            "if the system does not support it, add it to `Simulation::unused`, or to the \
+             option --unused if the target has one",
+        ),
+    }
+}
+
+/// Compares the nodes in the configuration with the nodes of the cluster.
+///
+/// Nothing is compared if the spec has other names for its nodes, such as numbers. If an event uses
+/// a node that the spec does not define, the check of the events reports it.
+fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult {
+    let numbers = 1..=u16::from(*NODES.end()).max(u16::from(nodes));
+    let defined: Vec<bool> = numbers
+        .map(|number| node_value(usize::from(number) - 1, spec).is_ok())
+        .collect();
+    if !defined.contains(&true) {
+        let checked =
+            "the spec does not call its nodes n1, n2, ..., so their number is not checked";
+        return CheckResult::new("constants", checked.to_owned());
+    }
+
+    let checked = format!(
+        "the nodes of the configuration are compared with the {nodes} nodes of the cluster"
+    );
+    let mut result = CheckResult::new("constants", checked);
+
+    for (number, in_spec) in (1..).zip(defined) {
+        let in_cluster = number <= u16::from(nodes);
+        if in_cluster && !in_spec && may_lack_nodes {
+            result.notes.push(format!(
+                "the cluster has a node n{number}, but the configuration does not"
+            ));
+        } else if in_cluster && !in_spec {
+            result.problems.push(format!(
+                "the cluster has a node n{number}, but the configuration does not: add n{number} \
+                 to the set of nodes"
+            ));
+        } else if in_spec && !in_cluster {
+            result.problems.push(format!(
+                "the configuration has n{number}, but the cluster has {nodes} nodes: the spec \
+                 would count other quorums"
+            ));
+        }
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_adapter::cluster::Applied;
+    use modelfuzz_adapter::schedule::Choice;
+    use modelfuzz_engine::observer::Observer;
+    use modelfuzz_tla::loader::Memory;
+
+    use super::*;
+
+    fn spec(definitions: &str, config: &str) -> Spec {
+        let module = format!("---- MODULE M ----\nEXTENDS Naturals\n{definitions}\n====");
+        let files = [("M.tla", module.as_str()), ("M.cfg", config)];
+        let files = files.map(|(name, text)| (name.to_owned(), text.to_owned()));
+        Spec::load(&Memory::new(files.to_vec()), "M.tla", "M.cfg").unwrap()
+    }
+
+    #[test]
+    fn events_that_skip_a_condition_of_the_next_state_relation_are_problems() {
+        let definitions = r"VARIABLES msgs, last
+Init == msgs = {} /\ last = 0
+Receive(i, m) == last' = m /\ UNCHANGED msgs
+Next == \E i \in 1..3, m \in msgs : Receive(i, m)
+ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
+        let spec = spec(definitions, "INIT Init NEXT Next");
+        let found = |event: &str| {
+            let mut counts = Counts::default();
+            counts.events.insert(event.to_owned(), 1);
+            missing_conditions(&spec, &counts)
+        };
+
+        let expected = "Receive(i, m): the next-state relation requires m \\in msgs, but Receive \
+                        does not check this, so the model accepts every m\n\
+                        add ReceiveEvent(i, m) == m \\in msgs /\\ Receive(i, m) to the mapping \
+                        module, and report the event ReceiveEvent instead";
+        assert_eq!(found("Receive"), [expected]);
+        assert_eq!(found("ReceiveEvent"), [] as [&str; 0]);
+    }
+
+    #[test]
+    fn a_choice_without_an_effect_is_a_problem_only_for_an_adapter_and_many_cases() {
+        for (cases, is_server, problems) in [(10, false, 1), (9, false, 0), (10, true, 0)] {
+            let mut counts = Counts::default();
+            for _ in 0..cases {
+                counts.choice(0, Choice::Heal, &Applied::Skipped);
+            }
+
+            let result = check_choices(FaultTable::default(), &[], &counts, is_server);
+            assert_eq!(result.problems.len(), problems);
+        }
+    }
+
+    #[test]
+    fn specs_may_number_their_nodes() {
+        let check = |definitions: &str| check_constants(&spec(definitions, ""), 3, false);
+        let numbered = check("Node == 1..3");
+        assert!(
+            numbered.problems.is_empty()
+                && numbered
+                    .checked
+                    .starts_with("the spec does not call its nodes n1")
+        );
+        assert!(check("n1 == 1\nn2 == 2\nn3 == 3").problems.is_empty());
+        assert_eq!(check("n1 == 1\nn2 == 2").problems.len(), 1);
+    }
+
+    #[test]
+    fn a_spec_may_describe_only_some_nodes_of_a_cluster_file() {
+        let result = check_constants(&spec("n1 == 1\nn2 == 2", ""), 3, true);
+        assert_eq!((result.problems.len(), result.notes.len()), (0, 1));
+    }
+}

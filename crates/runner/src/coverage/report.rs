@@ -1,0 +1,417 @@
+//! The contents of a coverage report, and the document that shows them.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_engine::model::{Condition, Model};
+use modelfuzz_report::{Block, Document};
+use serde::Serialize;
+
+use super::plot::{Curve, Plot};
+use super::statistics::{Counts, Estimate, SpecCoverage, Variable};
+use super::{Conditions, Inputs};
+use crate::log::Sample;
+
+/// A coverage report. Its JSON form has the names of these fields.
+#[derive(Debug, Serialize)]
+pub(crate) struct Report {
+    /// The name of the target.
+    pub target: String,
+    /// The options that differ from the defaults.
+    pub options: Vec<String>,
+    /// Whether the schedules are random instead of a corpus.
+    pub random: bool,
+    /// The number of executions.
+    pub executions: u64,
+    /// The number of failures of each class.
+    pub failures: BTreeMap<String, u64>,
+    /// Everything that was not reached.
+    pub gaps: Gaps,
+    /// The number of steps of each action.
+    pub actions: BTreeMap<String, u64>,
+    /// The number of events with each name.
+    pub events: BTreeMap<String, u64>,
+    /// The parts of the spec that are evaluated slowly: the position in the spec, and the text.
+    pub slow_parts: Vec<[String; 2]>,
+    /// The number of evaluations of each invariant. An invariant is only evaluated if a step
+    /// changes its variables.
+    pub invariants: BTreeMap<String, u64>,
+    /// The numbers of choices of each kind with and without an effect.
+    pub choices: BTreeMap<String, (u64, u64)>,
+    /// The number of conditions that were evaluated, in the actions that were taken.
+    pub conditions: usize,
+    /// The spec states.
+    pub states: Estimate,
+    /// The steps between spec states.
+    pub transitions: Estimate,
+    /// The number of distinct features.
+    pub features: u64,
+    /// The values of the variables of the spec.
+    pub variables: Vec<Variable>,
+    /// After some executions: the numbers of executions and features.
+    pub growth: Vec<[u64; 2]>,
+    /// The log of a fuzz run.
+    pub log: Vec<Sample>,
+}
+
+/// Everything that executions did not reach.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Gaps {
+    /// Actions without steps, each with its conditions. No state made all conditions true.
+    pub actions_never_taken: BTreeMap<String, Vec<String>>,
+    /// Events that the target hides from the model, and that never happened.
+    pub events_never_seen: Vec<String>,
+    /// Invariants that were never evaluated.
+    pub invariants_never_evaluated: Vec<String>,
+    /// Kinds of choices that never had an effect.
+    pub choices_without_effect: Vec<String>,
+    /// Conditions that were never false: the action, the position in the spec, the text.
+    pub conditions_never_false: Vec<[String; 3]>,
+}
+
+impl Report {
+    /// Combines the results of all executions.
+    pub(crate) fn new(
+        target: &dyn Target,
+        inputs: &Inputs,
+        model: &Model,
+        counts: &Counts,
+        coverage: SpecCoverage,
+        conditions: Conditions,
+    ) -> Report {
+        let faults = target.description().faults;
+        let choices = |kind: Kind| (faults.word(kind).to_owned(), counts.choices(kind));
+        Report {
+            target: target.name().to_owned(),
+            options: inputs.settings.to_args(target),
+            random: inputs.files.is_empty(),
+            executions: inputs.count,
+            gaps: Gaps::new(target, inputs, model, counts, conditions.never_false),
+            actions: counts.actions.clone(),
+            events: counts.events.clone(),
+            slow_parts: model
+                .slow_parts()
+                .into_iter()
+                .map(|part| [part.place, part.text])
+                .collect(),
+            invariants: model
+                .evaluated()
+                .map(|(name, times)| (name.to_owned(), times))
+                .collect(),
+            choices: faults.all_kinds().map(choices).collect(),
+            conditions: conditions.count,
+            states: coverage.states.estimate(),
+            transitions: coverage.transitions.estimate(),
+            features: 0,
+            failures: coverage.failures,
+            variables: coverage.variables,
+            growth: Vec::new(),
+            log: Vec::new(),
+        }
+    }
+
+    /// Returns the report as a document. The failures and the gaps come first.
+    pub(crate) fn document(&self) -> Document {
+        let schedules = if self.random {
+            "random schedules"
+        } else {
+            "schedules of the corpus"
+        };
+        let options = self
+            .options
+            .iter()
+            .map(|option| format!(" {option}"))
+            .collect::<String>();
+        let title = format!(
+            "{}{options}: coverage of {} {schedules}",
+            self.target, self.executions
+        );
+        let mut document = Document {
+            title,
+            blocks: Vec::new(),
+        };
+
+        if !self.failures.is_empty() {
+            document.heading("Failures");
+            add_counts(["class", "executions"], &self.failures, &mut document);
+        }
+
+        document.heading("Not reached");
+        document
+            .blocks
+            .push(Block::List(self.gaps.lines(self.conditions)));
+
+        self.add_reached(&mut document);
+        self.add_growth(&mut document);
+
+        document.heading("Steps of each action");
+        add_counts(["action", "steps"], &self.actions, &mut document);
+
+        document.heading("Events of each kind");
+        add_counts(["event", "times"], &self.events, &mut document);
+
+        document.heading("Invariants");
+        add_counts(
+            ["invariant", "evaluations"],
+            &self.invariants,
+            &mut document,
+        );
+
+        if !self.slow_parts.is_empty() {
+            document.heading("Slow parts of the spec");
+            document
+                .line("Steps that need these expressions take several times as long as others.");
+            let parts = self
+                .slow_parts
+                .iter()
+                .map(|[place, text]| format!("{place}: {text}"))
+                .collect();
+            document.blocks.push(Block::List(parts));
+        }
+
+        document.heading("Choices");
+        let mut rows = Vec::new();
+        for (kind, (done, skipped)) in &self.choices {
+            rows.push(vec![kind.clone(), done.to_string(), skipped.to_string()]);
+        }
+        document.table(&["choice", "with an effect", "without an effect"], rows);
+
+        document
+    }
+
+    fn add_reached(&self, document: &mut Document) {
+        document.heading("Reached");
+        document.line(format!("The schedules reach {} features.", self.features));
+
+        let head = [
+            "",
+            "seen",
+            "in only one execution",
+            "new in the next one",
+            "chance of a new one",
+            "exist at least",
+        ];
+        let rows = vec![
+            estimate_row("spec states", &self.states),
+            estimate_row("steps", &self.transitions),
+        ];
+        document.table(&head, rows);
+
+        document.line(
+            "The last three columns are estimates (Good-Turing, Chao2) for more schedules of the \
+             same kind.",
+        );
+        if !self.random {
+            document.line(
+                "A fuzz run adds schedules to a corpus only if they show something new. So its \
+                 next schedule shows less than these estimates say.",
+            );
+        }
+
+        let mut rows = Vec::new();
+        for variable in &self.variables {
+            let values: Vec<&str> = variable.values.iter().map(String::as_str).collect();
+            rows.push(vec![
+                variable.name.clone(),
+                variable.distinct.to_string(),
+                values.join(", "),
+            ]);
+        }
+        document.table(
+            &["variable", "number of values", "values, if there are few"],
+            rows,
+        );
+    }
+
+    fn add_growth(&self, document: &mut Document) {
+        add_plot("Coverage over these schedules", &self.growth, document);
+        if self.log.is_empty() {
+            return;
+        }
+
+        let points: Vec<[u64; 2]> = self
+            .log
+            .iter()
+            .map(|sample| [sample.executions, sample.features])
+            .collect();
+        add_plot("Coverage during the logged run", &points, document);
+
+        if let Some((executions, features)) = latest_growth(&self.log) {
+            let rate = features as f64 * 1000.0 / executions as f64;
+            document.line(format!(
+                "The last {executions} executions of the logged run found {features} new \
+                 features: {rate:.1} per thousand executions."
+            ));
+        }
+    }
+}
+
+impl Gaps {
+    fn new(
+        target: &dyn Target,
+        inputs: &Inputs,
+        model: &Model,
+        counts: &Counts,
+        conditions_never_false: Vec<[String; 3]>,
+    ) -> Gaps {
+        let mut gaps = Gaps {
+            conditions_never_false,
+            ..Gaps::default()
+        };
+
+        let conditions: BTreeMap<String, Vec<Condition>> = model.conditions().into_iter().collect();
+        for action in counts.actions_never_taken(model.spec()) {
+            let mut lines = Vec::new();
+            for condition in conditions.get(&*action).into_iter().flatten() {
+                lines.push(format!("{}: {}", condition.place, condition.text));
+            }
+            gaps.actions_never_taken.insert(action.to_string(), lines);
+        }
+
+        for &event in &inputs.profile.ignored_events {
+            if !counts.events.contains_key(event) {
+                gaps.events_never_seen.push(event.to_owned());
+            }
+        }
+
+        for (invariant, evaluations) in model.evaluated() {
+            if evaluations == 0 {
+                gaps.invariants_never_evaluated.push(invariant.to_owned());
+            }
+        }
+
+        let unused = inputs.profile.not_drawn();
+        let faults = target.description().faults;
+        for kind in faults.all_kinds() {
+            let (done, _) = counts.choices(kind);
+            if done == 0 && !unused.contains(&kind) {
+                gaps.choices_without_effect
+                    .push(faults.word(kind).to_owned());
+            }
+        }
+
+        gaps
+    }
+
+    fn lines(&self, conditions: usize) -> Vec<String> {
+        let list = |names: &[String]| {
+            if names.is_empty() {
+                "none".to_owned()
+            } else {
+                names.join(", ")
+            }
+        };
+        let actions: Vec<String> = self.actions_never_taken.keys().cloned().collect();
+        let mut lines = vec![
+            format!("actions never taken: {}", list(&actions)),
+            format!(
+                "ignored events that never happened: {}",
+                list(&self.events_never_seen)
+            ),
+            format!(
+                "invariants never evaluated: {}",
+                list(&self.invariants_never_evaluated)
+            ),
+            format!(
+                "choices without any effect: {}",
+                list(&self.choices_without_effect)
+            ),
+            format!(
+                "conditions never false: {} of {conditions}",
+                self.conditions_never_false.len()
+            ),
+        ];
+
+        for (action, conditions) in &self.actions_never_taken {
+            for condition in conditions {
+                lines.push(format!(
+                    "never true together with the other conditions of {action}: {condition}"
+                ));
+            }
+        }
+        for [action, place, text] in &self.conditions_never_false {
+            lines.push(format!("never false: {action}, {place}: {text}"));
+        }
+        lines
+    }
+}
+
+fn estimate_row(name: &str, estimate: &Estimate) -> Vec<String> {
+    let number = |value: Option<f64>, digits: usize| match value {
+        Some(value) => format!("{value:.digits$}"),
+        None => "-".to_owned(),
+    };
+
+    vec![
+        name.to_owned(),
+        estimate.distinct.to_string(),
+        estimate.once.to_string(),
+        number(estimate.expected_new, 3),
+        number(estimate.chance_of_new, 3),
+        number(estimate.at_least, 0),
+    ]
+}
+
+fn add_counts(head: [&str; 2], counts: &BTreeMap<String, u64>, document: &mut Document) {
+    let rows = counts
+        .iter()
+        .map(|(name, count)| vec![name.clone(), count.to_string()]);
+    document.table(&head, rows.collect());
+}
+
+/// Returns the number of executions in about the last tenth of a run, and the number of features
+/// that were new in them.
+fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
+    let last = log.last()?;
+    let before = log
+        .iter()
+        .rev()
+        .find(|sample| sample.executions <= last.executions / 10 * 9)?;
+
+    // A damaged log may contain any numbers.
+    let new_features = last.features.saturating_sub(before.features);
+    Some((last.executions - before.executions, new_features))
+}
+
+/// Adds a figure. Each point has the numbers of executions and features.
+fn add_plot(caption: &str, points: &[[u64; 2]], document: &mut Document) {
+    let curves = vec![Curve {
+        name: "features".to_owned(),
+        points: points
+            .iter()
+            .map(|point| (point[0] as f64, point[1] as f64))
+            .collect(),
+    }];
+    let plot = Plot {
+        x: "executions".to_owned(),
+        y: "seen".to_owned(),
+        curves,
+    };
+    document
+        .blocks
+        .push(Block::Figure(plot.svg(), caption.to_owned()));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_growth_at_the_end_of_a_log_is_computed() {
+        let sample = |executions, features| Sample {
+            executions,
+            features,
+            ..Sample::default()
+        };
+        let log = [
+            sample(100, 50),
+            sample(880, 90),
+            sample(950, 95),
+            sample(1000, 96),
+        ];
+        assert_eq!(latest_growth(&log), Some((120, 6)));
+        assert_eq!(latest_growth(&log[..0]), None);
+        assert_eq!(latest_growth(&log[..1]), None);
+    }
+}

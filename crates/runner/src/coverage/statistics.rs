@@ -1,0 +1,469 @@
+//! Observers that count what executions do and what they reach in the spec.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::schedule::{Choice, Kind};
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_engine::execution::{Observer, Visit};
+use modelfuzz_tla::hash::{Map, Set, stable64};
+use modelfuzz_tla::level::Level;
+use modelfuzz_tla::{Spec, State};
+use serde::Serialize;
+
+/// Counts choices, events and actions by kind.
+#[derive(Debug, Default)]
+pub(crate) struct Counts {
+    choices: BTreeMap<Kind, (u64, u64)>,
+    /// The number of events with each name.
+    pub events: BTreeMap<String, u64>,
+    /// One event for each name and list of fields.
+    examples: BTreeMap<(String, Vec<String>), Event>,
+    /// The number of steps of each action. Actions without steps are absent.
+    pub actions: BTreeMap<String, u64>,
+}
+
+impl Counts {
+    /// Returns the numbers of choices of a kind with and without an effect.
+    pub(crate) fn choices(&self, kind: Kind) -> (u64, u64) {
+        self.choices.get(&kind).copied().unwrap_or_default()
+    }
+
+    /// Returns one event for each name and list of fields.
+    pub(crate) fn examples(&self) -> impl Iterator<Item = &Event> {
+        self.examples.values()
+    }
+
+    /// Returns the actions of a spec that no event took.
+    ///
+    /// An action counts as taken if a part of it was taken, or an action that it is a part of. If a
+    /// composed action was never taken, only the composed action is listed, not its parts. The
+    /// next-state relation is never listed.
+    pub(crate) fn actions_never_taken(&self, spec: &Spec) -> Vec<Rc<str>> {
+        let next = spec.next().map(|next| spec.action_place(next).1);
+
+        // The definitions that each action uses.
+        let mut actions = Vec::new();
+        for definition in spec.definitions() {
+            if definition.level == Level::Action && Some(&definition.name) != next.as_ref() {
+                let parts = spec.uses(&definition.name);
+                actions.push((definition.name, parts));
+            }
+        }
+
+        let is_taken = |name: &Rc<str>| self.actions.contains_key(&**name);
+        let mut never_taken = Vec::new();
+        for (name, parts) in &actions {
+            let is_part_of_taken = actions
+                .iter()
+                .any(|(other, parts)| is_taken(other) && parts.contains(name));
+            if !is_taken(name) && !is_part_of_taken && !parts.iter().any(is_taken) {
+                never_taken.push((name, parts));
+            }
+        }
+
+        let mut outermost = Vec::new();
+        for &(name, _) in &never_taken {
+            let is_part = never_taken
+                .iter()
+                .any(|&(other, parts)| other != name && parts.contains(name));
+            if !is_part {
+                outermost.push(name.clone());
+            }
+        }
+        outermost
+    }
+}
+
+impl Observer for Counts {
+    fn choice(&mut self, _: usize, choice: Choice, applied: &Applied) {
+        let (done, skipped) = self.choices.entry(choice.kind()).or_default();
+        match applied {
+            Applied::Done(_) => *done += 1,
+            Applied::Skipped => *skipped += 1,
+        }
+    }
+
+    fn event(&mut self, event: &Event) {
+        *self.events.entry(event.name.to_string()).or_default() += 1;
+
+        let fields = event
+            .fields
+            .iter()
+            .map(|(name, _)| name.to_string())
+            .collect();
+        self.examples
+            .entry((event.name.to_string(), fields))
+            .or_insert_with(|| event.clone());
+    }
+
+    fn visit(&mut self, visit: Visit<'_>) {
+        // An initial state is no step of an action.
+        if visit.before.is_some() {
+            *self.actions.entry(visit.action.to_owned()).or_default() += 1;
+        }
+    }
+}
+
+/// The number of sampled states, and of sampled events.
+const MAX_SAMPLES: usize = 300;
+
+/// Random samples of the spec states and events of all executions.
+#[derive(Debug)]
+pub(crate) struct Samples {
+    /// Spec states.
+    pub states: Sample<State>,
+    /// Events.
+    pub events: Sample<Event>,
+}
+
+impl Default for Samples {
+    fn default() -> Samples {
+        Samples {
+            states: Sample::new(MAX_SAMPLES),
+            events: Sample::new(MAX_SAMPLES),
+        }
+    }
+}
+
+impl Observer for Samples {
+    fn event(&mut self, event: &Event) {
+        self.events.add(|| event.clone());
+    }
+
+    fn visit(&mut self, visit: Visit<'_>) {
+        self.states.add(|| visit.after.to_state());
+    }
+}
+
+/// A sample without duplicates. All items have the same chance, and the same items give the same
+/// sample (reservoir sampling, Vitter, 1985).
+#[derive(Debug)]
+pub(crate) struct Sample<T> {
+    items: Vec<T>,
+    capacity: usize,
+    /// The number of items that were added.
+    count: u64,
+}
+
+impl<T: PartialEq> Sample<T> {
+    fn new(capacity: usize) -> Sample<T> {
+        Sample {
+            items: Vec::new(),
+            capacity,
+            count: 0,
+        }
+    }
+
+    /// Offers an item to the sample. The item is created only if it gets a place.
+    fn add(&mut self, item: impl FnOnce() -> T) {
+        self.count += 1;
+
+        // A hash of the count replaces a random number.
+        let place = if self.items.len() < self.capacity {
+            self.items.len()
+        } else {
+            (stable64(&self.count.to_le_bytes()) % self.count) as usize
+        };
+
+        // Once the sample is full, an item gets a place with the probability `capacity / count`.
+        if place >= self.capacity {
+            return;
+        }
+
+        let item = item();
+        if self.items.contains(&item) {
+            return;
+        }
+        match self.items.get_mut(place) {
+            Some(old) => *old = item,
+            None => self.items.push(item),
+        }
+    }
+
+    /// Returns the sampled items.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
+        self.items.iter()
+    }
+}
+
+/// The number of values of a variable that are listed.
+const MAX_LISTED_VALUES: usize = 8;
+
+/// The states and steps of a spec that executions reach.
+#[derive(Debug, Default)]
+pub(crate) struct SpecCoverage {
+    /// Spec states.
+    pub states: Seen,
+    /// Steps between two states.
+    pub transitions: Seen,
+    /// The variables of the spec.
+    pub variables: Vec<Variable>,
+    /// The number of failures of each class.
+    pub failures: BTreeMap<String, u64>,
+}
+
+/// The values of a variable.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub(crate) struct Variable {
+    /// The name of the variable.
+    pub name: String,
+    /// The number of different values.
+    pub distinct: usize,
+    /// The values, if there are few.
+    pub values: BTreeSet<String>,
+    #[serde(skip)]
+    seen: Set<u64>,
+}
+
+impl Variable {
+    fn add(&mut self, value: &modelfuzz_tla::value::Value) {
+        if !self.seen.insert(value.fingerprint()) {
+            return;
+        }
+
+        self.distinct += 1;
+        if self.distinct <= MAX_LISTED_VALUES {
+            self.values.insert(value.to_string());
+        } else {
+            self.values.clear();
+        }
+    }
+}
+
+impl SpecCoverage {
+    /// Creates empty coverage for a spec with these variables.
+    pub(crate) fn new(variables: Vec<String>) -> SpecCoverage {
+        let variables = variables
+            .into_iter()
+            .map(|name| Variable {
+                name,
+                ..Variable::default()
+            })
+            .collect();
+        SpecCoverage {
+            variables,
+            ..SpecCoverage::default()
+        }
+    }
+
+    /// Ends an execution. `failure` is the class of its failure.
+    pub(crate) fn end_execution(&mut self, failure: Option<String>) {
+        for seen in [&mut self.states, &mut self.transitions] {
+            seen.end_execution();
+        }
+        if let Some(class) = failure {
+            *self.failures.entry(class).or_default() += 1;
+        }
+    }
+}
+
+impl Observer for SpecCoverage {
+    fn visit(&mut self, visit: Visit<'_>) {
+        // Only states with a new view count for the values of the variables.
+        if self.states.add(visit.to) {
+            let state = visit.after.to_state();
+            for (variable, value) in self.variables.iter_mut().zip(state.values()) {
+                variable.add(value);
+            }
+        }
+
+        if visit.before.is_some() {
+            let bytes = [
+                &visit.from.to_le_bytes()[..],
+                &visit.to.to_le_bytes(),
+                visit.action.as_bytes(),
+            ]
+            .concat();
+            self.transitions.add(stable64(&bytes));
+        }
+    }
+}
+
+/// Items, such as spec states, and the number of executions that show each of them.
+#[derive(Debug, Default)]
+pub(crate) struct Seen {
+    executions: Map<u64, u32>,
+    current: Set<u64>,
+    /// For each execution the items that no execution before showed.
+    new_items: Vec<Vec<u64>>,
+}
+
+impl Seen {
+    /// Adds an item to the current execution. Returns whether no execution before showed the item.
+    fn add(&mut self, item: u64) -> bool {
+        self.current.insert(item) && !self.executions.contains_key(&item)
+    }
+
+    fn end_execution(&mut self) {
+        let mut new = Vec::new();
+        for item in self.current.drain() {
+            let executions = self.executions.entry(item).or_default();
+            *executions += 1;
+            if *executions == 1 {
+                new.push(item);
+            }
+        }
+        self.new_items.push(new);
+    }
+
+    fn distinct(&self) -> u64 {
+        self.executions.len() as u64
+    }
+
+    /// Estimates what the next execution would add.
+    pub(crate) fn estimate(&self) -> Estimate {
+        let seen_in = |times: u32| {
+            self.executions
+                .values()
+                .filter(|executions| **executions == times)
+                .count() as u64
+        };
+
+        // If an execution with a unique item had been the last one, it would have shown something
+        // new.
+        let is_unique = |item: &u64| self.executions[item] == 1;
+        let unique = self
+            .new_items
+            .iter()
+            .filter(|new| new.iter().any(is_unique))
+            .count() as u64;
+
+        Estimate::new(
+            self.new_items.len() as u64,
+            self.distinct(),
+            seen_in(1),
+            seen_in(2),
+            unique,
+        )
+    }
+}
+
+/// The number of items that executions showed, and what the next execution would add.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+pub(crate) struct Estimate {
+    /// The number of different items.
+    pub distinct: u64,
+    /// The number of items that only one execution showed.
+    pub once: u64,
+    /// The expected number of new items in the next execution (Good, 1953).
+    pub expected_new: Option<f64>,
+    /// The probability that the next execution shows a new item.
+    pub chance_of_new: Option<f64>,
+    /// A lower bound for the number of all items (Chao, 1987: Chao2 with bias correction).
+    pub at_least: Option<f64>,
+}
+
+impl Estimate {
+    /// Estimates from the number of executions, of items, of items in one and in two executions,
+    /// and of executions with an item that no other execution showed.
+    fn new(executions: u64, distinct: u64, once: u64, twice: u64, unique: u64) -> Estimate {
+        if executions == 0 {
+            return Estimate {
+                distinct,
+                once,
+                expected_new: None,
+                chance_of_new: None,
+                at_least: None,
+            };
+        }
+
+        let total = executions as f64;
+        let single = once as f64;
+        let double = twice as f64;
+        // This is the formula of Chao2: many items that were seen once suggest many unseen items.
+        let unseen =
+            (total - 1.0) / total * single * (single - 1.0).max(0.0) / (2.0 * (double + 1.0));
+
+        Estimate {
+            distinct,
+            once,
+            expected_new: Some(single / total),
+            chance_of_new: Some(unique as f64 / total),
+            at_least: Some(distinct as f64 + unseen),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_adapter::Target;
+
+    use super::*;
+    use crate::Runner;
+    use crate::toy::Toy;
+
+    #[test]
+    fn the_next_state_relation_is_not_an_action_that_was_never_taken() {
+        let runner = Runner::new(&Toy, &Toy.defaults()).unwrap();
+        let never =
+            Counts::default().actions_never_taken(runner.execution().model().unwrap().spec());
+        assert_eq!(
+            never.iter().map(|name| &**name).collect::<Vec<_>>(),
+            ["Add"]
+        );
+    }
+
+    #[test]
+    fn a_sample_is_bounded_and_spread() {
+        let mut sample = Sample::new(10);
+        for number in 0..10_000 {
+            sample.add(|| number);
+        }
+        let items: Vec<i32> = sample.iter().copied().collect();
+        assert_eq!((items.len(), sample.count), (10, 10_000));
+        assert!(items.iter().any(|item| *item > 5_000), "{items:?}");
+
+        let mut again = Sample::new(3);
+        for _ in 0..9 {
+            again.add(|| 1);
+        }
+        assert_eq!(again.iter().count(), 1);
+    }
+
+    #[test]
+    fn items_of_one_execution_are_counted() {
+        let mut seen = Seen::default();
+        for execution in [&[1, 2, 2][..], &[1, 3], &[1], &[3, 1]] {
+            for item in execution {
+                seen.add(*item);
+            }
+            seen.end_execution();
+        }
+
+        assert_eq!(seen.estimate(), Estimate::new(4, 3, 1, 1, 1));
+        assert!(!seen.add(2) && seen.add(4) && !seen.add(4));
+    }
+
+    /// Compares with a computation of Chao2 by hand: 8 + 0.9 * 3 * 2 / 6.
+    #[test]
+    fn estimates_are_as_computed_by_hand() {
+        let estimate = Estimate::new(10, 8, 3, 2, 2);
+        assert_eq!(
+            (estimate.expected_new, estimate.chance_of_new),
+            (Some(0.3), Some(0.2))
+        );
+        assert!((estimate.at_least.unwrap() - 8.9).abs() < 1e-12);
+
+        let none = Estimate::new(0, 0, 0, 0, 0);
+        assert_eq!((none.expected_new, none.at_least), (None, None));
+    }
+
+    /// Compares with a model of 1,000 items whose probabilities are known.
+    #[test]
+    fn the_estimate_is_close_to_the_true_value() {
+        let chances: Vec<f64> = (1..=1000).map(|rank| 0.5 / f64::from(rank)).collect();
+        let expected: f64 = chances
+            .iter()
+            .map(|chance| chance * (1.0 - chance).powi(200))
+            .sum();
+        let once: f64 = chances
+            .iter()
+            .map(|chance| 200.0 * chance * (1.0 - chance).powi(199))
+            .sum();
+
+        let estimate = Estimate::new(200, 0, once.round() as u64, 0, 0);
+        assert!((estimate.expected_new.unwrap() / expected - 1.0).abs() < 0.01);
+    }
+}

@@ -1,0 +1,70 @@
+//! `replay --format=dump`: runs a schedule up to a choice, and writes the files and the memory of all
+//! nodes to a folder.
+
+use std::path::Path;
+
+use modelfuzz_adapter::Target;
+use modelfuzz_report::quoted;
+
+use super::replay::exit;
+use super::schedule_files::Input;
+use crate::{CommandError, Console, Outcome};
+
+/// Runs the first `at` choices, or else the whole schedule, and then writes the folder.
+pub(super) fn run(
+    target: &dyn Target,
+    input: &Input,
+    folder: &str,
+    at: Option<usize>,
+    console: &mut Console<'_>,
+) -> Outcome {
+    let choices = &input.schedule.0;
+    if let Some(count) = at.filter(|&count| count > choices.len()) {
+        return Err(CommandError::usage(format!(
+            "invalid value '{count}' for '--at': the schedule has {} choices",
+            choices.len()
+        )));
+    }
+    if Path::new(folder).symlink_metadata().is_ok() {
+        return Err(CommandError::usage(format!(
+            "{folder} already exists; name a new folder with --out"
+        )));
+    }
+
+    let mut runner = input.runner(target, console)?;
+    let failure = match at {
+        Some(count) => {
+            runner.run_with(|execution| execution.begin_with(&choices[..count], &mut ()))?
+        }
+        None => runner.run(&input.schedule, &mut ())?,
+    };
+    let Some(processes) = runner.execution_mut().system_mut().processes() else {
+        return Err(CommandError::usage(
+            "--format=dump: this target has no folders or core files, because its nodes are not \
+             processes\n\
+             help: to debug a node, run the binary of the target in a debugger",
+        ));
+    };
+    let commands = processes
+        .dump(Path::new(folder))
+        .map_err(|error| CommandError::usage(format!("--format=dump: {error}")))?;
+
+    match &failure {
+        Some(failure) => writeln!(
+            console.out,
+            "{failure}\nwrote the state at the failure to {folder}"
+        )?,
+        None => {
+            let count = at.unwrap_or(choices.len());
+            writeln!(
+                console.out,
+                "wrote the state after {count} choices to {folder}"
+            )?;
+        }
+    }
+    for command in commands {
+        let words: Vec<String> = command.iter().map(|word| quoted(word)).collect();
+        writeln!(console.out, "  {}", words.join(" "))?;
+    }
+    Ok(exit(failure.as_ref(), &runner))
+}

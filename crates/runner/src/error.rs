@@ -1,0 +1,128 @@
+//! Errors and exit codes of commands.
+
+use std::fmt;
+use std::io;
+use std::path::Path;
+use std::process::ExitCode;
+
+use modelfuzz_engine::execution::SetUpError;
+use modelfuzz_report::printable;
+use modelfuzz_tla::shorten;
+
+/// The exit code of a command.
+///
+/// A binary that libFuzzer drives exits as libFuzzer does: 0, 77 for a failure or crash, 70 for a
+/// timeout, 71 when it is out of memory, 1 for a folder or file that it cannot use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Exit {
+    /// The command is done and found no failure.
+    Success = 0,
+    /// The command found a failure.
+    Failure = 1,
+    /// The arguments or an input file are wrong.
+    Usage = 2,
+    /// A replay differs from the recorded execution, or the system is not deterministic.
+    Differs = 3,
+    /// An internal error, or an error of something that modelfuzz needs, such as a build that
+    /// fails.
+    Internal = 4,
+    /// A search reached its limit, so the verdict is unknown.
+    Unknown = 5,
+    /// The output was closed before the command had a result. Shells report the same code for
+    /// SIGPIPE.
+    OutputClosed = 141,
+}
+
+impl From<Exit> for ExitCode {
+    fn from(exit: Exit) -> ExitCode {
+        ExitCode::from(exit as u8)
+    }
+}
+
+/// An error that ends a command.
+#[derive(Debug)]
+pub enum CommandError {
+    /// The arguments or an input file are wrong. The message says what was given, what is allowed
+    /// and what to do.
+    Usage(String),
+    /// An internal error, or an error of something that modelfuzz needs.
+    Internal(String),
+    /// The reader of the output has gone, as in `modelfuzz ... | head`.
+    Unread,
+}
+
+/// The result of a command.
+pub type Outcome = Result<Exit, CommandError>;
+
+impl CommandError {
+    /// Creates an error that the user can correct.
+    pub fn usage(message: impl Into<String>) -> CommandError {
+        CommandError::Usage(message.into())
+    }
+
+    /// Creates the error for a file or folder that cannot be read.
+    pub fn unreadable(path: &Path, error: impl fmt::Display) -> CommandError {
+        CommandError::usage(format!("could not read {}: {error}", path.display()))
+    }
+
+    /// Creates the error for a file or folder that cannot be written.
+    pub fn unwritable(path: &Path, error: impl fmt::Display) -> CommandError {
+        CommandError::usage(format!("could not write {}: {error}", path.display()))
+    }
+
+    /// Returns the exit code of the command.
+    pub fn exit(&self) -> Exit {
+        match self {
+            CommandError::Usage(_) => Exit::Usage,
+            CommandError::Internal(_) => Exit::Internal,
+            CommandError::Unread => Exit::OutputClosed,
+        }
+    }
+}
+
+impl fmt::Display for CommandError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            CommandError::Usage(message) | CommandError::Internal(message) => {
+                // Messages quote the files that they are about.
+                f.write_str(&printable(&shorten(message.trim_end())))
+            }
+            CommandError::Unread => f.write_str("the output was closed"),
+        }
+    }
+}
+
+impl std::error::Error for CommandError {}
+
+impl From<SetUpError> for CommandError {
+    fn from(error: SetUpError) -> CommandError {
+        CommandError::usage(error.to_string())
+    }
+}
+
+impl From<io::Error> for CommandError {
+    /// Converts an error of printing. Errors of named files are reported with the name, where the
+    /// files are opened.
+    fn from(error: io::Error) -> CommandError {
+        match error.kind() {
+            io::ErrorKind::BrokenPipe => CommandError::Unread,
+            _ => CommandError::Internal(format!("could not write the output: {error}")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_words_are_cut() {
+        let message =
+            CommandError::usage(format!("--{}: no such option", "ä".repeat(1 << 20))).to_string();
+        assert!(
+            message.len() < 500 && message.ends_with("ä: no such option"),
+            "{message}"
+        );
+    }
+}

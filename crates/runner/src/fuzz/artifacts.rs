@@ -1,0 +1,289 @@
+//! The files and folders that a fuzz run writes to.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use modelfuzz_report::print_message;
+
+use crate::fuzz::flags::{flag_value, is_flag_on};
+use crate::fuzz::recorded_input::input_name;
+use crate::{CommandError, writable};
+
+/// The location of artifacts: the files to which libFuzzer writes failing inputs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Artifacts {
+    prefix: String,
+    exact: Option<String>,
+    /// The files that libFuzzer runs if the command line names only files. It writes no artifacts
+    /// then.
+    files: Vec<PathBuf>,
+}
+
+impl Artifacts {
+    /// Reads the location from libFuzzer's arguments, which do not include the name of the program.
+    pub fn from_arguments(arguments: &[OsString]) -> Artifacts {
+        let mut files: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
+        if !files.iter().all(|input| input.is_file()) {
+            files.clear();
+        }
+
+        Artifacts {
+            prefix: flag_value(arguments, "artifact_prefix")
+                .unwrap_or("")
+                .to_owned(),
+            exact: flag_value(arguments, "exact_artifact_path").map(str::to_owned),
+            files,
+        }
+    }
+
+    /// Returns the start of the paths of all artifacts.
+    pub fn prefix(&self) -> &str {
+        &self.prefix
+    }
+
+    /// Returns the folder for artifacts.
+    pub fn folder(&self) -> PathBuf {
+        // A prefix may end with `/` or with the start of a file name. `Path::parent` would remove
+        // the last folder in the first case.
+        let path = self.exact.as_deref().unwrap_or(&self.prefix);
+        match path.rsplit_once('/') {
+            Some(("", _)) => PathBuf::from("/"),
+            Some((folder, _)) => PathBuf::from(folder),
+            None => PathBuf::from("."),
+        }
+    }
+
+    /// Returns the path for all artifacts that the user named, if there is one.
+    pub fn exact(&self) -> Option<&str> {
+        self.exact.as_deref()
+    }
+
+    /// Returns the path of the file that contains a failing input, or will contain it. `kind` is
+    /// `crash` or `timeout`.
+    pub fn path(&self, kind: &str, input: &[u8]) -> String {
+        if let Some(exact) = &self.exact {
+            return relative(exact);
+        }
+
+        for file in &self.files {
+            // libFuzzer cuts a file after `-max_len` bytes.
+            if std::fs::read(file).is_ok_and(|bytes| bytes.starts_with(input)) {
+                return file.to_string_lossy().into_owned();
+            }
+        }
+
+        relative(&format!("{}{kind}-{}", self.prefix, input_name(input)))
+    }
+
+    /// Returns a path for a failing input. No file with other contents has this path.
+    pub fn free_path(&self, input: &[u8]) -> String {
+        let mut path = relative(&format!("{}crash-{}", self.prefix, input_name(input)));
+        while std::fs::read(&path).is_ok_and(|bytes| bytes != input) {
+            path += "-new";
+        }
+        path
+    }
+}
+
+/// Shortens a path below the current folder. cargo-fuzz passes absolute paths.
+fn relative(path: &str) -> String {
+    if let Ok(folder) = std::env::current_dir()
+        && let Ok(relative) = Path::new(path).strip_prefix(folder)
+    {
+        return relative.to_string_lossy().into_owned();
+    }
+    path.to_owned()
+}
+
+/// Flags with which libFuzzer does not fuzz, unless their value is 0.
+const OTHER_MODES: [&str; 8] = [
+    "merge",
+    "set_cover_merge",
+    "merge_inner",
+    "minimize_crash",
+    "minimize_crash_internal_step",
+    "cleanse_crash",
+    "analyze_dict",
+    "help",
+];
+
+/// Returns the first path in libFuzzer's arguments that does not exist and that libFuzzer will not
+/// create.
+pub fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
+    let mut required: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
+
+    // With this flag, libFuzzer creates the first corpus and the folder for artifacts.
+    if !is_flag_on(arguments, "create_missing_dirs") {
+        required.push(artifacts.folder());
+    } else if !required.is_empty() {
+        required.remove(0);
+    }
+
+    required.into_iter().find(|path| !path.exists())
+}
+
+/// Returns the arguments that are not flags: corpora and files.
+fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
+    arguments
+        .iter()
+        .filter(|argument| !argument.to_string_lossy().starts_with('-'))
+        .map(Path::new)
+}
+
+/// The folders that a fuzz run writes to. libFuzzer prints no error if it cannot write a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Folders {
+    /// The folder for new inputs, if there is one.
+    corpus: Option<PathBuf>,
+    artifacts: PathBuf,
+}
+
+impl Folders {
+    /// Reads the folders from libFuzzer's arguments, which do not include the name of the program.
+    /// Returns `None` if nothing will be fuzzed.
+    pub fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Folders> {
+        let has_other_mode = OTHER_MODES.iter().any(|mode| is_flag_on(arguments, mode));
+        let only_replays =
+            !artifacts.files.is_empty() || flag_value(arguments, "runs") == Some("0");
+        if has_other_mode || only_replays {
+            return None;
+        }
+
+        let corpus = inputs(arguments).next().filter(|input| input.is_dir());
+        Some(Folders {
+            corpus: corpus.map(Path::to_owned),
+            artifacts: artifacts.folder(),
+        })
+    }
+
+    /// Checks that files can be written to the folders.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error that names the folder and what to do.
+    pub fn check(&self) -> Result<(), CommandError> {
+        let check = |folder: &Path, help: &str| match writable(folder) {
+            // libFuzzer creates missing folders.
+            Err(error) if folder.exists() => Err(CommandError::usage(format!(
+                "could not write to the folder {}: {error}; {help}",
+                folder.display()
+            ))),
+            _ => Ok(()),
+        };
+
+        if let Some(corpus) = &self.corpus {
+            check(
+                corpus,
+                "name a folder for new inputs before it, or use -runs=0 to run only the existing \
+                 inputs",
+            )?;
+        }
+        check(
+            &self.artifacts,
+            "name another folder for failing inputs with -artifact_prefix=FOLDER/",
+        )
+    }
+
+    /// Prints a warning if a folder has become read-only or its disk is full.
+    pub fn warn(&self) {
+        if let Err(error) = self.check() {
+            print_message(format_args!("modelfuzz: {error}\n"));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn arguments(line: &str) -> Vec<OsString> {
+        line.split_whitespace().map(OsString::from).collect()
+    }
+
+    fn path(line: &str) -> String {
+        Artifacts::from_arguments(&arguments(line)).path("crash", b"abc")
+    }
+
+    const NAME: &str = "crash-a9993e364706816aba3e25717850c26c9cd0d89d";
+
+    #[test]
+    fn artifacts_are_where_libfuzzer_writes_them() {
+        assert_eq!(path("-runs=5 corpus"), NAME);
+        assert_eq!(
+            path("-artifact_prefix=out/a- -artifact_prefix=out/"),
+            format!("out/{NAME}")
+        );
+        assert_eq!(
+            path("-artifact_prefix=out/ -exact_artifact_path=here"),
+            "here"
+        );
+
+        let absolute = std::env::current_dir().unwrap().join("artifacts/");
+        assert_eq!(
+            path(&format!("-artifact_prefix={}", absolute.display())),
+            format!("artifacts/{NAME}")
+        );
+    }
+
+    #[test]
+    fn a_file_that_is_run_is_its_own_artifact() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("file");
+        let other = folder.path().join("other");
+        std::fs::write(&file, b"abc").unwrap();
+        std::fs::write(&other, b"xyz").unwrap();
+
+        let (file, other) = (file.to_str().unwrap(), other.to_str().unwrap());
+        assert_eq!(path(&format!("{other} {file}")), file);
+        assert_eq!(path(other), NAME);
+    }
+
+    #[test]
+    fn missing_paths_are_found() {
+        let missing = |line: &str| {
+            let arguments = arguments(line);
+            let missing = missing_path(&arguments, &Artifacts::from_arguments(&arguments));
+            missing
+                .map(|path| path.display().to_string())
+                .unwrap_or_default()
+        };
+
+        assert_eq!(missing("-merge=1 src nowhere"), "nowhere");
+        assert_eq!(missing("-runs=0 -artifact_prefix=nowhere/ src"), "nowhere");
+        assert_eq!(
+            missing("-create_missing_dirs=1 -artifact_prefix=nowhere/ nowhere src"),
+            ""
+        );
+        assert_eq!(
+            missing("-create_missing_dirs=1 nowhere nor/here"),
+            "nor/here"
+        );
+        assert_eq!(missing("-runs=5 src Cargo.toml"), "");
+    }
+
+    #[test]
+    fn only_fuzz_runs_write_to_folders() {
+        let corpus = |line: &str| {
+            let arguments = arguments(line);
+            Folders::from_arguments(&arguments, &Artifacts::from_arguments(&arguments))
+                .map(|folders| folders.corpus)
+        };
+
+        assert_eq!(
+            corpus("-runs=0 -runs=5 -merge=0 src Cargo.toml"),
+            Some(Some("src".into()))
+        );
+        assert_eq!(corpus(""), Some(None));
+        assert_eq!(corpus("Cargo.toml src"), Some(None));
+
+        for other in [
+            "-runs=0 src",
+            "-merge=1 src tests",
+            "-minimize_crash=1 Cargo.toml",
+            "Cargo.toml",
+            "-help=1",
+        ] {
+            assert_eq!(corpus(other), None, "{other}");
+        }
+    }
+}

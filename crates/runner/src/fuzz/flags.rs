@@ -1,0 +1,616 @@
+//! The command line of a fuzz run: options of modelfuzz, flags of libFuzzer, and corpora.
+
+use std::ffi::{CString, OsStr, OsString};
+use std::fs;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+
+use clap::error::{ContextKind, ErrorKind};
+use clap::{Args, Command, FromArgMatches};
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_report::{quoted, split_options};
+
+use crate::fuzz::artifacts::{Artifacts, Folders, missing_path};
+use crate::{
+    CommandError, FuzzArgs, SearchArgs, Settings, add_own_options, parse_options, with_own_options,
+};
+
+/// The environment variable that passes options to child processes. libFuzzer starts them for
+/// `-jobs`, `-fork`, `-merge` and `-minimize_crash`, with its own flags alone. Options on the
+/// command line win.
+pub const OPTIONS_VARIABLE: &str = "MODELFUZZ_OPTIONS";
+
+/// The seconds that one execution may take. Most take less than a millisecond, but a loaded machine
+/// may stop a process for ten seconds. libFuzzer's default is 1,200.
+const TIMEOUT_SECONDS: u32 = 60;
+
+/// The same limit for a target that [detects hangs](Target::detects_hangs) itself.
+const LONG_TIMEOUT_SECONDS: u32 = 1200;
+
+/// A parsed command line.
+#[derive(Debug)]
+pub struct CommandLine {
+    /// Settings of executions.
+    pub settings: Settings,
+    /// The file to which the growth of coverage is logged.
+    pub log: Option<PathBuf>,
+    /// The number of processes.
+    pub jobs: u16,
+    /// Whether the run continues after a failure.
+    pub keep_going: bool,
+    /// The folder of the parent process, if this process is one of several jobs.
+    pub job_folder: Option<PathBuf>,
+    /// Whether libFuzzer runs the inputs in child processes.
+    pub has_children: bool,
+    /// The arguments for libFuzzer. The first one is the name of the program.
+    pub arguments: Vec<CString>,
+    /// The place where libFuzzer writes failing inputs.
+    pub artifacts: Artifacts,
+    /// The folders that the run writes to, or `None` if nothing is fuzzed.
+    pub folders: Option<Folders>,
+    /// A path that does not exist.
+    pub missing: Option<PathBuf>,
+}
+
+/// The result of parsing a command line.
+#[derive(Debug)]
+pub enum Parsed {
+    /// A run of libFuzzer.
+    Run(Box<CommandLine>),
+    /// A help text that the user asked for.
+    Help(String),
+}
+
+impl CommandLine {
+    /// Parses a command line. `inherited` has the options that a parent process passed on.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if an option does not exist or its value is not allowed.
+    pub fn parse(
+        target: &dyn Target,
+        arguments: &[OsString],
+        inherited: &str,
+    ) -> Result<Parsed, CommandError> {
+        // clap would read `-runs=5` as several short options, so the flags of libFuzzer bypass
+        // clap.
+        let (mut flags, options): (Vec<OsString>, Vec<OsString>) = arguments
+            .iter()
+            .skip(1)
+            .filter(|argument| *argument != "--")
+            .cloned()
+            .partition(|argument| is_libfuzzer_flag(argument));
+
+        let command = FuzzArgs::augment_args(Command::new(target.name()).no_binary_name(true))
+            .about(format!("Fuzz {}", target.name()))
+            .override_usage(format!(
+                "{} [OPTIONS] [-LIBFUZZER_FLAG=VALUE]... [CORPUS]...",
+                target.name()
+            ));
+        let matches = match with_own_options(target, command).try_get_matches_from(options) {
+            Ok(matches) => matches,
+            // clap returns the help as an error.
+            Err(help) if !help.use_stderr() => return Ok(Parsed::Help(help.to_string())),
+            Err(error) => return Err(usage_error(&error)),
+        };
+
+        let args = FuzzArgs::from_arg_matches(&matches);
+        let mut args = args.map_err(|error| CommandError::usage(error.to_string()))?;
+        add_own_options(target, &matches, &mut args.search.execution);
+
+        let inherited = split_options(inherited).ok_or_else(|| {
+            CommandError::usage(format!("a quote in {OPTIONS_VARIABLE} is not closed"))
+        })?;
+        let search = args.search.or(parse_options(target, &inherited)?);
+        let settings = Settings::from_args(target, &search)?;
+        check_view(&search, &settings)?;
+
+        let mut corpora = args.corpus;
+        if let Some(root) = &args.project {
+            // The last value of a flag wins, so the user can still set other values.
+            flags.insert(0, "-verbosity=0".into());
+            flags.insert(0, project_files(root, target.name(), &mut corpora)?);
+        }
+        // libFuzzer reads recent files again after a second, and counts them as runs. So the end of
+        // the run would depend on the clock. Jobs need these files to share their results.
+        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") && args.job_folder.is_none() {
+            flags.insert(0, "-reload=0".into());
+        }
+        flags.extend(corpora.into_iter().map(OsString::from));
+
+        check_input_flags(&flags)?;
+        check_shell_arguments(&flags)?;
+        if args.keep_going {
+            check_keep_going(&flags)?;
+        }
+
+        let program = arguments[..1].to_vec();
+        let defaults = default_flags(target, &settings, &flags);
+        let artifacts = Artifacts::from_arguments(&flags);
+        Ok(Parsed::Run(Box::new(CommandLine {
+            folders: Folders::from_arguments(&flags, &artifacts),
+            has_children: child_mode(&flags).is_some(),
+            missing: missing_path(&flags, &artifacts),
+            arguments: to_c(&[program, defaults, flags].concat())?,
+            settings,
+            log: args.log,
+            jobs: args.jobs,
+            keep_going: args.keep_going,
+            job_folder: args.job_folder,
+            artifacts,
+        })))
+    }
+
+    /// Returns the number in a flag of libFuzzer. The last value wins.
+    pub fn number<T: FromStr>(&self, name: &str) -> Option<T> {
+        let prefix = format!("-{name}=");
+        let mut arguments = self.arguments.iter().rev();
+        let value = arguments.find_map(|argument| argument.to_str().ok()?.strip_prefix(&prefix))?;
+        value.parse().ok()
+    }
+
+    /// Returns whether libFuzzer prints no line for new inputs.
+    pub fn is_quiet(&self) -> bool {
+        self.number("verbosity") == Some(0)
+    }
+}
+
+/// Converts an error of clap. If the user has passed an option of other commands, the error names the flag
+/// of libFuzzer with the same purpose.
+fn usage_error(error: &clap::Error) -> CommandError {
+    let option = match error.get(ContextKind::InvalidArg) {
+        Some(option) if error.kind() == ErrorKind::UnknownArgument => option.to_string(),
+        _ => return CommandError::usage(error.to_string()),
+    };
+
+    let flag = match option.as_str() {
+        "--seed" => "-seed=N",
+        "--runs" => "-runs=N",
+        "--seconds" | "--max_total_time" => "-max_total_time=SECONDS",
+        _ => return CommandError::usage(error.to_string()),
+    };
+    CommandError::usage(format!(
+        "unexpected argument '{option}': a fuzz run takes libFuzzer's flag '{flag}', with one dash"
+    ))
+}
+
+/// Rejects options about the view that would have no effect.
+fn check_view(args: &SearchArgs, settings: &Settings) -> Result<(), CommandError> {
+    let uses_view = settings.coverage == CoverageSource::View;
+    if uses_view && !settings.options.model {
+        return Err(CommandError::usage(
+            "'--coverage=view' needs the spec; remove '--no-model'",
+        ));
+    }
+
+    for (option, is_set) in [
+        ("--view", args.view.is_some()),
+        ("--symmetry", args.symmetry),
+    ] {
+        if is_set && !uses_view {
+            return Err(CommandError::usage(format!(
+                "'{option}' has no effect on this run; remove the option, or add '--coverage=view'"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Rejects the flags with which libFuzzer would change the schedules of the search.
+fn check_input_flags(flags: &[OsString]) -> Result<(), CommandError> {
+    for name in ["only_ascii", "data_flow_trace", "collect_data_flow"] {
+        if is_flag_on(flags, name) {
+            return Err(CommandError::usage(format!(
+                "'-{name}' would change the schedules of the search; remove the flag"
+            )));
+        }
+    }
+
+    if let Some(value) = flag_value(flags, "max_len")
+        && let Ok(1..CHOICE_BYTES) = value.parse()
+    {
+        return Err(CommandError::usage(format!(
+            "invalid value '{value}' for '-max_len': a choice needs {CHOICE_BYTES} bytes"
+        )));
+    }
+    Ok(())
+}
+
+/// Rejects the flags of libFuzzer that do not work with `--keep-going`.
+fn check_keep_going(flags: &[OsString]) -> Result<(), CommandError> {
+    if let Some(mode) = child_mode(flags) {
+        return Err(CommandError::usage(format!(
+            "'--keep-going' cannot be used with '-{mode}'; for several processes, use '--jobs'"
+        )));
+    }
+    if flag_value(flags, "exact_artifact_path").is_some() {
+        return Err(CommandError::usage(
+            "'--keep-going' cannot be used with '-exact_artifact_path'; use '-artifact_prefix'",
+        ));
+    }
+    Ok(())
+}
+
+/// Returns whether an argument is like `-runs=5`, and unlike `-h` and `--nodes=5`.
+fn is_libfuzzer_flag(argument: &OsStr) -> bool {
+    let bytes = argument.as_bytes();
+    bytes.len() > 2 && bytes[0] == b'-' && bytes[1] != b'-'
+}
+
+/// Returns the value of a flag of libFuzzer. The last value wins.
+pub fn flag_value<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> {
+    let prefix = format!("-{name}=");
+    arguments
+        .iter()
+        .rev()
+        .find_map(|argument| argument.to_str()?.strip_prefix(&prefix))
+}
+
+/// Returns whether a flag of libFuzzer has another value than 0.
+pub fn is_flag_on(arguments: &[OsString], name: &str) -> bool {
+    flag_value(arguments, name).is_some_and(|value| value != "0")
+}
+
+/// Returns the flag that lets libFuzzer start child processes, if there is one.
+fn child_mode(arguments: &[OsString]) -> Option<&'static str> {
+    let modes = [
+        "merge",
+        "set_cover_merge",
+        "fork",
+        "jobs",
+        "minimize_crash",
+        "cleanse_crash",
+    ];
+    modes.into_iter().find(|mode| is_flag_on(arguments, mode))
+}
+
+/// Rejects arguments that a shell would run as commands.
+///
+/// libFuzzer starts its child processes with a shell, and does not quote their arguments. A
+/// stranger may have chosen the name of a corpus or of an input.
+fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
+    let Some(mode) = child_mode(arguments) else {
+        return Ok(());
+    };
+
+    for argument in arguments {
+        let argument = argument.to_string_lossy();
+
+        // After white space, the child process would read `-` as the start of an option.
+        let has_option = argument
+            .split_whitespace()
+            .skip(1)
+            .any(|word| word.starts_with('-'));
+        if has_option || argument.contains(|c| ";&|<>()$`'\"\\*?[{\n".contains(c)) {
+            return Err(CommandError::usage(format!(
+                "with -{mode}, libFuzzer would pass {} to a shell without quotes; use a name \
+                 without special characters",
+                quoted(&argument)
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Adds the corpora of a project to those that the user named, and returns the flag for its
+/// artifacts.
+///
+/// libFuzzer adds new inputs to the first folder, so a folder that the user names replaces
+/// `fuzz/corpus/NAME`. The seeds in `corpus/NAME` are read unless the user names a file, which
+/// libFuzzer runs alone.
+fn project_files(
+    root: &Path,
+    target: &str,
+    corpora: &mut Vec<PathBuf>,
+) -> Result<OsString, CommandError> {
+    let artifacts = create_folder(root.join("fuzz/artifacts").join(target))?;
+    let mut flag = OsString::from("-artifact_prefix=");
+    // Joining an empty name adds a final `/`. libFuzzer appends file names directly to the prefix.
+    flag.push(artifacts.join(""));
+
+    let runs_file = corpora.first().is_some_and(|path| path.is_file());
+    if corpora.is_empty() {
+        corpora.push(create_folder(root.join("fuzz/corpus").join(target))?);
+    }
+
+    let seeds = root.join("corpus").join(target);
+    if seeds.is_dir() && !runs_file {
+        corpora.push(seeds);
+    }
+    Ok(flag)
+}
+
+fn create_folder(folder: PathBuf) -> Result<PathBuf, CommandError> {
+    match fs::create_dir_all(&folder) {
+        Ok(()) => Ok(folder),
+        Err(error) => Err(CommandError::usage(format!(
+            "could not create the folder {}: {error}",
+            folder.display()
+        ))),
+    }
+}
+
+/// Returns libFuzzer flags that suit coverage of a model. They come before the flags of the user,
+/// which win.
+///
+/// - `-len_control=0`: with constant novelty libFuzzer would keep inputs at a few bytes.
+/// - `-entropic=0`: the entropic schedule takes time in proportion to the corpus, and found fewer
+///   failures.
+/// - `-detect_leaks=0`: with AddressSanitizer, libFuzzer would search for leaks after each
+///   execution that stored spec states. Leaks are still reported at the end.
+/// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and
+///   accepts no other.
+fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
+    let mut flags = vec![
+        "-len_control=0".into(),
+        "-entropic=0".into(),
+        "-detect_leaks=0".into(),
+        format!("-timeout={}", timeout_seconds(target)).into(),
+    ];
+
+    if !is_flag_on(rest, "minimize_crash") && !is_flag_on(rest, "minimize_crash_internal_step") {
+        let bytes = settings.options.choices.saturating_mul(CHOICE_BYTES);
+        flags.push(format!("-max_len={bytes}").into());
+    }
+    flags
+}
+
+/// Returns the real time that one execution may take, in seconds.
+pub fn timeout_seconds(target: &dyn Target) -> u32 {
+    if target.description().runtime.detects_hangs() {
+        LONG_TIMEOUT_SECONDS
+    } else {
+        TIMEOUT_SECONDS
+    }
+}
+
+fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {
+    let convert = |argument: &OsString| CString::new(argument.as_bytes());
+    let converted = arguments.iter().map(convert).collect::<Result<_, _>>();
+    converted.map_err(|_| CommandError::usage("an argument contains a zero byte"))
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_adapter::cluster::System;
+    use modelfuzz_adapter::{Description, Options, Runtime, SpecFiles, TargetError};
+
+    use super::*;
+
+    /// A target that has only a description.
+    struct Canary(Runtime);
+
+    const CANARY: Canary = Canary(Runtime::Native);
+
+    impl Target for Canary {
+        fn name(&self) -> &'static str {
+            "canary"
+        }
+
+        fn description(&self) -> Description {
+            Description {
+                injected_bugs: &[("panic", ""), ("hang", "")],
+                runtime: self.0,
+                ..Description::default()
+            }
+        }
+
+        fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+            unreachable!("the tests only parse command lines")
+        }
+
+        fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+            unreachable!("the tests only parse command lines")
+        }
+    }
+
+    fn parse(line: &str, inherited: &str) -> Result<CommandLine, CommandError> {
+        let arguments: Vec<OsString> = line.split_whitespace().map(OsString::from).collect();
+        CommandLine::parse(&CANARY, &arguments, inherited).map(expect_run)
+    }
+
+    fn expect_run(parsed: Parsed) -> CommandLine {
+        match parsed {
+            Parsed::Run(line) => *line,
+            Parsed::Help(help) => panic!("expected a run, found {help}"),
+        }
+    }
+
+    fn for_libfuzzer(line: &CommandLine) -> String {
+        line.arguments
+            .iter()
+            .map(|argument| argument.to_str().unwrap())
+            .collect::<Vec<_>>()
+            .join(" ")
+    }
+
+    #[test]
+    fn options_of_other_commands_get_the_name_of_their_flag() {
+        for (option, expected) in [
+            ("--seed=7", "'-seed=N'"),
+            ("--runs 7", "'-runs=N'"),
+            ("--seconds=7", "'-max_total_time=SECONDS'"),
+            ("--node=7", "'--nodes'"),
+        ] {
+            let error = parse(&format!("canary {option}"), "").unwrap_err();
+            assert!(error.to_string().contains(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn flags_that_would_stop_the_search_are_rejected() {
+        for flag in ["-only_ascii=1", "-data_flow_trace=traces", "-max_len=7"] {
+            assert!(parse(&format!("canary {flag}"), "").is_err(), "{flag}");
+        }
+        assert!(parse("canary -only_ascii=0 -max_len=8", "").is_ok());
+    }
+
+    #[test]
+    fn a_repeatable_run_reads_no_file_again_unless_it_is_a_job() {
+        let reload = |line| parse(line, "").unwrap().number::<u8>("reload");
+
+        assert_eq!(reload("canary -seed=1 -runs=9"), Some(0));
+        assert_eq!(reload("canary -seed=1 -runs=9 --job-folder=jobs"), None);
+        assert_eq!(reload("canary -runs=9"), None);
+    }
+
+    #[test]
+    fn a_target_that_detects_hangs_gets_a_long_timeout() {
+        let timeout = |target: &dyn Target, arguments: &[&str]| {
+            let arguments: Vec<OsString> = arguments.iter().map(OsString::from).collect();
+            let parsed = CommandLine::parse(target, &arguments, "").unwrap();
+            expect_run(parsed).number::<u32>("timeout")
+        };
+
+        let server = Canary(Runtime::Processes);
+        assert_eq!(timeout(&CANARY, &["canary"]), Some(60));
+        assert_eq!(timeout(&server, &["server"]), Some(1200));
+        assert_eq!(timeout(&server, &["server", "-timeout=5"]), Some(5));
+    }
+
+    #[test]
+    fn options_are_removed_and_default_flags_are_added() {
+        let line = parse(
+            "canary -runs=5 --choices=30 corpus --inject panic -max_len=9 more",
+            "",
+        )
+        .unwrap();
+
+        let expected = "canary -len_control=0 -entropic=0 -detect_leaks=0 -timeout=60 -max_len=240 \
+                        -runs=5 -max_len=9 corpus more";
+        assert_eq!(for_libfuzzer(&line), expected);
+        assert_eq!(
+            (
+                line.settings.options.choices,
+                line.settings.options.injected_bug.as_deref()
+            ),
+            (30, Some("panic"))
+        );
+    }
+
+    #[test]
+    fn the_command_line_wins_over_inherited_options() {
+        let line = parse(
+            "canary --choices=30",
+            "--choices=40 --max-matching-states=7",
+        )
+        .unwrap();
+        assert_eq!(
+            (
+                line.settings.options.choices,
+                line.settings.options.frontier
+            ),
+            (30, 7)
+        );
+    }
+
+    #[test]
+    fn a_child_process_inherits_the_settings() {
+        let parent = parse(
+            "canary --choices=30 --no-model --inject=hang --coverage=events",
+            "",
+        )
+        .unwrap();
+        let child = parse(
+            "canary",
+            &modelfuzz_report::join_options(&parent.settings.to_args(&CANARY)),
+        )
+        .unwrap();
+        assert_eq!(child.settings, parent.settings);
+    }
+
+    #[test]
+    fn no_length_is_set_when_libfuzzer_minimises() {
+        for flag in ["-minimize_crash=1", "-minimize_crash_internal_step=1"] {
+            let line = parse(&format!("canary {flag} file"), "").unwrap();
+            let expected = format!(
+                "canary -len_control=0 -entropic=0 -detect_leaks=0 -timeout=60 {flag} file"
+            );
+            assert_eq!(for_libfuzzer(&line), expected);
+        }
+    }
+
+    #[test]
+    fn paths_need_not_be_utf_8() {
+        let path = OsStr::from_bytes(b"corpus\xff");
+        let line = CommandLine::parse(&CANARY, &["canary".into(), path.to_owned()], "")
+            .map(expect_run)
+            .unwrap();
+        assert_eq!(line.arguments.last().unwrap().as_bytes(), b"corpus\xff");
+    }
+
+    #[test]
+    fn errors_name_the_argument() {
+        for (line, message) in [
+            ("canary --view=View", "'--view' has no effect"),
+            ("canary --symmetry", "'--symmetry' has no effect"),
+            (
+                "canary --coverage=view --no-model",
+                "'--coverage=view' needs the spec",
+            ),
+            (
+                "canary --keep-going -fork=2",
+                "'--keep-going' cannot be used with '-fork'",
+            ),
+            (
+                "canary --keep-going -exact_artifact_path=x",
+                "'--keep-going' cannot be used with '-exact",
+            ),
+            (
+                "canary --choices=0",
+                "error: invalid value '0' for '--choices <N>': expected a number from 1 to 1048576",
+            ),
+            (
+                "canary --rounds=5",
+                "error: unexpected argument '--rounds' found",
+            ),
+            (
+                "canary --choices",
+                "error: a value is required for '--choices <N>' but none was supplied",
+            ),
+            (
+                "canary --inject=none",
+                "invalid value 'none' for '--inject': no such bug",
+            ),
+        ] {
+            let error = parse(line, "").unwrap_err().to_string();
+            assert!(error.starts_with(message), "{line}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_project_provides_corpora() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        let path = |rest: &str| root.join(rest).to_str().unwrap().to_owned();
+        let line = |more: &str| {
+            let line = for_libfuzzer(
+                &parse(&format!("canary --project={} {more}", root.display()), "").unwrap(),
+            );
+            line.split_once("-max_len=1920 ").unwrap().1.to_owned()
+        };
+
+        let prefix = format!(
+            "-artifact_prefix={} -verbosity=0",
+            path("fuzz/artifacts/canary/")
+        );
+        assert_eq!(line(""), format!("{prefix} {}", path("fuzz/corpus/canary")));
+
+        fs::create_dir_all(root.join("corpus/canary")).unwrap();
+        assert_eq!(
+            line(""),
+            format!(
+                "{prefix} {} {}",
+                path("fuzz/corpus/canary"),
+                path("corpus/canary")
+            )
+        );
+        assert_eq!(
+            line("-runs=3 mine"),
+            format!("{prefix} -runs=3 mine {}", path("corpus/canary"))
+        );
+    }
+}

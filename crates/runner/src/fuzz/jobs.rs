@@ -1,0 +1,392 @@
+//! `--jobs=N`: several processes that share one corpus, with a common display of their progress.
+//!
+//! libFuzzer reads the files that other processes add to a corpus every second, so each job builds
+//! on the results of the others. libFuzzer's own `-jobs` gives no common view, and its `-fork`
+//! spends most of the time on starting and merging: in 20 seconds on two cores it did a third of
+//! the executions that two jobs did.
+
+use std::collections::BTreeSet;
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, File};
+use std::io::ErrorKind;
+use std::os::unix::process::ExitStatusExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
+use std::time::Duration;
+
+use modelfuzz_engine::panics::BUG_NOTICE;
+use modelfuzz_engine::search::Statistics;
+use modelfuzz_report::ReproFile;
+
+use crate::fuzz::job_warnings::Output;
+use crate::fuzz::keep_going::{self, Causes};
+use crate::fuzz::recorded_input::recover;
+use crate::fuzz::shutdown;
+use crate::fuzz::status::Status;
+use crate::{CommandError, Console, Exit, log};
+
+/// The environment variable with the ID of the process that a job must not outlive.
+pub const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
+
+/// The time between two checks of the jobs.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Lines of the output of a job that are shown when the job has found a failure.
+const SHOWN: [&str; 7] = [
+    "failure:",
+    "  replay:",
+    "  minimise:",
+    "error:",
+    "SUMMARY:",
+    "artifact_prefix=",
+    "modelfuzz: --keep-going",
+];
+
+/// Runs `count` processes of a binary until all have ended. Returns the exit code of the first job,
+/// by number, that reports a failure.
+///
+/// `prefix` is the start of the names of artifacts. The output and the log of each job go to a new
+/// folder beside them. With `--keep-going`, `causes` receives the failures of all jobs. `current`
+/// describes the run, for the text files of killed jobs.
+///
+/// # Errors
+///
+/// Returns an error if the folder cannot be written to or the binary cannot be started.
+pub fn run(
+    binary: &Path,
+    arguments: &[OsString],
+    count: u16,
+    prefix: &str,
+    current: &ReproFile,
+    causes: Option<Causes>,
+    console: &mut Console<'_>,
+) -> Result<ExitCode, CommandError> {
+    let folder = create_run_folder(prefix)?;
+    writeln!(
+        console.err,
+        "running {count} jobs; the output of job 1 is in {}",
+        folder.join("1.txt").display()
+    )?;
+    print_recovered(prefix, current, console)?;
+
+    let mut jobs = Vec::new();
+    for number in 1..=count {
+        jobs.push(Job::start(binary, arguments, number, &folder)?);
+    }
+    watch(&mut jobs, &folder, prefix, current, causes, console)?;
+    let failure_code = keep_going::print_summary(false);
+
+    let Some(status) = jobs.iter().find_map(Job::failure) else {
+        let code = match failure_code {
+            Some(code) => code,
+            None if shutdown::is_requested() => shutdown::EXIT_CODE,
+            None => 0,
+        };
+        return Ok(ExitCode::from(code as u8));
+    };
+
+    if failure_code.is_some() {
+        write!(console.err, "{}", keep_going::INCOMPLETE_LIST)?;
+    }
+    match status.code() {
+        Some(code) => Ok(ExitCode::from(code as u8)),
+        // A signal has killed the job, so there is no verdict.
+        None => Ok(Exit::Internal.into()),
+    }
+}
+
+/// Creates the first free folder of `jobs/run-1`, `jobs/run-2` and so on, so that no file is
+/// overwritten.
+fn create_run_folder(prefix: &str) -> Result<PathBuf, CommandError> {
+    let artifacts = prefix.rsplit_once('/').map_or(".", |(folder, _)| folder);
+    let jobs = Path::new(artifacts).join("jobs");
+    fs::create_dir_all(&jobs).map_err(|error| CommandError::unwritable(&jobs, error))?;
+
+    let mut number = 1;
+    loop {
+        let folder = jobs.join(format!("run-{number}"));
+        match fs::create_dir(&folder) {
+            Ok(()) => return Ok(folder),
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+            Err(error) => return Err(CommandError::unwritable(&folder, error)),
+        }
+    }
+}
+
+/// Prints failures and progress until all jobs have ended.
+fn watch(
+    jobs: &mut [Job],
+    folder: &Path,
+    prefix: &str,
+    current: &ReproFile,
+    mut causes: Option<Causes>,
+    console: &mut Console<'_>,
+) -> Result<(), CommandError> {
+    let mut status = Status::new(true);
+    let mut has_setup_error = false;
+    let mut shown_warnings = BTreeSet::new();
+
+    while jobs.iter().any(|job| job.ended.is_none()) {
+        std::thread::sleep(POLL_INTERVAL);
+
+        for job in jobs.iter_mut().filter(|job| job.ended.is_none()) {
+            if has_setup_error || shutdown::is_requested() {
+                job.stop();
+            }
+
+            job.poll()?;
+            for warning in job.new_warnings(&mut shown_warnings)? {
+                status.clear();
+                write!(console.err, "job {}: {warning}", job.number)?;
+            }
+
+            if let Some(exit) = job.failure() {
+                has_setup_error |= exit.code() == Some(Exit::Usage as i32);
+                status.clear();
+                job.print_failure(exit, console)?;
+                print_recovered(prefix, current, console)?;
+            }
+        }
+
+        let mut failures = jobs.iter().filter_map(Job::failure).count();
+        if let Some(causes) = &mut causes {
+            causes.receive(folder)?;
+            if causes.has_new() {
+                status.clear();
+                causes.report_new()?;
+            }
+            failures += causes.count();
+        }
+        status.update(statistics(jobs), failures);
+    }
+
+    status.clear();
+    for job in jobs.iter() {
+        // A job has no such file if it has nothing to report, or if it was killed.
+        if let Ok(totals) = fs::read_to_string(totals_path(&job.log)) {
+            write!(console.err, "job {}:\n{totals}", job.number)?;
+        }
+    }
+    status.finish(statistics(jobs));
+    Ok(())
+}
+
+/// Returns the file for the totals of the job that has this log.
+pub fn totals_path(log: &Path) -> PathBuf {
+    log.with_extension("totals")
+}
+
+/// A process that fuzzes.
+struct Job {
+    number: u16,
+    child: Child,
+    log: PathBuf,
+    output: PathBuf,
+    unread_output: Output,
+    ended: Option<ExitStatus>,
+    /// Whether the job was asked to end.
+    is_stopped: bool,
+}
+
+impl Job {
+    fn start(
+        binary: &Path,
+        arguments: &[OsString],
+        number: u16,
+        folder: &Path,
+    ) -> Result<Job, CommandError> {
+        let log = folder.join(format!("{number}.log"));
+        let output = folder.join(format!("{number}.txt"));
+        let file =
+            File::create_new(&output).map_err(|error| CommandError::unwritable(&output, error))?;
+        let copy = file
+            .try_clone()
+            .map_err(|error| CommandError::unwritable(&output, error))?;
+        let unread_output =
+            Output::open(&output).map_err(|error| CommandError::unreadable(&output, error))?;
+
+        let mut command = Command::new(binary);
+        for argument in arguments {
+            command.arg(with_own_seed(argument, number));
+        }
+        command.arg("--jobs=1").arg("--log").arg(&log);
+        command.arg("--job-folder").arg(folder);
+        // No job outlives this process, however this process ends.
+        command.env(PARENT_VARIABLE, std::process::id().to_string());
+        command.stdin(Stdio::null()).stdout(file).stderr(copy);
+
+        let child = command.spawn().map_err(|error| {
+            CommandError::Internal(format!("could not run {}: {error}", binary.display()))
+        })?;
+        Ok(Job {
+            number,
+            child,
+            log,
+            output,
+            unread_output,
+            ended: None,
+            is_stopped: false,
+        })
+    }
+
+    /// Asks a running job to end. Only the first call has an effect.
+    fn stop(&mut self) {
+        if !std::mem::replace(&mut self.is_stopped, true) {
+            shutdown::stop_job(self.child.id());
+        }
+    }
+
+    /// Checks whether the job has ended.
+    fn poll(&mut self) -> Result<(), CommandError> {
+        self.ended = self.child.try_wait().map_err(|error| {
+            CommandError::Internal(format!("could not wait for job {}: {error}", self.number))
+        })?;
+        Ok(())
+    }
+
+    /// Returns the new warnings of the job that no job has shown yet.
+    fn new_warnings(&mut self, shown: &mut BTreeSet<String>) -> Result<Vec<String>, CommandError> {
+        let warnings = self.unread_output.new_warnings(shown);
+        warnings.map_err(|error| CommandError::unreadable(&self.output, error))
+    }
+
+    /// Returns the status of a job that has ended without success, unless the job was stopped.
+    fn failure(&self) -> Option<ExitStatus> {
+        let status = self.ended?;
+        let is_interrupted = status.code() == Some(shutdown::EXIT_CODE)
+            || matches!(status.signal(), Some(libc::SIGINT | libc::SIGTERM));
+
+        if status.success() || (self.is_stopped && is_interrupted) {
+            return None;
+        }
+        Some(status)
+    }
+
+    /// Prints the important lines of the job's output. A bug of modelfuzz is an error, which ends
+    /// all jobs.
+    fn print_failure(
+        &self,
+        status: ExitStatus,
+        console: &mut Console<'_>,
+    ) -> Result<(), CommandError> {
+        writeln!(
+            console.err,
+            "job {} ended with {status}; see {}",
+            self.number,
+            self.output.display()
+        )?;
+
+        let output = match fs::read(&self.output) {
+            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Err(error) => format!("error: could not read the output: {error}"),
+        };
+
+        if let Some(notice) = output.find(BUG_NOTICE) {
+            // The message of the panic comes before the notice.
+            let panic = output[..notice].rfind("panicked at").unwrap_or(notice);
+            return Err(CommandError::Internal(format!(
+                "job {} {}",
+                self.number,
+                &output[panic..]
+            )));
+        }
+
+        for line in output.lines() {
+            if SHOWN.iter().any(|start| line.starts_with(start)) {
+                writeln!(console.err, "  {line}")?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Writes the inputs of jobs that were killed, and prints where they are.
+fn print_recovered(
+    prefix: &str,
+    current: &ReproFile,
+    console: &mut Console<'_>,
+) -> Result<(), CommandError> {
+    match recover(prefix, current) {
+        Ok(messages) => write!(console.err, "{}", messages.concat())?,
+        // The other jobs continue.
+        Err(error) => writeln!(console.err, "error: {error}")?,
+    }
+    Ok(())
+}
+
+/// Gives each job a seed of its own if the user sets one.
+fn with_own_seed(argument: &OsStr, number: u16) -> OsString {
+    if let Some(seed) = argument.to_string_lossy().strip_prefix("-seed=")
+        && let Ok(seed) = seed.parse::<u32>()
+    {
+        // Jobs are numbered from 1, and the first job keeps the seed of the user.
+        return format!("-seed={}", seed.wrapping_add(u32::from(number) - 1)).into();
+    }
+    argument.to_owned()
+}
+
+/// Combines the last log entries of all jobs. A job that is still starting has none.
+fn statistics(jobs: &[Job]) -> Statistics {
+    let mut total = Statistics::default();
+    for sample in jobs.iter().filter_map(|job| log::last_sample(&job.log)) {
+        total.executions += sample.executions;
+        total.checked += sample.checked;
+
+        // The jobs share their corpus, so they have nearly the same features.
+        total.features = total.features.max(sample.features as usize);
+        total.counters = total.counters.max(sample.counters as usize);
+    }
+    total
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_job_has_its_own_seed() {
+        let seed = |argument: &str| {
+            with_own_seed(OsStr::new(argument), 3)
+                .into_string()
+                .unwrap()
+        };
+        assert_eq!(seed("-seed=40"), "-seed=42");
+        assert_eq!(seed("-runs=9"), "-runs=9");
+    }
+
+    #[test]
+    fn the_failure_of_a_job_is_printed_and_sets_the_exit_code() {
+        let folder = tempfile::tempdir().unwrap();
+        let script =
+            r#"case "$2" in *-seed=2) echo "failure: something"; echo "other"; exit 77;; esac"#;
+        // The input that a job of an earlier run executed when it was killed.
+        let prefix = format!("{}/found-", folder.path().display());
+        drop(crate::fuzz::recorded_input::tests::execute(&prefix, [1; 8]));
+
+        let arguments = ["-c", script, "sh", "-seed=1", "-seed=1"].map(OsString::from);
+        let (mut out, mut err) = (Vec::new(), Vec::new());
+        let mut console = Console {
+            out: &mut out,
+            err: &mut err,
+        };
+
+        let code = run(
+            Path::new("/bin/sh"),
+            &arguments,
+            2,
+            &prefix,
+            &ReproFile::default(),
+            None,
+            &mut console,
+        )
+        .unwrap();
+        let err = String::from_utf8(err).unwrap();
+        assert_eq!(code, ExitCode::from(77), "{err}");
+        assert!(err.contains("job 2 ended with exit status: 77"), "{err}");
+        assert!(err.contains("an earlier process was killed"), "{err}");
+        assert!(
+            err.contains("  failure: something\n") && !err.contains("other"),
+            "{err}"
+        );
+    }
+}

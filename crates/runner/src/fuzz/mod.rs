@@ -1,0 +1,12 @@
+//! The parts of a fuzz run that do not link libFuzzer: its command line, its files, its status line,
+//! `--jobs` and `--keep-going`. The crate `modelfuzz-libfuzzer` connects them to libFuzzer.
+
+pub mod artifacts;
+pub mod flags;
+mod job_warnings;
+pub mod jobs;
+pub mod keep_going;
+pub mod recorded_input;
+pub mod shutdown;
+pub mod signals;
+pub mod status;

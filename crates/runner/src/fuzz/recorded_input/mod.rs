@@ -1,0 +1,146 @@
+//! The format and the location of the file in which a process records its input.
+
+mod recovery;
+#[cfg(test)]
+pub(super) mod tests;
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+pub use self::recovery::{input_name, is_kept, recover};
+
+/// The hidden folder for the files of all processes. libFuzzer does not read hidden folders.
+pub const FOLDER: &str = ".modelfuzz";
+
+/// The first bytes of every file.
+const MAGIC: &[u8; 16] = b"modelfuzz input\n";
+
+/// The length of the head. It contains the magic bytes, whether an execution is running, the length
+/// of the input, and the capacity for inputs (32 bits each). The input and the description follow.
+pub const HEAD: usize = 28;
+
+/// The number of names that are tried for a new file.
+const MAX_NAMES: u32 = 100;
+
+/// The contents of a file.
+#[derive(Debug, PartialEq, Eq)]
+pub struct RecorderFile {
+    /// The input of the execution that is running, or was running when the process died.
+    pub input: Option<Vec<u8>>,
+    /// The text of a [`ReproFile`](modelfuzz_report::ReproFile) without choices.
+    pub description: String,
+}
+
+impl RecorderFile {
+    /// The offset of the number that says whether an execution is running.
+    pub const RUNNING: usize = 16;
+    /// The offset of the length of the input.
+    pub const LENGTH: usize = 20;
+    const CAPACITY: usize = 24;
+
+    /// Returns the bytes of a new file.
+    fn new_bytes(capacity: u32, description: &str) -> Vec<u8> {
+        let mut bytes = MAGIC.to_vec();
+        // No execution is running, and the input is empty.
+        bytes.extend([0; 8]);
+        bytes.extend(capacity.to_ne_bytes());
+        bytes.resize(HEAD + capacity as usize, 0);
+        bytes.extend(description.as_bytes());
+        bytes
+    }
+
+    /// Parses the bytes of a file. Returns `None` if the file is incomplete or has another format.
+    pub fn parse(bytes: &[u8]) -> Option<RecorderFile> {
+        if !bytes.starts_with(MAGIC) {
+            return None;
+        }
+
+        let number = |at: usize| Some(u32::from_ne_bytes(*bytes.get(at..)?.first_chunk()?));
+        let is_running = number(Self::RUNNING)? == 1;
+        let length = number(Self::LENGTH)?;
+        let capacity = number(Self::CAPACITY)?;
+
+        let description = bytes.get(HEAD.checked_add(capacity as usize)?..)?;
+        let input = bytes.get(HEAD..HEAD + length.min(capacity) as usize)?;
+        let description = String::from_utf8_lossy(description).into_owned();
+        Some(RecorderFile {
+            input: if is_running {
+                Some(input.to_vec())
+            } else {
+                None
+            },
+            description,
+        })
+    }
+}
+
+/// Returns the folder of the files for a prefix of artifacts, and the start of their names.
+fn location(prefix: &str) -> (PathBuf, String) {
+    let (folder, start) = match prefix.rsplit_once('/') {
+        Some(("", start)) => ("/", start),
+        Some(parts) => parts,
+        None => ("", prefix),
+    };
+    (Path::new(folder).join(FOLDER), format!("{start}running-"))
+}
+
+/// Creates and locks the file of this process. The file has its full size, so that a full disk does
+/// no harm later.
+pub fn create_file(prefix: &str, capacity: u32, description: &str) -> io::Result<(File, PathBuf)> {
+    let (folder, start) = location(prefix);
+    let bytes = RecorderFile::new_bytes(capacity, description);
+    let mut last_error = io::Error::from(ErrorKind::AlreadyExists);
+
+    for number in 0..MAX_NAMES {
+        // Processes on different machines may have the same ID.
+        let path = folder.join(format!("{start}{}-{number}", std::process::id()));
+        match create_locked(&folder, &path, &bytes) {
+            Ok(Some(file)) => return Ok((file, path)),
+            Ok(None) => {}
+            // Another process may have just removed the folder with its last file.
+            Err(error)
+                if matches!(error.kind(), ErrorKind::AlreadyExists | ErrorKind::NotFound) =>
+            {
+                last_error = error
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Err(last_error)
+}
+
+/// Creates a file. Returns `None` if another process removed the file before it was locked.
+fn create_locked(folder: &Path, path: &Path, bytes: &[u8]) -> io::Result<Option<File>> {
+    fs::create_dir_all(folder)?;
+    let mut file = File::options()
+        .read(true)
+        .write(true)
+        .create_new(true)
+        .open(path)?;
+
+    if let Err(error) = file.lock().and_then(|()| file.write_all(bytes)) {
+        remove(path);
+        return Err(error);
+    }
+
+    if is_at(&file, path) {
+        Ok(Some(file))
+    } else {
+        Ok(None)
+    }
+}
+
+/// Returns whether a path still names an open file.
+fn is_at(file: &File, path: &Path) -> bool {
+    let identity = |metadata: fs::Metadata| (metadata.dev(), metadata.ino());
+    file.metadata().map(identity).ok() == fs::symlink_metadata(path).map(identity).ok()
+}
+
+/// Removes a file, and its folder if the folder is empty.
+pub fn remove(path: &Path) {
+    // The next run removes a file that stays. The folder stays while other processes use it.
+    let _ = fs::remove_file(path);
+    let _ = fs::remove_dir(path.parent().expect("the file is in a folder"));
+}

@@ -1,0 +1,141 @@
+//! Turns the recorded inputs of dead processes into ordinary files.
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Read};
+use std::path::Path;
+
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_report::{ReproFile, create};
+use sha1::{Digest, Sha1};
+
+use super::{MAGIC, RecorderFile, is_at, location, remove};
+use crate::{CommandError, next_commands, write_text_beside};
+
+/// Returns the name that libFuzzer gives to an input: the SHA-1 of its bytes in hexadecimal.
+pub fn input_name(input: &[u8]) -> String {
+    Sha1::digest(input)
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
+}
+
+/// Returns whether libFuzzer has written an input to a file.
+pub fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
+    // The recorder cuts inputs at its capacity, so the file may be longer.
+    let contains = |path: &str| fs::read(path).is_ok_and(|bytes| bytes.starts_with(input));
+    if exact.is_some_and(contains) {
+        return true;
+    }
+
+    let name = input_name(input);
+    ["crash", "timeout", "oom", "slow-unit"]
+        .iter()
+        .any(|kind| contains(&format!("{prefix}{kind}-{name}")))
+}
+
+/// Writes the inputs of dead processes to files, and returns a message for each. The files of
+/// processes that still run are left alone.
+///
+/// `current` describes this run. It provides the names of operations for processes that had the
+/// same target and options.
+///
+/// # Errors
+///
+/// Returns an error if an input cannot be written. The recorder's file then stays for the next run.
+pub fn recover(prefix: &str, current: &ReproFile) -> Result<Vec<String>, CommandError> {
+    let (folder, start) = location(prefix);
+    // The folder is usually missing, because it is removed with its last file.
+    let Ok(entries) = fs::read_dir(folder) else {
+        return Ok(Vec::new());
+    };
+
+    let mut paths = Vec::new();
+    for entry in entries.flatten() {
+        if entry.file_name().to_string_lossy().starts_with(&start) && entry.path().is_file() {
+            paths.push(entry.path());
+        }
+    }
+    paths.sort();
+
+    let mut messages = Vec::new();
+    for path in paths {
+        messages.extend(recover_file(prefix, &path, current)?);
+    }
+    Ok(messages)
+}
+
+/// Recovers the input in one file and removes the file. Returns a message if the input was in no
+/// other file.
+fn recover_file(
+    prefix: &str,
+    path: &Path,
+    current: &ReproFile,
+) -> Result<Option<String>, CommandError> {
+    // Another run may be recovering the same file. A living process holds the lock.
+    let Ok(mut file) = File::open(path) else {
+        return Ok(None);
+    };
+    if file.try_lock().is_err() || !is_at(&file, path) {
+        return Ok(None);
+    }
+
+    // An empty file belongs to a process that has not written the head.
+    let mut bytes = Vec::new();
+    let is_ours =
+        file.read_to_end(&mut bytes).is_ok() && (bytes.is_empty() || bytes.starts_with(MAGIC));
+    if !is_ours {
+        return Ok(None);
+    }
+
+    let mut message = None;
+    if let Some(recorded) = RecorderFile::parse(&bytes)
+        && let Some(input) = &recorded.input
+        && !is_kept(prefix, None, input)
+    {
+        message = Some(write_input(prefix, input, &recorded.description, current)?);
+    }
+
+    remove(path);
+    Ok(message)
+}
+
+/// Writes an input with its text file. Returns a message with the next commands.
+fn write_input(
+    prefix: &str,
+    input: &[u8],
+    description: &str,
+    current: &ReproFile,
+) -> Result<String, CommandError> {
+    let path = format!("{prefix}killed-{}", input_name(input));
+
+    // An existing file with this name has the same contents.
+    if let Err(error) = create(Path::new(&path), input)
+        && error.kind() != ErrorKind::AlreadyExists
+    {
+        return Err(CommandError::usage(format!(
+            "could not write {path}: {error}; the input of a killed process stays in {} until it \
+             can be written",
+            location(prefix).0.display()
+        )));
+    }
+
+    let message = format!(
+        "modelfuzz: an earlier process was killed during an execution; the input may be the \
+         cause: {path}\n"
+    );
+    let Ok(recorded) = ReproFile::parse_comments(description) else {
+        return Ok(message);
+    };
+    let mut recorded = recorded.with_schedule(Schedule::from_bytes(input, usize::MAX));
+    if (&recorded.target, &recorded.options) == (&current.target, &current.options) {
+        recorded.text_format = current.text_format.clone();
+    }
+
+    // The folder may come from a stranger, so the commands must not repeat the recorded options.
+    // They name the text file instead, whose options `replay` checks.
+    let target = recorded.target.as_deref().unwrap_or("TARGET");
+    match write_text_beside(Path::new(&path), &recorded) {
+        Ok(text) => Ok(message + &next_commands(target, &text.to_string_lossy(), &[])),
+        Err(error) => Ok(format!("{message}modelfuzz: {error}\n")),
+    }
+}

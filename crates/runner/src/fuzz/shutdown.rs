@@ -1,0 +1,153 @@
+//! Ends a fuzz run after Ctrl-C, `kill`, a closed terminal or the death of the parent process.
+//!
+//! libFuzzer would end the process in the middle of an execution. This module lets the execution
+//! end first, so that its input is kept and the final statistics are printed. libFuzzer's own
+//! handler runs after that, or after a second signal, or after [`TIMEOUT_SECONDS`].
+
+use std::io;
+use std::mem::MaybeUninit;
+use std::ptr;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicI32, Ordering};
+
+use crate::fuzz::signals::{check, current_action, write};
+
+/// The exit code of libFuzzer after an interruption.
+pub const EXIT_CODE: libc::c_int = 72;
+
+const SIGNALS: [libc::c_int; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
+
+/// The number of seconds that the current execution may take.
+const TIMEOUT_SECONDS: libc::c_uint = 1;
+
+/// The actions that this module replaced, for each of [`SIGNALS`].
+static REPLACED: OnceLock<[Option<libc::sigaction>; SIGNALS.len()]> = OnceLock::new();
+
+/// The signal that was received, or 0.
+static RECEIVED: AtomicI32 = AtomicI32::new(0);
+
+/// The message starts a new line, because the status and `^C` may be in the current line.
+const MESSAGE: &str =
+    "\nmodelfuzz: stopping after this execution; press Ctrl-C again to stop now\n";
+
+/// Ends the process if a signal was received. Call this before each execution: libFuzzer has then
+/// installed its handlers and kept the previous input. `finish` runs before the process ends.
+pub fn poll(finish: extern "C" fn()) {
+    REPLACED.get_or_init(|| {
+        SIGNALS.map(|signal| replace(signal).expect("these signals can be handled"))
+    });
+
+    let signal = RECEIVED.load(Ordering::Relaxed);
+    if signal != 0 {
+        finish();
+        pass_on(signal);
+    }
+}
+
+/// Returns whether a signal has asked the process to end.
+pub fn is_requested() -> bool {
+    RECEIVED.load(Ordering::Relaxed) != 0
+}
+
+/// Lets the parent process of jobs survive signals, so that it can stop the jobs and report their
+/// results.
+pub fn defer() {
+    extern "C" fn remember(signal: libc::c_int) {
+        RECEIVED.store(signal, Ordering::Relaxed);
+    }
+
+    for signal in [libc::SIGINT, libc::SIGTERM] {
+        set(signal, remember as *const () as libc::sighandler_t)
+            .expect("these signals can be handled");
+    }
+}
+
+/// Asks a job to end after its current execution.
+pub fn stop_job(process: u32) {
+    // The job may have received the same signal as this process. A repeated signal would end the
+    // job at once.
+    let signal = match RECEIVED.load(Ordering::Relaxed) {
+        libc::SIGTERM => libc::SIGINT,
+        _ => libc::SIGTERM,
+    };
+    // SAFETY: the function has no preconditions.
+    unsafe { libc::kill(process.cast_signed(), signal) };
+}
+
+/// Replaces the action of a signal and returns the old one. Returns `None` for signals that are
+/// ignored, or that the user has left to the system with `-handle_int=0`.
+fn replace(signal: libc::c_int) -> io::Result<Option<libc::sigaction>> {
+    let old = current_action(signal)?;
+
+    // libFuzzer never handles SIGHUP, so its default action is not the user's wish.
+    let is_switched_off = old.sa_sigaction == libc::SIG_DFL && signal != libc::SIGHUP;
+    if old.sa_sigaction == libc::SIG_IGN || is_switched_off {
+        return Ok(None);
+    }
+
+    set(signal, receive as *const () as libc::sighandler_t)?;
+    Ok(Some(old))
+}
+
+fn set(signal: libc::c_int, handler: libc::sighandler_t) -> io::Result<()> {
+    // SAFETY: all zeros are the default action without flags.
+    let mut action: libc::sigaction = unsafe { MaybeUninit::zeroed().assume_init() };
+    action.sa_sigaction = handler;
+    action.sa_flags = libc::SA_ONSTACK | libc::SA_RESTART;
+
+    // SAFETY: the handlers are functions of this module that take the number of the signal.
+    check(unsafe { libc::sigaction(signal, &raw const action, ptr::null_mut()) })
+}
+
+/// Handles one of [`SIGNALS`]. The first signal starts the timer, and the same signal again ends
+/// the process at once.
+extern "C" fn receive(signal: libc::c_int) {
+    match RECEIVED.swap(signal, Ordering::Relaxed) {
+        0 => {
+            // If this call fails, a second signal still ends the process.
+            let _ = set(libc::SIGALRM, give_up as *const () as libc::sighandler_t);
+            write(MESSAGE.as_bytes());
+            // SAFETY: signal handlers may call the function.
+            unsafe { libc::alarm(TIMEOUT_SECONDS) };
+        }
+        // The terminal and the parent process may both send a signal for the same reason.
+        before if before != signal => {}
+        _ => pass_on(signal),
+    }
+}
+
+/// Runs if the execution did not end in time.
+extern "C" fn give_up(_: libc::c_int) {
+    pass_on(RECEIVED.load(Ordering::Relaxed));
+}
+
+/// Restores the old action of a signal, and sends the signal again.
+fn pass_on(signal: libc::c_int) {
+    let Some(replaced) = REPLACED.get() else {
+        return;
+    };
+    let Some((_, Some(old))) = SIGNALS
+        .iter()
+        .zip(replaced)
+        .find(|(other, _)| **other == signal)
+    else {
+        return;
+    };
+
+    // SAFETY: the action was valid before, and signal handlers may call both functions.
+    unsafe {
+        libc::sigaction(signal, old, ptr::null_mut());
+        libc::raise(signal);
+    }
+}
+
+/// Lets the operating system send SIGTERM to this process when its parent ends. Returns whether the
+/// parent is still running.
+pub fn follow_parent(parent: u32) -> bool {
+    // SAFETY: these calls have no preconditions.
+    unsafe {
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM);
+        // The parent may have ended before the call above. Then no signal will come.
+        u32::try_from(libc::getppid()).is_ok_and(|current| current == parent)
+    }
+}

@@ -1,0 +1,162 @@
+//! The status of a fuzz run: one line that updates itself in a terminal, and an occasional line
+//! elsewhere.
+
+use std::time::{Duration, Instant};
+
+use modelfuzz_engine::features::SIZE;
+use modelfuzz_engine::search::Statistics;
+use modelfuzz_report::print_message;
+
+use crate::Progress;
+
+/// The time between two updates in a terminal.
+const TERMINAL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The time before the first line in other output. The interval then grows with the run.
+const MIN_INTERVAL: Duration = Duration::from_secs(10);
+const MAX_INTERVAL: Duration = Duration::from_secs(300);
+
+/// The warning for a run that has too many features.
+pub const COUNTERS_WARNING: &str = "\
+modelfuzz: warning: 90 % of libFuzzer's counters are in use, so the search may miss new features
+help: use fewer --nodes, or fuzz the optional parts of the system in separate runs
+help: with --coverage=view, remove values that grow without end from the view
+";
+
+/// The status of a run. All times count from `start`.
+pub struct Status {
+    /// The line of the terminal, or `None` if each update is a new line.
+    terminal: Option<Progress>,
+    start: Instant,
+    next_update: Duration,
+    features: usize,
+    last_feature: Duration,
+    has_warned: bool,
+}
+
+impl Status {
+    /// Starts the clock. The line can update itself only if libFuzzer is quiet.
+    #[expect(clippy::disallowed_methods, reason = "the status shows times")]
+    pub fn new(is_quiet: bool) -> Status {
+        let terminal = Some(Progress::new()).filter(|line| is_quiet && line.is_terminal());
+
+        Status {
+            next_update: if terminal.is_some() {
+                TERMINAL_INTERVAL
+            } else {
+                MIN_INTERVAL
+            },
+            terminal,
+            start: Instant::now(),
+            features: 0,
+            last_feature: Duration::ZERO,
+            has_warned: false,
+        }
+    }
+
+    /// Prints the status if an update is due. `failures` counts each cause once.
+    pub fn update(&mut self, statistics: Statistics, failures: usize) {
+        if self.must_warn(statistics.counters) {
+            self.clear();
+            print_message(COUNTERS_WARNING);
+        }
+
+        let Some(text) = self.next_text(statistics, failures, self.start.elapsed()) else {
+            return;
+        };
+        match &mut self.terminal {
+            Some(line) => line.update(&text),
+            None => print_message(format_args!("modelfuzz: {text}\n")),
+        }
+    }
+
+    /// Removes the status from the terminal, so that a message can follow.
+    pub fn clear(&mut self) {
+        if let Some(line) = &mut self.terminal {
+            line.clear();
+        }
+    }
+
+    /// Prints the final statistics of a process.
+    pub fn finish(&mut self, statistics: Statistics) {
+        self.clear();
+        print_message(format_args!(
+            "modelfuzz: {} executions, {} checked by the spec, {} features, {} of {SIZE} counters, \
+             {} s\n",
+            statistics.executions,
+            statistics.checked,
+            statistics.features,
+            statistics.counters,
+            self.start.elapsed().as_secs()
+        ));
+    }
+
+    fn must_warn(&mut self, counters: usize) -> bool {
+        counters * 10 >= SIZE * 9 && !std::mem::replace(&mut self.has_warned, true)
+    }
+
+    fn next_text(
+        &mut self,
+        statistics: Statistics,
+        failures: usize,
+        now: Duration,
+    ) -> Option<String> {
+        if statistics.features > self.features {
+            self.features = statistics.features;
+            self.last_feature = now;
+        }
+        if now < self.next_update {
+            return None;
+        }
+
+        let interval = if self.terminal.is_some() {
+            TERMINAL_INTERVAL
+        } else {
+            now.min(MAX_INTERVAL)
+        };
+        self.next_update = now + interval;
+
+        // A terminal cuts off a line that is too wide, so the text is short.
+        Some(format!(
+            "{} executions ({:.0}/s), {} features (last {} s ago), {failures} failure{}",
+            statistics.executions,
+            statistics.executions as f64 / now.as_secs_f64(),
+            self.features,
+            (now - self.last_feature).as_secs(),
+            if failures == 1 { "" } else { "s" }
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_become_rare_and_show_the_age_of_the_last_feature() {
+        let mut status = Status::new(false);
+        let mut lines = Vec::new();
+        for second in 1..=50 {
+            let statistics = Statistics {
+                executions: 100 * second,
+                features: second.min(15) as usize,
+                ..Statistics::default()
+            };
+            lines.extend(status.next_text(statistics, 2, Duration::from_secs(second)));
+        }
+
+        let expected = [
+            "1000 executions (100/s), 10 features (last 0 s ago), 2 failures",
+            "2000 executions (100/s), 15 features (last 5 s ago), 2 failures",
+            "4000 executions (100/s), 15 features (last 25 s ago), 2 failures",
+        ];
+        assert_eq!(lines, expected);
+    }
+
+    #[test]
+    fn full_counters_give_one_warning() {
+        let mut status = Status::new(false);
+        let warnings = [89, 91, 92].map(|percent| status.must_warn(SIZE * percent / 100));
+        assert_eq!(warnings, [false, true, false]);
+    }
+}

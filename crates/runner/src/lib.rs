@@ -1,0 +1,141 @@
+//! The command line of fuzz targets, without libFuzzer.
+//!
+//! The program `modelfuzz` builds the binary of a target and forwards [`TargetCommand`]s to it, such
+//! as `replay`. Both sides use the same definitions, so the help needs no build.
+//!
+//! [`run`] parses a command line and runs the command. A command prints to a [`Console`] and returns
+//! an [`Exit`] code:
+//!
+//! ```
+//! use modelfuzz_runner::{Console, Exit};
+//!
+//! let arguments = ["replay", "no-such-file"].map(String::from);
+//! let mut console = Console {
+//!     out: &mut std::io::stdout(),
+//!     err: &mut std::io::stderr(),
+//! };
+//!
+//! let exit = modelfuzz_runner::run(&canary_target::simulation(), &arguments, &mut console);
+//! assert_eq!(exit, Some(Exit::Usage));
+//! ```
+//!
+//! The module `fuzz` has the command line of `run`.
+
+/// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
+macro_rules! push_line {
+    ($text:expr, $($format:tt)+) => {{
+        let line = format!($($format)+);
+        $text.push_str(&line);
+        $text.push('\n');
+    }};
+}
+
+mod arguments;
+mod bug;
+mod check_target;
+mod child_process;
+mod console;
+mod coverage;
+mod dump;
+mod error;
+mod files;
+#[cfg(target_os = "linux")]
+pub mod fuzz;
+pub mod log;
+mod merge;
+mod minimize;
+mod options;
+mod random;
+mod replay;
+mod schedule_files;
+mod settings;
+#[cfg(test)]
+mod toy;
+
+use clap::{Command, FromArgMatches, Subcommand};
+use modelfuzz_adapter::Target;
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_report::shell_command;
+
+pub use arguments::*;
+pub use bug::{exit_on_panic, is_test_panic_requested, test_panic};
+pub use console::{Console, Progress};
+pub use error::{CommandError, Exit, Outcome};
+pub use files::{creatable, folder, is_descriptor, name, not_there, regular, writable};
+pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
+pub use options::{add_own_options, parse_options, with_own_options};
+pub use schedule_files::{write_schedule, write_text_beside};
+pub use settings::Settings;
+
+/// Runs the command that the arguments (without the name of the program) start with. Returns `None`
+/// if the first argument names no command.
+pub fn run(target: &dyn Target, arguments: &[String], console: &mut Console<'_>) -> Option<Exit> {
+    if !is_command(arguments.first()?) {
+        return None;
+    }
+
+    let outcome = parse_and_execute(target, arguments, console);
+    Some(console.conclude(outcome))
+}
+
+/// Returns whether [`run`] handles a command line that starts with this argument.
+pub fn is_command(name: &str) -> bool {
+    matches!(name, "help" | "--help" | "-h" | "--version" | "-V")
+        || commands().find_subcommand(name).is_some()
+}
+
+/// Returns the command that a mistyped name may mean.
+pub fn similar_command(name: &str) -> Option<String> {
+    let commands = commands();
+    let names = commands.get_subcommands().map(Command::get_name);
+    modelfuzz_tla::nearest(name, names).map(str::to_owned)
+}
+
+/// Returns two lines with the commands that replay and minimise a schedule.
+pub fn next_commands(target: &str, path: &str, options: &[String]) -> String {
+    let replay = shell_command(&["replay", target, path], options);
+    let minimize = shell_command(&["minimize", target, path], options);
+    format!("  replay: {replay}\n  minimise: {minimize}\n")
+}
+
+fn commands() -> Command {
+    TargetCommand::augment_subcommands(Command::new("target"))
+}
+
+fn parse_and_execute(
+    target: &dyn Target,
+    arguments: &[String],
+    console: &mut Console<'_>,
+) -> Outcome {
+    let parser = commands()
+        .name(target.name())
+        .version(env!("CARGO_PKG_VERSION"))
+        .no_binary_name(true)
+        .mut_subcommands(|command| with_own_options(target, command));
+    let matches = match parser.try_get_matches_from(arguments) {
+        Ok(matches) => matches,
+        // clap returns the help and the version as errors.
+        Err(help) if !help.use_stderr() => {
+            write!(console.out, "{help}")?;
+            return Ok(Exit::Success);
+        }
+        Err(error) => return Err(CommandError::usage(error.to_string())),
+    };
+
+    let mut command = TargetCommand::from_arg_matches(&matches)
+        .map_err(|error| CommandError::usage(error.to_string()))?;
+    let (_, matches) = matches.subcommand().expect("a command was parsed");
+    add_own_options(target, matches, command.execution_mut());
+
+    match command {
+        TargetCommand::Replay(args) => replay::run(target, &args, console),
+        TargetCommand::Minimize(args) => minimize::run(target, &args, console),
+        TargetCommand::Coverage(args) => coverage::run(target, &args, console),
+        TargetCommand::Merge(args) => merge::run(target, &args, console),
+        TargetCommand::CheckTarget(args) => check_target::run(target, &args, console),
+        TargetCommand::Verdict(args) => child_process::run_verdict(target, &args, console),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,198 @@
+//! The command `merge`: selects few schedules that reach all features of some corpora.
+//!
+//! libFuzzer's `-set_cover_merge` has the same purpose. But it stores all features of all inputs as
+//! text, which takes gigabytes after a run of some minutes.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::fs;
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_engine::features::{CoverageSource, Feature};
+use modelfuzz_engine::scheduler::corpus::file_name;
+use modelfuzz_tla::hash::Map;
+
+use crate::schedule_files::{create_folder, files_in, read_schedule, write_schedule};
+use crate::{CommandError, Console, Exit, MergeArgs, Outcome, Progress, Runner, Settings};
+
+/// Copies schedules with new features to a corpus. Schedules that fail are reported and left out.
+pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'_>) -> Outcome {
+    let settings = Settings::from_args(target, &args.search)?;
+    if settings.coverage == CoverageSource::None {
+        return Err(CommandError::usage(
+            "invalid value 'none' for '--coverage': without features, `merge` would keep no \
+             schedule; expected model, view or events",
+        ));
+    }
+
+    let sources = source_files(args)?;
+    let mut runner = Runner::new(target, &settings.options)?;
+    let folder = create_folder(&args.into)?;
+    let present = files_in(&args.into)?;
+
+    let mut search = runner.new_search(settings.coverage);
+    search.report_all_features();
+
+    let mut numbers = Map::default();
+    let mut covered = FeatureSet::default();
+    let mut candidates = Vec::new();
+    let mut exit = Exit::Success;
+
+    let mut progress = Progress::new();
+    let total = present.len() + sources.len();
+    for (index, path) in present.iter().chain(&sources).enumerate() {
+        progress.count(index as u64, || format!("{index} of {total} schedules"));
+
+        let schedule = read_schedule(target, path, &settings.options, console)?;
+        let failure =
+            runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}))?;
+        if let Some(failure) = failure {
+            if search.count_if_ignored(&failure) {
+                writeln!(
+                    console.err,
+                    "{path} has an ignored failure, so it is left out"
+                )?;
+                continue;
+            }
+
+            writeln!(
+                console.err,
+                "{path} fails, so it is left out: {}",
+                failure.class
+            )?;
+            exit = Exit::Failure;
+            continue;
+        }
+
+        let features = FeatureSet::new(search.features(), &mut numbers);
+        if index < present.len() {
+            covered.add(&features);
+        } else {
+            candidates.push(Candidate { schedule, features });
+        }
+    }
+    drop(progress);
+
+    let limit = args.limit.map_or(usize::MAX, |limit| limit as usize);
+    let selected = select(&candidates, &mut covered, limit);
+    for schedule in &selected {
+        write_schedule(&folder.join(file_name(&schedule.to_bytes())), schedule)?;
+    }
+
+    writeln!(
+        console.out,
+        "added {} of {} schedules to {}, which now reaches {} of {} features",
+        selected.len(),
+        sources.len(),
+        args.into,
+        covered.count_outside(&FeatureSet::default()),
+        numbers.len()
+    )?;
+    Ok(exit)
+}
+
+/// Lists the files of the corpora to merge.
+fn source_files(args: &MergeArgs) -> Result<Vec<String>, CommandError> {
+    let into = fs::canonicalize(&args.into).ok();
+
+    let mut files = Vec::new();
+    for folder in &args.from {
+        files.extend(files_in(folder)?);
+        if Some(fs::canonicalize(folder)?) == into {
+            return Err(CommandError::usage(format!(
+                "cannot merge {folder} into itself; name a new folder to prune a corpus"
+            )));
+        }
+    }
+    Ok(files)
+}
+
+struct Candidate {
+    schedule: Schedule,
+    features: FeatureSet,
+}
+
+/// Selects the schedule that adds the most features to `covered`, up to `limit` times. The shorter
+/// schedule wins a tie.
+fn select<'a>(
+    candidates: &'a [Candidate],
+    covered: &mut FeatureSet,
+    limit: usize,
+) -> Vec<&'a Schedule> {
+    // Gains only fall, so the queue may hold old gains.
+    let mut queue = BinaryHeap::new();
+    for (index, candidate) in candidates.iter().enumerate() {
+        queue.push((u32::MAX, Reverse(candidate.schedule.0.len()), index));
+    }
+
+    let mut selected = Vec::new();
+    while selected.len() < limit
+        && let Some((old_gain, length, index)) = queue.pop()
+    {
+        let candidate = &candidates[index];
+        let gain = candidate.features.count_outside(covered);
+        if gain == old_gain {
+            covered.add(&candidate.features);
+            selected.push(&candidate.schedule);
+        } else if gain > 0 {
+            queue.push((gain, length, index));
+        }
+    }
+    selected
+}
+
+/// A set with one bit for each feature of the corpora.
+#[derive(Default)]
+struct FeatureSet(Vec<u64>);
+
+impl FeatureSet {
+    /// Creates a set. `numbers` has the bit of each known feature, and receives the new features.
+    fn new(features: &[Feature], numbers: &mut Map<Feature, usize>) -> FeatureSet {
+        let mut words = Vec::new();
+        for feature in features {
+            let next = numbers.len();
+            let number = *numbers.entry(*feature).or_insert(next);
+
+            words.resize(numbers.len().div_ceil(64), 0);
+            words[number / 64] |= 1 << (number % 64);
+        }
+        FeatureSet(words)
+    }
+
+    fn add(&mut self, other: &FeatureSet) {
+        self.0.resize(self.0.len().max(other.0.len()), 0);
+        for (word, other) in self.0.iter_mut().zip(&other.0) {
+            *word |= other;
+        }
+    }
+
+    /// Returns the number of features that `other` lacks.
+    fn count_outside(&self, other: &FeatureSet) -> u32 {
+        let others = other.0.iter().chain(std::iter::repeat(&0));
+        let words = self.0.iter().zip(others);
+        words
+            .map(|(word, other)| (word & !other).count_ones())
+            .sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_adapter::schedule::Choice;
+
+    use super::*;
+
+    #[test]
+    fn schedules_are_selected_by_their_new_features_and_then_by_their_length() {
+        let candidates = [(1, 0b00111), (2, 0b01111), (3, 0b10000), (4, 0b10011)];
+        let candidates = candidates.map(|(length, bits)| Candidate {
+            schedule: Schedule(vec![Choice::Heal; length]),
+            features: FeatureSet(vec![bits]),
+        });
+
+        let selected = select(&candidates, &mut FeatureSet::default(), 9);
+        let lengths: Vec<usize> = selected.iter().map(|schedule| schedule.0.len()).collect();
+        assert_eq!(lengths, [2, 3]);
+    }
+}

@@ -1,0 +1,317 @@
+//! `minimize`: makes the schedule of a failure smaller. For a folder, it groups the failures by
+//! cause and minimises one of each group.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_engine::failure::{Class, IgnoredFailures};
+use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
+use modelfuzz_report::shell_command;
+
+use super::Runner;
+use super::child_process::{ChildOutcome, ChildRunner};
+use super::schedule_files::{self as files, Input};
+use crate::Settings;
+use crate::{
+    CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile, is_descriptor,
+};
+
+/// Runs the command.
+pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
+    if Path::new(&args.path).is_dir() {
+        minimize_folder(target, args, console)
+    } else {
+        minimize_file(target, args, console)
+    }
+}
+
+fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
+    let input = Input::read(target, &args.path, &args.execution, console)?;
+    let path = &input.path;
+    let out = output_path(args)?;
+    files::check_schedule_path(out.as_ref())?;
+
+    // The first execution shows whether this process would survive the schedule.
+    let child = ChildRunner::new(target, &input.settings, args.limits.timeout);
+    let outcomes = child
+        .run_all(std::slice::from_ref(&input.schedule))
+        .map_err(|error| input.with_options(error))?;
+    let in_child = outcomes.is_some_and(|outcomes| outcomes[0].died);
+    if in_child {
+        writeln!(
+            console.err,
+            "note: {path} crashes or hangs, so each execution runs in a child process"
+        )?;
+    }
+
+    let mut minimizer = Minimizer {
+        target,
+        settings: &input.settings,
+        limits: args.limits,
+        runner: input.runner(target, console)?,
+        child,
+    };
+    let Some((minimized, time)) = minimizer.minimize(&input.schedule, in_child)? else {
+        return Err(CommandError::usage(format!(
+            "{path} does not fail with these options; pass the options with which the failure was \
+             found"
+        )));
+    };
+
+    // Print the result first, so that it is not lost if the file cannot be written.
+    if !minimized.schedule.0.is_empty() {
+        let text = input.text_format.show_schedule(&minimized.schedule);
+        writeln!(console.out, "{text}\n")?;
+    }
+    writeln!(console.out, "failure: {}", minimized.class)?;
+    write!(
+        console.err,
+        "{}",
+        input.ignored_note(Some(&minimized.class))
+    )?;
+    if !minimized.complete {
+        writeln!(
+            console.err,
+            "note: a limit was reached; --runs and --seconds raise the limits"
+        )?;
+    }
+
+    files::write_schedule(out.as_ref(), &minimized.schedule)?;
+    let file = minimizer.repro_file(&minimized, in_child)?;
+    files::write_text_beside(out.as_ref(), &file)?;
+
+    writeln!(
+        console.out,
+        "minimised from {} to {} choices in {} executions, {} ms\nreplay: {}",
+        input.schedule.0.len(),
+        minimized.schedule.0.len(),
+        minimized.executions,
+        time.as_millis(),
+        shell_command(
+            &["replay", target.name(), &out],
+            &input.settings.replay_args(target)
+        )
+    )?;
+    Ok(Exit::Success)
+}
+
+fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
+    let input = &args.path;
+    match &args.out {
+        Some(out) => Ok(out.clone()),
+        None if is_descriptor(input) => Err(CommandError::usage(format!(
+            "{input} is not a regular file; name a file for the result with --out"
+        ))),
+        None => Ok(format!("{input}.min")),
+    }
+}
+
+fn minimize_folder(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
+    let settings = Settings::from_args(target, &args.execution.to_search_args())?;
+    let out = args.out.as_deref().map(files::create_folder).transpose()?;
+
+    let paths = files::files_in(&args.path)?;
+    let mut schedules = Vec::new();
+    for path in &paths {
+        let schedule = files::read_schedule(target, path, &settings.options, console)?;
+        schedules.push(schedule);
+    }
+
+    let mut minimizer = Minimizer {
+        target,
+        settings: &settings,
+        limits: args.limits,
+        runner: Runner::new(target, &settings.options)?,
+        child: ChildRunner::new(target, &settings, args.limits.timeout),
+    };
+    let outcomes = minimizer.run_all(&schedules)?;
+
+    let mut groups: BTreeMap<Class, Vec<FailingFile>> = BTreeMap::new();
+    let mut passed = 0;
+    for ((path, schedule), outcome) in paths.into_iter().zip(schedules).zip(outcomes) {
+        let Some(failure) = outcome.failure else {
+            passed += 1;
+            continue;
+        };
+        groups.entry(failure.class).or_default().push(FailingFile {
+            path,
+            schedule,
+            died: outcome.died,
+        });
+    }
+
+    let ignored = IgnoredFailures::of(minimizer.runner.execution().profile());
+    let (known, groups): (Vec<_>, Vec<_>) = groups
+        .into_iter()
+        .partition(|(class, _)| ignored.entry(class).is_some());
+    for (class, group) in &known {
+        writeln!(
+            console.out,
+            "{class}\n  {} files; this failure is ignored\n",
+            group.len()
+        )?;
+    }
+
+    for (class, group) in &groups {
+        minimizer.minimize_group(class, group, out.as_deref(), console)?;
+    }
+    writeln!(
+        console.out,
+        "{} causes; {passed} files do not fail with these options",
+        groups.len()
+    )?;
+
+    if groups.is_empty() {
+        Ok(Exit::Success)
+    } else {
+        Ok(Exit::Failure)
+    }
+}
+
+struct FailingFile {
+    path: String,
+    schedule: Schedule,
+    /// Whether the schedule crashes or hangs.
+    died: bool,
+}
+
+/// The settings and runners of the command.
+struct Minimizer<'a> {
+    target: &'a dyn Target,
+    settings: &'a Settings,
+    limits: MinimizeLimits,
+    runner: Runner<'a>,
+    child: ChildRunner,
+}
+
+impl Minimizer<'_> {
+    /// Runs schedules in a child process, if this program can start one.
+    fn run_all(&mut self, schedules: &[Schedule]) -> Result<Vec<ChildOutcome>, CommandError> {
+        if let Some(outcomes) = self.child.run_all(schedules)? {
+            return Ok(outcomes);
+        }
+
+        let mut outcomes = Vec::new();
+        for schedule in schedules {
+            outcomes.push(ChildOutcome {
+                failure: self.runner.failed_run(schedule)?,
+                died: false,
+            });
+        }
+        Ok(outcomes)
+    }
+
+    /// Minimises a schedule. Returns the result and the time, or `None` if the schedule does not
+    /// fail.
+    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+    fn minimize(
+        &mut self,
+        schedule: &Schedule,
+        in_child: bool,
+    ) -> Result<Option<(Minimized, Duration)>, CommandError> {
+        let start = Instant::now();
+        let max_executions = self.limits.runs;
+        let faults = self.runner.execution().text_format().faults;
+        let mut search = Search {
+            minimizer: self,
+            in_child,
+            start,
+        };
+
+        let minimized = minimize::minimize(&mut search, schedule, faults, max_executions)?;
+        Ok(minimized.map(|minimized| (minimized, start.elapsed())))
+    }
+
+    /// Describes a minimised schedule. The events are known only if the schedule can run in this
+    /// process.
+    fn repro_file(
+        &mut self,
+        minimized: &Minimized,
+        in_child: bool,
+    ) -> Result<ReproFile, CommandError> {
+        if in_child {
+            let file = self.settings.repro_file(
+                self.target,
+                self.runner.execution_mut().system_mut(),
+                &minimized.schedule,
+            );
+            return Ok(file.with_class(&minimized.class));
+        }
+        self.settings.record(&mut self.runner, &minimized.schedule)
+    }
+
+    /// Minimises the shortest schedule of a group, prints the result, and writes it to the folder
+    /// `out`.
+    fn minimize_group(
+        &mut self,
+        class: &Class,
+        group: &[FailingFile],
+        out: Option<&Path>,
+        console: &mut Console<'_>,
+    ) -> Result<(), CommandError> {
+        let shortest = group
+            .iter()
+            .min_by_key(|file| file.schedule.0.len())
+            .expect("a group has a file");
+        let path = &shortest.path;
+
+        let minimized = match self.minimize(&shortest.schedule, shortest.died)? {
+            Some((minimized, _)) if minimized.class == *class => minimized,
+            _ => {
+                return Err(CommandError::Internal(format!(
+                    "{path} does not fail in the same way each time; `modelfuzz replay` shows \
+                     where the executions differ"
+                )));
+            }
+        };
+
+        let choices = &minimized.schedule.0;
+        writeln!(
+            console.out,
+            "{class}\n  {} files, such as {path}; minimised to {} choices:",
+            group.len(),
+            choices.len()
+        )?;
+        for choice in choices {
+            writeln!(
+                console.out,
+                "    {}",
+                self.runner.execution().text_format().show(*choice)
+            )?;
+        }
+
+        if let Some(folder) = out {
+            let file = self.repro_file(&minimized, shortest.died)?;
+            let written = files::write_failure(folder, &file)?;
+            writeln!(console.out, "  wrote {}", written.display())?;
+        }
+        writeln!(console.out)?;
+        Ok(())
+    }
+}
+
+/// One search for a smaller schedule.
+struct Search<'a, 'b> {
+    minimizer: &'a mut Minimizer<'b>,
+    in_child: bool,
+    start: Instant,
+}
+
+impl minimize::Runner for Search<'_, '_> {
+    type Error = CommandError;
+
+    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
+        if self.in_child {
+            self.minimizer.child.failed_run(schedule)
+        } else {
+            Ok(self.minimizer.runner.failed_run(schedule)?)
+        }
+    }
+
+    fn may_go_on(&mut self) -> bool {
+        self.start.elapsed() < Duration::from_secs(self.minimizer.limits.seconds)
+    }
+}

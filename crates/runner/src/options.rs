@@ -1,0 +1,120 @@
+//! Parses the options of a target, from the command line and from files.
+
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use modelfuzz_adapter::{Target, TargetOption};
+use modelfuzz_report::quoted_or;
+
+use crate::{CommandError, ExecutionArgs, SearchArgs};
+
+/// Adds the options that only this target knows to a command, and lists its injected bugs in the
+/// help.
+pub fn with_own_options(target: &dyn Target, mut command: Command) -> Command {
+    let description = target.description();
+    for option in &description.options {
+        command = command.arg(own_option(option));
+    }
+
+    if description.injected_bugs.is_empty() {
+        return command;
+    }
+    let mut help = "Bugs that --inject can add:\n".to_owned();
+    for (name, effect) in description.injected_bugs {
+        help += &format!("  {name}: {effect}\n");
+    }
+    command.after_long_help(help)
+}
+
+fn own_option(declared: &TargetOption) -> Arg {
+    let default = declared.default;
+    let mut help = declared.help.to_owned();
+    if !default.is_empty() {
+        help += &format!(" [default: {default}]");
+    }
+
+    let option = Arg::new(declared.name)
+        .long(declared.name)
+        .help(help)
+        .help_heading("Target");
+    match default {
+        // `--pre-vote` is short for `--pre-vote=on`.
+        "on" | "off" => option
+            .value_name("on|off")
+            .num_args(0..=1)
+            .require_equals(true)
+            .default_missing_value("on"),
+        _ => option.value_name("VALUE"),
+    }
+}
+
+/// Reads the options that [`with_own_options`] has added.
+pub fn add_own_options(target: &dyn Target, matches: &ArgMatches, execution: &mut ExecutionArgs) {
+    for name in target.defaults().extra.into_keys() {
+        if let Some(value) = matches.get_one::<String>(&name) {
+            execution.extra.insert(name, value.clone());
+        }
+    }
+}
+
+/// Parses options for executions, such as `--nodes=5`. The result may name code, so do not use this
+/// function for the contents of a file.
+///
+/// # Errors
+///
+/// Returns an error if an option does not exist or its value is not allowed.
+pub fn parse_options(target: &dyn Target, options: &[String]) -> Result<SearchArgs, CommandError> {
+    let command = Command::new("options")
+        .no_binary_name(true)
+        .disable_help_flag(true);
+    let command = with_own_options(target, SearchArgs::augment_args(command));
+    let matches = command
+        .try_get_matches_from(options)
+        .map_err(without_usage)?;
+
+    let mut args = SearchArgs::from_arg_matches(&matches).map_err(without_usage)?;
+    add_own_options(target, &matches, &mut args.execution);
+    Ok(args)
+}
+
+/// Adds the options of a schedule to those of the command line, which win.
+///
+/// All options from files pass through this function. A stranger may have written the file, so an
+/// option that can name code is an error, unless the command line replaces it.
+pub(crate) fn add_recorded_options(
+    target: &dyn Target,
+    command_line: &ExecutionArgs,
+    recorded: &[String],
+) -> Result<SearchArgs, CommandError> {
+    let recorded = parse_options(target, recorded)?;
+
+    let description = target.description();
+    let mut refused = Vec::new();
+    for (name, value) in &recorded.execution.extra {
+        if !description.schedule_may_set(name) && !command_line.extra.contains_key(name) {
+            refused.push(quoted_or(
+                &format!("--{name}={value}"),
+                &format!("--{name}=VALUE"),
+            ));
+        }
+    }
+    if !refused.is_empty() {
+        return Err(CommandError::usage(format!(
+            "only the command line may set options that can run code, read files, weaken the \
+             sandbox or hide failures\n\
+             help: if you trust these values, add them to your command: {}\n\
+             help: otherwise, pass the same options with your own values",
+            refused.join(" ")
+        )));
+    }
+
+    Ok(command_line.to_search_args().or(recorded))
+}
+
+/// Keeps the first line of an error. The other lines describe a command that does not exist.
+fn without_usage(error: clap::Error) -> CommandError {
+    let message = error.to_string();
+    let first_line = message
+        .lines()
+        .next()
+        .expect("errors of clap have a message");
+    CommandError::usage(first_line.trim_start_matches("error: "))
+}

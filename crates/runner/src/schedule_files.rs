@@ -1,0 +1,545 @@
+//! Reads and writes schedules and the other files of commands. Existing files are never
+//! overwritten.
+
+use std::fmt::Display;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Read};
+use std::path::{Path, PathBuf};
+
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
+use modelfuzz_adapter::schedule::text::{TextError, TextFormat};
+use modelfuzz_adapter::schedule::{Kind, Schedule};
+use modelfuzz_adapter::{Options, Profile, Target};
+use modelfuzz_engine::failure::{Class, IgnoredFailures};
+use modelfuzz_engine::scheduler::corpus::file_name;
+use modelfuzz_report::{join_options, printable, quoted_or};
+use modelfuzz_tla::shorten;
+
+use super::Runner;
+use super::options::add_recorded_options;
+use crate::Settings;
+use crate::files;
+use crate::settings::dependencies;
+use crate::{CommandError, Console, ExecutionArgs, ReproFile};
+
+/// The maximum size of a file with a schedule, in bytes.
+const MAX_BYTES: u64 = 16 << 20;
+
+/// A schedule from a file, with the settings to run it.
+#[derive(Debug)]
+pub(crate) struct Input {
+    /// The path of the file.
+    pub path: String,
+    /// The settings from the command line and from the file. The command line wins.
+    pub settings: Settings,
+    /// The schedule.
+    pub schedule: Schedule,
+    /// The words for the calls and faults of the schedule.
+    pub text_format: TextFormat,
+    /// A description of the choices that do not run, if the target leaves some out.
+    pub left_out: Option<String>,
+    ignored: IgnoredFailures,
+    /// The whole file, if it has the text format.
+    pub recorded: Option<ReproFile>,
+    /// The text file beside an input of libFuzzer.
+    beside: Option<ReproFile>,
+}
+
+impl Input {
+    /// Reads a file. Options of the command line win over those in the file.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if an option is wrong, or if the file cannot be read, is too large or
+    /// belongs to another target.
+    pub(crate) fn read(
+        target: &dyn Target,
+        path: &str,
+        args: &ExecutionArgs,
+        console: &mut Console<'_>,
+    ) -> Result<Input, CommandError> {
+        // Errors of the command line come first, so that they are not blamed on the file.
+        let mut settings = Settings::from_args(target, &args.to_search_args())?;
+
+        let bytes = read_bytes(path)?;
+        if let Some(head) = parse_head(target, path, &bytes)? {
+            let merged = add_recorded_options(target, args, &head.options)
+                .and_then(|args| Settings::from_args(target, &args));
+            settings = merged.map_err(|error| {
+                CommandError::usage(format!("in the line '# options' of {path}: {error}"))
+            })?;
+        }
+
+        let profile = profile(target, &settings.options)?;
+        let text_format = TextFormat::new(target, &profile);
+        let recorded = parse_text(path, &bytes, &text_format)?;
+        let schedule = to_schedule(
+            path,
+            &bytes,
+            recorded.as_ref(),
+            settings.options.choices,
+            console,
+        )?;
+
+        let beside = text_beside(path, &bytes, &text_format);
+        if recorded.is_none() && beside.is_none() && head_beside_calls(path, &bytes).is_some() {
+            writeln!(
+                console.err,
+                "warning: the calls in {path} differ from those in its text file; if you have \
+                 changed the operations since then, use {}",
+                text_path(Path::new(path)).display()
+            )?;
+        }
+
+        Ok(Input {
+            path: path.to_owned(),
+            left_out: profile.left_out.describe_in(&schedule.0),
+            ignored: IgnoredFailures::of(&profile),
+            settings,
+            schedule,
+            recorded,
+            beside,
+            text_format,
+        })
+    }
+
+    /// Creates a runner for the schedule. Warns if the schedule was recorded with other programs or
+    /// on another processor, or if some of its choices do not run.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::new`]. The error names the options from the file.
+    pub(crate) fn runner<'t>(
+        &self,
+        target: &'t dyn Target,
+        console: &mut Console<'_>,
+    ) -> Result<Runner<'t>, CommandError> {
+        let mut runner = Runner::new(target, &self.settings.options)
+            .map_err(|error| self.with_options(error.into()))?;
+
+        if let Some(left_out) = &self.left_out {
+            writeln!(console.err, "warning: {}: {left_out}", self.path)?;
+        }
+        if let Some(then) = self.recorded.as_ref().or(self.beside.as_ref()) {
+            let now = ReproFile::default()
+                .with_dependencies(&dependencies(runner.execution_mut().system_mut()));
+            for change in then.changed_dependencies(&now) {
+                writeln!(console.err, "warning: {}", printable(&shorten(&change)))?;
+            }
+        }
+        Ok(runner)
+    }
+
+    /// Returns a line with a note if fuzz runs ignore the failure, and otherwise an empty text.
+    pub(crate) fn ignored_note(&self, class: Option<&Class>) -> String {
+        match class.and_then(|class| self.ignored.entry(class)) {
+            Some(entry) => {
+                format!("note: runs ignore this failure, because of the entry {entry:?}\n")
+            }
+            None => String::new(),
+        }
+    }
+
+    /// Adds the options from the file to an error that they may have caused.
+    pub(crate) fn with_options(&self, error: CommandError) -> CommandError {
+        if let CommandError::Usage(message) = &error
+            && let Some(recorded) = &self.recorded
+            && !recorded.options.is_empty()
+        {
+            return CommandError::usage(format!(
+                "{}\nnote: the file {} sets these options: {}",
+                message.trim_end(),
+                self.path,
+                join_options(&recorded.options)
+            ));
+        }
+        error
+    }
+}
+
+/// Reads the choices of a file that an execution runs. Prints a note if a part of the file has no effect.
+///
+/// # Errors
+///
+/// Returns an error if the file cannot be read, is too large or belongs to another target.
+pub(crate) fn read_schedule(
+    target: &dyn Target,
+    path: &str,
+    options: &Options,
+    console: &mut Console<'_>,
+) -> Result<Schedule, CommandError> {
+    let bytes = read_bytes(path)?;
+    parse_head(target, path, &bytes)?;
+
+    let profile = profile(target, options)?;
+    let recorded = parse_text(path, &bytes, &TextFormat::new(target, &profile))?;
+    let schedule = to_schedule(path, &bytes, recorded.as_ref(), options.choices, console)?;
+
+    if let Some(left_out) = profile.left_out.describe_in(&schedule.0) {
+        writeln!(console.err, "warning: {path}: {left_out}")?;
+    }
+    Ok(schedule)
+}
+
+/// Returns the profile of a target.
+pub(crate) fn profile(target: &dyn Target, options: &Options) -> Result<Profile, CommandError> {
+    target
+        .profile(options)
+        .map_err(|error| CommandError::usage(error.to_string()))
+}
+
+fn not_a_schedule(path: &str, error: impl Display) -> CommandError {
+    CommandError::usage(format!("{path} is not a schedule: {error}"))
+}
+
+/// Parses the comments of a file that has them. Fails if the file belongs to another target.
+fn parse_head(
+    target: &dyn Target,
+    path: &str,
+    bytes: &[u8],
+) -> Result<Option<ReproFile>, CommandError> {
+    let mut head = None;
+    if ReproFile::is_text(bytes) {
+        let text = std::str::from_utf8(bytes).map_err(|error| not_a_schedule(path, error))?;
+        head = Some(ReproFile::parse_comments(text).map_err(|error| not_a_schedule(path, error))?);
+    }
+
+    let recorded_target = match &head {
+        Some(head) => head.target.clone(),
+        None => text_beside(path, bytes, &TextFormat::from(target.description().faults))
+            .or_else(|| head_beside_calls(path, bytes))
+            .and_then(|beside| beside.target),
+    };
+    if let Some(name) = recorded_target
+        && name != target.name()
+    {
+        return Err(CommandError::usage(format!(
+            "{path} was recorded for the target {name}, not for {}; run `modelfuzz replay {} {}`",
+            target.name(),
+            quoted_or(&name, "TARGET"),
+            quoted_or(path, "FILE")
+        )));
+    }
+
+    Ok(head)
+}
+
+/// Parses a file that has the text format. Returns `None` for an input of libFuzzer.
+fn parse_text(
+    path: &str,
+    bytes: &[u8],
+    format: &TextFormat,
+) -> Result<Option<ReproFile>, CommandError> {
+    let Ok(text) = std::str::from_utf8(bytes) else {
+        return Ok(None);
+    };
+
+    if ReproFile::is_text(bytes) {
+        let file = ReproFile::parse(text, format);
+        file.map(Some).map_err(|error| not_a_schedule(path, error))
+    } else {
+        parse_choices(text, format).map_err(|error| not_a_schedule(path, error))
+    }
+}
+
+/// Parses choices without any comments, as `replay --format=schedule` prints them. Returns `None`
+/// if no line starts with the name of a choice: then the bytes are an input of libFuzzer.
+fn parse_choices(text: &str, format: &TextFormat) -> Result<Option<ReproFile>, TextError> {
+    let mut first_words = text
+        .lines()
+        .filter_map(|line| line.split_whitespace().next());
+    if !first_words.any(|word| format.faults.kind(word).is_some()) {
+        return Ok(None);
+    }
+
+    Ok(Some(
+        ReproFile::default().with_schedule(format.parse(text)?),
+    ))
+}
+
+/// Returns the text file beside an input of libFuzzer, if both have the same schedule.
+fn text_beside(path: &str, bytes: &[u8], format: &TextFormat) -> Option<ReproFile> {
+    let recorded = read_repro_file(&text_path(Path::new(path)), format)?;
+    let choices = Schedule::from_bytes(bytes, usize::MAX).0;
+
+    // The text lacks the choices beyond the limit of `--choices`. But an empty schedule is a prefix
+    // of every input, so it matches only an empty input.
+    let prefix = &recorded.schedule.0;
+    if choices.starts_with(prefix) && prefix.is_empty() == choices.is_empty() {
+        Some(recorded)
+    } else {
+        None
+    }
+}
+
+/// Returns the comments of the text file beside an input of libFuzzer, if the input has calls.
+///
+/// The input names an operation by its position, and the text names it by its name. So the files
+/// may belong together although they differ for the current operations.
+fn head_beside_calls(path: &str, bytes: &[u8]) -> Option<ReproFile> {
+    let choices = Schedule::from_bytes(bytes, usize::MAX).0;
+    if !choices.iter().any(|choice| choice.kind() == Kind::Call) {
+        return None;
+    }
+
+    let text = read_bytes(text_path(Path::new(path)).to_str()?).ok()?;
+    ReproFile::parse_comments(std::str::from_utf8(&text).ok()?).ok()
+}
+
+/// Reads a file that the user has not named. Returns `None` if the file is missing or has another
+/// format.
+fn read_repro_file(path: &Path, format: &TextFormat) -> Option<ReproFile> {
+    let bytes = read_bytes(path.to_str()?).ok()?;
+    ReproFile::parse(std::str::from_utf8(&bytes).ok()?, format).ok()
+}
+
+/// Returns the first `choices` choices of a file, and prints notes about the unused parts.
+fn to_schedule(
+    path: &str,
+    bytes: &[u8],
+    recorded: Option<&ReproFile>,
+    choices: usize,
+    console: &mut Console<'_>,
+) -> Result<Schedule, CommandError> {
+    let mut schedule = match recorded {
+        Some(recorded) => recorded.schedule.clone(),
+        None => Schedule::from_bytes(bytes, usize::MAX),
+    };
+
+    if bytes.is_empty() {
+        writeln!(
+            console.err,
+            "note: {path} is empty, so the schedule has no choices"
+        )?;
+    }
+    if recorded.is_none() && !bytes.len().is_multiple_of(CHOICE_BYTES) {
+        writeln!(
+            console.err,
+            "note: {path}: the last bytes are ignored, because a choice has {CHOICE_BYTES} bytes"
+        )?;
+    }
+
+    let ignored = schedule.0.len().saturating_sub(choices);
+    if ignored > 0 {
+        writeln!(
+            console.err,
+            "note: {path}: only the first {choices} choices are run; --choices={} runs all",
+            choices + ignored
+        )?;
+    }
+
+    schedule.0.truncate(choices);
+    Ok(schedule)
+}
+
+fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
+    let failed = |error| CommandError::unreadable(Path::new(path), error);
+    // A descriptor is often a pipe, which the user passes on purpose.
+    if !files::is_descriptor(path) {
+        files::regular(Path::new(path))?;
+    }
+
+    // One more byte than the limit shows that the file is too large.
+    let mut bytes = Vec::new();
+    File::open(path)
+        .map_err(failed)?
+        .take(MAX_BYTES + 1)
+        .read_to_end(&mut bytes)
+        .map_err(failed)?;
+
+    if bytes.len() as u64 > MAX_BYTES {
+        return Err(CommandError::usage(format!(
+            "{path} is not a schedule: it is larger than {MAX_BYTES} bytes"
+        )));
+    }
+    Ok(bytes)
+}
+
+/// Returns the files in a folder, sorted by name. Leaves out folders and the text files that
+/// describe other files.
+///
+/// # Errors
+///
+/// Returns an error if the folder cannot be read.
+pub(crate) fn files_in(folder: &str) -> Result<Vec<String>, CommandError> {
+    let failed =
+        |error| CommandError::usage(format!("could not read the folder {folder}: {error}"));
+
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder).map_err(failed)? {
+        let file = entry.map_err(failed)?.path();
+        if file.is_file() && !is_description(&file) {
+            files.push(file.to_string_lossy().into_owned());
+        }
+    }
+
+    files.sort();
+    Ok(files)
+}
+
+/// Returns whether a file is the text beside an input of libFuzzer.
+fn is_description(file: &Path) -> bool {
+    let input = file.with_extension("");
+    input.is_file() && text_path(&input) == file
+}
+
+/// Returns the path of the text file that describes an input of libFuzzer.
+fn text_path(path: &Path) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(".txt");
+    PathBuf::from(name)
+}
+
+/// Creates a folder, unless it exists, and checks that files can be created in it. A command may
+/// need the folder only after hours.
+///
+/// # Errors
+///
+/// Returns an error if the folder or a file in it cannot be created.
+pub(crate) fn create_folder(path: &str) -> Result<PathBuf, CommandError> {
+    if path.is_empty() {
+        return Err(CommandError::usage(
+            "the name of the folder is empty; use '.' for the current folder",
+        ));
+    }
+
+    let failed =
+        |error| CommandError::usage(format!("could not create the folder {path}: {error}"));
+    fs::create_dir_all(path).map_err(failed)?;
+
+    let folder = PathBuf::from(path);
+    files::writable(&folder).map_err(|error| {
+        CommandError::usage(format!("could not write to the folder {path}: {error}"))
+    })?;
+    Ok(folder)
+}
+
+/// Writes the schedule of a failure to a folder, as bytes and as text. Returns the path of the
+/// bytes.
+///
+/// # Errors
+///
+/// Returns an error if a file cannot be written.
+pub(crate) fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
+    let path = folder.join(format!("failure-{}", file_name(&file.schedule.to_bytes())));
+    write_schedule(&path, &file.schedule)?;
+    write_text_beside(&path, file)?;
+    Ok(path)
+}
+
+/// Writes the text file that describes an input of libFuzzer, and returns its path.
+///
+/// An existing file with the same schedule stays. It may contain notes of the user, or show what the
+/// system did before a fix.
+///
+/// # Errors
+///
+/// Returns an error if the file cannot be written or has other contents.
+pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
+    let path = text_path(path);
+    if read_repro_file(&path, &file.text_format)
+        .is_some_and(|existing| existing.schedule == file.schedule)
+    {
+        return Ok(path);
+    }
+
+    modelfuzz_report::create(&path, file.text().as_bytes()).map_err(|error| {
+        match error.kind() {
+            ErrorKind::AlreadyExists => CommandError::usage(format!(
+                "the file {} already exists and contains another schedule; move or delete it",
+                path.display()
+            )),
+            _ => CommandError::unwritable(&path, &error),
+        }
+    })?;
+    Ok(path)
+}
+
+/// Writes the bytes of a schedule to a new file. An existing file with the same bytes is not an
+/// error.
+///
+/// # Errors
+///
+/// Returns an error if the file has other contents or cannot be written.
+pub fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandError> {
+    let bytes = schedule.to_bytes();
+    match modelfuzz_report::create(path, &bytes) {
+        Ok(()) => Ok(()),
+        Err(error)
+            if error.kind() == ErrorKind::AlreadyExists
+                && fs::read(path).is_ok_and(|old| old == bytes) =>
+        {
+            Ok(())
+        }
+        Err(error) => Err(not_created(path, &error)),
+    }
+}
+
+/// Checks that [`write_schedule`] can create a file, before the schedule is known.
+///
+/// # Errors
+///
+/// Returns an error if the path exists and is not a regular file, or if no file can be created
+/// there.
+pub(crate) fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
+    match files::creatable(path) {
+        // The file may already have the same schedule, which `write_schedule` accepts.
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => files::regular(path),
+        Err(error) => Err(CommandError::unwritable(path, &error)),
+        Ok(()) => Ok(()),
+    }
+}
+
+/// Writes a text to a new file, or to standard output if `path` is `None`.
+///
+/// # Errors
+///
+/// Returns an error if the file exists or the text cannot be written.
+pub(crate) fn print_or_write(
+    path: Option<&str>,
+    text: &str,
+    console: &mut Console<'_>,
+) -> Result<(), CommandError> {
+    match path {
+        Some(path) => {
+            write_text(Path::new(path), text)?;
+            writeln!(console.err, "wrote {path}")?;
+        }
+        None => write!(console.out, "{text}")?,
+    }
+    Ok(())
+}
+
+/// Writes a text to a new file.
+///
+/// # Errors
+///
+/// Returns an error if the file exists or cannot be written.
+pub(crate) fn write_text(path: &Path, text: &str) -> Result<(), CommandError> {
+    modelfuzz_report::create(path, text.as_bytes()).map_err(|error| not_created(path, &error))
+}
+
+/// Checks the value of `--out` before a command does its work. Returns `None` for standard output,
+/// which has the name `-`.
+///
+/// # Errors
+///
+/// Returns an error if the file exists or cannot be created.
+pub(crate) fn check_out(out: Option<&str>) -> Result<Option<&str>, CommandError> {
+    let Some(path) = out.filter(|path| *path != "-") else {
+        return Ok(None);
+    };
+
+    files::creatable(Path::new(path)).map_err(|error| not_created(Path::new(path), &error))?;
+    Ok(Some(path))
+}
+
+fn not_created(path: &Path, error: &io::Error) -> CommandError {
+    match error.kind() {
+        ErrorKind::AlreadyExists => CommandError::usage(format!(
+            "the file {} already exists; name another one with --out",
+            path.display()
+        )),
+        _ => CommandError::unwritable(path, error),
+    }
+}

@@ -1,0 +1,274 @@
+//! Settings of executions and of coverage, as the options of the command line set them.
+
+use std::fmt::Display;
+use std::str::FromStr;
+
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::{Options, Target};
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_report::{ExecutionLog, ReproFile};
+use modelfuzz_tla::nearest;
+
+use crate::{CommandError, ExecutionArgs, SearchArgs};
+
+/// Settings for the executions of a target and for coverage.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Settings {
+    /// Options of executions.
+    pub options: Options,
+    /// The coverage that guides the search.
+    pub coverage: CoverageSource,
+}
+
+impl Settings {
+    /// Returns the settings that apply if the user sets none.
+    pub fn defaults(target: &dyn Target) -> Settings {
+        Settings {
+            options: target.defaults(),
+            coverage: CoverageSource::default(),
+        }
+    }
+
+    /// Changes the defaults of a target as the options say.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if a value is not allowed.
+    pub fn from_args(target: &dyn Target, args: &SearchArgs) -> Result<Settings, CommandError> {
+        let mut settings = Settings::defaults(target);
+        set_options(target, &args.execution, &mut settings.options)?;
+
+        settings.options.symmetry |= args.symmetry;
+        if let Some(view) = &args.view {
+            settings.options.view = Some(one_line("view", view)?);
+        }
+        if let Some(source) = &args.coverage {
+            settings.coverage = parse_value("coverage", source)?;
+        }
+
+        Ok(settings)
+    }
+
+    /// Returns the options that differ from the defaults, as arguments such as `--nodes=5`.
+    pub fn to_args(&self, target: &dyn Target) -> Vec<String> {
+        let defaults = Settings::defaults(target).all_args();
+        let mut args = self.all_args();
+        args.retain(|arg| !defaults.contains(arg));
+        args
+    }
+
+    /// Returns the arguments with which `replay` and `minimize` repeat an execution.
+    pub fn replay_args(&self, target: &dyn Target) -> Vec<String> {
+        let mut settings = self.clone();
+        let defaults = Settings::defaults(target);
+        settings.coverage = defaults.coverage;
+        settings.options.view = defaults.options.view;
+        settings.options.symmetry = defaults.options.symmetry;
+        settings.file_args(target)
+    }
+
+    /// Returns the arguments that the text file of a schedule records. The hashes of its states
+    /// depend on `--view` and `--symmetry`.
+    pub fn file_args(&self, target: &dyn Target) -> Vec<String> {
+        let mut settings = self.clone();
+        settings.coverage = CoverageSource::default();
+        settings.to_args(target)
+    }
+
+    /// Returns the text file for a schedule that runs in a system with these settings.
+    pub fn repro_file(
+        &self,
+        target: &dyn Target,
+        system: &mut dyn System,
+        schedule: &Schedule,
+    ) -> ReproFile {
+        let mut file = ReproFile::new(target, &self.options, schedule);
+        file.nodes = Some(system.nodes().to_string());
+        file.options = self.file_args(target);
+        file.with_dependencies(&dependencies(system))
+    }
+
+    /// Runs a schedule and returns its text file, with its events and its failure.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub(crate) fn record(
+        &self,
+        runner: &mut Runner<'_>,
+        schedule: &Schedule,
+    ) -> Result<ReproFile, CommandError> {
+        let mut log = ExecutionLog::default();
+        let failure = runner.run(schedule, &mut log)?;
+
+        let file = self.repro_file(
+            runner.target(),
+            runner.execution_mut().system_mut(),
+            schedule,
+        );
+        Ok(file.with_execution(&log, failure.as_ref()))
+    }
+
+    /// Returns all settings as sorted arguments.
+    fn all_args(&self) -> Vec<String> {
+        let options = &self.options;
+        let mut args = vec![
+            format!("--nodes={}", options.nodes),
+            format!("--choices={}", options.choices),
+            format!("--oracles={}", options.oracles),
+            format!("--max-matching-states={}", options.frontier),
+            format!("--coverage={}", self.coverage),
+        ];
+
+        if let Some(view) = &options.view {
+            args.push(format!("--view={view}"));
+        }
+        if let Some(bug) = &options.injected_bug {
+            args.push(format!("--inject={bug}"));
+        }
+        for (name, value) in &options.extra {
+            args.push(format!("--{name}={value}"));
+        }
+
+        for (switch, is_on) in [
+            ("--no-model", !options.model),
+            ("--symmetry", options.symmetry),
+            ("--compare-evaluators", options.compare_evaluators),
+        ] {
+            if is_on {
+                args.push(switch.to_owned());
+            }
+        }
+
+        args.sort();
+        args
+    }
+}
+
+/// Lists the things outside of the target on which the executions of a system depend.
+pub(crate) fn dependencies(system: &mut dyn System) -> Vec<(String, String)> {
+    let processes = system.processes();
+    processes.map_or(Vec::new(), |processes| processes.dependencies())
+}
+
+/// Replaces the options that `args` sets.
+fn set_options(
+    target: &dyn Target,
+    args: &ExecutionArgs,
+    options: &mut Options,
+) -> Result<(), CommandError> {
+    options.nodes = args.nodes.unwrap_or(options.nodes);
+    options.choices = args.choices.unwrap_or(options.choices);
+    options.frontier = args.max_matching_states.unwrap_or(options.frontier);
+
+    options.model &= !args.no_model;
+    options.compare_evaluators |= args.compare_evaluators;
+
+    if let Some(names) = &args.oracles {
+        options.oracles = parse_value("oracles", names)?;
+    }
+    if let Some(bug) = &args.inject {
+        options.injected_bug = Some(injected_bug(target, bug)?);
+    }
+    for (name, value) in &args.extra {
+        options.extra.insert(name.clone(), one_line(name, value)?);
+    }
+    Ok(())
+}
+
+fn parse_value<T: FromStr<Err: Display>>(option: &str, value: &str) -> Result<T, CommandError> {
+    value.parse().map_err(|error| invalid(option, value, error))
+}
+
+/// Checks that a value fits into the line `# options` of a file.
+fn one_line(option: &str, value: &str) -> Result<String, CommandError> {
+    if value.contains(char::is_control) {
+        return Err(invalid(option, value, "control characters are not allowed"));
+    }
+    Ok(value.to_owned())
+}
+
+fn invalid(option: &str, value: impl Display, reason: impl Display) -> CommandError {
+    CommandError::usage(format!(
+        "invalid value '{value}' for '--{option}': {reason}"
+    ))
+}
+
+fn injected_bug(target: &dyn Target, name: &str) -> Result<String, CommandError> {
+    let names: Vec<&str> = target
+        .description()
+        .injected_bugs
+        .iter()
+        .map(|(name, _)| *name)
+        .collect();
+    if names.contains(&name) {
+        return Ok(name.to_owned());
+    }
+
+    let reason = if names.is_empty() {
+        format!("the target {} has no bugs to inject", target.name())
+    } else if let Some(similar) = nearest(name, names.iter().copied()) {
+        format!("no such bug; a bug with a similar name exists: '{similar}'")
+    } else {
+        format!("no such bug; expected one of {}", names.join(", "))
+    };
+    Err(invalid("inject", name, reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::toy::Toy;
+
+    fn parse(line: &str) -> Result<Settings, CommandError> {
+        let options: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+        Settings::from_args(&Toy, &crate::parse_options(&Toy, &options)?)
+    }
+
+    #[test]
+    fn settings_survive_a_round_trip_through_arguments() {
+        let line = "--choices=40 --coverage=none --inject=bad \
+                    --max-matching-states=7 --no-model --nodes=5 --oracles=none --speed=fast \
+                    --symmetry --view=V";
+
+        let settings = parse(line).unwrap();
+        assert_eq!(settings.options.nodes, 5);
+        assert!(!settings.options.model);
+        assert_eq!(
+            settings.to_args(&Toy),
+            line.split_whitespace().collect::<Vec<_>>()
+        );
+
+        assert_eq!(parse("").unwrap().to_args(&Toy), Vec::<String>::new());
+        assert_eq!(parse("--speed=").unwrap().to_args(&Toy), ["--speed="]);
+    }
+
+    #[test]
+    fn errors_name_the_value_and_what_is_allowed() {
+        for (line, message) in [
+            (
+                "--nodes=0",
+                "invalid value '0' for '--nodes <N>': 0 is not in 1..=255",
+            ),
+            (
+                "--choices=lots",
+                "invalid value 'lots' for '--choices <N>': expected a number from 1 to 1048576",
+            ),
+            (
+                "--coverage=modle",
+                "invalid value 'modle' for '--coverage': expected one of model, view, events, none",
+            ),
+            (
+                "--inject=bed",
+                "invalid value 'bed' for '--inject': no such bug; a bug with a similar name \
+                 exists: 'bad'",
+            ),
+            ("--node=3", "unexpected argument '--node' found"),
+        ] {
+            let error = parse(line).unwrap_err().to_string();
+            assert!(error.starts_with(message), "{error}");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The command `minimize`.
+
+use super::*;
+
+#[test]
+fn minimize_writes_the_smallest_schedule_to_a_new_file() {
+    let folder = Folder::new();
+    let file = folder.file("found", &writes(7));
+    let (out, _, exit) = run_line(&format!("minimize {file} --inject=bad"));
+    assert_eq!(exit, Exit::Success);
+
+    let small = format!("{file}.min");
+    let start = "write n1 1\n\
+                 write n1 1\n\
+                 write n1 1\n\n\
+                 failure: conformance: Bad has no action\n\
+                 minimised from 7 to 3 choices in ";
+    let end = format!("\nreplay: modelfuzz replay toy {small} --inject=bad\n");
+    assert!(out.starts_with(start) && out.ends_with(&end), "{out}");
+    assert_eq!(fs::read(&small).unwrap(), writes(3));
+    assert_eq!(fs::read(&file).unwrap(), writes(7));
+
+    let again = run_line(&format!("minimize {file} --inject=bad"));
+    assert_eq!(
+        again.2,
+        Exit::Success,
+        "a file with the same schedule is no error"
+    );
+
+    let (_, err, exit) = run_line(&format!("minimize {file} --inject=bad --out={file}"));
+    assert_eq!(exit, Exit::Usage);
+    assert!(err.contains("already exists"), "{err}");
+    assert_eq!(fs::read(&file).unwrap(), writes(7));
+}
+
+#[test]
+fn minimize_needs_a_failure_and_respects_its_limits() {
+    let folder = Folder::new();
+    let file = folder.file("found", &writes(7));
+    let (_, err, exit) = run_line(&format!("minimize {file}"));
+    assert_eq!(exit, Exit::Usage);
+    assert!(err.contains("does not fail with these options"), "{err}");
+
+    let (out, err, exit) = run_line(&format!("minimize {file} --inject=panic --runs=1"));
+    assert_eq!(exit, Exit::Success);
+    assert!(
+        err.contains("a limit was reached") && out.contains("from 7 to 7 choices in 1 executions"),
+        "{out}"
+    );
+
+    let (out, _, _) = run_line(&format!(
+        "minimize {file} --inject=panic --out={file}.panic"
+    ));
+    assert!(out.contains("failure: crash: panic at toy.rs:"), "{out}");
+    assert!(out.contains("from 7 to 3 choices"), "{out}");
+}
+
+#[test]
+fn the_files_of_a_folder_are_grouped_by_cause() {
+    let folder = Folder::new();
+    for count in [2, 3, 5, 8] {
+        folder.file(&format!("{count}"), &writes(count));
+    }
+
+    let path = folder.path().to_str().unwrap().to_owned();
+    let (out, _, exit) = run_line(&format!("minimize {path} --inject=bad --out={path}/out"));
+    assert_eq!(exit, Exit::Failure);
+    let expected = format!(
+        "conformance: Bad has no action\n  \
+         3 files, such as {path}/3; minimised to 3 choices:\n    \
+         write n1 1\n    \
+         write n1 1\n    \
+         write n1 1\n"
+    );
+    assert!(out.starts_with(&expected), "{out}");
+    assert!(
+        out.ends_with("1 causes; 1 files do not fail with these options\n"),
+        "{out}"
+    );
+
+    let written: Vec<_> = fs::read_dir(folder.path().join("out")).unwrap().collect();
+    assert_eq!(written.len(), 2, "bytes and text");
+
+    assert_eq!(run_line(&format!("minimize {path}")).2, Exit::Success);
+    assert_eq!(run_line(&format!("minimize {path}/3")).2, Exit::Usage);
+}
+
+#[test]
+fn the_results_for_a_folder_overwrite_no_file() {
+    let (failures, folder) = (Folder::new(), Folder::new());
+    failures.file("found", &writes(5));
+    let command = format!("minimize {} --inject=bad", failures.path().display());
+    let line = format!("{command} --out={}", folder.path().display());
+    assert_eq!(run_line(&line).2, Exit::Failure);
+    assert_eq!(
+        run_line(&line).2,
+        Exit::Failure,
+        "files with the same contents are no error"
+    );
+
+    let names: Vec<_> = fs::read_dir(folder.path())
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .collect();
+    assert_eq!(names.len(), 2, "bytes and text");
+
+    for name in names {
+        let own = fs::read(&name).unwrap();
+        fs::write(&name, "somebody's").unwrap();
+        let (_, err, exit) = run_line(&line);
+        assert_eq!(exit, Exit::Usage);
+        assert!(err.contains("already exists"), "{err}");
+        assert_eq!(fs::read(&name).unwrap(), b"somebody's");
+        fs::write(&name, own).unwrap();
+    }
+
+    let (_, err, exit) = run_line(&format!("{command} --out="));
+    assert!(
+        exit == Exit::Usage && err.contains("the name of the folder is empty"),
+        "{err}"
+    );
+}

@@ -1,0 +1,280 @@
+//! The command `replay`.
+
+use super::*;
+
+#[test]
+fn events_are_printed_with_a_hash() {
+    let folder = Folder::new();
+    let events = |count| {
+        run_line(&format!(
+            "replay --format=events {}",
+            folder.file("file", &writes(count))
+        ))
+    };
+
+    let (out, err, exit) = events(2);
+    assert_eq!((err.as_str(), exit), ("", Exit::Success));
+    let lines: Vec<&str> = out.lines().collect();
+    assert_eq!(lines[..2], ["Add(node = n1)", "Add(node = n1)"]);
+    assert!(
+        lines[2].starts_with("2 events, hash ") && lines.len() == 3,
+        "{out}"
+    );
+
+    assert_eq!(events(2).0, out);
+    assert_ne!(events(3).0.lines().last(), out.lines().last());
+}
+
+#[test]
+fn replay_shows_the_steps_and_the_failure() {
+    let folder = Folder::new();
+    let file = folder.file("file", &writes(4));
+
+    let (out, _, exit) = run_line(&format!("replay {file}"));
+    assert!(
+        out.starts_with("   1. write n1 1\n       Add(node = n1)\n         count: 0 -> 1\n"),
+        "{out}"
+    );
+    assert!(out.ends_with("\nno failure in 4 choices\n"), "{out}");
+    assert_eq!(exit, Exit::Success);
+
+    let (out, _, exit) = run_line(&format!("replay {file} --inject=bad"));
+    assert!(
+        out.contains("Bad(node = n1)") && out.contains("failure: conformance: Bad"),
+        "{out}"
+    );
+    assert_eq!(exit, Exit::Failure);
+}
+
+#[test]
+fn a_panic_of_the_system_is_a_failure_of_its_choice() {
+    let folder = Folder::new();
+    let file = folder.file("file", &writes(5));
+    let (out, _, exit) = run_line(&format!("replay {file} --inject=panic"));
+    assert_eq!(exit, Exit::Failure);
+    assert!(out.contains("failure: crash: panic at toy.rs:"), "{out}");
+    assert!(
+        out.contains(": the counter fell over\n  at choice 3 of the schedule\n"),
+        "{out}"
+    );
+    assert!(out.contains("and broke"), "{out}");
+}
+
+#[test]
+fn printed_schedules_can_be_replayed() {
+    let folder = Folder::new();
+    let file = folder.file("bytes", &writes(4));
+    let text = folder.path().join("text");
+    let (_, err, exit) = run_line(&format!(
+        "replay {file} --format=schedule --out={}",
+        text.display()
+    ));
+    assert_eq!(
+        (err, exit),
+        (format!("wrote {}\n", text.display()), Exit::Success)
+    );
+
+    let replayed = run_line(&format!("replay {} --inject=bad", text.display()));
+    assert_eq!(replayed, run_line(&format!("replay {file} --inject=bad")));
+    assert_eq!(replayed.2, Exit::Failure);
+}
+
+#[test]
+fn every_file_is_a_schedule_with_notes_on_ignored_parts() {
+    let folder = Folder::new();
+    let note = |name: &str, bytes: &[u8]| {
+        let (out, err, exit) = run_line(&format!(
+            "replay --format=schedule {}",
+            folder.file(name, bytes)
+        ));
+        assert_eq!(exit, Exit::Success);
+        (out.lines().count(), err)
+    };
+
+    let (lines, err) = note("empty", b"");
+    assert!(
+        lines == 0 && err.ends_with("empty is empty, so the schedule has no choices\n"),
+        "{err}"
+    );
+
+    let (lines, err) = note("odd", &[writes(2), vec![7]].concat());
+    assert!(
+        lines == 2 && err.contains("odd: the last bytes are ignored"),
+        "{err}"
+    );
+
+    let (lines, err) = note("long", &writes(20));
+    assert!(
+        lines == 8
+            && err.ends_with("long: only the first 8 choices are run; --choices=20 runs all\n"),
+        "{err}"
+    );
+}
+
+#[test]
+fn text_files_contain_their_options_and_show_later_changes() {
+    let folder = Folder::new();
+    let file = folder.file("found", &writes(7));
+    run_line(&format!("minimize {file} --inject=bad --nodes=4"));
+
+    let text = format!("{file}.min.txt");
+    let (out, err, exit) = run_line(&format!("replay {text}"));
+    assert_eq!((err.as_str(), exit), ("", Exit::Failure));
+    assert!(!out.contains("differs"), "{out}");
+
+    let choices = run_line(&format!("replay --format=schedule {text}")).0;
+    assert_eq!(choices, "write n1 1\nwrite n1 1\nwrite n1 1\n");
+
+    let fixed = fs::read_to_string(&text)
+        .unwrap()
+        .replace("--inject=bad", "")
+        .replace("# spec 1:", "# spec 1:f");
+    let fixed = folder.file("fixed", fixed.as_bytes());
+    let (_, err, exit) = run_line(&format!("replay {fixed}"));
+    let notes = "note: the spec has changed since the schedule was recorded
+\
+                 note: the recorded failure no longer happens; the execution differs at choice 3 \
+                 (write n1 1), event 1
+  \
+                 recorded: Bad(node = n1)
+  \
+                 now:      Add(node = n1)
+";
+    assert_eq!((err.as_str(), exit), (notes, Exit::Success));
+
+    let changed = fs::read_to_string(&text)
+        .unwrap()
+        .replace("#> Bad(", "#> Worse(");
+    let changed = folder.file("changed", changed.as_bytes());
+    let (out, _, exit) = run_line(&format!("replay {changed}"));
+    let difference = "the execution differs from the recorded one at choice 3 (write n1 1), \
+                      event 1
+  \
+                      recorded: Worse(node = n1)
+  \
+                      now:      Bad(node = n1)
+";
+    assert!(out.ends_with(difference) && exit == Exit::Differs, "{out}");
+
+    let other = folder.file(
+        "other",
+        b"# modelfuzz schedule, format 1\n# target gizmo\nheal\n",
+    );
+    let (_, err, exit) = run_line(&format!("replay {other}"));
+    assert!(
+        exit == Exit::Usage && err.contains("was recorded for the target gizmo, not for toy"),
+        "{err}"
+    );
+}
+
+#[test]
+fn a_recorded_failure_that_does_not_happen_gets_a_note() {
+    let folder = Folder::new();
+    let text = "# modelfuzz schedule, format 1\n\
+                # target toy\n\
+                # options --inject=bad --no-model\n\
+                # finding conformance: Bad has no action\n\
+                write n1 1\n\
+                write n1 1\n\
+                write n1 1\n";
+    let (out, err, exit) = run_line(&format!(
+        "replay {}",
+        folder.file("old.txt", text.as_bytes())
+    ));
+    // Without the model, the failure does not show.
+    assert_eq!(exit, Exit::Success, "{out}");
+    assert!(
+        err.ends_with("  recorded: conformance: Bad has no action\n  now:      no failure\n"),
+        "{err}"
+    );
+
+    let text = text.replace("--no-model", "--nodes=4");
+    let (out, err, exit) = run_line(&format!(
+        "replay {}",
+        folder.file("old.txt", text.as_bytes())
+    ));
+    assert_eq!((err.as_str(), exit), ("", Exit::Failure), "{out}");
+}
+
+#[test]
+fn pages_are_written_to_new_files_only() {
+    let folder = Folder::new();
+    let file = folder.file("file", &writes(4));
+    let line = format!("replay {file} --inject=bad --format=html --out={file}.html");
+    let (out, err, exit) = run_line(&line);
+    assert_eq!(
+        (out, err, exit),
+        (String::new(), format!("wrote {file}.html\n"), Exit::Failure)
+    );
+
+    let page = fs::read_to_string(format!("{file}.html")).unwrap();
+    assert!(
+        page.contains("<section id=\"step-3\" class=\"row in violation\"")
+            && page.contains("toy --inject=bad"),
+        "{page}"
+    );
+
+    let (out, err, exit) = run_line(&line);
+    assert_eq!((out.as_str(), exit), ("", Exit::Usage));
+    assert!(
+        err.contains("file.html already exists; name another one with --out"),
+        "{err}"
+    );
+    assert_eq!(fs::read_to_string(format!("{file}.html")).unwrap(), page);
+}
+
+#[test]
+fn a_page_has_a_row_for_the_choice_that_panics() {
+    let folder = Folder::new();
+    let file = folder.file("file", &writes(4));
+    let (out, _, exit) = run_line(&format!(
+        "replay {file} --inject=panic --format=html --out=-"
+    ));
+    assert_eq!(exit, Exit::Failure);
+    assert!(
+        out.contains("<section id=\"step-3\" class=\"row in violation\"")
+            && !out.contains("step-4"),
+        "{out}"
+    );
+    assert!(out.contains("the counter fell over"), "{out}");
+}
+
+#[test]
+fn replay_has_formats_for_other_tools() {
+    let folder = Folder::new();
+    let file = folder.file("file", &writes(2));
+    let (out, err, exit) = run_line(&format!("replay {file} --format=itf"));
+    assert_eq!((err.as_str(), exit), ("", Exit::Success));
+    assert!(out.starts_with("{\n"), "{out}");
+
+    let (out, err, exit) = run_line(&format!("replay {file} --format=tla --out={file}.tla"));
+    assert_eq!((out.as_str(), exit), ("", Exit::Success));
+    assert!(
+        err.contains("TLC: cd ") && err.contains("tlc2.TLC ExplainedTrace"),
+        "{err}"
+    );
+
+    let module = fs::read_to_string(format!("{file}.tla/ExplainedTrace.tla")).unwrap();
+    assert!(
+        module.contains("\\/ traceStep = 1 /\\ traceStep' = 2 /\\ Add(n1)"),
+        "{module}"
+    );
+
+    let (_, err, exit) = run_line(&format!("replay {file} --format=tla --out={file}.tla"));
+    assert!(
+        exit == Exit::Usage && err.contains("already exists"),
+        "{err}"
+    );
+
+    let (_, err, exit) = run_line(&format!("replay {file} --format=svg"));
+    assert_eq!(exit, Exit::Usage);
+    assert!(
+        err.contains("invalid value 'svg' for '--format <FORMAT>'")
+            && err.contains("text, verbose, html, "),
+        "{err}"
+    );
+
+    let (_, err, exit) = run_line(&format!("replay {file} --format=itf --no-model"));
+    assert_eq!(exit, Exit::Usage);
+    assert!(err.contains("cannot be used with '--no-model'"), "{err}");
+}

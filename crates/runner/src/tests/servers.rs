@@ -1,0 +1,224 @@
+//! Commands with a system that works like a cluster of servers: it ignores `--nodes`, its nodes
+//! print lines, and a node can crash during any choice.
+
+use modelfuzz_adapter::cluster::{Applied, Processes, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Unsynced;
+use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable, Number, Role};
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_adapter::{Description, Options, ScopedTarget, SpecFiles, TargetError};
+
+use super::*;
+
+const LAST: NodeId = NodeId(5);
+
+const FAULTS: FaultTable = FaultTable(&[
+    FaultKind {
+        number: Number::Count,
+        variants: &["keep"],
+        role: Role::Crash {
+            weight: 1,
+            is_delayed: true,
+            counts_as: &[Unsynced::Kept],
+        },
+        ..FaultKind::new("crash-at")
+    },
+    FaultKind {
+        role: Role::Restart { weight: 1 },
+        ..FaultKind::new("upgrade")
+    },
+]);
+
+/// Six servers. The last server prints a line at each write, and then crashes.
+#[derive(Default)]
+struct Servers {
+    is_watched: bool,
+    output: Vec<(NodeId, String)>,
+}
+
+impl Servers {
+    fn print(&mut self, node: NodeId, line: &str) {
+        if self.is_watched {
+            self.output.push((node, line.to_owned()));
+        }
+    }
+}
+
+impl System for Servers {
+    fn nodes(&self) -> u8 {
+        LAST.0 + 1
+    }
+
+    fn reset(&mut self, _: &mut Trace) {
+        self.output.clear();
+        self.print(NodeId(0), "ready\r");
+    }
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        match choice {
+            Choice::Write { .. } => {
+                self.print(LAST, "\x1b[2J<b>\tbye\u{9b}\n   9. heal");
+                trace.push(Event::new("Crash").with("i", Value::Node(LAST)));
+            }
+            Choice::Read { .. } => {
+                self.print(LAST, "last words");
+                self.print(NodeId(LAST.0 + 1), "no reply");
+                panic!("no reads");
+            }
+            _ => {}
+        }
+        Applied::Done(choice)
+    }
+
+    fn watch_messages(&mut self, on: bool) {
+        self.is_watched = on;
+    }
+
+    fn processes(&mut self) -> Option<&mut dyn Processes> {
+        Some(self)
+    }
+}
+
+impl Processes for Servers {
+    fn take_output(&mut self) -> Vec<(NodeId, String)> {
+        std::mem::take(&mut self.output)
+    }
+
+    fn dependencies(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    fn propose_settings(&mut self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn dump(&mut self, _: &std::path::Path) -> Result<Vec<Vec<String>>, TargetError> {
+        unreachable!("the tests of the crate of servers check dumps")
+    }
+}
+
+impl Target for Servers {
+    fn name(&self) -> &'static str {
+        "servers"
+    }
+
+    fn description(&self) -> Description {
+        Description {
+            defaults: Options {
+                model: false,
+                ..Options::default()
+            },
+            faults: FAULTS,
+            ..Description::default()
+        }
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        Err("the servers have no spec".into())
+    }
+
+    fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(Servers::default()))
+    }
+}
+
+fn run_servers(line: &str) -> (String, String, Exit) {
+    let target = ScopedTarget {
+        target: &Servers::default(),
+        after_choice: None,
+    };
+    run_line_on(&target, line)
+}
+
+fn replay(schedule: &str, options: &str) -> (String, String, Exit) {
+    let folder = Folder::new();
+    let file = folder.file("schedule", schedule.as_bytes());
+    run_servers(&format!("replay {file} {options}"))
+}
+
+const SCHEDULE: &str = "crash-at n6 1 keep\nwrite n1 1\nupgrade n6\nheal";
+
+#[test]
+fn the_page_shows_the_nodes_of_the_system() {
+    let (page, _, _) = replay(SCHEDULE, "--format=html");
+    assert!(page.contains(">n6</span>"), "{page}");
+}
+
+#[test]
+fn a_stored_failure_has_the_nodes_of_the_system() {
+    let folder = Folder::new();
+    let file = folder.file("schedule", b"heal\nread n1");
+    run_servers(&format!("minimize {file}"));
+
+    let text = fs::read_to_string(format!("{file}.min.txt")).unwrap();
+    assert!(text.contains("\n# nodes 6\n"), "{text}");
+
+    let (_, err, exit) = run_servers(&format!("replay {file}.min.txt"));
+    assert_eq!((err.as_str(), exit), ("", Exit::Failure));
+}
+
+#[test]
+fn symmetry_is_limited_by_the_nodes_of_the_system() {
+    let (_, err, _) = run_servers("merge merged src --symmetry");
+    assert!(err.contains("but the cluster has 6"), "{err}");
+}
+
+#[test]
+fn the_page_shows_a_crash_during_another_choice() {
+    let (page, _, _) = replay(SCHEDULE, "--format=html");
+
+    // The band begins at the write, whose row has three lines, and ends at the upgrade.
+    assert!(page.contains("height=\"66\"><title>n6 is down<"), "{page}");
+}
+
+#[test]
+fn the_text_has_the_output_only_on_request() {
+    let (out, _, _) = replay(SCHEDULE, "");
+    let hint =
+        "the nodes printed 2 lines of output; to see the output, replay with --format=verbose\n";
+    assert!(out.contains(hint) && !out.contains("ready"), "{out}");
+
+    let (out, _, _) = replay(SCHEDULE, "--format=verbose");
+    let expected = [
+        "       n1 | ready",
+        "   1. crash-at n6 1 keep",
+        "   2. write n1 1",
+        "       n6 | \u{fffd}[2J<b>\tbye\u{fffd}    9. heal",
+        "       Crash(i = n6)",
+        "   3. upgrade n6",
+        "   4. heal",
+        "",
+        "no failure in 4 choices\n",
+    ];
+    assert_eq!(out, expected.join("\n"));
+}
+
+#[test]
+fn the_output_before_a_panic_belongs_to_its_choice() {
+    let (out, _, _) = replay("heal\nread n1", "--format=verbose");
+    assert!(
+        out.contains("2. read n1\n       n6 | last words\n       client | no reply\n"),
+        "{out}"
+    );
+}
+
+#[test]
+fn a_target_without_processes_has_no_dump() {
+    let folder = Folder::new();
+    let file = folder.file("schedule", b"heal");
+    let dump = format!("{file}.dump");
+
+    let (_, err, exit) = run_line_on(&Toy, &format!("replay {file} --format=dump --out={dump}"));
+    assert!(
+        exit == Exit::Usage && err.contains("no folders or core files"),
+        "{err}"
+    );
+    assert!(fs::metadata(dump).is_err());
+}
+
+#[test]
+fn the_page_has_the_escaped_output() {
+    let (page, _, _) = replay(SCHEDULE, "--format=html");
+    let expected = "<summary>1 line of output</summary><pre>n6 | \u{fffd}[2J&lt;b&gt;    bye";
+    assert!(page.contains(expected), "{page}");
+}

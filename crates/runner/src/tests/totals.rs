@@ -1,0 +1,363 @@
+//! Commands with a target that has operations, leaves out choices and ignores failures.
+
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::observation::declared;
+use modelfuzz_adapter::operation::{Operation, Operations, Range, Workload};
+use modelfuzz_adapter::schedule::{Kind, Unsynced};
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_adapter::{
+    CheckError, Description, LeftOut, Options, Profile, SpecFiles, TargetError, Variant,
+};
+use modelfuzz_engine::features::CoverageSource;
+
+use super::*;
+
+/// A store in which only `get` succeeds. A loss of power is a failure, and so is a `drop`.
+#[derive(Clone, Default)]
+struct Store {
+    left_out: Vec<Kind>,
+    variants: Vec<Variant>,
+    ignored: Vec<&'static str>,
+}
+
+struct Running {
+    workload: Workload,
+    error: Option<&'static str>,
+}
+
+impl System for Running {
+    fn nodes(&self) -> u8 {
+        1
+    }
+
+    fn reset(&mut self, _: &mut Trace) {
+        self.workload.reset();
+        self.error = None;
+    }
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        match choice {
+            Choice::Crash {
+                unsynced: Unsynced::Lost,
+                ..
+            } => self.error = Some("the data is lost"),
+            Choice::Drop { .. } => self.error = Some("a message is missing"),
+            Choice::Fault(_) => trace.extend(hard_history()),
+            Choice::Call { call, .. } => {
+                let Some(request) = self.workload.begin(call, 1) else {
+                    return Applied::Skipped;
+                };
+                trace.push(request.event(NodeId(0)));
+
+                let number = request.number();
+                let event = |name| Event::new(name).with("call", number);
+                let error = |text: String| Value::Str(text.into());
+                trace.extend(match &*request.operation {
+                    "get" => Some(event("observe Returned")),
+                    "put" if number % 4 == 0 => {
+                        Some(event("observe Unknown").with("error", error("timeout".into())))
+                    }
+                    "put" => Some(
+                        event("observe Failed").with("error", error(format!("MOVED\n{number}"))),
+                    ),
+                    _ => None,
+                });
+            }
+            _ => {}
+        }
+        Applied::Done(choice)
+    }
+
+    fn check(&mut self) -> Result<(), CheckError> {
+        self.error.map_or(Ok(()), |error| Err(error.into()))
+    }
+}
+
+/// Returns many additions without an outcome, and a read of a sum that no subset of them has.
+fn hard_history() -> Trace {
+    let called = |call: u64, operation| {
+        let event = Event::new("observe Called").with("call", call);
+        event
+            .with("operation", Value::str(operation))
+            .with("key", 0)
+    };
+
+    let mut trace =
+        Trace::from_iter((1..30).map(|call| called(call, "add").with("value", 1 << call)));
+    trace.push(called(30, "get"));
+    trace.push(
+        Event::new("observe Returned")
+            .with("call", 30)
+            .with("result", i32::MAX),
+    );
+    trace
+}
+
+impl Target for Store {
+    fn name(&self) -> &'static str {
+        "store"
+    }
+
+    fn description(&self) -> Description {
+        Description {
+            defaults: Options {
+                model: false,
+                choices: 60,
+                ..Options::default()
+            },
+            ..Description::default()
+        }
+    }
+
+    fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
+        Ok(Profile {
+            operations: Operations::new([
+                Operation::new("get"),
+                Operation::new("put"),
+                Operation::new("lock"),
+                Operation::new("unlock").with("token", Range::result("lock", "token")),
+            ])?,
+            observe: Some(declared),
+            left_out: LeftOut {
+                kinds: self.left_out.clone(),
+                variants: self.variants.clone(),
+                ..LeftOut::default()
+            },
+            ignored_failures: self.ignored.iter().copied().map(String::from).collect(),
+            ..Profile::default()
+        })
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        Err("the store has no spec".into())
+    }
+
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(Running {
+            workload: Workload::new(self.profile(options)?.operations),
+            error: None,
+        }))
+    }
+}
+
+/// Returns a store without the choices that cause its failures.
+fn safe_store() -> Store {
+    Store {
+        left_out: vec![Kind::Drop],
+        variants: vec![Variant::Crash(Unsynced::Lost)],
+        ..Store::default()
+    }
+}
+
+fn ignoring(entries: &[&'static str]) -> Store {
+    Store {
+        ignored: entries.to_vec(),
+        ..Store::default()
+    }
+}
+
+fn run_on_file(store: &Store, command: &str, schedule: &str) -> (String, String, Exit) {
+    let folder = Folder::new();
+    let file = folder.file("schedule", schedule.replace("; ", "\n").as_bytes());
+    run_line_on(store, &format!("{command} {file}"))
+}
+
+#[test]
+fn the_table_has_the_outcomes_of_each_operation() {
+    let store = Store::default();
+    let text = "call n1 put\ncall n1 put\ncall n1 get\ncall n1 put\ncall n1 lock\ncall n1 get";
+    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
+    let schedule = runner.execution().text_format().parse(text).unwrap();
+
+    let mut totals = runner.new_totals();
+    for _ in 0..2 {
+        runner.run_counted(&schedule, &mut totals, &mut ()).unwrap();
+    }
+
+    let expected = "\
+operation    called       succeeded    failed   unknown  most frequent error
+get               4         4 100 %         0         0
+put               6         0   0 %         4         2  MOVED 1 (4)
+lock              2         0   0 %         0         2  no reply (2)
+unlock            0         0     -         0         0
+4 of 12 calls succeeded (33 %), 4 failed, 4 stayed unknown
+";
+    assert_eq!(totals.text(), expected);
+    assert_eq!(totals.warnings(), [] as [&str; 0], "the numbers are small");
+}
+
+#[test]
+fn operations_that_do_not_succeed_get_warnings() {
+    let (text, _, _) = run_line_on(&safe_store(), "check-target --runs=30");
+
+    assert!(text.contains(" calls succeeded ("), "{text}");
+    assert!(text.contains("calls of `put` succeeded"), "{text}");
+    assert!(text.contains("most frequent error is: MOVED"), "{text}");
+    assert!(text.contains("never called: unlock;"), "{text}");
+    assert!(!text.contains("`get`"), "{text}");
+}
+
+#[test]
+fn the_search_counts_no_call_of_a_shared_prefix() {
+    let store = safe_store();
+    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
+    let mut search = runner.new_search(CoverageSource::Events);
+
+    // A choice is new if the plan did not contain it before the execution.
+    let (mut new_calls, mut shared_calls) = (0, 0);
+    for seed in 0..100 {
+        let mut plan = search.plan(&[], 60, seed);
+        let before = plan.schedule().clone();
+        let failure = runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}));
+        assert_eq!(failure.unwrap(), None);
+
+        let is_get = |choice: &&Choice| {
+            runner
+                .execution()
+                .text_format()
+                .show(**choice)
+                .ends_with("get")
+        };
+        let shared = before.0.iter().filter(is_get).count();
+        shared_calls += shared;
+        new_calls += plan.schedule().0.iter().filter(is_get).count() - shared;
+    }
+
+    let text = search.totals().text();
+    let row = Vec::from_iter(text.lines().nth(1).unwrap().split_whitespace());
+    let expected = new_calls.to_string();
+    assert!(
+        shared_calls > 0 && row[..3] == ["get", &expected, &expected],
+        "{text}"
+    );
+}
+
+#[test]
+fn a_history_without_a_verdict_gets_a_warning() {
+    let store = Store::default();
+    let options = Options {
+        oracles: "linearizability".parse().unwrap(),
+        ..store.defaults()
+    };
+    let mut runner = Runner::new(&store, &options).unwrap();
+    let mut totals = runner.new_totals();
+    let mut search = runner.new_search(CoverageSource::Events);
+
+    for schedule in ["fault 0 n1 0 0", "heal"] {
+        let schedule = schedule.parse().unwrap();
+        runner.run_counted(&schedule, &mut totals, &mut ()).unwrap();
+        let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
+        assert_eq!(failure.unwrap(), None);
+    }
+
+    for totals in [&totals, search.totals()] {
+        let warnings = totals.warnings().join("\n");
+        assert!(
+            warnings.contains("1 of 2 histories got the verdict \"unknown\""),
+            "{warnings}"
+        );
+    }
+}
+
+#[test]
+fn no_scheduler_draws_a_choice_that_is_left_out() {
+    let store = safe_store();
+    let mut random = random::RandomSchedules::new(&store, &store.defaults(), 1).unwrap();
+    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
+    let mut search = runner.new_search(CoverageSource::None);
+
+    let (mut drawn, mut searched) = (String::new(), String::new());
+    for seed in 0..150 {
+        drawn += &random.draw(seed).to_string();
+
+        let mut plan = search.plan(&[], 60, seed);
+        let failure = runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}));
+        assert_eq!(failure.unwrap(), None);
+        searched += &plan.schedule().to_string();
+    }
+
+    for text in [drawn, searched] {
+        assert!(text.contains(" keep") && !text.contains(" lose") && !text.contains("drop"));
+    }
+}
+
+#[test]
+fn a_schedule_with_a_choice_that_is_left_out_does_not_pass() {
+    let schedule = "heal; crash n1 keep; crash n1 lose; drop n1->n2";
+    let (_, err, exit) = run_on_file(&safe_store(), "replay", schedule);
+    let expected = "choice 3 (`crash n1 lose`) and 1 more do not run, because the target leaves \
+                    out drop, crash lose";
+    assert!(exit == Exit::Usage && err.contains(expected), "{err}");
+
+    // A failure that happens without the choice is still a failure.
+    let store = Store {
+        left_out: Vec::new(),
+        ..safe_store()
+    };
+    let (out, err, exit) = run_on_file(&store, "replay", "crash n1 lose; drop n1->n2");
+    assert!(exit == Exit::Failure && out.contains("a message is missing"));
+    assert!(err.contains("choice 1 (`crash n1 lose`) does not run"));
+
+    let mut runner = Runner::new(&store, &store.defaults()).unwrap();
+    let mut search = runner.new_search(CoverageSource::Events);
+    let schedule = "crash n1 lose".parse().unwrap();
+    let failure = runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}));
+    assert_eq!(failure.unwrap(), None);
+    assert!(search.totals().warnings()[0].contains("did not run (1 in all)"));
+}
+
+#[test]
+fn an_ignored_failure_ends_its_execution_without_a_failure() {
+    let store = ignoring(&["data is lost", "check: a message", "fixed long ago"]);
+    let (out, _, _) = run_line_on(&store, "check-target --runs=20 --choices=500");
+    assert!(out.starts_with("ok      executions"), "{out}");
+    assert!(out.contains("\"fixed long ago\" ended 0 of 20 executions"));
+    assert!(out.contains("ignored failures ended 100 % of the executions"));
+
+    let (out, _, _) = run_line_on(&store, "check-target --runs=100 --choices=2");
+    assert!(!out.contains("ignored failures ended"), "{out}");
+}
+
+#[test]
+fn other_failures_are_not_ignored() {
+    let (out, _, _) = run_line_on(&ignoring(&["data is lost", ""]), "check-target --runs=20");
+    assert!(out.starts_with("FAILURE executions"), "{out}");
+    assert!(out.contains("for example, check: a message"), "{out}");
+    assert!(out.contains("an ignored failure is an empty text"), "{out}");
+}
+
+#[test]
+fn replay_shows_an_ignored_failure_with_a_note() {
+    let store = ignoring(&["is lost"]);
+    let (out, _, exit) = run_on_file(&store, "replay", "crash n1 lose");
+    assert!(exit == Exit::Failure && out.contains("failure: check: the data is lost"));
+    assert!(out.ends_with("note: runs ignore this failure, because of the entry \"is lost\"\n"));
+
+    let (out, _, _) = run_on_file(&store, "replay", "drop n1->n2");
+    assert!(!out.contains("note"), "{out}");
+}
+
+#[test]
+fn the_minimiser_does_not_change_to_an_ignored_failure() {
+    let store = ignoring(&["is lost"]);
+    let (out, _, _) = run_on_file(&store, "minimize", "heal; drop n1->n2; crash n1 lose");
+    assert!(
+        out.contains("failure: check: a message is missing"),
+        "{out}"
+    );
+}
+
+#[test]
+fn minimize_and_merge_do_not_fail_for_an_ignored_failure() {
+    let store = ignoring(&["is lost"]);
+    let (folder, merged) = (Folder::new(), Folder::new());
+    folder.file("schedule", b"crash n1 lose");
+    let (folder, merged) = (folder.path().display(), merged.path().display());
+
+    let (out, _, exit) = run_line_on(&store, &format!("minimize {folder}"));
+    assert!(exit == Exit::Success && out.contains("is ignored"), "{out}");
+
+    let (out, _, exit) = run_line_on(&store, &format!("merge {merged} {folder}"));
+    assert!(exit == Exit::Success && out.contains("added 0"), "{out}");
+}
