@@ -76,6 +76,8 @@ pub(crate) struct Network {
     preferred: Option<End>,
     /// The current partition: one bit for the side of each node.
     pub sides: Option<u8>,
+    /// The links that are cut in one direction, as sender and receiver.
+    pub cut_links: BTreeSet<(NodeId, NodeId)>,
     /// The links from and to the client program whose packets wait.
     pub delayed: BTreeSet<(NodeId, NodeId)>,
     /// The number of packets so far.
@@ -92,15 +94,23 @@ impl Network {
         }
     }
 
-    /// Returns whether two nodes are on different sides of a partition.
-    pub(crate) fn is_cut(&self, one: NodeId, other: NodeId) -> bool {
+    /// Returns whether a `cut` or a partition stops the packets from one node to another.
+    pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
+        if self.cut_links.contains(&(from, to)) {
+            return true;
+        }
         let Some(sides) = self.sides else {
             return false;
         };
 
         // There are only eight bits, so the ninth node is on the side of the first node.
         let side = |id: NodeId| (sides >> (id.0 % 8)) & 1;
-        one.max(other).0 < self.servers && side(one) != side(other)
+        from.max(to).0 < self.servers && side(from) != side(to)
+    }
+
+    /// Ends the partition and each `cut`. Returns whether there was one.
+    pub(crate) fn heal(&mut self) -> bool {
+        self.sides.take().is_some() | !std::mem::take(&mut self.cut_links).is_empty()
     }
 
     /// Returns whether packets between a server and the client program wait.

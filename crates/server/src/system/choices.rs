@@ -197,8 +197,7 @@ impl Servers {
     }
 
     fn heal(&mut self, trace: &mut Trace) -> Option<Choice> {
-        let mut has_effect =
-            self.cluster.network.sides.take().is_some() | self.cluster.heal_clients();
+        let mut has_effect = self.cluster.network.heal() | self.cluster.heal_clients();
         for id in self.cluster.ids() {
             if self.faults(id).repair_disk() | self.faults(id).end_pauses() {
                 // A thread may wait in a slow sync or in a pause.

@@ -12,6 +12,7 @@
 //! upgrade n1            restart n1 with the other command of its cluster file
 //! client n1 requests    delay the requests to n1 until `heal`; also `replies` or `break`
 //! pause n1 40           stop the thread of n1 that passes the 40th next point, such as a system call
+//! cut n1->n2            cut the link from n1 to n2 until `heal`; the other direction still works
 //! ```
 //!
 //! `heal` also cancels each `crash-at`, `slow` and `pause`.
@@ -118,6 +119,13 @@ const ROWS: &[Row] = &[
             ..FaultKind::new("pause")
         },
         Servers::pause_thread,
+    ),
+    (
+        FaultKind {
+            number: Number::Receiver,
+            ..FaultKind::new("cut")
+        },
+        Servers::cut_link,
     ),
 ];
 
@@ -231,5 +239,22 @@ impl Servers {
         self.faults(id)
             .pause_thread(fault.number.unsigned_abs(), duration);
         Some(on_node(fault, id))
+    }
+
+    fn cut_link(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {
+        let receiver = NodeRef(u8::try_from(fault.number).expect("the number is a node"));
+        let cut_links = &self.cluster.network.cut_links;
+        let pick_receiver = |from| {
+            self.pick_node(receiver, |to| {
+                to != from && !cut_links.contains(&(from, to))
+            })
+        };
+
+        let from = self.pick_node(fault.node, |from| pick_receiver(from).is_some())?;
+        let to = pick_receiver(from)?;
+        self.cluster.network.cut_links.insert((from, to));
+
+        let number = to.0.into();
+        Some(on_node(Fault { number, ..fault }, from))
     }
 }

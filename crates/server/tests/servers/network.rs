@@ -204,3 +204,33 @@ fn both_servers_learn_that_their_connection_has_broken() {
         assert_eq!(lines, ["n1: ended with b''", "n2: ended with b''"]);
     }
 }
+
+#[test]
+fn a_cut_stops_one_direction_until_the_network_heals() {
+    let code = "
+        def write():
+            other = 'n2' if NODE == 'n1' else 'n1'
+            socket.create_connection((other, 5000)).sendall(b'bytes')
+            own.sendto(b'datagram', (other, 5000))
+
+        own = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        own.bind(('0.0.0.0', 5000))
+        listener = socket.create_server(('0.0.0.0', 5000))
+        in_thread(lambda: print(own.recv(100).decode()))
+        in_thread(lambda: print(listener.accept()[0].recv(100).decode()))";
+    let mut system = python(2, "choices = ['cut']", code).start();
+
+    for (before, after, expected) in [
+        ("", "", "n1: bytes, n1: datagram, n2: bytes, n2: datagram"),
+        ("cut n1->n2", "", "n1: bytes, n1: datagram"),
+        ("cut n2->n1", "", "n2: bytes, n2: datagram"),
+        ("cut n1->n2", "heal", "n1: bytes, n1: datagram, n2: bytes"),
+        // The second choice selects the only link that is not cut.
+        ("cut n1->n2\ncut n1->n2", "", ""),
+    ] {
+        let schedule = format!("{before}\ncall n1 write\ncall n2 write\ntick 1\n{after}\ntick 1");
+        let mut lines = output(&mut *system, &schedule);
+        lines.sort();
+        assert_eq!(lines.join(", "), expected, "{schedule}");
+    }
+}
