@@ -10,7 +10,7 @@ use modelfuzz_adapter::cluster::{Applied, Cluster, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::Random;
 use proptest::prelude::*;
 use toy::Toy;
 

@@ -13,7 +13,7 @@ use echo::Echo;
 use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::Random;
 use modelfuzz_report::{
     End, Explanation, Recording, Subject, TRACE_MODULE, html, itf, text, trace_spec,
 };

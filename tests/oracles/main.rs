@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::Random;
 
 use toy::{BUGS, Toy};
 

@@ -214,7 +214,7 @@ impl Input {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_engine::scheduler::{Random, Scheduler};
+    use modelfuzz_engine::scheduler::Random;
 
     use super::*;
 

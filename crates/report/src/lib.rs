@@ -30,7 +30,7 @@ pub use execution_log::{ExecutionLog, LoggedStep};
 pub use explanation::{Explanation, Subject};
 pub use history::history_html;
 pub use html::html;
-pub use output::{create, print_message};
+pub use output::{create, file_name, print_message};
 pub use quote::{join_options, printable, quoted, quoted_or, shell_command, split_options};
 pub use recording::{End, Message, RecordedEvent, Recording, SpecStep, Step};
 pub use repro_file::{RecordedStep, ReproFile, ReproFileError};

@@ -5,6 +5,13 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
+use modelfuzz_tla::hash::stable128;
+
+/// Returns a name for a file with this content: its [`stable128`] hash as 32 hexadecimal digits.
+pub fn file_name(bytes: &[u8]) -> String {
+    format!("{:032x}", stable128(bytes))
+}
+
 /// Prints a text to standard error, and ignores errors.
 ///
 /// `eprint!` would panic if the pipe is closed, as in `modelfuzz check SPEC.tla 2>&1 | head`.

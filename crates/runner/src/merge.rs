@@ -10,7 +10,7 @@ use std::fs;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_engine::features::{CoverageSource, Feature};
-use modelfuzz_engine::scheduler::corpus::file_name;
+use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::Map;
 
 use crate::schedule_files::{create_folder, files_in, read_schedule, write_schedule};

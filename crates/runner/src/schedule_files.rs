@@ -11,8 +11,7 @@ use modelfuzz_adapter::schedule::text::{TextError, TextFormat};
 use modelfuzz_adapter::schedule::{Kind, Schedule};
 use modelfuzz_adapter::{Options, Profile, Target};
 use modelfuzz_engine::failure::{Class, IgnoredFailures};
-use modelfuzz_engine::scheduler::corpus::file_name;
-use modelfuzz_report::{join_options, printable, quoted_or};
+use modelfuzz_report::{file_name, join_options, printable, quoted_or};
 use modelfuzz_tla::shorten;
 
 use super::Runner;

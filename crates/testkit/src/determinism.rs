@@ -6,7 +6,7 @@ use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_adapter::{Options, Target};
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::Random;
 
 /// The number of schedules for each number of nodes.
 const SCHEDULES: u64 = 60;

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_adapter::{Target, TargetError};
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::Random;
 
 use crate::{failure, options};
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use modelfuzz_adapter::cluster::{PendingLinks, System};
 use modelfuzz_adapter::schedule::{Call, Choice, Rng};
 use modelfuzz_adapter::trace::Trace;
-use modelfuzz_engine::scheduler::{Kinds, Random, Scheduler};
+use modelfuzz_engine::scheduler::{Kinds, Random};
 
 /// The number of choices in a prefix.
 const PREFIX: usize = 40;
@@ -35,7 +35,7 @@ pub fn check_snapshots(system: &mut dyn System, kinds: &Kinds, seeds: Range<u64>
 /// Checks the tails of one prefix. Returns whether the system saved a snapshot.
 fn check_seed(system: &mut dyn System, kinds: &Kinds, seed: u64) -> bool {
     let mut rng = Rng::new(seed);
-    let mut random = Random::with_macros(10).with_faults(kinds);
+    let random = Random::with_macros(10).with_faults(kinds);
     let prefix = with_calls(random.schedule(&mut rng, PREFIX).0);
     let tails = [TAIL; TAILS].map(|length| with_calls(random.schedule(&mut rng, length).0));
 

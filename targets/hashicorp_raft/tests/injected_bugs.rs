@@ -16,7 +16,7 @@ use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::Random;
 use modelfuzz_testkit::{is_built, options};
 
 /// A change of the library, and the event that the spec rejects.

@@ -20,7 +20,7 @@ use modelfuzz_adapter::{Options, SpecFiles, Target};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::model::Model;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::Random;
 use modelfuzz_engine::search::Search;
 use raft_rs_target::simulation;
 

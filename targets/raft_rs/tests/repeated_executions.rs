@@ -4,7 +4,7 @@
 
 use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer, Visit};
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::scheduler::Random;
 use raft_rs_target::simulation;
 
 /// The number of schedules. Half of them start like an earlier one.

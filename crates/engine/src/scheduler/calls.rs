@@ -8,13 +8,11 @@
 //!                          call n2 failover
 //! ```
 
-use modelfuzz_adapter::cluster::{Movement, System};
+use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::operation::{Operations, Range};
-use modelfuzz_adapter::schedule::{Call, Choice, Kind, NodeRef, Rng, Schedule};
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_adapter::schedule::{Call, Choice, Kind, NodeRef, Rng};
 
-use super::recovery::{self, Recovery};
-use super::{Chooser, Scheduler, one_of};
+use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
 
 /// The factors for the weight of an operation in one execution. As in swarm testing, some
@@ -24,23 +22,17 @@ const FACTORS: [u32; 6] = [0, 1, 2, 2, 2, 6];
 /// The percentage of further calls of one `write` that go to a random node.
 const OTHER_NODE_PERCENT: u8 = 50;
 
-/// The number of nodes for a scheduler that does not see the system. The system takes operands
-/// modulo its size, and all usual sizes divide this number.
-const UNKNOWN_NODES: u8 = 240;
-
 /// Replaces the writes and reads of a scheduler by calls.
 #[derive(Clone, Debug)]
 pub struct Calls {
     operations: Operations,
-    /// The number of nodes, or a multiple of it.
+    /// The number of nodes of the system.
     nodes: u8,
     /// The kinds of choice that the target does not support. Half of the other writes and reads
     /// stay as they are.
     unused: Vec<Kind>,
     /// The weight of each operation in the current execution.
     weights: Vec<u32>,
-    /// Whether schedules let the cluster [recover](recovery), so that more calls succeed.
-    recovers: bool,
 }
 
 impl Calls {
@@ -48,43 +40,19 @@ impl Calls {
     pub fn new(operations: Operations, unused: &[Kind]) -> Calls {
         Calls {
             operations,
-            nodes: UNKNOWN_NODES,
+            nodes: 1,
             unused: unused.to_vec(),
             weights: Vec::new(),
-            recovers: false,
         }
     }
 
-    /// Lets schedules repair the cluster and wait for replies, if the ticks of the target
-    /// [deliver messages](modelfuzz_adapter::Target::ticks_deliver_messages).
-    pub fn with_recovery(self, ticks_deliver_messages: bool) -> Calls {
-        Calls {
-            recovers: ticks_deliver_messages,
-            ..self
-        }
-    }
-
-    /// Lets a chooser draw calls, if the target has operations.
-    pub fn add_to_chooser(&self, chooser: Box<dyn Chooser>) -> Box<dyn Chooser> {
-        if self.operations.is_empty() {
-            return chooser;
-        }
-
-        let chooser = Box::new(WithCalls::new(chooser, self));
-        if self.recovers {
-            Box::new(Recovery::new(chooser))
-        } else {
-            chooser
-        }
-    }
-
-    /// Lets a scheduler draw calls, if the target has operations. The scheduler must not look at
-    /// the system.
-    pub fn add_to_scheduler(&self, scheduler: Box<dyn Scheduler>) -> Box<dyn Scheduler> {
-        if self.operations.is_empty() {
-            return scheduler;
-        }
-        Box::new(WithCalls::new(scheduler, self))
+    /// Lets a scheduler draw calls.
+    pub fn add_to(&self, inner: Box<dyn Scheduler>) -> Box<dyn Scheduler> {
+        Box::new(WithCalls {
+            inner,
+            calls: self.clone(),
+            rest: Vec::new(),
+        })
     }
 
     fn draw_weights(&mut self, rng: &mut Rng) {
@@ -140,56 +108,21 @@ impl Calls {
     }
 }
 
-/// A chooser or scheduler whose writes and reads become calls.
-struct WithCalls<T> {
-    inner: T,
+/// A scheduler whose writes and reads become calls.
+struct WithCalls {
+    inner: Box<dyn Scheduler>,
     calls: Calls,
     /// The remaining calls that replace a write, in reverse order.
     rest: Vec<Choice>,
 }
 
-impl<T> WithCalls<T> {
-    fn new(inner: T, calls: &Calls) -> WithCalls<T> {
-        WithCalls {
-            inner,
-            calls: calls.clone(),
-            rest: Vec::new(),
-        }
-    }
-}
-
-impl Scheduler for WithCalls<Box<dyn Scheduler>> {
-    fn schedule(&mut self, rng: &mut Rng, length: usize) -> Schedule {
-        self.calls.draw_weights(rng);
-
-        let mut choices = Vec::new();
-        for choice in self.inner.schedule(rng, length).0 {
-            self.calls.push(&mut choices, choice, rng);
-        }
-        choices.truncate(length);
-
-        if self.calls.recovers {
-            recovery::end_with_repair(&mut choices, rng);
-        }
-        Schedule(choices)
-    }
-
-    fn learns(&self) -> bool {
-        self.inner.learns()
-    }
-}
-
 // A method that is not forwarded would silently get its default.
 #[deny(clippy::missing_trait_methods)]
-impl Chooser for WithCalls<Box<dyn Chooser>> {
-    fn begin(&mut self, choices: usize, rng: &mut Rng) {
+impl Scheduler for WithCalls {
+    fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {
         self.rest.clear();
         self.calls.draw_weights(rng);
-        self.inner.begin(choices, rng);
-    }
-
-    fn focus(&mut self, place: Place) {
-        self.inner.focus(place);
+        self.inner.begin(choices, focus, rng);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
@@ -202,29 +135,12 @@ impl Chooser for WithCalls<Box<dyn Chooser>> {
         self.rest.pop().expect("each choice has a replacement")
     }
 
-    /// Returns a lower cost, because cheap calls take the place of many expensive choices.
-    fn relative_cost(&self) -> usize {
-        self.inner.relative_cost().div_ceil(2)
-    }
-
-    fn skipped(&mut self) {
-        self.inner.skipped();
-    }
-
-    fn learns(&self) -> bool {
-        self.inner.learns()
+    fn observe(&mut self, effect: Effect<'_>) {
+        self.inner.observe(effect);
     }
 
     fn watches_messages(&self) -> bool {
         self.inner.watches_messages()
-    }
-
-    fn movement(&mut self, movement: &Movement) {
-        self.inner.movement(movement);
-    }
-
-    fn event(&mut self, event: &Event) {
-        self.inner.event(event);
     }
 }
 
@@ -236,8 +152,9 @@ mod tests {
     use modelfuzz_adapter::schedule::text::TextFormat;
 
     use super::*;
+    use crate::scheduler::outages::Outages;
     use crate::scheduler::toy::Relay;
-    use crate::scheduler::{Kinds, Outages, Random};
+    use crate::scheduler::{Kinds, Random};
 
     #[test]
     fn schedulers_draw_each_operation_with_each_argument_on_each_node() {
@@ -250,20 +167,20 @@ mod tests {
         let unused = [Kind::Write, Kind::Read];
         let calls = Calls::new(operations.clone(), &unused);
 
-        let three_nodes = Calls {
-            nodes: 3,
-            ..calls.clone()
-        };
-        let mut scheduler = three_nodes.add_to_scheduler(Box::new(Random::with_macros(10)));
-        let mut chooser = calls.add_to_chooser(Box::new(Outages::new(&Kinds::default())));
-        let mut drawn = [Vec::new(), Vec::new()];
-        for seed in 0..50 {
-            let rng = &mut Rng::new(seed);
-            drawn[0].extend(scheduler.schedule(rng, 60).0);
-
-            chooser.begin(60, rng);
-            drawn[1].extend((0..60).map(|_| chooser.next(&Relay::new(3), rng)));
-        }
+        let schedulers: [Box<dyn Scheduler>; 2] = [
+            Box::new(Random::with_macros(10)),
+            Box::new(Outages::new(&Kinds::default())),
+        ];
+        let drawn = schedulers.map(|scheduler| {
+            let mut scheduler = calls.add_to(scheduler);
+            let mut choices = Vec::new();
+            for seed in 0..50 {
+                let rng = &mut Rng::new(seed);
+                scheduler.begin(60, None, rng);
+                choices.extend((0..60).map(|_| scheduler.next(&Relay::new(3), rng)));
+            }
+            choices
+        });
 
         let format = TextFormat::from(operations);
         for mut choices in drawn {

@@ -31,7 +31,7 @@ impl Kinds {
     /// Selects the kinds that are not `unused`. `heal` always stays, so the result is not empty.
     ///
     /// If the target has calls, schedulers draw writes and reads instead.
-    /// [`Calls`](super::Calls) replaces them.
+    /// The module `calls` replaces them.
     pub fn new(faults: FaultTable, unused: &[Kind]) -> Kinds {
         let has_calls = !unused.contains(&Kind::Call);
         let all = faults.all_kinds().filter(|kind| match kind {

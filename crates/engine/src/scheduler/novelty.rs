@@ -1,7 +1,8 @@
 //! The novelty scheduler prefers choices that it has rarely made in a similar situation.
 
 use super::words::words;
-use super::{Chooser, Kinds, Random};
+use super::{Effect, Kinds, Random, Scheduler};
+use crate::features::Place;
 use modelfuzz_adapter::cluster::{Moved, Movement, Pending, PendingLinks, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::fault::Fault;
@@ -239,12 +240,8 @@ fn next_message(link: LinkRef, nodes: u8, pending: &[Pending]) -> Option<(&Pendi
     Some((queue, *queue.messages.first()?))
 }
 
-impl Chooser for NoveltyScheduler {
-    fn learns(&self) -> bool {
-        true
-    }
-
-    fn begin(&mut self, _: usize, rng: &mut Rng) {
+impl Scheduler for NoveltyScheduler {
+    fn begin(&mut self, _: usize, _: Option<Place>, rng: &mut Rng) {
         self.last_events.clear();
         self.content.clear();
         self.rest.clear();
@@ -263,6 +260,16 @@ impl Chooser for NoveltyScheduler {
         true
     }
 
+    fn observe(&mut self, effect: Effect<'_>) {
+        match effect {
+            Effect::Movement(movement) => self.movement(movement),
+            Effect::Event(event) => self.event(event),
+            Effect::Skipped => {}
+        }
+    }
+}
+
+impl NoveltyScheduler {
     fn movement(&mut self, movement: &Movement) {
         let content = match &movement.what {
             Moved::Sent { content, .. } => words(content),
@@ -291,7 +298,6 @@ impl Chooser for NoveltyScheduler {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scheduler::Scheduler as _;
     use crate::scheduler::toy::{Relay, pending};
     use modelfuzz_adapter::trace::Trace;
 
@@ -305,7 +311,7 @@ mod tests {
         for seed in 0..executions {
             let mut rng = Rng::new(seed);
             system.reset(&mut trace);
-            scheduler.begin(60, &mut rng);
+            scheduler.begin(60, None, &mut rng);
             scheduler.same_kind = same_kind;
             for _ in 0..60 {
                 let choice = scheduler.next(&system, &mut rng);

@@ -5,14 +5,15 @@
 //! They also isolate nodes by leaving messages in the network, which has no effect if a tick
 //! [delivers these messages](modelfuzz_adapter::Target::ticks_deliver_messages).
 
-use super::{Chooser, Kinds, one_of};
+use super::{Kinds, Scheduler, one_of};
+use crate::features::Place;
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
 
 /// The maximum number of choices between two ticks.
 const MAX_CHOICES: usize = 5;
 
-/// A chooser that alternates between a few random choices and a tick.
+/// A scheduler that alternates between a few random choices and a tick.
 #[derive(Clone, Debug)]
 pub struct Outages {
     kinds: Kinds,
@@ -24,7 +25,7 @@ pub struct Outages {
 }
 
 impl Outages {
-    /// Creates a chooser that draws these kinds of choice.
+    /// Creates a scheduler that draws these kinds of choice.
     pub fn new(kinds: &Kinds) -> Outages {
         Outages {
             kinds: kinds.clone(),
@@ -35,8 +36,8 @@ impl Outages {
     }
 }
 
-impl Chooser for Outages {
-    fn begin(&mut self, _: usize, rng: &mut Rng) {
+impl Scheduler for Outages {
+    fn begin(&mut self, _: usize, _: Option<Place>, rng: &mut Rng) {
         self.choices_before_tick = rng.within(0, MAX_CHOICES);
         self.rest.clear();
 
@@ -54,11 +55,6 @@ impl Chooser for Outages {
                 _ => weight,
             });
         }
-    }
-
-    /// Returns a high cost, because a tick runs every node many times.
-    fn relative_cost(&self) -> usize {
-        4
     }
 
     fn next(&mut self, _: &dyn System, rng: &mut Rng) -> Choice {
@@ -93,7 +89,7 @@ mod tests {
 
         let mut kinds = Vec::new();
         for _ in 0..50 {
-            outages.begin(100, rng);
+            outages.begin(100, None, rng);
             kinds.extend((0..100).map(|_| outages.next(&Relay::new(3), rng).kind()));
         }
         kinds.retain(|kind| matches!(kind, Kind::Crash | Kind::Tick | Kind::Restart));

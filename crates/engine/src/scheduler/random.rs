@@ -1,7 +1,9 @@
 //! Random schedules.
 
 use super::{Kinds, Scheduler};
+use crate::features::Place;
 use crate::scheduler::macros::Macro;
+use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
 
 /// The percentage of draws that are faults of the target's table, if the target has some.
@@ -34,6 +36,8 @@ pub struct Random {
     macros: u8,
     /// The kinds, of which only the faults matter.
     kinds: Kinds,
+    /// The remaining choices of a draw, in reverse order.
+    rest: Vec<Choice>,
 }
 
 impl Random {
@@ -46,7 +50,7 @@ impl Random {
     pub fn with_macros(percent: u8) -> Random {
         Random {
             macros: percent,
-            kinds: Kinds::default(),
+            ..Random::default()
         }
     }
 
@@ -59,16 +63,19 @@ impl Random {
         }
     }
 
-    /// Appends draws until there are `end` choices. Cuts off the last macro if necessary.
-    pub fn extend(&self, choices: &mut Vec<Choice>, rng: &mut Rng, end: usize) {
-        while choices.len() < end {
-            self.draw(choices, rng);
+    /// Draws a whole schedule. Cuts off the last macro if necessary.
+    pub fn schedule(&self, rng: &mut Rng, choices: usize) -> Schedule {
+        let mut drawn = Vec::new();
+        while drawn.len() < choices {
+            self.draw(&mut drawn, rng);
         }
-        choices.truncate(end);
+
+        drawn.truncate(choices);
+        Schedule(drawn)
     }
 
     /// Appends a choice or a macro. A fault may come with a few other choices.
-    pub fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
+    pub(super) fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
         let faults = self.kinds.additional_faults();
         if !faults.is_empty() && rng.percent(FAULT_PERCENT) {
             let kind = Kind::Fault(*rng.pick(faults).expect("the list is not empty"));
@@ -103,10 +110,17 @@ fn random_choice(rng: &mut Rng) -> Choice {
 }
 
 impl Scheduler for Random {
-    fn schedule(&mut self, rng: &mut Rng, choices: usize) -> Schedule {
-        let mut drawn = Vec::new();
-        self.extend(&mut drawn, rng, choices);
-        Schedule(drawn)
+    fn begin(&mut self, _: usize, _: Option<Place>, _: &mut Rng) {
+        self.rest.clear();
+    }
+
+    fn next(&mut self, _: &dyn System, rng: &mut Rng) -> Choice {
+        if self.rest.is_empty() {
+            let mut drawn = Vec::new();
+            self.draw(&mut drawn, rng);
+            self.rest.extend(drawn.into_iter().rev());
+        }
+        self.rest.pop().expect("a draw has a choice")
     }
 }
 
@@ -135,7 +149,7 @@ mod tests {
     fn only_the_faults_that_the_target_uses_are_drawn() {
         const FAULTS: FaultTable = FaultTable(&[FaultKind::new("a"), FaultKind::new("b")]);
         let drawn = |unused: &[Kind]| {
-            let mut random = Random::with_macros(10).with_faults(&Kinds::new(FAULTS, unused));
+            let random = Random::with_macros(10).with_faults(&Kinds::new(FAULTS, unused));
             let choices = random.schedule(&mut Rng::new(1), 10_000).0;
             [0, 1].map(|position| {
                 let kinds = choices.iter().map(|choice| choice.kind());

@@ -18,11 +18,11 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::cluster::{Movement, System};
+use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::{Choice, NodeRef, Rng};
 use modelfuzz_adapter::trace::{Event, Fields, OBSERVATION};
 
-use super::{Chooser, one_of};
+use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
 
 /// The numbers of calls in a row without a success, after which an execution adds choices. Some
@@ -36,10 +36,10 @@ const INSTANT_PERCENTS: [u8; 4] = [0, 50, 90, 100];
 /// The number of choices in a repair.
 const REPAIR_LENGTH: usize = 3;
 
-/// A chooser that adds ticks and repairs to the choices of another chooser. The ticks of the target
+/// A scheduler that adds ticks and repairs to the choices of another scheduler. The ticks of the target
 /// must [deliver messages](modelfuzz_adapter::Target::ticks_deliver_messages).
 pub(super) struct Recovery {
-    inner: Box<dyn Chooser>,
+    inner: Box<dyn Scheduler>,
     limit: usize,
     instant_percent: u8,
     /// The number of choices that the execution still makes.
@@ -55,7 +55,7 @@ pub(super) struct Recovery {
 }
 
 impl Recovery {
-    pub(super) fn new(inner: Box<dyn Chooser>) -> Recovery {
+    pub(super) fn new(inner: Box<dyn Scheduler>) -> Recovery {
         Recovery {
             inner,
             limit: 0,
@@ -65,6 +65,26 @@ impl Recovery {
             unsuccessful: 0,
             has_waited: false,
             rest: Vec::new(),
+        }
+    }
+
+    /// Follows the beginning and the outcome of calls.
+    fn count_call(&mut self, event: &Event) {
+        let call = || Fields(&event.fields).number("call");
+        match event.name.strip_prefix(OBSERVATION) {
+            Some("Called") => {
+                self.open.insert(call());
+                self.unsuccessful += 1;
+            }
+            Some("Returned") => {
+                self.open.remove(&call());
+                self.unsuccessful = 0;
+                self.has_waited = false;
+            }
+            Some("Failed" | "Unknown") => {
+                self.open.remove(&call());
+            }
+            _ => {}
         }
     }
 
@@ -131,8 +151,8 @@ fn tick(count: u8) -> Choice {
 
 // A method that is not forwarded would silently get its default.
 #[deny(clippy::missing_trait_methods)]
-impl Chooser for Recovery {
-    fn begin(&mut self, choices: usize, rng: &mut Rng) {
+impl Scheduler for Recovery {
+    fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {
         self.limit = one_of(LIMITS, rng);
         self.instant_percent = one_of(INSTANT_PERCENTS, rng);
         self.remaining = choices;
@@ -140,11 +160,7 @@ impl Chooser for Recovery {
         self.unsuccessful = 0;
         self.has_waited = false;
         self.rest.clear();
-        self.inner.begin(choices, rng);
-    }
-
-    fn focus(&mut self, place: Place) {
-        self.inner.focus(place);
+        self.inner.begin(choices, focus, rng);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
@@ -160,45 +176,17 @@ impl Chooser for Recovery {
         self.rest.pop().expect("a plan has a choice")
     }
 
-    fn relative_cost(&self) -> usize {
-        self.inner.relative_cost()
-    }
-
-    fn skipped(&mut self) {
-        self.remaining += 1;
-        self.inner.skipped();
-    }
-
-    fn learns(&self) -> bool {
-        self.inner.learns()
+    fn observe(&mut self, effect: Effect<'_>) {
+        match effect {
+            Effect::Skipped => self.remaining += 1,
+            Effect::Event(event) => self.count_call(event),
+            Effect::Movement(_) => {}
+        }
+        self.inner.observe(effect);
     }
 
     fn watches_messages(&self) -> bool {
         self.inner.watches_messages()
-    }
-
-    fn movement(&mut self, movement: &Movement) {
-        self.inner.movement(movement);
-    }
-
-    fn event(&mut self, event: &Event) {
-        let call = || Fields(&event.fields).number("call");
-        match event.name.strip_prefix(OBSERVATION) {
-            Some("Called") => {
-                self.open.insert(call());
-                self.unsuccessful += 1;
-            }
-            Some("Returned") => {
-                self.open.remove(&call());
-                self.unsuccessful = 0;
-                self.has_waited = false;
-            }
-            Some("Failed" | "Unknown") => {
-                self.open.remove(&call());
-            }
-            _ => {}
-        }
-        self.inner.event(event);
     }
 }
 
@@ -208,21 +196,21 @@ mod tests {
     use modelfuzz_adapter::schedule::Kind;
 
     use super::*;
+    use crate::scheduler::calls::Calls;
     use crate::scheduler::toy::Relay;
-    use crate::scheduler::{Calls, Random};
 
     const UNUSED: [Kind; 2] = [Kind::Write, Kind::Read];
 
     fn calls() -> Calls {
         let operations = Operations::new([Operation::new("get")]).unwrap();
-        Calls::new(operations, &UNUSED).with_recovery(true)
+        Calls::new(operations, &UNUSED)
     }
 
-    /// A chooser that only calls.
+    /// A scheduler that only calls.
     struct Reads;
 
-    impl Chooser for Reads {
-        fn begin(&mut self, _: usize, _: &mut Rng) {}
+    impl Scheduler for Reads {
+        fn begin(&mut self, _: usize, _: Option<Place>, _: &mut Rng) {}
 
         fn next(&mut self, _: &dyn System, _: &mut Rng) -> Choice {
             Choice::Read { node: NodeRef(0) }
@@ -231,15 +219,15 @@ mod tests {
 
     /// Runs 14 choices with an effect, and returns the first letter of each, or `0` for
     /// `tick 0`. Restarts have no effect. Each call gets the outcome at once, if there is one.
-    fn run(chooser: &mut dyn Chooser, outcome: Option<&'static str>, seed: u64) -> String {
+    fn run(scheduler: &mut dyn Scheduler, outcome: Option<&'static str>, seed: u64) -> String {
         let rng = &mut Rng::new(seed);
-        chooser.begin(14, rng);
+        scheduler.begin(14, None, rng);
 
         let mut letters = String::new();
         while letters.len() < 14 {
-            let choice = chooser.next(&Relay::new(3), rng);
+            let choice = scheduler.next(&Relay::new(3), rng);
             if choice.kind() == Kind::Restart {
-                chooser.skipped();
+                scheduler.observe(Effect::Skipped);
                 continue;
             }
 
@@ -251,7 +239,9 @@ mod tests {
             };
             if choice.kind() == Kind::Call {
                 for name in ["observe Called"].into_iter().chain(outcome) {
-                    chooser.event(&Event::new(name).with("call", letters.len() as u64));
+                    scheduler.observe(Effect::Event(
+                        &Event::new(name).with("call", letters.len() as u64),
+                    ));
                 }
             }
         }
@@ -259,8 +249,8 @@ mod tests {
     }
 
     fn all_runs(outcome: Option<&'static str>) -> BTreeSet<String> {
-        let mut chooser = calls().add_to_chooser(Box::new(Reads));
-        BTreeSet::from_iter((0..100).map(|seed| run(&mut *chooser, outcome, seed)))
+        let mut scheduler = Recovery::new(calls().add_to(Box::new(Reads)));
+        BTreeSet::from_iter((0..100).map(|seed| run(&mut scheduler, outcome, seed)))
     }
 
     #[test]
@@ -285,10 +275,5 @@ mod tests {
         let runs = all_runs(None);
         assert!(runs.contains("ccccccccccchtt"), "{runs:?}");
         assert!(runs.iter().all(|run| run.ends_with('t')), "{runs:?}");
-
-        let mut scheduler = calls().add_to_scheduler(Box::new(Random::with_macros(0)));
-        let schedule = scheduler.schedule(&mut Rng::new(1), 20);
-        let end = Vec::from_iter(schedule.0[17..].iter().map(|choice| choice.kind()));
-        assert_eq!(end, [Kind::Heal, Kind::Restart, Kind::Tick]);
     }
 }

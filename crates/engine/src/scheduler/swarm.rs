@@ -5,7 +5,8 @@
 //! Zhang, Eide, Chen and Regehr: "Swarm Testing" (ISSTA 2012).
 
 use super::macros::Macro;
-use super::{Chooser, Kinds, one_of};
+use super::{Kinds, Scheduler, one_of};
+use crate::features::Place;
 use modelfuzz_adapter::cluster::{Pending, PendingLinks, System};
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 
@@ -21,7 +22,7 @@ const PHASE_LENGTH: usize = 40;
 /// The number of draws after which a phase ends because it allows no choice.
 const MAX_DRAWS: usize = 20;
 
-/// A chooser whose probabilities change from time to time.
+/// A scheduler whose probabilities change from time to time.
 #[derive(Clone, Debug)]
 pub struct Swarm {
     nodes: usize,
@@ -54,7 +55,7 @@ struct Link {
 }
 
 impl Swarm {
-    /// Creates a chooser that draws these kinds of choice.
+    /// Creates a scheduler that draws these kinds of choice.
     pub fn new(nodes: u8, kinds: &Kinds) -> Swarm {
         Swarm {
             nodes: usize::from(nodes),
@@ -170,8 +171,8 @@ impl Swarm {
     }
 }
 
-impl Chooser for Swarm {
-    fn begin(&mut self, _: usize, rng: &mut Rng) {
+impl Scheduler for Swarm {
+    fn begin(&mut self, _: usize, _: Option<Place>, rng: &mut Rng) {
         self.rest.clear();
         self.keeps_kinds = rng.percent(50);
         self.draw_kinds(rng);
@@ -210,7 +211,7 @@ mod tests {
 
         let mut without_crashes = 0;
         for _ in 0..200 {
-            swarm.begin(0, &mut rng);
+            swarm.begin(0, None, &mut rng);
             without_crashes +=
                 usize::from(swarm.phase.weights[usize::from(Kind::Crash.code())] == 0);
         }

@@ -20,8 +20,6 @@ pub struct Relay {
     nodes: u8,
     links: Vec<Pending>,
     sent: u64,
-    /// Whether a crash panics.
-    fragile: bool,
 }
 
 impl Relay {
@@ -30,14 +28,6 @@ impl Relay {
             nodes,
             links: Vec::new(),
             sent: 0,
-            fragile: false,
-        }
-    }
-
-    pub fn fragile(nodes: u8) -> Relay {
-        Relay {
-            fragile: true,
-            ..Relay::new(nodes)
         }
     }
 
@@ -94,7 +84,7 @@ impl System for Relay {
                 self.links.retain(|link| !link.messages.is_empty());
                 self.send(to, NodeId((to.0 + 1) % self.nodes));
             }
-            Choice::Crash { .. } => assert!(!self.fragile, "it breaks"),
+            Choice::Crash { .. } => {}
             _ => return Applied::Skipped,
         }
         Applied::Done(choice)

@@ -13,7 +13,7 @@ use crate::execution::Execution;
 use crate::failure::Failure;
 use crate::features::Extractor;
 use crate::observer::Observer;
-use crate::scheduler::{Chooser, choose_effective};
+use crate::scheduler::{Effect, Scheduler, choose_effective};
 use crate::totals::Totals;
 
 /// The cost of starting a system, in choices and events.
@@ -63,7 +63,7 @@ pub struct Run<'a> {
 pub struct Tail<'a> {
     /// The index of the first of these choices.
     pub start: usize,
-    pub chooser: &'a mut dyn Chooser,
+    pub scheduler: &'a mut dyn Scheduler,
     pub rng: &'a mut Rng,
 }
 
@@ -231,14 +231,14 @@ impl Run<'_> {
 
     fn scheduler_watches_messages(&self) -> bool {
         let tail = self.tail.as_ref();
-        tail.is_some_and(|tail| tail.chooser.watches_messages())
+        tail.is_some_and(|tail| tail.scheduler.watches_messages())
     }
 
     /// Applies and checks one choice. Returns its cost, which is 1 plus the number of its events.
     fn step(&mut self, index: usize, observer: &mut dyn Observer) -> Result<u32, Failure> {
         let (choice, applied) = match &mut self.tail {
-            Some(tail) if index >= tail.start => choose_effective(tail.chooser, |chooser| {
-                let choice = chooser.next(self.execution.system(), tail.rng);
+            Some(tail) if index >= tail.start => choose_effective(tail.scheduler, |scheduler| {
+                let choice = scheduler.next(self.execution.system(), tail.rng);
                 self.choices[index] = choice;
                 (self.record)(index, choice);
                 (choice, self.execution.apply_unchecked(choice))
@@ -267,26 +267,26 @@ impl Run<'_> {
         match &mut self.tail {
             Some(tail) => call(
                 self.execution,
-                &mut (&mut ChooserObserver(tail.chooser), observer),
+                &mut (&mut SchedulerObserver(tail.scheduler), observer),
             ),
             None => call(self.execution, observer),
         }
     }
 }
 
-/// An observer that passes events and movements on to a chooser.
-struct ChooserObserver<'a>(&'a mut dyn Chooser);
+/// An observer that passes events and movements on to a scheduler.
+struct SchedulerObserver<'a>(&'a mut dyn Scheduler);
 
-impl Observer for ChooserObserver<'_> {
+impl Observer for SchedulerObserver<'_> {
     fn watches_messages(&self) -> bool {
         self.0.watches_messages()
     }
 
     fn movement(&mut self, movement: &Movement) {
-        self.0.movement(movement);
+        self.0.observe(Effect::Movement(movement));
     }
 
     fn event(&mut self, event: &Event) {
-        self.0.event(event);
+        self.0.observe(Effect::Event(event));
     }
 }

@@ -42,9 +42,7 @@ use modelfuzz_adapter::{Options, Target};
 use crate::execution::Execution;
 use crate::failure::Failure;
 use crate::features::{CoverageSource, Extractor, Feature, Place};
-use crate::scheduler::{
-    Allowed, Calls, Chooser, Kinds, NoveltyScheduler, Outages, Rounds, Swarm, one_of,
-};
+use crate::scheduler::{Algorithm, Factory, Scheduler, one_of};
 use crate::totals::Totals;
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
@@ -60,7 +58,8 @@ struct Mix {
     /// The lengths of tails, in choices. Short tails try more prefixes, and long tails reach bugs
     /// whose last steps have no rare features.
     tail_lengths: [usize; 4],
-    /// The weights of swarm testing, of rounds or outages, and of the novelty scheduler for tails.
+    algorithms: [Algorithm; 3],
+    /// The weights of these algorithms for tails.
     tail_schedulers: [u32; 3],
     /// The same weights for new schedules.
     new_schedulers: [u32; 3],
@@ -70,6 +69,7 @@ struct Mix {
 const MIX_WITH_ROUNDS: Mix = Mix {
     tails_per_prefix: 6,
     tail_lengths: [64, 96, 160, 160],
+    algorithms: [Algorithm::Swarm, Algorithm::Rounds, Algorithm::Novelty],
     tail_schedulers: [20, 77, 3],
     new_schedulers: [17, 77, 6],
 };
@@ -77,6 +77,7 @@ const MIX_WITH_ROUNDS: Mix = Mix {
 const MIX_WITH_OUTAGES: Mix = Mix {
     tails_per_prefix: 4,
     tail_lengths: [20, 28, 40, 100],
+    algorithms: [Algorithm::Swarm, Algorithm::Outages, Algorithm::Novelty],
     tail_schedulers: [50, 35, 15],
     new_schedulers: [25, 50, 25],
 };
@@ -122,7 +123,9 @@ impl Plan {
 /// The search can go on after a failure. After a panic of the system, it needs a new [`Execution`].
 pub struct Search {
     feedback: Feedback,
-    schedulers: [Box<dyn Chooser>; 3],
+    schedulers: [Box<dyn Scheduler>; 3],
+    /// The [relative cost](Factory::relative_cost) of each scheduler.
+    costs: [usize; 3],
     mix: Mix,
     max_choices: usize,
     /// The prefix of the archive that the next `tails_left` plans continue.
@@ -170,34 +173,27 @@ impl Search {
         }
 
         let nodes = execution.system().nodes();
-        let runtime = target.description().runtime;
-        let profile = execution.profile();
-        let unused = profile.not_drawn();
-        let faults = execution.text_format().faults;
-        let kinds = Kinds::new(faults, &unused);
+        let description = target.description();
+        let (runtime, faults) = (description.runtime, description.faults);
         let extractor = Extractor::new(coverage, execution.model(), nodes, faults);
         let budget = Budget::new(coverage != CoverageSource::None, runtime.is_slow());
         let has_costly_features = extractor.uses_relations() && !runtime.is_slow();
 
-        let calls = Calls::new(execution.operations().clone(), &unused)
-            .with_recovery(runtime.ticks_deliver_messages());
-        let (main_scheduler, mix): (Box<dyn Chooser>, _) = if runtime.ticks_deliver_messages() {
-            (Box::new(Outages::new(&kinds)), MIX_WITH_OUTAGES)
+        let factory = Factory::new(&description, execution.profile());
+        let mix = if runtime.ticks_deliver_messages() {
+            MIX_WITH_OUTAGES
         } else {
-            (Box::new(Rounds::new(nodes, &kinds)), MIX_WITH_ROUNDS)
+            MIX_WITH_ROUNDS
         };
-        let schedulers: [Box<dyn Chooser>; 3] = [
-            Box::new(Swarm::new(nodes, &kinds)),
-            main_scheduler,
-            Box::new(NoveltyScheduler::new(&kinds)),
-        ];
-
-        let left_out = &profile.left_out;
-        let complete = |chooser| Allowed::chooser(calls.add_to_chooser(chooser), left_out);
 
         Search {
             feedback: Feedback::new(extractor, budget, has_costly_features),
-            schedulers: schedulers.map(complete),
+            schedulers: mix
+                .algorithms
+                .map(|algorithm| factory.create(algorithm, nodes)),
+            costs: mix
+                .algorithms
+                .map(|algorithm| factory.relative_cost(algorithm)),
             mix,
             max_choices: options.choices,
             prefix: Vec::new(),
@@ -251,7 +247,7 @@ impl Search {
             self.mix.new_schedulers
         };
         let scheduler = rng.weighted(weights).expect("the weights are positive");
-        let tail = tail.div_ceil(self.schedulers[scheduler].relative_cost());
+        let tail = tail.div_ceil(self.costs[scheduler]);
         choices.resize(limit.min(decided + tail), Choice::Heal);
 
         Plan {
@@ -306,20 +302,16 @@ impl Search {
             self.used_prefix = plan.decided;
         }
 
-        let chooser = &mut *self.schedulers[plan.scheduler];
-        chooser.begin(plan.schedule.0.len() - plan.decided, &mut plan.rng);
-        if plan.strategy == Strategy::Archive
-            && let Some(place) = self.place
-        {
-            chooser.focus(place);
-        }
+        let scheduler = &mut *self.schedulers[plan.scheduler];
+        let focus = self.place.filter(|_| plan.strategy == Strategy::Archive);
+        scheduler.begin(plan.schedule.0.len() - plan.decided, focus, &mut plan.rng);
 
         let run = &mut Run {
             execution,
             choices: &mut plan.schedule.0,
             tail: Some(Tail {
                 start: plan.decided,
-                chooser,
+                scheduler,
                 rng: &mut plan.rng,
             }),
             totals: &mut self.totals,

@@ -198,17 +198,15 @@ fn a_corpus_and_a_slow_system_have_features_for_all_choices() {
     assert_eq!(noticed_reads(&slow, false), all);
 }
 
-/// A chooser that makes given choices and stores its focus.
+/// A scheduler that makes given choices and stores its focus.
 struct Script {
     choices: std::vec::IntoIter<Choice>,
     focus: Rc<Cell<Option<Place>>>,
 }
 
-impl Chooser for Script {
-    fn begin(&mut self, _: usize, _: &mut Rng) {}
-
-    fn focus(&mut self, place: Place) {
-        self.focus.set(Some(place));
+impl Scheduler for Script {
+    fn begin(&mut self, _: usize, focus: Option<Place>, _: &mut Rng) {
+        self.focus.set(focus);
     }
 
     fn next(&mut self, _: &dyn System, _: &mut Rng) -> Choice {

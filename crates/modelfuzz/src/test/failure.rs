@@ -7,8 +7,7 @@ use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_engine::failure::{Failure, IgnoredFailures};
 use modelfuzz_engine::minimize::{self, FailedRun};
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_engine::scheduler::corpus::file_name;
-use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, html, text};
+use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, file_name, html, text};
 
 use super::sanity::DETERMINISM_HELP;
 use super::{TestError, stored};

@@ -8,8 +8,7 @@ use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::runner::Runner;
-use modelfuzz_engine::scheduler::corpus::file_name;
-use modelfuzz_report::ReproFile;
+use modelfuzz_report::{ReproFile, file_name};
 
 use super::{TestError, failure};
 

@@ -13,9 +13,7 @@ use modelfuzz_adapter::{
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::{AppliedChoices, FailedRun, Runner, minimize};
-use modelfuzz_engine::scheduler::{
-    Chooser, Kinds, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm, SystemScheduler,
-};
+use modelfuzz_engine::scheduler::{Algorithm, Factory, Kinds, Scheduler};
 use modelfuzz_engine::search::Search;
 
 const NODES: u8 = 3;
@@ -259,32 +257,44 @@ fn drawn(optional: &[&'static str]) -> Vec<Vec<Choice>> {
 
 fn drawn_in(schedules: usize, optional: &[&'static str]) -> Vec<Vec<Choice>> {
     let target = servers(Bug::None, optional);
-    let kinds = kinds(optional);
-    let choosers: [Box<dyn Chooser>; 4] = [
-        Box::new(Swarm::new(NODES, &kinds)),
-        Box::new(Outages::new(&kinds)),
-        Box::new(Rounds::new(NODES, &kinds)),
-        Box::new(NoveltyScheduler::new(&kinds)),
-    ];
-
-    let random = Random::with_macros(10).with_faults(&kinds);
-    let mut schedulers: Vec<Box<dyn Scheduler>> = vec![Box::new(random)];
-    for chooser in choosers {
-        schedulers.push(Box::new(SystemScheduler::new(
-            Box::new(target.clone()),
-            chooser,
-        )));
-    }
+    let profile = target.profile(&target.defaults()).unwrap();
+    let factory = Factory::new(&target.description(), &profile);
 
     let rng = &mut Rng::new(1);
-    schedulers
-        .iter_mut()
-        .map(|scheduler| {
+    let random = (0..schedules).flat_map(|_| factory.random_schedule(rng, 60).0);
+    let mut drawn = vec![random.collect()];
+
+    for algorithm in [
+        Algorithm::Swarm,
+        Algorithm::Outages,
+        Algorithm::Rounds,
+        Algorithm::Novelty,
+    ] {
+        let mut scheduler = factory.create(algorithm, NODES);
+        drawn.push(
             (0..schedules)
-                .flat_map(|_| scheduler.schedule(rng, 60).0)
-                .collect()
-        })
-        .collect()
+                .flat_map(|_| run(&mut *scheduler, rng))
+                .collect(),
+        );
+    }
+    drawn
+}
+
+/// Runs a scheduler for 60 choices. As in the search, each choice gets ten attempts to have an
+/// effect.
+fn run(scheduler: &mut dyn Scheduler, rng: &mut Rng) -> Vec<Choice> {
+    let mut system = Servers::default();
+    scheduler.begin(60, None, rng);
+
+    let mut choices = Vec::new();
+    for _ in 0..60 {
+        let done = (0..10).find_map(|_| {
+            let choice = scheduler.next(&system, rng);
+            system.act(choice, &mut Trace::new())
+        });
+        choices.push(done.unwrap_or(Choice::Heal));
+    }
+    choices
 }
 
 fn count(choices: &[Choice], words: &[&str]) -> usize {

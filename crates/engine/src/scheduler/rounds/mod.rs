@@ -14,7 +14,7 @@ use modelfuzz_adapter::cluster::{Pending, PendingLinks, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
 
-use super::{Chooser, Kinds, one_of};
+use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
 use settings::{Crashes, Settings};
 
@@ -30,12 +30,12 @@ const SECOND_TIMEOUT_PERCENT: u8 = 15;
 /// The limit for a [long first round](Settings::has_long_start). Some systems are never quiet.
 const LONG_DELIVERIES_PER_PEER: usize = 16;
 
-/// The limit for the first round after [`Chooser::focus`].
+/// The limit for the first round at the place of a rare feature.
 const FOCUS_DELIVERIES_PER_PEER: usize = 8;
 
 const MAX_COUNT: usize = Choice::MAX_COUNT as usize;
 
-/// A chooser that works in rounds.
+/// A scheduler that works in rounds.
 #[derive(Clone, Debug)]
 pub struct Rounds {
     nodes: u8,
@@ -119,7 +119,7 @@ impl Round {
 }
 
 impl Rounds {
-    /// Creates a chooser that draws these kinds of choice.
+    /// Creates a scheduler that draws these kinds of choice.
     pub fn new(nodes: u8, kinds: &Kinds) -> Rounds {
         Rounds {
             nodes,
@@ -353,12 +353,12 @@ impl Rounds {
     }
 }
 
-impl Chooser for Rounds {
-    fn begin(&mut self, _: usize, rng: &mut Rng) {
+impl Scheduler for Rounds {
+    fn begin(&mut self, _: usize, focus: Option<Place>, rng: &mut Rng) {
         self.settings = Settings::draw(&self.kinds, rng);
         self.round = Round::default();
         self.previous = None;
-        self.focus = None;
+        self.focus = focus;
 
         // A prefix may have left a partition and crashed nodes. Otherwise these choices are skipped.
         self.rest = vec![Choice::Heal];
@@ -367,10 +367,6 @@ impl Chooser for Rounds {
                 node: NodeRef(node),
             });
         }
-    }
-
-    fn focus(&mut self, place: Place) {
-        self.focus = Some(place);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {

@@ -86,13 +86,11 @@ fn drawn_kinds(unused: &[Kind]) -> BTreeSet<Kind> {
     let mut kinds = BTreeSet::new();
     for execution in 0..200 {
         let mut system = Relay::new(3);
-        rounds.begin(50, &mut rng);
-        if execution % 2 == 0 {
-            rounds.focus(Place {
-                node: NodeId(0),
-                sender: None,
-            });
-        }
+        let focus = (execution % 2 == 0).then_some(Place {
+            node: NodeId(0),
+            sender: None,
+        });
+        rounds.begin(50, focus, &mut rng);
 
         for _ in 0..50 {
             let choice = rounds.next(&system, &mut rng);
@@ -121,12 +119,12 @@ fn after_a_focus_its_node_acts_first_and_can_hear_the_sender() {
 
     let mut beginnings = BTreeSet::new();
     for _ in 0..200 {
-        rounds.begin(0, &mut rng);
-        rounds.rest.clear();
-        rounds.focus(Place {
+        let focus = Place {
             node: NodeId(4),
             sender: Some(NodeId(2)),
-        });
+        };
+        rounds.begin(0, Some(focus), &mut rng);
+        rounds.rest.clear();
 
         rounds.start_round(&[], &mut rng);
         assert!(rounds.round.group.contains(&NodeId(2)));
@@ -164,7 +162,7 @@ fn a_write_goes_to_the_acting_node_or_to_another_node_of_its_group() {
 
     let mut writes = [0; 5];
     for _ in 0..1000 {
-        rounds.begin(0, &mut rng);
+        rounds.begin(0, None, &mut rng);
         rounds.round.group = vec![NodeId(3), NodeId(1)];
         rounds.act(Kind::Write, &mut rng);
 

@@ -1,0 +1,196 @@
+//! Creates the schedulers for a target.
+
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_adapter::{Description, LeftOut, Profile};
+
+use super::allowed::Allowed;
+use super::calls::Calls;
+use super::novelty::NoveltyScheduler;
+use super::outages::Outages;
+use super::recovery::{Recovery, end_with_repair};
+use super::rounds::Rounds;
+use super::swarm::Swarm;
+use super::{Kinds, Random, Scheduler};
+
+/// The percentage of draws that are macros in [`Algorithm::Random`].
+const MACRO_PERCENT: u8 = 10;
+
+/// The way in which a scheduler makes its choices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Algorithm {
+    /// Independent choices and macros.
+    Random,
+    /// Phases in which only some faults and some links are used.
+    Swarm,
+    /// Rounds in which one node acts, and a group of nodes exchanges the resulting messages.
+    Rounds,
+    /// A few choices, and then a tick in which the whole cluster runs.
+    Outages,
+    /// Choices that were rarely made in a similar situation.
+    Novelty,
+}
+
+/// Creates schedulers that draw the calls and faults of a target, and no choice that the target
+/// leaves out.
+#[derive(Clone, Debug)]
+pub struct Factory {
+    kinds: Kinds,
+    calls: Option<Calls>,
+    /// Whether schedulers repair the cluster and wait for replies, so that more calls succeed.
+    recovers: bool,
+    left_out: LeftOut,
+}
+
+impl Factory {
+    /// Prepares the schedulers for a target.
+    pub fn new(description: &Description, profile: &Profile) -> Factory {
+        let unused = profile.not_drawn();
+        let has_calls = !unused.contains(&Kind::Call);
+
+        Factory {
+            kinds: Kinds::new(description.faults, &unused),
+            calls: has_calls.then(|| Calls::new(profile.operations.clone(), &unused)),
+            recovers: has_calls && description.runtime.ticks_deliver_messages(),
+            left_out: profile.left_out.clone(),
+        }
+    }
+
+    /// Creates a scheduler for a cluster of `nodes` nodes.
+    pub fn create(&self, algorithm: Algorithm, nodes: u8) -> Box<dyn Scheduler> {
+        let kinds = &self.kinds;
+        let mut scheduler: Box<dyn Scheduler> = match algorithm {
+            Algorithm::Random => Box::new(Random::with_macros(MACRO_PERCENT).with_faults(kinds)),
+            Algorithm::Swarm => Box::new(Swarm::new(nodes, kinds)),
+            Algorithm::Rounds => Box::new(Rounds::new(nodes, kinds)),
+            Algorithm::Outages => Box::new(Outages::new(kinds)),
+            Algorithm::Novelty => Box::new(NoveltyScheduler::new(kinds)),
+        };
+
+        if let Some(calls) = &self.calls {
+            scheduler = calls.add_to(scheduler);
+        }
+        if self.recovers {
+            scheduler = Box::new(Recovery::new(scheduler));
+        }
+        if !self.left_out.is_empty() {
+            scheduler = Box::new(Allowed {
+                inner: scheduler,
+                left_out: self.left_out.clone(),
+            });
+        }
+        scheduler
+    }
+
+    /// Returns how many ordinary choices take as long as one choice of an algorithm. The search
+    /// shortens the schedules of the algorithm by this factor.
+    pub(crate) fn relative_cost(&self, algorithm: Algorithm) -> usize {
+        // Each tick of an outage runs every node many times. Calls are cheap, and take the place of
+        // many other choices.
+        match algorithm {
+            Algorithm::Outages if self.calls.is_some() => 2,
+            Algorithm::Outages => 4,
+            _ => 1,
+        }
+    }
+
+    /// Draws a whole schedule with [`Algorithm::Random`]. No system runs.
+    pub fn random_schedule(&self, rng: &mut Rng, length: usize) -> Schedule {
+        let mut scheduler = self.create(Algorithm::Random, UnknownSystem.nodes());
+        scheduler.begin(length, None, rng);
+        let mut choices = Vec::from_iter((0..length).map(|_| scheduler.next(&UnknownSystem, rng)));
+
+        // The scheduler has seen no events, so it does not know whether calls still wait.
+        if self.recovers {
+            end_with_repair(&mut choices, rng);
+        }
+        Schedule(choices)
+    }
+}
+
+/// The system that a scheduler sees if the schedule runs later.
+struct UnknownSystem;
+
+impl System for UnknownSystem {
+    /// Returns a multiple of all usual sizes. The real system takes operands modulo its own size.
+    fn nodes(&self) -> u8 {
+        240
+    }
+
+    fn reset(&mut self, _: &mut Trace) {}
+
+    fn apply(&mut self, _: Choice, _: &mut Trace) -> Applied {
+        Applied::Skipped
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_adapter::operation::{Operation, Operations};
+    use modelfuzz_adapter::schedule::Unsynced;
+    use modelfuzz_adapter::{Runtime, Variant};
+
+    use super::*;
+    use crate::scheduler::toy::Relay;
+
+    #[test]
+    fn no_scheduler_draws_a_choice_that_is_left_out() {
+        let profile = Profile {
+            left_out: LeftOut {
+                kinds: vec![Kind::Drop],
+                variants: vec![Variant::Crash(Unsynced::Lost)],
+                ..LeftOut::default()
+            },
+            ..Profile::default()
+        };
+        let factory = Factory::new(&Description::default(), &profile);
+
+        for algorithm in [
+            Algorithm::Random,
+            Algorithm::Swarm,
+            Algorithm::Rounds,
+            Algorithm::Outages,
+            Algorithm::Novelty,
+        ] {
+            let mut scheduler = factory.create(algorithm, 3);
+            let rng = &mut Rng::new(1);
+
+            let mut text = String::new();
+            for _ in 0..30 {
+                let mut system = Relay::new(3);
+                scheduler.begin(60, None, rng);
+                for _ in 0..60 {
+                    let choice = scheduler.next(&system, rng);
+                    system.apply(choice, &mut Trace::new());
+                    text += &choice.to_string();
+                }
+            }
+
+            assert!(text.contains(" keep"), "{algorithm:?}");
+            assert!(
+                !text.contains(" lose") && !text.contains("drop"),
+                "{algorithm:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_random_schedule_for_servers_has_calls_and_ends_with_a_repair() {
+        let description = Description {
+            runtime: Runtime::Processes,
+            ..Description::default()
+        };
+        let profile = Profile {
+            operations: Operations::new([Operation::new("get")]).unwrap(),
+            unused: vec![Kind::Write, Kind::Read],
+            ..Profile::default()
+        };
+
+        let schedule = Factory::new(&description, &profile).random_schedule(&mut Rng::new(1), 100);
+
+        let kinds = Vec::from_iter(schedule.0.iter().map(|choice| choice.kind()));
+        assert!(kinds.contains(&Kind::Call) && !kinds.contains(&Kind::Write));
+        assert_eq!(kinds[97..], [Kind::Heal, Kind::Restart, Kind::Tick]);
+    }
+}
