@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::Owner;
-use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node, Restorable};
+use modelfuzz_adapter::cluster::{Boot, Context, Durable, Links, Node, Restorable};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::operation::{AdapterError, Request};
 use modelfuzz_adapter::schedule::Unsynced;
@@ -168,7 +168,7 @@ impl Node for GoNode {
     const OWNER: Owner = Owner::Modelfuzz;
 
     const HAS_TICKS: bool = true;
-    const ORDERED_LINKS: bool = true;
+    const LINKS: Links = Links::Ordered;
 
     fn start(
         id: NodeId,

@@ -210,7 +210,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
 
     // The system may add handlers that call these handlers. For example, the runtime of Go programs
     // handles SIGILL to report a panic. So this call comes before the system starts, and before
-    // `Target::operations`, which may load the system.
+    // `Target::profile`, which may load the system.
     let failed =
         |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
     signals::install().map_err(failed)?;

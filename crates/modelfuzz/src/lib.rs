@@ -75,7 +75,9 @@ mod simulation;
 mod test;
 
 pub use modelfuzz_adapter::cluster::foreign::Library;
-pub use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Disk, Durable, Node, Timer, Verdict};
+pub use modelfuzz_adapter::cluster::{
+    Boot, Cluster, Context, Disk, Durable, Links, Node, Timer, Verdict,
+};
 pub use modelfuzz_adapter::node::NodeId;
 pub use modelfuzz_adapter::operation::{AdapterError, Argument, Operation, Range, Request};
 pub use modelfuzz_adapter::schedule::{Kind, Unsynced};

@@ -1,6 +1,6 @@
 //! Tests of the connections of the simulated cluster.
 
-use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Value};
+use modelfuzz::{Boot, Context, Links, Node, NodeId, Simulation, Value};
 
 /// A node that numbers the messages of each connection, and panics at a gap.
 #[derive(Default)]
@@ -31,8 +31,11 @@ impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
     type Durable = ();
     type Options = ();
 
-    const ORDERED_LINKS: bool = true;
-    const HAS_CONNECTIONS: bool = CONNECTIONS;
+    const LINKS: Links = if CONNECTIONS {
+        Links::Connections
+    } else {
+        Links::Ordered
+    };
 
     fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
         let session = (!CONNECTIONS).then_some((0, 0));

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Context, Node, NodeId, Operation, Range, Request, Simulation,
-    Value,
+    AdapterError, ApiSpec, Boot, Context, Links, Node, NodeId, Operation, Range, Request,
+    Simulation, Value,
 };
 use serde::Serialize;
 
@@ -86,7 +86,7 @@ impl Node for Store {
     type Options = Bug;
 
     const HAS_WRITES: bool = false;
-    const HAS_CONNECTIONS: bool = true;
+    const LINKS: Links = Links::Connections;
 
     fn start(_: NodeId, _: u8, bug: &Bug, _: Boot, cx: &mut Context<'_, Self>) -> Self {
         let mut data = BTreeMap::new();

@@ -9,7 +9,6 @@
 //! ```no_run,ignore-aarch64
 //! use modelfuzz_adapter::Target;
 //! use modelfuzz_adapter::schedule::text::TextFormat;
-//! use modelfuzz_adapter::schedule::text::TextFormat;
 //! use modelfuzz_server::Server;
 //!
 //! let mut options = Server.defaults();
@@ -18,7 +17,7 @@
 //!
 //! let mut events = Vec::new();
 //! system.reset(&mut events);
-//! let format = TextFormat::from(Server.operations(&options)?);
+//! let format = TextFormat::of(&Server, &options)?;
 //! for choice in format.parse("call n1 set key=key1")?.0 {
 //!     system.apply(choice, &mut events);
 //! }

@@ -1,6 +1,6 @@
 //! A node that runs a server of the omnipaxos crate.
 
-use modelfuzz::{Boot, Context, Event, Node, NodeId, Value as Term};
+use modelfuzz::{Boot, Context, Event, Links, Node, NodeId, Value as Term};
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 
 use crate::injected_bugs::Bug;
@@ -41,7 +41,7 @@ impl Node for Server {
     type Options = Settings;
 
     /// The paper assumes sessions that deliver messages in order.
-    const ORDERED_LINKS: bool = true;
+    const LINKS: Links = Links::Ordered;
 
     fn start(
         id: NodeId,

@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use async_raft::raft::{Entry, EntryConfigChange, EntryNormal, EntryPayload, MembershipConfig};
 use async_raft::storage::HardState;
 use async_raft::{AppData, AppDataResponse};
-use modelfuzz::{Durable};
+use modelfuzz::Durable;
 use serde::{Deserialize, Serialize};
 
 /// The value of a client, greater than 0.

@@ -10,7 +10,7 @@ mod report;
 mod server;
 mod storage;
 
-use modelfuzz::{Options, Simulation, SpecFiles, TargetError, Kind};
+use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
 
 use node::{Server, Settings};
 
@@ -18,14 +18,21 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../../omnipaxos_early/Fu
 
 /// Returns the target `async_raft`.
 pub fn simulation() -> Simulation<Server> {
-Simulation::from_options("async_raft", settings)
-// `disk::members` takes too long for large clusters.
-.node_range(3..=5)
-.spec(spec)
-// Only the checks without a spec use these events.
-.ignore_events(&["Asked", "Acknowledge", "Handle", "Pass", "ReadAsked", "ReadDone"])
-.observe(report::observe)
-.unused(&[Kind::Tick])
+    Simulation::from_options("async_raft", settings)
+        // `disk::members` takes too long for large clusters.
+        .node_range(3..=5)
+        .spec(spec)
+        // Only the checks without a spec use these events.
+        .ignore_events(&[
+            "Asked",
+            "Acknowledge",
+            "Handle",
+            "Pass",
+            "ReadAsked",
+            "ReadDone",
+        ])
+        .observe(report::observe)
+        .unused(&[Kind::Tick])
 }
 
 fn settings(_: &Options) -> Result<Settings, TargetError> {
@@ -36,9 +43,9 @@ fn settings(_: &Options) -> Result<Settings, TargetError> {
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
-        let module = (
-            "ReplicatedLog.tla",
-            include_str!("../../omnipaxos_early/ReplicatedLog.tla"),
-        );
-        SpecFiles::new([module], module.0, CONFIG).with_nodes("Server", options.nodes)
-    }
+    let module = (
+        "ReplicatedLog.tla",
+        include_str!("../../omnipaxos_early/ReplicatedLog.tla"),
+    );
+    SpecFiles::new([module], module.0, CONFIG).with_nodes("Server", options.nodes)
+}

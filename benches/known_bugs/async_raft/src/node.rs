@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use async_raft::Config;
-use modelfuzz::{CheckError, Boot, Context, Node, NodeId, Text, Value};
+use modelfuzz::{Boot, CheckError, Context, Node, NodeId, Text, Value};
 use tokio::sync::oneshot;
 
 use crate::disk::Contents;

@@ -1,7 +1,7 @@
 //! The events of the spec, and the observations for the checks without a spec.
 
-use modelfuzz::{NodeId, Event, Fields, Value};
 use modelfuzz::observation::{Entry, Observation, ReadResult};
+use modelfuzz::{Event, Fields, NodeId, Value};
 
 use crate::disk::{Contents, Record};
 

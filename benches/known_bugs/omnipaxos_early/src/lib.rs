@@ -6,7 +6,7 @@ mod observe;
 mod report;
 mod storage;
 
-use modelfuzz::{Options, Simulation, SpecFiles, TargetError, Kind, TargetOption};
+use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError, TargetOption};
 
 use node::Server;
 
@@ -26,25 +26,27 @@ const IGNORE_BUG: TargetOption = TargetOption::new(
 
 /// Returns the target `omnipaxos_early`.
 pub fn simulation() -> Simulation<Server> {
-// A run without the model must reject invalid options too.
-Simulation::from_options("omnipaxos_early", |options| configuration(options).map(drop))
-// Other numbers are not tested.
-.node_range(3..=7)
-.options([IGNORE_BUG])
-.spec(spec)
-// Only the checks without a spec use these events.
-.ignore_events(&["Asked", "Acknowledge", "Handle", "Tick", "ClientAppend"])
-.observe(observe::observe)
-.unused(&[Kind::Tick, Kind::Read])
+    // A run without the model must reject invalid options too.
+    Simulation::from_options("omnipaxos_early", |options| {
+        configuration(options).map(drop)
+    })
+    // Other numbers are not tested.
+    .node_range(3..=7)
+    .options([IGNORE_BUG])
+    .spec(spec)
+    // Only the checks without a spec use these events.
+    .ignore_events(&["Asked", "Acknowledge", "Handle", "Tick", "ClientAppend"])
+    .observe(observe::observe)
+    .unused(&[Kind::Tick, Kind::Read])
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = configuration(options)?;
-        let modules = [("ReplicatedLog.tla", include_str!("../ReplicatedLog.tla"))];
+    let config = configuration(options)?;
+    let modules = [("ReplicatedLog.tla", include_str!("../ReplicatedLog.tla"))];
 
-        SpecFiles::new(modules, "ReplicatedLog.tla", (CONFIG.0, &config))
-            .with_nodes("Server", options.nodes)
-    }
+    SpecFiles::new(modules, "ReplicatedLog.tla", (CONFIG.0, &config))
+        .with_nodes("Server", options.nodes)
+}
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
     let allowed = match options.extra_or("ignore-bug", NOTHING) {

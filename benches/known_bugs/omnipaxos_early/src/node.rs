@@ -1,6 +1,6 @@
 //! A server of the crate as a node of the simulated cluster.
 
-use modelfuzz::{Boot, Context, Node, NodeId, Text, Value as Term};
+use modelfuzz::{Boot, Context, Links, Node, NodeId, Text, Value as Term};
 use omnipaxos::messages::Message;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 
@@ -39,7 +39,7 @@ impl Node for Server {
     type Durable = Contents;
     type Options = ();
 
-    const ORDERED_LINKS: bool = true;
+    const LINKS: Links = Links::Ordered;
 
     fn start(id: NodeId, nodes: u8, (): &(), boot: Boot, cx: &mut Context<'_, Server>) -> Server {
         let before = cx.disk.contents().clone();

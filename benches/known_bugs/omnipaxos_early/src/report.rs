@@ -1,6 +1,6 @@
 //! The events of the spec.
 
-use modelfuzz::{NodeId, Event, Value as Term};
+use modelfuzz::{Event, NodeId, Value as Term};
 use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::util::LogEntry;
 

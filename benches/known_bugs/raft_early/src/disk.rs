@@ -1,6 +1,6 @@
 //! The data that a node keeps on its disk.
 
-use modelfuzz::{Durable};
+use modelfuzz::Durable;
 use raft::eraftpb::Entry;
 
 /// The value of the entry that a leader appends after its election. Values of clients are greater.

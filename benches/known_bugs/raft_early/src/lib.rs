@@ -12,7 +12,7 @@ mod options;
 mod report;
 mod storage;
 
-use modelfuzz::{Options, Simulation, SpecFiles, TargetError, };
+use modelfuzz::{Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, PAPER, PRE_VOTE, RAFT, known_bugs};
 
 use message::HAS_COMMIT_INDEX;
@@ -34,14 +34,14 @@ const MODULES: [(&str, &str); 2] = [
 
 /// Returns the target `raft_early`.
 pub fn simulation() -> Simulation<RaftNode> {
-Simulation::from_options("raft_early", settings)
-// Other numbers are not tested.
-.node_range(3..=5)
-.options([known_bugs::OPTION])
-.options(SWITCHES)
-.spec(spec)
-.ignore_events(&["Ignored", "PassRead"])
-.observe(raft_spec::observe)
+    Simulation::from_options("raft_early", settings)
+        // Other numbers are not tested.
+        .node_range(3..=5)
+        .options([known_bugs::OPTION])
+        .options(SWITCHES)
+        .spec(spec)
+        .ignore_events(&["Ignored", "PassRead"])
+        .observe(raft_spec::observe)
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {
@@ -52,12 +52,12 @@ fn settings(options: &Options) -> Result<Settings, TargetError> {
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = configuration(options)?;
-        let modules = [&RAFT[..], &[EVENTS, PAPER, PRE_VOTE], &MODULES].concat();
+    let config = configuration(options)?;
+    let modules = [&RAFT[..], &[EVENTS, PAPER, PRE_VOTE], &MODULES].concat();
 
-        SpecFiles::new(modules, "EarlyRaft.tla", (CONFIG.0, &config))
-            .with_nodes("Server", options.nodes)
-    }
+    SpecFiles::new(modules, "EarlyRaft.tla", (CONFIG.0, &config))
+        .with_nodes("Server", options.nodes)
+}
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
     let mut config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;

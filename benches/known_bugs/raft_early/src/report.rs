@@ -1,6 +1,6 @@
 //! Derives events from the state of a node before and after it acts.
 
-use modelfuzz::{NodeId, Event, Text, Value};
+use modelfuzz::{Event, NodeId, Text, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Raft, ReadState, StateRole};
 

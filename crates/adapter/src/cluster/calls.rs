@@ -51,7 +51,7 @@ fn outcome(name: &'static str, call: u64) -> Event {
 
 impl<N: Node> Cluster<N> {
     /// Lets clients call operations. They must be the result of
-    /// [`Target::operations`](crate::Target::operations).
+    /// [`Profile::operations`](crate::Profile::operations).
     #[must_use]
     pub fn with_operations(mut self, operations: Operations) -> Cluster<N> {
         self.workload = Workload::new(operations);

@@ -1,4 +1,4 @@
-//! Connections between nodes, for systems with [`Node::HAS_CONNECTIONS`].
+//! Connections between nodes, for systems with [`Links::Connections`](super::Links::Connections).
 //!
 //! A connection is the pair of links between two nodes. If a connection loses a message, it loses
 //! all its messages, and both nodes learn that a new connection begins.

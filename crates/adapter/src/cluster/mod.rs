@@ -37,7 +37,7 @@ mod system;
 
 pub use checks::{Checks, Verdict};
 pub use clock::Timer;
-pub use node::{Boot, Context, Disk, Durable, Node};
+pub use node::{Boot, Context, Disk, Durable, Links, Node};
 pub use pending::{Pending, PendingLinks};
 pub use simulation::{Cluster, NODES, check_nodes};
 pub use snapshot::{Restorable, Snapshot};

@@ -231,6 +231,19 @@ pub enum Boot {
     Again,
 }
 
+/// The promises of a network. In each network, a message can take any time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Links {
+    /// Messages can be lost, duplicated and reordered, as with UDP.
+    Unordered,
+    /// Messages can be lost, but the others arrive once and in order.
+    Ordered,
+    /// Each pair of nodes has a connection, as with TCP. A connection delivers its messages in order
+    /// and without gaps, until it breaks or a node crashes. Then its remaining messages are lost,
+    /// and [`Node::connected`] announces a new connection.
+    Connections,
+}
+
 /// One node of the system under test: a deterministic state machine.
 ///
 /// Equal calls must always have equal effects. The [`Cluster`](super::Cluster) simulates links,
@@ -259,16 +272,11 @@ pub trait Node: Sized {
     /// [call operations](Node::call).
     const HAS_WRITES: bool = true;
 
-    /// Whether links keep messages in order and never duplicate them. A link can still lose a
-    /// message and deliver the next message.
-    const ORDERED_LINKS: bool = false;
+    /// The promises of the network between the nodes.
+    const LINKS: Links = Links::Unordered;
 
-    /// Whether each pair of nodes has a connection, as with TCP. A connection delivers its messages
-    /// in order and without gaps, until it breaks or a node crashes. Then its remaining messages
-    /// are lost, and [`Node::connected`] announces a new connection.
-    const HAS_CONNECTIONS: bool = false;
-
-    /// The side that is responsible for a panic in the node. Adapters keep the default.
+    /// The side that is responsible for a panic in the node. Only the nodes for C and Go change it.
+    #[doc(hidden)]
     const OWNER: Owner = Owner::System;
 
     /// Starts a node from the contents of its disk, `cx.disk.contents()`.
@@ -280,7 +288,7 @@ pub trait Node: Sized {
         cx: &mut Context<'_, Self>,
     ) -> Self;
 
-    /// Handles a new connection to a peer, if the node has [`Node::HAS_CONNECTIONS`].
+    /// Handles a new connection to a peer, if the node has [`Links::Connections`].
     ///
     /// The cluster calls this method on both nodes: after the first start, after a restart of one
     /// of them, and when the choice `drop` has broken their connection. Nothing from an earlier
@@ -371,8 +379,7 @@ pub trait Node: Sized {
         let _ = cx;
     }
 
-    /// Checks the node's own invariants. It is called after every choice: see
-    /// [`System::check`](super::System::check).
+    /// Checks the node's own invariants. It is called after every choice.
     ///
     /// # Errors
     ///

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use super::checks::Checks;
 use super::clock::Clock;
 use super::network::{Network, Route};
-use super::node::{Boot, Context, Disk, Node, SendWhen};
+use super::node::{Boot, Context, Disk, Links, Node, SendWhen};
 use super::pending::PendingLinks;
 use super::system::{Applied, Moved, Movement, System};
 use crate::node::NodeId;
@@ -165,7 +165,7 @@ impl<N: Node> Cluster<N> {
         for id in (0..self.size()).map(NodeId) {
             self.start(id, Boot::First, trace);
         }
-        if N::HAS_CONNECTIONS {
+        if N::LINKS == Links::Connections {
             self.connect_all(trace);
         }
     }
@@ -306,7 +306,7 @@ impl<N: Node> Cluster<N> {
             // crash would leave a gap.
             let route = Route { from, to };
             let waits = when == SendWhen::AfterSync
-                || N::HAS_CONNECTIONS && self.network.has_waiting(route);
+                || N::LINKS == Links::Connections && self.network.has_waiting(route);
 
             // Describing a message takes time, so fuzz runs record nothing.
             let Some(movements) = &mut self.movements else {
@@ -460,7 +460,7 @@ impl<N: Node> Cluster<N> {
     }
 
     fn reorder(&mut self, link: LinkRef, depth: u8, trace: &mut Trace) -> Option<Choice> {
-        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
+        if N::LINKS != Links::Unordered {
             return None;
         }
         let route = self.pick_link(link, |route| self.holds(route, 2))?;
@@ -480,7 +480,7 @@ impl<N: Node> Cluster<N> {
     fn drop_messages(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let route = self.pick_link(link, |route| self.holds(route, 1))?;
 
-        if N::HAS_CONNECTIONS {
+        if N::LINKS == Links::Connections {
             self.break_connection(route, trace);
             let link = LinkRef::between(route.from, route.to);
             return Some(Choice::Drop { link, count: 1 });
@@ -507,7 +507,7 @@ impl<N: Node> Cluster<N> {
     }
 
     fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
-        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
+        if N::LINKS != Links::Unordered {
             return None;
         }
         let route = self.pick_link(link, |route| self.holds(route, 1))?;
@@ -619,7 +619,7 @@ impl<N: Node> Cluster<N> {
 
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = node.resolve(self.size(), |id| !self.is_up(id))?;
-        if N::HAS_CONNECTIONS {
+        if N::LINKS == Links::Connections {
             self.restart_connected(id, trace);
         } else {
             self.start(id, Boot::Again, trace);

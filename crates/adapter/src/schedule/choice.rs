@@ -126,7 +126,7 @@ pub enum Choice {
     /// Heals the partition, and ends the [faults](Choice::Fault) that last. The choice is possible
     /// if there is something to end.
     Heal,
-    /// Lets a client call one of the [operations](crate::Target::operations) of the target.
+    /// Lets a client call one of the [operations](crate::Profile::operations) of the target.
     Call {
         /// The node. It must be running and accept calls.
         node: NodeRef,

@@ -3,7 +3,7 @@
 //! For example, the primary crashes, a client writes, and two seconds pass before the restart.
 //! Servers notice a failure only after such a time. The other schedulers repair most faults sooner.
 //! They also isolate nodes by leaving messages in the network, which has no effect if a tick
-//! [delivers these messages](modelfuzz_adapter::Target::ticks_deliver_messages).
+//! [delivers these messages](modelfuzz_adapter::Runtime::ticks_deliver_messages).
 
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;

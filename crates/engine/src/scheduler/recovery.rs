@@ -37,7 +37,7 @@ const INSTANT_PERCENTS: [u8; 4] = [0, 50, 90, 100];
 const REPAIR_LENGTH: usize = 3;
 
 /// A scheduler that adds ticks and repairs to the choices of another scheduler. The ticks of the target
-/// must [deliver messages](modelfuzz_adapter::Target::ticks_deliver_messages).
+/// must [deliver messages](modelfuzz_adapter::Runtime::ticks_deliver_messages).
 pub(super) struct Recovery {
     inner: Box<dyn Scheduler>,
     limit: usize,

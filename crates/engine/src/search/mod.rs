@@ -355,7 +355,7 @@ impl Search {
         result
     }
 
-    /// Returns whether the target [ignores](Target::ignored_failures) the failure of the last
+    /// Returns whether the target ignores the failure of the last
     /// schedule. Call this once after each failure, also after a panic of the system.
     ///
     /// A corpus should not keep the schedule. The search no longer continues prefixes that have the

@@ -2,7 +2,7 @@
 
 use std::any::Any;
 
-use modelfuzz_adapter::cluster::{Checks, Cluster, Node, System, Verdict};
+use modelfuzz_adapter::cluster::{Checks, Cluster, Links, Node, System, Verdict};
 use modelfuzz_adapter::observation::declared;
 use modelfuzz_adapter::operation::{Operation, Operations};
 use modelfuzz_adapter::schedule::Kind;
@@ -111,7 +111,7 @@ impl<N: Node + 'static> Simulation<N> {
 impl<N: Node + 'static> Nodes for RustNodes<N> {
     fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
         let mut unused = Vec::new();
-        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
+        if N::LINKS != Links::Unordered {
             unused.extend([Kind::Duplicate, Kind::Reorder]);
         }
         if !N::HAS_WRITES {

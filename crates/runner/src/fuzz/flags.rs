@@ -27,7 +27,7 @@ pub const OPTIONS_VARIABLE: &str = "MODELFUZZ_OPTIONS";
 /// may stop a process for ten seconds. libFuzzer's default is 1,200.
 const TIMEOUT_SECONDS: u32 = 60;
 
-/// The same limit for a target that [detects hangs](Target::detects_hangs) itself.
+/// The same limit for a target that detects hangs itself.
 const LONG_TIMEOUT_SECONDS: u32 = 1200;
 
 /// A parsed command line.

@@ -4,7 +4,7 @@ mod spec;
 
 use automerge::sync::{self, State, SyncDoc};
 use automerge::{AutoCommit, ROOT, ReadDoc, transaction::Transactable};
-use modelfuzz::{Boot, Cluster, Context, Node, NodeId, Simulation, Value};
+use modelfuzz::{Boot, Cluster, Context, Links, Node, NodeId, Simulation, Value};
 use spec::events;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -49,7 +49,7 @@ impl Node for Peer {
     /// The disk is a log of incremental saves.
     type Durable = Vec<Vec<u8>>;
     type Options = Option<Bug>;
-    const HAS_CONNECTIONS: bool = true;
+    const LINKS: Links = Links::Connections;
 
     fn start(id: NodeId, _: u8, bug: &Option<Bug>, _: Boot, cx: &mut Context<'_, Self>) -> Self {
         let saves = cx.disk.contents();

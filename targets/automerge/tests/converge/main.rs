@@ -2,7 +2,7 @@
 
 use automerge::sync::{Message, State, SyncDoc};
 use automerge::{AutoCommit, ROOT, ReadDoc, transaction::Transactable};
-use modelfuzz::{Boot, Cluster, Context, Node, NodeId, Simulation, Value};
+use modelfuzz::{Boot, Cluster, Context, Links, Node, NodeId, Simulation, Value};
 
 struct Peer {
     doc: AutoCommit,
@@ -26,7 +26,7 @@ impl Node for Peer {
     type Message = Message;
     type Durable = Vec<Vec<u8>>; // The disk is a log of incremental saves.
     type Options = ();
-    const HAS_CONNECTIONS: bool = true; // Automerge needs a reliable stream.
+    const LINKS: Links = Links::Connections; // Automerge needs a reliable stream.
 
     fn start(id: NodeId, _: u8, _: &(), _: Boot, cx: &mut Context<'_, Self>) -> Self {
         let saved = AutoCommit::load(&cx.disk.contents().concat()).unwrap();
