@@ -32,6 +32,11 @@ fn main() {
         .args(["-Clink-args=-static -nostdlib", "-o"])
         .arg(out.join("loader"));
 
+    // The program is always optimised, which turns these checks off. Tests need them.
+    if env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
+        rustc.arg("-Coverflow-checks=on");
+    }
+
     // The script places the program at `machine::LOADER`, where servers have nothing.
     rustc.arg("-Clink-arg=-Tsrc/simulation/machine/layout.ld");
     if let Ok(linker) = env::var("RUSTC_LINKER") {

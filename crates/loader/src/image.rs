@@ -22,7 +22,7 @@ pub struct Image {
     /// The kinds and values of the auxiliary vector, in turn.
     pub auxiliary_vector: Vec<u64>,
     /// The `siginfo_t` of the signal that has arrived last.
-    pub last_signal: [u64; 16],
+    pub last_signal: Vec<u8>,
     /// The threads. The thread that has run last comes first.
     pub threads: Vec<Thread>,
     /// The mappings, in the order of their addresses.

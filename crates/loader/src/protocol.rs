@@ -459,9 +459,19 @@ mod tests {
         }
 
         #[test]
-        fn arbitrary_bytes_cause_no_panic(kind in 0..16_u8, mut bytes: Vec<u8>) {
-            bytes.insert(0, kind);
-            decode_frame::<Report>(&bytes);
+        fn arbitrary_bytes_cause_no_panic(
+            // Zeros and ones are valid lengths and variants, so the decoder gets to later fields.
+            bytes in proptest::collection::vec(
+                prop_oneof![8 => Just(0), 1 => Just(1), 1 => any::<u8>()],
+                0..200,
+            )
+        ) {
+            // The loop covers every byte, so it also covers future kinds.
+            for kind in 0..=u8::MAX {
+                let frame = [&[kind], bytes.as_slice()].concat();
+                decode_frame::<Report>(&frame);
+                decode_frame::<Command>(&frame);
+            }
         }
     }
 

@@ -62,12 +62,20 @@ impl Clock {
 }
 
 /// Converts nanoseconds to `struct timespec`.
-pub(super) fn to_timespec(time: i64) -> [i64; 2] {
-    [time.div_euclid(SECOND), time.rem_euclid(SECOND)]
+pub(super) fn to_timespec(time: i64) -> Timespec {
+    Timespec {
+        seconds: time.div_euclid(SECOND),
+        nanoseconds: time.rem_euclid(SECOND),
+    }
 }
 
 /// Converts `struct timespec` to nanoseconds.
-pub(super) fn from_timespec([seconds, nanoseconds]: [i64; 2]) -> Outcome<i64> {
+pub(super) fn from_timespec(
+    Timespec {
+        seconds,
+        nanoseconds,
+    }: Timespec,
+) -> Outcome<i64> {
     require(seconds >= 0 && (0..SECOND).contains(&nanoseconds), EINVAL)?;
     // The limit of 140 years keeps sums of times from overflowing.
     Ok(seconds.min(1 << 32) * SECOND + nanoseconds)

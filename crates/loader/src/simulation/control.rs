@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use super::Node;
 use super::machine::cpu;
+use super::machine::heap;
 use super::machine::kernel::{self, Sockets};
 use super::machine::preload::Preloaded;
 use super::thread::Wait;
@@ -120,7 +121,7 @@ impl Control {
         let sockets = self.sockets.take();
         let sockets = sockets.expect("sockets come with the command");
 
-        let Some(pid) = kernel::fork(true) else {
+        let Some(pid) = heap::copy_process() else {
             sockets.replace_control();
             return true;
         };

@@ -3,9 +3,13 @@
 use alloc::vec::Vec;
 
 use super::linux::*;
+use super::machine::plain::Plain;
 
 /// The size of a program header, in bytes.
-pub(super) const SEGMENT_SIZE: u64 = 56;
+pub(super) const SEGMENT_SIZE: u64 = size_of::<Segment>() as u64;
+
+/// The bits of an address or size that count. Sums of such values cannot overflow.
+const ADDRESS_BITS: u64 = (1 << 48) - 1;
 
 /// The headers of a program or library for x86_64.
 #[derive(Debug)]
@@ -18,48 +22,34 @@ pub(super) struct Elf {
     pub segments: Vec<Segment>,
 }
 
-/// A program header.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Segment {
-    pub kind: u32,
-    pub flags: u32,
-    pub offset: u64,
-    pub address: u64,
-    pub file_size: u64,
-    pub memory_size: u64,
-}
-
 impl Elf {
     /// Parses the start of a file, which must contain the program headers.
     pub(super) fn parse(bytes: &[u8]) -> Option<Elf> {
-        let kind = number(bytes, 16, 2)? as u32;
-        if !bytes.starts_with(b"\x7fELF\x02")
-            || number(bytes, 18, 2)? != u64::from(EM_X86_64)
+        let header = ElfHeader::read_from(bytes)?;
+        let kind = u32::from(header.kind);
+        if !header.identification.starts_with(b"\x7fELF\x02")
+            || u32::from(header.machine) != EM_X86_64
             || ![ET_EXEC, ET_DYN].contains(&kind)
         {
             return None;
         }
 
-        let segments_offset = number(bytes, 32, 6)?;
         let mut segments = Vec::new();
-        for index in 0..number(bytes, 56, 2)? {
-            // Addresses have at most 48 bits, so sums of these fields cannot overflow.
-            let field =
-                |offset, size| number(bytes, segments_offset + index * SEGMENT_SIZE + offset, size);
+        for index in 0..header.segment_count {
+            let segment: Segment = entry(bytes, header.segments_offset, index.into())?;
             segments.push(Segment {
-                kind: field(0, 4)? as u32,
-                flags: field(4, 4)? as u32,
-                offset: field(8, 6)?,
-                address: field(16, 6)?,
-                file_size: field(32, 6)?,
-                memory_size: field(40, 6)?,
+                offset: segment.offset & ADDRESS_BITS,
+                address: segment.address & ADDRESS_BITS,
+                file_size: segment.file_size & ADDRESS_BITS,
+                memory_size: segment.memory_size & ADDRESS_BITS,
+                ..segment
             });
         }
 
         Some(Elf {
             is_relocatable: kind == ET_DYN,
-            entry: number(bytes, 24, 6)?,
-            segments_offset,
+            entry: header.entry & ADDRESS_BITS,
+            segments_offset: header.segments_offset,
             segments,
         })
     }
@@ -85,30 +75,27 @@ impl Segment {
 
 /// Returns the offset of a symbol that a library exports.
 pub(super) fn find_symbol(library: &[u8], name: &[u8]) -> Option<u64> {
-    let sections = number(library, 40, 6)?;
-    let field =
-        |section: u64, offset, size| number(library, sections + 64 * section + offset, size);
+    let header = ElfHeader::read_from(library)?;
+    let section = |index: usize| entry::<Section>(library, header.sections_offset, index);
 
-    let is_table = |&section: &u64| field(section, 4, 4) == Some(SHT_DYNSYM.into());
-    let table = (0..number(library, 60, 2)?).find(is_table)?;
-    let names = field(field(table, 40, 4)?, 24, 6)?;
+    let mut sections = (0..header.section_count.into()).filter_map(section);
+    let table = sections.find(|section| section.kind == SHT_DYNSYM)?;
+    let names = library.get(section(table.link as usize)?.offset as usize..)?;
 
-    let start = field(table, 24, 6)?;
-    for symbol in (start..start + field(table, 32, 6)?).step_by(24) {
-        let text = library.get((names + number(library, symbol, 4)?) as usize..)?;
-        let is_defined = number(library, symbol + 6, 2)? != 0;
-        if is_defined && until_zero(text) == name {
-            return number(library, symbol + 8, 6);
+    for index in 0..table.size as usize / size_of::<Symbol>() {
+        let symbol: Symbol = entry(library, table.offset, index)?;
+        let is_defined = symbol.section != 0;
+        if is_defined && until_zero(names.get(symbol.name as usize..)?) == name {
+            return Some(symbol.value & ADDRESS_BITS);
         }
     }
     None
 }
 
-/// Reads a little-endian number of `size` bytes.
-fn number(bytes: &[u8], offset: u64, size: usize) -> Option<u64> {
-    let mut word = [0; 8];
-    word[..size].copy_from_slice(bytes.get(offset as usize..)?.get(..size)?);
-    Some(u64::from_le_bytes(word))
+/// Reads an entry of the table that starts at an offset of the file.
+fn entry<T: Plain>(file: &[u8], table: u64, index: usize) -> Option<T> {
+    let table = file.get(table as usize..)?;
+    T::read_from(table.get(index * size_of::<T>()..)?)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::elf::{Elf, SEGMENT_SIZE, Segment};
+use super::elf::{Elf, SEGMENT_SIZE};
 use super::linux::*;
 use super::machine::cpu::{Extended, Registers};
 use super::machine::memory::TOP;

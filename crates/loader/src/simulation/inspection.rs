@@ -9,6 +9,7 @@ use super::Node;
 use super::linux::*;
 use super::machine::cpu::{self, TICKS_PER_SECOND};
 use super::machine::memory::{Backing, Region};
+use super::machine::plain::Plain;
 use super::outside::Source;
 use super::paths::Place;
 use super::thread::Thread;
@@ -59,7 +60,7 @@ impl Node {
             program: process.program.clone(),
             command_line: process.command_line.clone(),
             auxiliary_vector,
-            last_signal: process.signals.last.to_words(),
+            last_signal: process.signals.last.to_signal_info().as_bytes().to_vec(),
             threads,
             mappings,
         }

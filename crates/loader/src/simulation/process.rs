@@ -6,6 +6,7 @@ use core::ops::Range;
 
 use super::calls::alarms::Alarm;
 use super::calls::signals::ProcessSignals;
+use super::linux::Limit;
 use super::machine::kernel::Descriptor;
 use super::machine::memory::Memory;
 use super::open_files::Descriptors;
@@ -45,7 +46,7 @@ pub(super) struct Process {
     pub folder: Place,
     pub umask: u32,
     /// The limits that the server has set, by resource. They have no effect.
-    pub limits: BTreeMap<u32, [u64; 2]>,
+    pub limits: BTreeMap<u32, Limit>,
     pub signals: ProcessSignals,
     pub alarm: Option<Alarm>,
 

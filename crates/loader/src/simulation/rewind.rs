@@ -274,6 +274,7 @@ impl Node {
         })
     }
 
+    #[expect(unsafe_code, reason = "the function returns again after each rewind")]
     fn try_checkpoint(&mut self, max_saved: u64) -> Result<bool, Errno> {
         let checkpoint = Checkpoint::new(self.process(), PageMap::open()?);
         let checkpoint = self.checkpoint.insert(checkpoint);
@@ -286,7 +287,9 @@ impl Node {
         // The processor still has these registers of the last thread.
         let mut extended = Extended::new();
         extended.save();
-        let is_rewound = backup.save_loader()?;
+        // SAFETY: `rewind` restores the memory and the real files of the server, and the next line
+        // restores the other registers.
+        let is_rewound = unsafe { backup.save_loader() }?;
         extended.load();
         Ok(is_rewound)
     }
@@ -309,9 +312,11 @@ impl Node {
     }
 
     /// Continues at the checkpoint. If this function returns, the server must not run again.
+    #[expect(unsafe_code, reason = "the function replaces the state of the loader")]
     pub(super) fn rewind(&mut self) {
         if self.running == self.first_process && self.restore_server().is_ok() {
-            checkpoint::restore_loader();
+            // SAFETY: `restore_server` has restored the mappings.
+            unsafe { checkpoint::restore_loader() };
         }
     }
 

@@ -59,14 +59,15 @@ pub(super) struct Scheduler {
 
 impl Node {
     /// Runs the server until it ends.
+    #[expect(unsafe_code, reason = "the loop creates the processes of children")]
     pub(super) fn run(&mut self) -> ! {
         loop {
             self.select_thread();
             self.step();
 
-            // Both processes would free the values of an active function, so the fork comes here.
             if let Some((child, address)) = self.scheduler.new_child.take() {
-                self.create_real_process(child, address);
+                // SAFETY: this function owns no value on the heap, and never returns to its caller.
+                unsafe { self.create_real_process(child, address) };
             }
 
             self.scheduler.ticks += cpu::take_ticks();
@@ -109,12 +110,21 @@ impl Node {
         }
     }
 
+    #[expect(unsafe_code, reason = "another process works on the node")]
     fn switch_process(&mut self, to: Pid) {
         let own = self.running;
         self.save_all_mappings();
         self.running = to;
-        heap::switch_process(self, own, to);
+        // SAFETY: the mutable borrow excludes all other references into the node.
+        unsafe { heap::switch_process(self, own, to) };
         self.load_all_mappings();
+    }
+
+    /// Runs the current thread until it needs the loader, or for one instruction.
+    #[expect(unsafe_code, reason = "the server changes its memory")]
+    pub(super) fn run_server(&mut self, single_step: bool) -> Trap {
+        // SAFETY: the mutable borrow of the node excludes all borrows of the memory of the server.
+        unsafe { cpu::run(&mut self.thread_mut().registers, single_step) }
     }
 
     fn may_run(&self, thread: &Thread) -> bool {
@@ -268,7 +278,7 @@ impl Node {
             let trap = if examines {
                 self.examine_loop()?
             } else {
-                cpu::run(&mut self.thread_mut().registers, false)
+                self.run_server(false)
             };
 
             match trap {

@@ -30,7 +30,7 @@ impl Node {
     /// Executes single instructions of the current thread. Returns `None` if the thread spins and
     /// now waits, and otherwise the last trap.
     pub(super) fn examine_loop(&mut self) -> Option<Trap> {
-        let round = match find_loop(&mut self.thread_mut().registers) {
+        let round = match self.find_loop() {
             Ok(round) => round,
             Err(trap) => return Some(trap),
         };
@@ -111,7 +111,7 @@ impl Node {
         cpu::take_ticks();
 
         while cpu::ticks() < TICKS_PER_SECOND {
-            if cpu::run(&mut self.thread_mut().registers, false) != Trap::Timer {
+            if self.run_server(false) != Trap::Timer {
                 let what = "a thread that loops without a system call until another thread runs";
                 self.unsupported(what, ENOSYS);
                 break;
@@ -119,43 +119,43 @@ impl Node {
         }
         self.end(Ending::Hang);
     }
-}
 
-/// Returns the registers before each instruction of an endless loop, and stops at the smallest of
-/// them. Returns the last trap if there is no such loop.
-fn find_loop(registers: &mut Registers) -> Result<Vec<Registers>, Trap> {
-    let mut round = Vec::new();
-    loop {
-        round.push(*registers);
-        step(registers)?;
+    /// Returns the registers before each instruction of an endless loop, and stops at the smallest of
+    /// them. Returns the last trap if there is no such loop.
+    fn find_loop(&mut self) -> Result<Vec<Registers>, Trap> {
+        let mut round = Vec::new();
+        loop {
+            round.push(self.thread().registers);
+            self.run_instruction()?;
 
-        if *registers == round[0] {
-            break;
+            if self.thread().registers == round[0] {
+                break;
+            }
+            if round.len() == MAX_LOOP {
+                return Err(Trap::Step);
+            }
         }
-        if round.len() == MAX_LOOP {
-            return Err(Trap::Step);
+
+        let smallest = (0..round.len()).min_by_key(|&index| &round[index]);
+        let steps = ROUNDS * round.len() + smallest.expect("a loop has an instruction");
+        for count in 1..=steps {
+            self.run_instruction()?;
+            if self.thread().registers != round[count % round.len()] {
+                return Err(Trap::Step);
+            }
         }
+        Ok(round)
     }
 
-    let smallest = (0..round.len()).min_by_key(|&index| &round[index]);
-    let steps = ROUNDS * round.len() + smallest.expect("a loop has an instruction");
-    for count in 1..=steps {
-        step(registers)?;
-        if *registers != round[count % round.len()] {
-            return Err(Trap::Step);
-        }
-    }
-    Ok(round)
-}
-
-/// Executes exactly one instruction.
-fn step(registers: &mut Registers) -> Result<(), Trap> {
-    loop {
-        match cpu::run(registers, true) {
-            Trap::Step => return Ok(()),
-            // The timer has come before the instruction.
-            Trap::Timer => {}
-            trap => return Err(trap),
+    /// Executes exactly one instruction.
+    fn run_instruction(&mut self) -> Result<(), Trap> {
+        loop {
+            match self.run_server(true) {
+                Trap::Step => return Ok(()),
+                // The timer has come before the instruction.
+                Trap::Timer => {}
+                trap => return Err(trap),
+            }
         }
     }
 }

@@ -12,6 +12,7 @@ use core::sync::atomic::Ordering::Relaxed;
 use super::Node;
 use super::clock::to_timespec;
 use super::linux::*;
+use super::machine::plain::Plain;
 use super::patch::call_code;
 use super::probe::SYS_PROBE_RETURNS;
 use crate::disk::PAGE;
@@ -32,6 +33,9 @@ const HASH: u64 = 0x1c0;
 const SYMBOLS: u64 = 0x200;
 const NAMES: u64 = 0x300;
 const CODE: u64 = 0x400;
+
+/// The binding `STB_GLOBAL` and the kind `STT_FUNC` of a symbol.
+const GLOBAL_FUNCTION: u8 = 0x12;
 
 /// The offset of the code to which a probe returns.
 pub(super) const PROBE_RETURN: u64 = 0x800;
@@ -57,10 +61,10 @@ impl Node {
     /// Lets the vDSO answer with the current time while `run` runs the server. Returns the result
     /// of `run`, and the number of answers.
     pub(super) fn with_clocks<T>(&mut self, run: impl FnOnce(&mut Node) -> T) -> (T, u32) {
-        for (clock, fields) in (0..).zip(&CLOCKS.times) {
+        for (clock, [seconds, nanoseconds]) in (0..).zip(&CLOCKS.times) {
             let time = to_timespec(self.clock.now + self.clock.offset(clock));
-            fields[0].store(time[0], Relaxed);
-            fields[1].store(time[1], Relaxed);
+            seconds.store(time.seconds, Relaxed);
+            nanoseconds.store(time.nanoseconds, Relaxed);
         }
         let allowed = self.clock.free_reads().min(MAX_READS);
         let allowed = allowed.min(self.points_before_pause());
@@ -78,41 +82,13 @@ impl Node {
 /// Returns the bytes of a vDSO at this address.
 pub(super) fn build(address: u64) -> Vec<u8> {
     let mut image = Image(vec![0; PAGE as usize]);
-
-    // The header of a shared object for x86_64, with two segments.
-    image.put(0, b"\x7fELF\x02\x01\x01");
-    image.put_words(16, &[pair(ET_DYN | EM_X86_64 << 16, 1), 0, SEGMENTS]);
-    image.put(52, &[64, 0, 56, 0, 2, 0]);
-    image.put_words(
-        SEGMENTS,
-        &[pair(PT_LOAD, PF_R | PF_X), 0, 0, 0, PAGE, PAGE, PAGE],
-    );
-    image.put_words(
-        SEGMENTS + 56,
-        &[pair(PT_DYNAMIC, PF_R), DYNAMIC, DYNAMIC, DYNAMIC, 96, 96, 8],
-    );
-
+    image.put_headers();
     let mut names = b"\0linux-vdso.so.1\0".to_vec();
-    let entries = [
-        (DT_SYMTAB, SYMBOLS),
-        (DT_STRTAB, NAMES),
-        (DT_HASH, HASH),
-        (DT_VERDEF, VERSIONS),
-        (DT_SONAME, 1),
-    ];
-    image.put_words(
-        DYNAMIC,
-        entries
-            .map(|(tag, value)| [tag.into(), value])
-            .as_flattened(),
-    );
-
-    // Go needs a list of versions. This list has only the entry for the file itself.
-    image.put(VERSIONS, &[1, 0, 1, 0]);
 
     // The hash table has one bucket, whose chain leads from the last symbol to the first.
-    let count = FUNCTIONS.len() as u32;
-    image.put_words(HASH, &[pair(1, count + 1), count.into()]);
+    let last_symbol = FUNCTIONS.len() as u32;
+    let (buckets, symbols) = (1, last_symbol + 1);
+    image.put(HASH, [buckets, symbols, last_symbol].as_bytes());
 
     for (index, (name, number)) in (1..).zip(FUNCTIONS) {
         let code = CODE + 128 * index;
@@ -123,10 +99,16 @@ pub(super) fn build(address: u64) -> Vec<u8> {
         bytes.extend(function(address + code + bytes.len() as u64, number));
         image.put(code, &bytes);
 
-        // A global function in the first section.
-        image.put_words(
-            SYMBOLS + 24 * index,
-            &[pair(names.len() as u32, 0x12 | 1 << 16), code],
+        let symbol = Symbol {
+            name: names.len() as u32,
+            binding_and_kind: GLOBAL_FUNCTION,
+            section: 1,
+            value: code,
+            ..Symbol::default()
+        };
+        image.put(
+            SYMBOLS + size_of::<Symbol>() as u64 * index,
+            symbol.as_bytes(),
         );
         image.put(HASH + 12 + 4 * index, &[index as u8 - 1]);
         names.extend(name.bytes().chain([0]));
@@ -175,11 +157,6 @@ fn function(address: u64, number: u64) -> Vec<u8> {
     .concat()
 }
 
-/// Returns the word that consists of two 32-bit fields.
-fn pair(first: u32, second: u32) -> u64 {
-    u64::from(first) | u64::from(second) << 32
-}
-
 struct Image(Vec<u8>);
 
 impl Image {
@@ -187,9 +164,62 @@ impl Image {
         self.0[offset as usize..][..bytes.len()].copy_from_slice(bytes);
     }
 
-    fn put_words(&mut self, offset: u64, words: &[u64]) {
-        for (index, word) in (0..).zip(words) {
-            self.put(offset + 8 * index, &word.to_le_bytes());
-        }
+    /// Describes a shared object for x86_64, and says where its tables are.
+    fn put_headers(&mut self) {
+        // The last entry ends the list. The name of the library is the first name.
+        let entries = [
+            (DT_SYMTAB, SYMBOLS),
+            (DT_STRTAB, NAMES),
+            (DT_HASH, HASH),
+            (DT_VERDEF, VERSIONS),
+            (DT_SONAME, 1),
+            (0, 0),
+        ];
+        let entries = entries.map(|(tag, value)| DynamicEntry {
+            tag: tag.into(),
+            value,
+        });
+        self.put(DYNAMIC, entries.as_bytes());
+
+        let everything = Segment {
+            kind: PT_LOAD,
+            flags: PF_R | PF_X,
+            file_size: PAGE,
+            memory_size: PAGE,
+            alignment: PAGE,
+            ..Segment::default()
+        };
+        let dynamic = Segment {
+            kind: PT_DYNAMIC,
+            flags: PF_R,
+            offset: DYNAMIC,
+            address: DYNAMIC,
+            physical_address: DYNAMIC,
+            file_size: size_of_val(&entries) as u64,
+            memory_size: size_of_val(&entries) as u64,
+            alignment: 8,
+        };
+        self.put(SEGMENTS, [everything, dynamic].as_bytes());
+
+        let header = ElfHeader {
+            identification: padded(b"\x7fELF\x02\x01\x01"),
+            kind: ET_DYN as u16,
+            machine: EM_X86_64 as u16,
+            version: 1,
+            segments_offset: SEGMENTS,
+            header_size: size_of::<ElfHeader>() as u16,
+            segment_size: size_of::<Segment>() as u16,
+            segment_count: 2,
+            ..ElfHeader::default()
+        };
+        self.put(0, header.as_bytes());
+
+        // Go needs a list of versions. This list has only the entry for the file itself.
+        let version = VersionDefinition {
+            revision: 1,
+            flags: VER_FLG_BASE,
+            ..VersionDefinition::default()
+        };
+        self.put(VERSIONS, version.as_bytes());
     }
 }

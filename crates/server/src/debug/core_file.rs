@@ -212,8 +212,8 @@ fn notes(image: &Image, signal: u32, path: &Path) -> Vec<u8> {
     for (index, thread) in image.threads.iter().enumerate() {
         add(NT_PRSTATUS, &thread_status(thread, signal));
         add(NT_FPREGSET, &thread.float_registers);
-        if index == 0 && signal != 0 && image.last_signal[0] == u64::from(signal) {
-            add(NT_SIGINFO, &to_bytes(&image.last_signal));
+        if index == 0 && signal != 0 && image.last_signal.starts_with(&signal.to_le_bytes()) {
+            add(NT_SIGINFO, &image.last_signal);
         }
     }
     notes

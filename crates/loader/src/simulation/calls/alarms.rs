@@ -19,19 +19,16 @@ pub(in crate::simulation) struct Alarm {
     interval: i64,
 }
 
-/// Converts nanoseconds to `struct timeval`.
-fn to_timeval(time: i64) -> [i64; 2] {
-    let [seconds, nanoseconds] = to_timespec(time + 999);
-    [seconds, nanoseconds / 1000]
+/// Converts nanoseconds to `struct timeval`, and rounds up.
+fn to_timeval(time: i64) -> Timeval {
+    to_timespec(time + 999).to_timeval()
 }
 
 impl Node {
     pub(super) fn setitimer(&mut self, kind: u32, new: u64, old: u64) -> Outcome {
-        let times = self.memory().get_optional::<[[i64; 2]; 2]>(new)?;
-        let [interval, rest] = times
-            .unwrap_or_default()
-            .map(|[seconds, micros]| from_timespec([seconds, micros.saturating_mul(1000)]));
-        let (interval, rest) = (interval?, rest?);
+        let times: TimerValue = self.memory().get_optional(new)?.unwrap_or_default();
+        let interval = from_timespec(times.interval.to_timespec())?;
+        let rest = from_timespec(times.first.to_timespec())?;
         self.getitimer(kind, old)?;
 
         if kind == ITIMER_REAL {
@@ -45,10 +42,13 @@ impl Node {
     pub(super) fn getitimer(&mut self, kind: u32, result: u64) -> Outcome {
         require(kind <= ITIMER_PROF, EINVAL)?;
         let times = match self.process().alarm {
-            Some(alarm) if kind == ITIMER_REAL => [alarm.interval, alarm.next - self.clock.now],
-            _ => [0, 0],
+            Some(alarm) if kind == ITIMER_REAL => TimerValue {
+                interval: to_timeval(alarm.interval),
+                first: to_timeval(alarm.next - self.clock.now),
+            },
+            _ => TimerValue::default(),
         };
-        self.answer(result, times.map(to_timeval))
+        self.answer(result, times)
     }
 
     /// Returns the seconds that the earlier timer had left. They are 0 only if there was no timer.

@@ -222,12 +222,17 @@ impl Node {
             return Err(EINVAL.into());
         };
         let rest = timer.next.map_or(0, |next| next - self.clock.now);
-        self.answer(result, [timer.interval, rest].map(to_timespec))
+        let times = TimerSpec {
+            interval: to_timespec(timer.interval),
+            first: to_timespec(rest),
+        };
+        self.answer(result, times)
     }
 
     pub(super) fn timerfd_settime(&mut self, fd: i32, flags: u32, new: u64, old: u64) -> Outcome {
-        let [interval, value] = self.memory().get::<[[i64; 2]; 2]>(new)?.map(from_timespec);
-        let (interval, value) = (interval?, value?);
+        let times: TimerSpec = self.memory().get(new)?;
+        let interval = from_timespec(times.interval)?;
+        let value = from_timespec(times.first)?;
         self.timerfd_gettime(fd, old)?;
 
         let id = self.file(fd)?;

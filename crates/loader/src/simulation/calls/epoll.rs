@@ -8,9 +8,6 @@ use crate::simulation::open_files::{FileId, Object};
 use crate::simulation::outside::Device;
 use crate::simulation::{Node, Outcome, require, require_flags};
 
-/// The size of `struct epoll_event`, in bytes.
-const EVENT_SIZE: u64 = 12;
-
 /// An instance of epoll.
 #[derive(Default)]
 pub(in crate::simulation) struct Epoll {
@@ -22,7 +19,7 @@ struct Watch {
     file: FileId,
     /// The wanted events and the flags. They are 0 after `EPOLLONESHOT` has fired.
     events: u32,
-    data: [u32; 2],
+    data: [u8; 8],
     /// The number of the last change when the watch was reported.
     reported: Option<u64>,
 }
@@ -61,10 +58,10 @@ impl Node {
         fd: i32,
         event: u64,
     ) -> Outcome {
-        let [events, low, high] = if operation == EPOLL_CTL_DEL {
-            [0; 3]
+        let EpollEvent { events, data } = if operation == EPOLL_CTL_DEL {
+            EpollEvent::default()
         } else {
-            self.memory().get::<[u32; 3]>(event)?
+            self.memory().get(event)?
         };
         let (id, file) = (self.file(epoll_fd)?, self.file(fd)?);
 
@@ -85,7 +82,7 @@ impl Node {
             fd,
             file,
             events: events | ALWAYS_REPORTED,
-            data: [low, high],
+            data,
             reported: None,
         };
         let watches = self.watches_mut(id);
@@ -164,7 +161,8 @@ impl Node {
         for (index, watch) in self.epoll(id)?.watches.iter().enumerate() {
             let events = self.watch_events(watch);
             if events != 0 && ready.len() < most as usize {
-                ready.push((index, [events, watch.data[0], watch.data[1]]));
+                let data = watch.data;
+                ready.push((index, EpollEvent { events, data }));
             }
         }
         self.use_signal_mask(mask)?;
@@ -172,8 +170,10 @@ impl Node {
 
         let changes = self.files.changes();
         for (count, &(index, event)) in (0..).zip(&ready) {
-            self.memory_mut()
-                .put(result.wrapping_add(EVENT_SIZE * count), event)?;
+            self.memory_mut().put(
+                result.wrapping_add(size_of::<EpollEvent>() as u64 * count),
+                event,
+            )?;
 
             let watch = &mut self.watches_mut(id)[index];
             watch.reported = Some(changes);

@@ -68,27 +68,27 @@ impl Node {
 
     /// Carries out a command of `fcntl` for the `struct flock` at `address`.
     pub(super) fn lock_range(&mut self, id: FileId, command: u32, address: u64) -> Outcome {
-        let [head, start, length, pid] = self.memory().get::<[i64; 4]>(address)?;
-        let (kind, whence) = (u32::from(head as u16), u32::from((head >> 16) as u16));
+        let request: RangeLock = self.memory().get(address)?;
+        let kind = u32::from(request.kind);
         let Object::File(file) = &self.files[id].object else {
             return Err(EINVAL.into());
         };
 
-        let base = match whence {
+        let base = match u32::from(request.whence) {
             SEEK_SET => 0,
             SEEK_CUR => file.position,
             SEEK_END => self.size(&file.place),
             _ => return Err(EINVAL.into()),
         };
-        let start = base.checked_add_signed(start).ok_or(EINVAL)?;
-        let end = if length == 0 {
+        let start = base.checked_add_signed(request.start).ok_or(EINVAL)?;
+        let end = if request.length == 0 {
             FOREVER
         } else {
-            start.checked_add_signed(length).ok_or(EINVAL)?
+            start.checked_add_signed(request.length).ok_or(EINVAL)?
         };
 
         let is_of_file = matches!(command, F_OFD_GETLK | F_OFD_SETLK | F_OFD_SETLKW);
-        require(!is_of_file || pid as i32 == 0, EINVAL)?;
+        require(!is_of_file || request.pid == 0, EINVAL)?;
         let lock = Lock {
             place: file.place.clone(),
             owner: if is_of_file {
@@ -139,7 +139,14 @@ impl Node {
         } else {
             u32::MAX
         };
-        self.answer(address, [kind.into(), lock.range.start, length, pid.into()])
+        let conflict = RangeLock {
+            kind: kind as u16,
+            start: lock.range.start.cast_signed(),
+            length: length.cast_signed(),
+            pid,
+            ..RangeLock::default()
+        };
+        self.answer(address, conflict)
     }
 
     fn lock(&mut self, lock: Lock, waits: bool) -> Outcome {

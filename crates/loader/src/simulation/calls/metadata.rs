@@ -23,21 +23,23 @@ struct Status {
 }
 
 impl Status {
-    fn to_words(&self) -> [u64; 18] {
-        let [seconds, nanoseconds] = to_timespec(self.modified).map(i64::cast_unsigned);
-        let owner = u64::from(self.owner);
-
-        let mut words = [0; 18];
-        words[..5].copy_from_slice(&[
-            self.device,
-            self.number,
-            self.links,
-            u64::from(self.mode) | owner << 32,
-            owner,
-        ]);
-        words[6..9].copy_from_slice(&[self.size, PAGE, self.size.div_ceil(PAGE) * 8]);
-        words[9..15].copy_from_slice([[seconds, nanoseconds]; 3].as_flattened());
-        words
+    fn to_stat(&self) -> Stat {
+        let time = to_timespec(self.modified);
+        Stat {
+            device: self.device,
+            inode: self.number,
+            links: self.links,
+            mode: self.mode,
+            user: self.owner,
+            group: self.owner,
+            size: self.size,
+            block_size: PAGE,
+            sectors: self.size.div_ceil(PAGE) * 8,
+            accessed: time,
+            modified: time,
+            changed: time,
+            ..Stat::default()
+        }
     }
 }
 
@@ -82,7 +84,7 @@ impl Node {
             size: 0,
             modified: START,
         };
-        self.memory_mut().put(buffer, status.to_words())?;
+        self.memory_mut().put(buffer, status.to_stat())?;
         Ok(0)
     }
 
@@ -115,27 +117,31 @@ impl Node {
             }
         }
 
-        self.memory_mut().put(buffer, status.to_words())?;
+        self.memory_mut().put(buffer, status.to_stat())?;
         Ok(0)
     }
 
     /// Describes an ext4 file system of 64 GiB that is half full.
     pub(super) fn statfs(&mut self, buffer: u64) -> Outcome {
-        let (blocks, free) = (
-            1 << 24,
-            if self.require_space().is_err() {
-                0
-            } else {
-                1 << 23
-            },
-        );
-        let files = 1 << 22;
-        self.answer(
-            buffer,
-            [
-                0xef53, PAGE, blocks, free, free, files, files, 0, 255, PAGE, 0, 0, 0, 0, 0,
-            ],
-        )
+        const EXT4: u64 = 0xef53;
+        const BLOCKS: u64 = (64 << 30) / PAGE;
+        const INODES: u64 = 1 << 22;
+
+        let is_full = self.require_space().is_err();
+        let free_blocks = if is_full { 0 } else { BLOCKS / 2 };
+        let file_system = FileSystem {
+            kind: EXT4,
+            block_size: PAGE,
+            blocks: BLOCKS,
+            free_blocks,
+            available_blocks: free_blocks,
+            inodes: INODES,
+            free_inodes: INODES,
+            max_name_length: 255,
+            fragment_size: PAGE,
+            ..FileSystem::default()
+        };
+        self.answer(buffer, file_system)
     }
 
     pub(super) fn faccessat(&mut self, fd: i32, path: u64, rights: u32, flags: u32) -> Outcome {
@@ -192,23 +198,22 @@ impl Node {
     }
 
     pub(super) fn utimes(&mut self, fd: i32, path: u64, times: u64) -> Outcome {
-        let times = self.memory().get_optional::<[[i64; 2]; 2]>(times)?;
-        let time =
-            times.map(|[_, [seconds, microseconds]]| [seconds, microseconds.saturating_mul(1000)]);
+        let times = self.memory().get_optional::<[Timeval; 2]>(times)?;
+        let time = times.map(|[_, modified]| modified.to_timespec());
         self.set_modified(fd, path, time, 0)
     }
 
     pub(super) fn utimensat(&mut self, fd: i32, path: u64, times: u64, flags: u32) -> Outcome {
-        let times = self.memory().get_optional::<[[i64; 2]; 2]>(times)?;
+        let times = self.memory().get_optional::<[Timespec; 2]>(times)?;
         self.set_modified(fd, path, times.map(|[_, modified]| modified), flags)
     }
 
     /// Sets the only time that a file has. Without a time, it is the current time.
-    fn set_modified(&mut self, fd: i32, path: u64, time: Option<[i64; 2]>, flags: u32) -> Outcome {
+    fn set_modified(&mut self, fd: i32, path: u64, time: Option<Timespec>, flags: u32) -> Outcome {
         let inode = self.changed_inode(fd, Some(path).filter(|&path| path != 0), flags)?;
         let time = match time {
-            Some([_, omit]) if omit == UTIME_OMIT.into() => return Ok(0),
-            Some(time) if time[1] != UTIME_NOW.into() => from_timespec(time)?,
+            Some(time) if time.nanoseconds == UTIME_OMIT.into() => return Ok(0),
+            Some(time) if time.nanoseconds != UTIME_NOW.into() => from_timespec(time)?,
             _ => self.clock.wall(),
         };
 

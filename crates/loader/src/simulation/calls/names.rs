@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use crate::disk::{Change, InodeId, Kind, Name};
 use crate::simulation::linux::*;
+use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::Object;
 use crate::simulation::paths::{Lookup, Place};
 use crate::simulation::{Node, Outcome, require, require_flags};
@@ -56,8 +57,7 @@ impl Node {
         let file = self.file_mut(id);
         let mut bytes = Vec::new();
         for entry in file.listing.iter().flatten().skip(file.position as usize) {
-            // This is `struct linux_dirent64`.
-            let length = (20 + entry.name.len()).next_multiple_of(8);
+            let length = (FolderEntry::NAME_OFFSET + entry.name.len() + 1).next_multiple_of(8);
             let end = bytes.len() + length;
             if end as u64 > capacity {
                 require(!bytes.is_empty(), EINVAL)?;
@@ -65,14 +65,18 @@ impl Node {
             }
 
             file.position += 1;
-            bytes.extend(entry.number.to_le_bytes());
-            bytes.extend(file.position.to_le_bytes());
-            bytes.extend((length as u16).to_le_bytes());
-            bytes.push((entry.mode >> 12) as u8);
+            let header = FolderEntry {
+                inode: entry.number,
+                next_position: file.position,
+                length: length as u16,
+                kind: (entry.mode >> 12) as u8,
+                ..FolderEntry::default()
+            };
+            bytes.extend(&header.as_bytes()[..FolderEntry::NAME_OFFSET]);
             bytes.extend(&entry.name);
             bytes.resize(end, 0);
         }
-        self.scatter(&[[buffer, capacity]], &bytes)
+        self.scatter(&[Buffer::new(buffer, capacity)], &bytes)
     }
 
     fn list(&mut self, folder: &Place) -> Outcome<Vec<Listed>> {
@@ -110,7 +114,7 @@ impl Node {
         let mut path = self.path_of(&self.process().folder)?;
         path.push(0);
         require(path.len() as u64 <= capacity, ERANGE)?;
-        self.scatter(&[[buffer, capacity]], &path)
+        self.scatter(&[Buffer::new(buffer, capacity)], &path)
     }
 
     pub(super) fn chdir(&mut self, path: u64) -> Outcome {
@@ -155,7 +159,7 @@ impl Node {
         require(capacity > 0, EINVAL)?;
         let place = self.find_at(fd, path, AT_SYMLINK_NOFOLLOW)?;
         let target = self.link_target(&place).ok_or(EINVAL)?;
-        self.scatter(&[[buffer, capacity as u64]], &target)
+        self.scatter(&[Buffer::new(buffer, capacity as u64)], &target)
     }
 
     pub(super) fn linkat(

@@ -1,9 +1,10 @@
 //! Waits for descriptors with `poll` and `select`.
 
 use alloc::vec;
+use core::mem::offset_of;
 
 use crate::protocol::MILLISECOND;
-use crate::simulation::clock::from_timespec;
+use crate::simulation::clock::{from_timespec, to_timespec};
 use crate::simulation::linux::*;
 use crate::simulation::open_files::{FileId, MAX_DESCRIPTORS, Object};
 use crate::simulation::{Node, Outcome, require};
@@ -53,12 +54,14 @@ impl Node {
                 Ok((count >= 0).then_some(start + i64::from(count) * MILLISECOND))
             }
             Timeout::Timespec(address) => self.deadline(address),
-            Timeout::Timeval(address) => match self.memory().get_optional::<[i64; 2]>(address)? {
-                Some([seconds, microseconds]) => {
-                    let seconds = seconds.saturating_add(microseconds / 1_000_000);
-                    Ok(Some(
-                        start + from_timespec([seconds, microseconds % 1_000_000 * 1000])?,
-                    ))
+            Timeout::Timeval(address) => match self.memory().get_optional::<Timeval>(address)? {
+                Some(time) => {
+                    // Linux accepts more than a second of microseconds here.
+                    let time = Timeval {
+                        seconds: time.seconds.saturating_add(time.microseconds / 1_000_000),
+                        microseconds: time.microseconds % 1_000_000,
+                    };
+                    Ok(Some(start + from_timespec(time.to_timespec())?))
                 }
                 None => Ok(None),
             },
@@ -89,16 +92,17 @@ impl Node {
         self.use_signal_mask(mask)?;
 
         let mut found = 0;
-        for entry in (0..count).map(|index| list.wrapping_add(8 * index)) {
-            // This is `struct pollfd`.
-            let [fd, wanted] = self.memory().get::<[i32; 2]>(entry)?;
+        for index in 0..count {
+            let entry = list.wrapping_add(size_of::<PollEntry>() as u64 * index);
+            let PollEntry { fd, wanted, .. } = self.memory().get(entry)?;
             let events = match self.file(fd) {
                 _ if fd < 0 => 0,
-                Ok(id) => self.events(id) & (u32::from(wanted as u16) | ALWAYS_REPORTED),
+                Ok(id) => self.events(id) & (u32::from(wanted) | ALWAYS_REPORTED),
                 Err(_) => POLLNVAL,
             };
 
-            self.memory_mut().put(entry + 6, events as u16)?;
+            let result = entry + offset_of!(PollEntry, found) as u64;
+            self.memory_mut().put(result, events as u16)?;
             found += u64::from(events != 0);
         }
 
@@ -143,11 +147,8 @@ impl Node {
             self.memory_mut().write(address, &ready)?;
         }
         if let (Timeout::Timeval(address), Some(until)) = (timeout, until) {
-            let microseconds = (until - self.clock.now).max(0) / 1000;
-            self.memory_mut().put(
-                address,
-                [microseconds / 1_000_000, microseconds % 1_000_000],
-            )?;
+            let rest = to_timespec((until - self.clock.now).max(0));
+            self.memory_mut().put(address, rest.to_timeval())?;
         }
         Ok(found)
     }

@@ -69,7 +69,12 @@ impl Node {
     }
 
     /// Creates the real process of a new child. The child writes its id to `address`.
-    pub(in crate::simulation) fn create_real_process(&mut self, id: Pid, address: u64) {
+    ///
+    /// # Safety
+    ///
+    /// No active function may later use or free a value on the heap, except through the node.
+    #[expect(unsafe_code, reason = "both processes continue with the same heap")]
+    pub(in crate::simulation) unsafe fn create_real_process(&mut self, id: Pid, address: u64) {
         // Before the pause, a child runs first, so that it waits when its parent pauses.
         if self.pause.is_some() {
             self.scheduler.current = self.threads.len() - 1;
@@ -78,7 +83,8 @@ impl Node {
 
         self.prepare_fork();
         let own = self.running;
-        if heap::fork(self, own, id, own == self.first_process) {
+        // SAFETY: this function owns no value on the heap. The caller is responsible for the others.
+        if unsafe { heap::fork(self, own, id, own == self.first_process) } {
             // The kernel ignores a wrong address, too.
             let _ = self.answer(address, id);
             self.load_all_mappings();
@@ -170,7 +176,7 @@ impl Node {
         require(matches!(kind, P_ALL | P_PID | P_PGID), EINVAL)?;
         let child = self.wait_for_child(if kind == P_PID { pid } else { -1 }, options)?;
         let info = child.map_or(Info::default(), |(pid, ending)| Info::of_child(pid, ending));
-        self.answer(result, info.to_words())
+        self.answer(result, info.to_signal_info())
     }
 
     /// Returns a child that has ended. Any child counts if `wanted` is not positive.

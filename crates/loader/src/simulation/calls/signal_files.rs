@@ -4,11 +4,11 @@ use alloc::vec::Vec;
 
 use super::signals::UNBLOCKABLE;
 use crate::simulation::linux::*;
+use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::{FileId, Object};
 use crate::simulation::{Node, Outcome, require, require_flags};
 
-/// The size of `struct signalfd_siginfo`, in bytes.
-const RECORD_SIZE: usize = 128;
+const RECORD_SIZE: usize = size_of::<SignalRecord>();
 
 impl Node {
     pub(super) fn signalfd4(&mut self, fd: i32, set: u64, flags: u32) -> Outcome {
@@ -34,11 +34,16 @@ impl Node {
         while (bytes.len() + RECORD_SIZE) as u64 <= length
             && let Some(info) = self.take_signal(set)
         {
-            // `sender` has the ids of the process and of its user.
-            let [signal, code, sender, status, ..] = info.to_words();
-            let record = [signal, 0, code, sender, sender >> 32, 0, 0, 0, 0, 0, status];
-            bytes.extend(record.iter().flat_map(|&word| (word as u32).to_le_bytes()));
-            bytes.resize(bytes.len().next_multiple_of(RECORD_SIZE), 0);
+            let info = info.to_signal_info();
+            let record = SignalRecord {
+                signal: info.signal,
+                code: info.code,
+                pid: info.address as u32,
+                user: (info.address >> 32) as u32,
+                status: info.status,
+                ..SignalRecord::default()
+            };
+            bytes.extend(record.as_bytes());
         }
 
         if bytes.is_empty() {

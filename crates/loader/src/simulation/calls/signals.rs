@@ -8,14 +8,12 @@ use core::ops::Range;
 
 use crate::protocol::Ending;
 use crate::simulation::linux::*;
-use crate::simulation::machine::cpu::{Fault, General, VECTOR_SIZE};
+use crate::simulation::machine::cpu::{Fault, General, SignalContext, VECTOR_SIZE};
 use crate::simulation::process::{Pid, State};
 use crate::simulation::thread::Wait;
 use crate::simulation::{Node, Outcome, Stop, USER, require};
 
 const SIGNALS: u32 = 64;
-const DEFAULT_HANDLER: u64 = 0;
-const IGNORE: u64 = 1;
 pub(super) const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
 
 /// The signals that do not end a process by default. Stopping a process is not simulated.
@@ -26,14 +24,9 @@ const HARMLESS: [u32; 8] = [
 /// The bytes below the stack pointer that functions may use.
 const RED_ZONE: u64 = 128;
 
-// Offsets in `struct ucontext` of the kernel, which `siginfo_t` follows.
-const CONTEXT_STACK: u64 = 16;
-const CONTEXT_REGISTERS: u64 = 40;
-const CONTEXT_DETAILS: u64 = 184;
-const CONTEXT_VECTORS: u64 = 224;
-const CONTEXT_MASK: u64 = 296;
-const CONTEXT_SIZE: u64 = 304;
-const INFO_SIZE: u64 = 128;
+// The segments in which all programs run.
+const CODE_SEGMENT: u16 = 0x33;
+const STACK_SEGMENT: u16 = 0x2b;
 
 const fn bit(signal: u32) -> u64 {
     1 << (signal - 1)
@@ -77,27 +70,15 @@ impl Info {
         }
     }
 
-    /// Returns `siginfo_t`.
-    pub(in crate::simulation) fn to_words(self) -> [u64; 16] {
-        let Fault {
-            signal,
-            code,
-            address,
-            ..
-        } = self.fault;
-        let mut words = [0; 16];
-        words[..4].copy_from_slice(&[signal.into(), code.into(), address, self.status.into()]);
-        words
+    pub(in crate::simulation) fn to_signal_info(self) -> SignalInfo {
+        SignalInfo {
+            signal: self.fault.signal,
+            code: self.fault.code,
+            address: self.fault.address,
+            status: self.status,
+            ..SignalInfo::default()
+        }
     }
-}
-
-/// `struct sigaction` of the kernel.
-#[derive(Clone, Copy, Debug, Default)]
-struct Action {
-    handler: u64,
-    flags: u32,
-    restorer: u64,
-    mask: u64,
 }
 
 /// Signals that have not arrived yet, by their number.
@@ -114,36 +95,36 @@ fn first_in(pending: &Pending, set: u64) -> Option<u32> {
 /// The part of the state of signals that the threads of a process share.
 #[derive(Clone, Debug, Default)]
 pub(in crate::simulation) struct ProcessSignals {
-    actions: BTreeMap<u32, Action>,
+    actions: BTreeMap<u32, SignalAction>,
     pending: Pending,
     /// The signal that has arrived last. A core file shows it.
     pub last: Info,
 }
 
 impl ProcessSignals {
-    fn action(&self, signal: u32) -> Action {
+    fn action(&self, signal: u32) -> SignalAction {
         self.actions.get(&signal).copied().unwrap_or_default()
     }
 
     fn ignores(&self, signal: u32) -> bool {
         match self.action(signal).handler {
-            DEFAULT_HANDLER => HARMLESS.contains(&signal),
-            handler => handler == IGNORE,
+            SIG_DFL => HARMLESS.contains(&signal),
+            handler => handler == SIG_IGN,
         }
     }
 
     pub(in crate::simulation) fn has_handler(&self, signal: u32) -> bool {
-        self.action(signal).handler > IGNORE
+        self.action(signal).handler > SIG_IGN
     }
 
     /// Returns whether the process has said that it will not wait for its children.
     pub(super) fn ignores_children(&self) -> bool {
         let action = self.action(SIGCHLD);
-        action.handler == IGNORE || action.flags & SA_NOCLDWAIT != 0
+        action.handler == SIG_IGN || action.flags & SA_NOCLDWAIT != 0
     }
 
     pub(in crate::simulation) fn reset_handlers(&mut self) {
-        self.actions.retain(|_, action| action.handler == IGNORE);
+        self.actions.retain(|_, action| action.handler == SIG_IGN);
     }
 
     pub(super) fn forget_pending(&mut self) {
@@ -175,18 +156,19 @@ impl ThreadSignals {
         };
     }
 
-    /// Returns `stack_t` for a thread with this stack pointer.
-    fn describe_stack(&self, stack_pointer: u64) -> [u64; 3] {
+    /// Describes the stack for a thread with this stack pointer.
+    fn describe_stack(&self, stack_pointer: u64) -> SignalStack {
         let flags = match &self.stack {
             stack if stack.is_empty() => SS_DISABLE,
             stack if stack.contains(&stack_pointer) => SS_ONSTACK,
             _ => 0,
         };
-        [
-            self.stack.start,
-            flags.into(),
-            self.stack.end - self.stack.start,
-        ]
+        SignalStack {
+            start: self.stack.start,
+            flags,
+            size: self.stack.end - self.stack.start,
+            ..SignalStack::default()
+        }
     }
 }
 
@@ -291,28 +273,13 @@ impl Node {
         require((1..=SIGNALS).contains(&signal), EINVAL)?;
         let before = self.process().signals.action(signal);
 
-        if let Some([handler, flags, restorer, mask]) =
-            self.memory().get_optional::<[u64; 4]>(new)?
-        {
+        if let Some(mut action) = self.memory().get_optional::<SignalAction>(new)? {
             require(bit(signal) & UNBLOCKABLE == 0, EINVAL)?;
-            let action = Action {
-                handler,
-                flags: flags as u32,
-                restorer,
-                mask,
-            };
+            action.unused_flags = 0;
             self.process_mut().signals.actions.insert(signal, action);
             self.update_signals(self.running);
         }
-        self.answer(
-            old,
-            [
-                before.handler,
-                before.flags.into(),
-                before.restorer,
-                before.mask,
-            ],
-        )
+        self.answer(old, before)
     }
 
     pub(super) fn rt_sigprocmask(&mut self, how: u32, new: u64, old: u64) -> Outcome {
@@ -371,7 +338,7 @@ impl Node {
             return Err(self.wait_for_change(until));
         };
 
-        self.answer(result, info.to_words())?;
+        self.answer(result, info.to_signal_info())?;
         Ok(info.fault.signal.into())
     }
 
@@ -380,12 +347,12 @@ impl Node {
             .thread()
             .signals
             .describe_stack(self.thread().registers.general.rsp);
-        if let Some([start, flags, size]) = self.memory().get_optional::<[u64; 3]>(new)? {
-            let is_disabled = flags as u32 & SS_DISABLE != 0;
+        if let Some(stack) = self.memory().get_optional::<SignalStack>(new)? {
+            let is_disabled = stack.flags & SS_DISABLE != 0;
             self.thread_mut().signals.stack = if is_disabled {
                 0..0
             } else {
-                start..start.saturating_add(size)
+                stack.start..stack.start.saturating_add(stack.size)
             };
         }
         self.answer(old, before)
@@ -428,7 +395,7 @@ impl Node {
         self.mix(signal.into());
         self.process_mut().signals.last = info;
 
-        if action.handler <= IGNORE || self.thread().signals.blocked & bit(signal) != 0 {
+        if action.handler <= SIG_IGN || self.thread().signals.blocked & bit(signal) != 0 {
             if self.is_in_probe() {
                 self.unsupported("a probe that crashes", EFAULT);
             }
@@ -450,7 +417,7 @@ impl Node {
     }
 
     /// Writes `struct rt_sigframe` to the stack, and sets the registers for the handler.
-    fn enter_handler(&mut self, info: Info, action: Action) -> Outcome<()> {
+    fn enter_handler(&mut self, info: Info, action: SignalAction) -> Outcome<()> {
         self.unload_thread();
         let thread = self.thread_mut();
         let registers = thread.registers.general;
@@ -462,50 +429,44 @@ impl Node {
             .take()
             .unwrap_or(thread.signals.blocked);
 
-        let changes_stack = action.flags & SA_ONSTACK != 0 && stack[1] == 0;
+        let changes_stack = action.flags & SA_ONSTACK != 0 && stack.flags == 0;
         let top = if changes_stack {
             thread.signals.stack.end
         } else {
             registers.rsp.saturating_sub(RED_ZONE)
         };
         let vectors_address = top.saturating_sub(VECTOR_SIZE as u64) / 64 * 64;
-        let context = vectors_address
-            .checked_sub(CONTEXT_SIZE + INFO_SIZE + 16)
+        let context_address = vectors_address
+            .checked_sub((size_of::<SignalContext>() + size_of::<SignalInfo>() + 16) as u64)
             .ok_or(EFAULT)?;
+        let info_address = context_address + size_of::<SignalContext>() as u64;
 
-        // The details begin with the segments `cs` and `ss`.
-        let Fault {
-            signal,
-            error,
-            trap_number,
-            address,
-            ..
-        } = info.fault;
-        let details = [
-            0x002b_0000_0000_0033,
-            error,
-            trap_number,
-            mask,
-            address,
+        let context = SignalContext {
+            stack,
+            general: registers,
+            cs: CODE_SEGMENT,
+            ss: STACK_SEGMENT,
+            error: info.fault.error,
+            trap_number: info.fault.trap_number,
+            old_mask: mask,
+            fault_address: info.fault.address,
             vectors_address,
-        ];
+            mask,
+            ..SignalContext::default()
+        };
 
         let memory = self.memory_mut();
         memory.put(vectors_address, vectors)?;
-        memory.put(context, [0_u8; CONTEXT_SIZE as usize])?;
-        memory.put(context + CONTEXT_STACK, stack)?;
-        memory.put(context + CONTEXT_REGISTERS, registers)?;
-        memory.put(context + CONTEXT_DETAILS, details)?;
-        memory.put(context + CONTEXT_MASK, mask)?;
-        memory.put(context + CONTEXT_SIZE, info.to_words())?;
-        memory.put(context - 8, action.restorer)?;
+        memory.put(context_address, context)?;
+        memory.put(info_address, info.to_signal_info())?;
+        memory.put(context_address - 8, action.restorer)?;
 
         self.thread_mut().registers.general = General {
-            rdi: signal.into(),
-            rsi: context + CONTEXT_SIZE,
-            rdx: context,
+            rdi: info.fault.signal.into(),
+            rsi: info_address,
+            rdx: context_address,
             rax: 0,
-            rsp: context - 8,
+            rsp: context_address - 8,
             rip: action.handler,
             flags: 0,
             ..registers
@@ -524,11 +485,10 @@ impl Node {
         /// The flags that a handler may change: the results of arithmetic, and the direction.
         const FLAGS: u64 = 0xcd5;
 
-        let context = self.thread().registers.general.rsp;
         let memory = self.memory();
-        let registers: General = memory.get(context.wrapping_add(CONTEXT_REGISTERS))?;
-        let vectors = memory.get(memory.get(context + CONTEXT_VECTORS)?)?;
-        let mask = memory.get(context + CONTEXT_MASK)?;
+        let context: SignalContext = memory.get(self.thread().registers.general.rsp)?;
+        let registers = context.general;
+        let vectors = memory.get(context.vectors_address)?;
         require(registers.rip < 1 << 47, EFAULT)?;
 
         self.unload_thread();
@@ -538,7 +498,7 @@ impl Node {
             ..registers
         };
         thread.extended.set_vectors(&mut thread.registers, &vectors);
-        self.set_signal_mask(mask);
+        self.set_signal_mask(context.mask);
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::simulation::exec::STACK_SIZE;
 use crate::simulation::linux::*;
-use crate::simulation::machine::memory::Plain;
+use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::MAX_DESCRIPTORS;
 use crate::simulation::{Node, Outcome, USER, require};
 
@@ -20,39 +20,38 @@ impl Node {
 
     pub(super) fn getrandom(&mut self, buffer: u64, length: u64) -> Outcome {
         let bytes = self.random_bytes(length.min(MAX_RANDOM) as usize);
-        self.scatter(&[[buffer, length]], &bytes)
+        self.scatter(&[Buffer::new(buffer, length)], &bytes)
     }
 
     pub(super) fn uname(&mut self, result: u64) -> Outcome {
-        let mut fields = [[0_u8; 65]; 6];
-        let texts = [
-            "Linux",
-            self.host_name(),
-            "6.1.0",
-            "#1 SMP",
-            "x86_64",
-            "(none)",
-        ];
-        for (field, text) in fields.iter_mut().zip(texts) {
-            field[..text.len()].copy_from_slice(text.as_bytes());
-        }
-        self.answer(result, fields)
+        let names = SystemNames {
+            system: padded(b"Linux"),
+            host: padded(self.host_name().as_bytes()),
+            release: padded(b"6.1.0"),
+            version: padded(b"#1 SMP"),
+            machine: padded(b"x86_64"),
+            domain: padded(b"(none)"),
+        };
+        self.answer(result, names)
     }
 
     pub(super) fn sysinfo(&mut self, result: u64) -> Outcome {
-        let (uptime, total, free, processes, unit) = (1000_u64, 8 << 30, 4 << 30, 100, 1);
-        self.answer(
-            result,
-            [
-                uptime, 0, 0, 0, total, free, 0, 0, 0, 0, processes, 0, 0, unit,
-            ],
-        )
+        let info = SystemInfo {
+            uptime_seconds: 1000,
+            total_memory: 8 << 30,
+            free_memory: 4 << 30,
+            processes: 100,
+            memory_unit: 1,
+            ..SystemInfo::default()
+        };
+        self.answer(result, info)
     }
 
     pub(super) fn getrusage(&mut self, result: u64) -> Outcome {
-        // The fifth word is the largest resident size, in KiB.
-        let mut usage = [0_u64; 18];
-        usage[4] = 16_384;
+        let usage = Usage {
+            max_resident_kib: 16_384,
+            ..Usage::default()
+        };
         self.answer(result, usage)
     }
 
@@ -71,10 +70,13 @@ impl Node {
 
     pub(super) fn prlimit(&mut self, resource: u32, new: u64, old: u64) -> Outcome {
         let default = match resource {
-            RLIMIT_STACK => [STACK_SIZE, u64::MAX],
-            RLIMIT_NOFILE => [MAX_DESCRIPTORS as u64; 2],
-            RLIMIT_CORE => [0; 2],
-            _ => [u64::MAX; 2],
+            RLIMIT_STACK => Limit {
+                soft: STACK_SIZE,
+                hard: u64::MAX,
+            },
+            RLIMIT_NOFILE => Limit::fixed(MAX_DESCRIPTORS as u64),
+            RLIMIT_CORE => Limit::fixed(0),
+            _ => Limit::fixed(u64::MAX),
         };
         let limit = self
             .process()
@@ -83,17 +85,17 @@ impl Node {
             .copied()
             .unwrap_or(default);
 
-        if let Some([soft, hard]) = self.memory().get_optional::<[u64; 2]>(new)? {
-            require(soft <= hard, EINVAL)?;
-            require(hard <= limit[1], EPERM)?;
-            self.process_mut().limits.insert(resource, [soft, hard]);
+        if let Some(new) = self.memory().get_optional::<Limit>(new)? {
+            require(new.soft <= new.hard, EINVAL)?;
+            require(new.hard <= limit.hard, EPERM)?;
+            self.process_mut().limits.insert(resource, new);
         }
         self.answer(old, limit)
     }
 
     pub(super) fn prctl(&mut self, option: u32, argument: u64) -> Outcome {
         match option {
-            PR_GET_NAME => self.answer(argument, *b"server\0\0\0\0\0\0\0\0\0\0"),
+            PR_GET_NAME => self.answer(argument, padded::<16>(b"server")),
             PR_GET_DUMPABLE => Ok(1),
             PR_SET_NAME | PR_SET_PDEATHSIG | PR_SET_DUMPABLE | PR_SET_TIMERSLACK
             | PR_SET_THP_DISABLE | PR_GET_THP_DISABLE | PR_SET_NO_NEW_PRIVS | PR_SET_KEEPCAPS => {

@@ -1,6 +1,7 @@
 //! Decides which function carries out a system call.
 
 use super::poll::Timeout;
+use crate::simulation::clock::to_timespec;
 use crate::simulation::linux::*;
 use crate::simulation::probe::SYS_PROBE_RETURNS;
 use crate::simulation::{Node, Outcome, USER};
@@ -15,12 +16,12 @@ impl Node {
 
         match number {
             // Reading and writing
-            SYS_READ => self.read(fd, &[[b, c]], None),
-            SYS_PREAD64 => self.read(fd, &[[b, c]], Some(d)),
+            SYS_READ => self.read(fd, &[Buffer::new(b, c)], None),
+            SYS_PREAD64 => self.read(fd, &[Buffer::new(b, c)], Some(d)),
             SYS_READV => self.read(fd, &self.buffers(b, c)?, None),
             SYS_PREADV => self.read(fd, &self.buffers(b, c)?, Some(d)),
-            SYS_WRITE => self.write(fd, &[[b, c]], None),
-            SYS_PWRITE64 => self.write(fd, &[[b, c]], Some(d)),
+            SYS_WRITE => self.write(fd, &[Buffer::new(b, c)], None),
+            SYS_PWRITE64 => self.write(fd, &[Buffer::new(b, c)], Some(d)),
             SYS_WRITEV => self.writev(fd, &self.buffers(b, c)?),
             SYS_PWRITEV => self.write(fd, &self.buffers(b, c)?, Some(d)),
             SYS_SENDFILE => self.sendfile(fd, b as i32, c, d),
@@ -136,16 +137,16 @@ impl Node {
             SYS_GETPEERNAME => self.getpeername(fd, b, c),
             SYS_GETSOCKOPT => self.getsockopt(fd, b as u32, c as u32, d, e),
             SYS_SETSOCKOPT => self.setsockopt(fd, b as u32, c as u32, d, e as u32),
-            SYS_SENDTO => self.sendto(fd, &[[b, c]], d as u32, e, f as u32),
+            SYS_SENDTO => self.sendto(fd, &[Buffer::new(b, c)], d as u32, e, f as u32),
             SYS_SENDMSG => self.sendmsg(fd, b, c as u32),
             SYS_SENDMMSG => self.for_each_message(b, c, |node, message, _| node.sendmsg(fd, message, d as u32)),
-            SYS_RECVFROM => self.recvfrom(fd, &[[b, c]], d as u32, e, f),
+            SYS_RECVFROM => self.recvfrom(fd, &[Buffer::new(b, c)], d as u32, e, f),
             SYS_RECVMSG => self.recvmsg(fd, b, c as u32),
             SYS_RECVMMSG => self.for_each_message(b, c, |node, message, flags| node.recvmsg(fd, message, d as u32 | flags)),
 
             // Time
             SYS_CLOCK_GETTIME => self.clock_gettime(a as u32, b),
-            SYS_CLOCK_GETRES => self.answer(b, [0_i64, 1]),
+            SYS_CLOCK_GETRES => self.answer(b, to_timespec(1)),
             SYS_GETTIMEOFDAY => self.gettimeofday(a),
             SYS_TIME => self.time(a),
             SYS_TIMES => self.times(a),
@@ -206,7 +207,7 @@ impl Node {
             SYS_GETPRIORITY => Ok(20),
             SYS_GETUID | SYS_GETEUID | SYS_GETGID | SYS_GETEGID => Ok(USER.into()),
             SYS_GETRESUID | SYS_GETRESGID => self.getresuid([a, b, c]),
-            SYS_CAPGET => self.answer(b, [0_u32; 3]),
+            SYS_CAPGET => self.answer(b, Capabilities::default()),
             SYS_SCHED_SETAFFINITY | SYS_SCHED_SETSCHEDULER | SYS_SCHED_SETPARAM
             | SYS_SCHED_GETSCHEDULER | SYS_SCHED_GET_PRIORITY_MAX | SYS_SCHED_GET_PRIORITY_MIN
             | SYS_SETPRIORITY | SYS_IOPRIO_SET | SYS_IOPRIO_GET | SYS_GETGROUPS | SYS_SETGROUPS

@@ -14,8 +14,8 @@ impl Node {
     }
 
     pub(super) fn gettimeofday(&mut self, result: u64) -> Outcome {
-        let [seconds, nanoseconds] = to_timespec(self.read_clock(CLOCK_REALTIME));
-        self.answer(result, [seconds, nanoseconds / 1000])
+        let time = to_timespec(self.read_clock(CLOCK_REALTIME));
+        self.answer(result, time.to_timeval())
     }
 
     pub(super) fn time(&mut self, result: u64) -> Outcome {
@@ -26,7 +26,7 @@ impl Node {
 
     /// Says that the process has used no processor time. Returns hundredths of a second.
     pub(super) fn times(&mut self, result: u64) -> Outcome {
-        self.answer(result, [0_u64; 4])?;
+        self.answer(result, ProcessTimes::default())?;
         Ok((self.read_clock(CLOCK_MONOTONIC) / (SECOND / 100)) as u64)
     }
 

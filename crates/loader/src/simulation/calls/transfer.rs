@@ -8,9 +8,6 @@ use crate::simulation::open_files::{FileId, Object};
 use crate::simulation::outside::Device;
 use crate::simulation::{Node, Outcome, require};
 
-/// An address and a length, as in `struct iovec`.
-pub(super) type Buffer = [u64; 2];
-
 /// The maximum number of buffers in one call.
 const MAX_BUFFERS: u64 = 1024;
 
@@ -20,21 +17,25 @@ const MAX_CHUNK: u64 = 1 << 20;
 pub(super) fn total_length(buffers: &[Buffer]) -> u64 {
     buffers
         .iter()
-        .fold(0, |sum, [_, length]| sum.saturating_add(*length))
+        .fold(0, |sum, buffer| sum.saturating_add(buffer.length))
 }
 
 impl Node {
     /// Reads a list of `struct iovec`.
     pub(super) fn buffers(&self, list: u64, count: u64) -> Outcome<Vec<Buffer>> {
         require(count <= MAX_BUFFERS, EINVAL)?;
-        (0..count)
-            .map(|index| Ok(self.memory().get(list.wrapping_add(16 * index))?))
-            .collect()
+
+        let mut buffers = Vec::new();
+        for index in 0..count {
+            let address = list.wrapping_add(size_of::<Buffer>() as u64 * index);
+            buffers.push(self.memory().get(address)?);
+        }
+        Ok(buffers)
     }
 
     pub(super) fn gather(&self, buffers: &[Buffer]) -> Outcome<Vec<u8>> {
         let mut bytes = Vec::new();
-        for &[address, length] in buffers {
+        for &Buffer { address, length } in buffers {
             bytes.extend_from_slice(self.memory().bytes(address, length)?);
         }
         Ok(bytes)
@@ -43,7 +44,7 @@ impl Node {
     /// Fills the buffers with bytes. Returns the number of bytes that fit.
     pub(super) fn scatter(&mut self, buffers: &[Buffer], bytes: &[u8]) -> Outcome {
         let mut rest = bytes;
-        for &[address, length] in buffers {
+        for &Buffer { address, length } in buffers {
             let (part, next) = rest.split_at(rest.len().min(length as usize));
             self.memory_mut().write(address, part)?;
             rest = next;

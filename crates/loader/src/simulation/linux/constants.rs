@@ -68,6 +68,7 @@ pub(crate) const DT_HASH: u32 = 4;
 pub(crate) const DT_STRTAB: u32 = 5;
 pub(crate) const DT_SYMTAB: u32 = 6;
 pub(crate) const DT_SONAME: u32 = 14;
+pub(crate) const VER_FLG_BASE: u16 = 1;
 pub(crate) const DT_VERDEF: u32 = 0x6fff_fffc;
 
 pub(crate) const EFD_SEMAPHORE: u32 = 1;
@@ -307,6 +308,8 @@ pub(crate) const SIGPROF: u32 = 27;
 pub(crate) const SIGWINCH: u32 = 28;
 pub(crate) const SIGSYS: u32 = 31;
 
+pub(crate) const SIG_DFL: u64 = 0;
+pub(crate) const SIG_IGN: u64 = 1;
 pub(crate) const SIG_BLOCK: u32 = 0;
 pub(crate) const SIG_UNBLOCK: u32 = 1;
 pub(crate) const SIG_SETMASK: u32 = 2;

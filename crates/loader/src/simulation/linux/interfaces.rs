@@ -23,7 +23,7 @@ pub(crate) const IFA_F_PERMANENT: u8 = 0x80;
 pub(crate) const IFF_UP: u32 = 1;
 pub(crate) const IFF_LOOPBACK: u32 = 8;
 pub(crate) const IFF_RUNNING: u32 = 0x40;
-pub(crate) const ARPHRD_LOOPBACK: u32 = 772;
+pub(crate) const ARPHRD_LOOPBACK: u16 = 772;
 
 pub(crate) const SIOCGIFNAME: u32 = 0x8910;
 pub(crate) const SIOCGIFCONF: u32 = 0x8912;

@@ -2,11 +2,19 @@
 
 mod calls;
 mod constants;
+mod elf_structures;
 mod interfaces;
+mod socket_structures;
+mod structures;
+#[cfg(test)]
+mod tests;
 
 pub(super) use calls::*;
 pub(super) use constants::*;
+pub(super) use elf_structures::*;
 pub(super) use interfaces::*;
+pub(super) use socket_structures::*;
+pub(super) use structures::*;
 
 /// The error of a system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,4 +86,11 @@ pub(super) fn until_zero(bytes: &[u8]) -> &[u8] {
         .iter()
         .position(|&byte| byte == 0)
         .unwrap_or(bytes.len())]
+}
+
+/// Returns the bytes of a field with a fixed size. Zeros fill the rest.
+pub(super) fn padded<const N: usize>(bytes: &[u8]) -> [u8; N] {
+    let mut field = [0; N];
+    field[..bytes.len()].copy_from_slice(bytes);
+    field
 }

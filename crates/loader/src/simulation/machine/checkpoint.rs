@@ -82,13 +82,18 @@ impl Backup {
     ///
     /// Like `fork`, the function returns more than once: first with false, and with true after
     /// each call of [`restore_loader`].
-    pub(crate) fn save_loader(mut self) -> Result<bool, Errno> {
+    ///
+    /// # Safety
+    ///
+    /// A later return restores only the heap, the stack and the general registers. The code after
+    /// the call must not rely on other state, unless the caller of [`restore_loader`] restores it.
+    pub(crate) unsafe fn save_loader(mut self) -> Result<bool, Errno> {
         let size = heap::used();
         SAVED_HEAP.store(self.reserve(size)?, Relaxed);
         SAVED_HEAP_SIZE.store(size, Relaxed);
 
-        // SAFETY: at each return, the whole state of the loader is equal to the state at the call.
-        // So the caller cannot tell a later return from the first one.
+        // SAFETY: the backup has room for the heap. At each return, the heap and the stack are
+        // equal to those at the call. The caller is responsible for all other state.
         Ok(unsafe { save_registers() })
     }
 }
@@ -109,7 +114,12 @@ unsafe extern "C" fn save_registers() -> bool {
     )
 }
 
-extern "C" fn save_memory(stack: u64) {
+/// Copies the heap and the stack to the backup.
+///
+/// # Safety
+///
+/// `stack` must be the stack pointer of the caller, and [`SAVED_HEAP`] must have room for the heap.
+unsafe extern "C" fn save_memory(stack: u64) {
     let stack_size = STACK_END.load(Relaxed) - stack;
     assert!(stack_size <= STACK_ROOM, "the stack of the loader is small");
     SAVED_STACK.store(stack, Relaxed);
@@ -127,7 +137,12 @@ extern "C" fn save_memory(stack: u64) {
 }
 
 /// Lets [`Backup::save_loader`] return again. All children of this process end.
-pub(crate) fn restore_loader() -> ! {
+///
+/// # Safety
+///
+/// The process must have the mappings that it had at the checkpoint. The restored
+/// [`Memory`](super::memory::Memory) accesses them without a further check.
+pub(crate) unsafe fn restore_loader() -> ! {
     let stack = SAVED_STACK.load(Relaxed);
     assert!(stack != 0, "the loader was saved");
     heap::set_shared(false);

@@ -12,6 +12,7 @@ use core::sync::atomic::{AtomicU32, AtomicU64};
 
 use super::LOADER;
 use super::kernel::{address, call};
+use super::plain::structure;
 use crate::simulation::linux::*;
 
 /// The number of times that [`Trap::Timer`] happens in a second of processor time.
@@ -33,32 +34,49 @@ const SINGLE_STEP: u64 = 1 << 8;
 const DIRECTION: u64 = 1 << 10;
 const RESUME: u64 = 1 << 16;
 
-/// The general registers, in the order of `struct sigcontext`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[repr(C)]
-pub(crate) struct General {
-    pub r8: u64,
-    pub r9: u64,
-    pub r10: u64,
-    pub r11: u64,
-    pub r12: u64,
-    pub r13: u64,
-    pub r14: u64,
-    pub r15: u64,
-    pub rdi: u64,
-    pub rsi: u64,
-    pub rbp: u64,
-    pub rbx: u64,
-    pub rdx: u64,
-    pub rax: u64,
-    pub rcx: u64,
-    pub rsp: u64,
-    pub rip: u64,
-    pub flags: u64,
-}
+structure! {
+    /// The general registers, in the order of `struct sigcontext`.
+    #[derive(PartialEq, Eq, PartialOrd, Ord)]
+    struct General {
+        r8: u64,
+        r9: u64,
+        r10: u64,
+        r11: u64,
+        r12: u64,
+        r13: u64,
+        r14: u64,
+        r15: u64,
+        rdi: u64,
+        rsi: u64,
+        rbp: u64,
+        rbx: u64,
+        rdx: u64,
+        rax: u64,
+        rcx: u64,
+        rsp: u64,
+        rip: u64,
+        flags: u64,
+    }
 
-// SAFETY: the structure consists of integers of one size.
-unsafe impl super::memory::Plain for General {}
+    /// `struct ucontext` of the kernel: the state that a signal has interrupted.
+    struct SignalContext {
+        flags: u64,
+        link: u64,
+        stack: SignalStack,
+        general: General,
+        cs: u16,
+        gs: u16,
+        fs: u16,
+        ss: u16,
+        error: u64,
+        trap_number: u64,
+        old_mask: u64,
+        fault_address: u64,
+        vectors_address: u64,
+        unused: [u64; 8],
+        mask: u64,
+    }
+}
 
 /// The registers that the code of the loader changes. They are saved whenever the server stops.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -215,7 +233,11 @@ pub(crate) fn entry_address() -> u64 {
 ///
 /// A server that writes to the memory of the loader can break the loader. The filter does not
 /// depend on the loader, so the server stays confined.
-pub(crate) fn run(registers: &mut Registers, single_step: bool) -> Trap {
+///
+/// # Safety
+///
+/// The server changes its memory, so no borrow of this memory may exist.
+pub(crate) unsafe fn run(registers: &mut Registers, single_step: bool) -> Trap {
     let mut frame = Frame {
         registers: *registers,
         fault: Fault::default(),
@@ -321,26 +343,13 @@ unsafe extern "C" fn leave() {
     )
 }
 
-/// The start of `siginfo_t`.
-#[repr(C)]
-struct Info {
-    signal: u32,
-    errno: u32,
-    code: u32,
-    address: u64,
-}
-
-/// The start of `ucontext_t`.
-#[repr(C)]
-struct Context {
-    flags_link_and_stack: [u64; 5],
-    general: General,
-    segments: u64,
-    error: u64,
-    trap_number: u64,
-}
-
-extern "C" fn handle_signal(signal: u32, info: &Info, context: &mut Context) {
+/// Handles a real signal.
+///
+/// # Safety
+///
+/// Only the kernel may call this function. If the context is outside of the loader, [`run`] must be
+/// active.
+unsafe extern "C" fn handle_signal(signal: u32, info: &SignalInfo, context: &mut SignalContext) {
     let is_step = signal == SIGTRAP && info.code == TRAP_TRACE;
     if signal == SIGPROF {
         TICKS.fetch_add(1, Relaxed);
@@ -391,19 +400,24 @@ pub(crate) fn prepare() {
     const STACK_SIZE: usize = 1 << 16;
     static mut SIGNAL_STACK: [u8; STACK_SIZE] = [0; STACK_SIZE];
 
-    let stack = [address(&raw mut SIGNAL_STACK), 0, STACK_SIZE as u64];
-    let flags = SA_SIGINFO | SA_ONSTACK | SA_RESTART | SA_RESTORER;
-    let handler = handle_signal as *const () as u64;
-    let action = [
-        handler,
-        flags.into(),
-        return_from_signal as *const () as u64,
-        0,
-    ];
+    let stack = SignalStack {
+        start: address(&raw mut SIGNAL_STACK),
+        size: STACK_SIZE as u64,
+        ..SignalStack::default()
+    };
+    let action = SignalAction {
+        handler: handle_signal as *const () as u64,
+        flags: SA_SIGINFO | SA_ONSTACK | SA_RESTART | SA_RESTORER,
+        restorer: return_from_signal as *const () as u64,
+        ..SignalAction::default()
+    };
     // With this handler, the kernel removes the real processes of children that have ended.
-    let ignore = [1_u64, 0, 0, 0];
+    let ignore = SignalAction {
+        handler: SIG_IGN,
+        ..SignalAction::default()
+    };
 
-    // SAFETY: the kernel only reads the arrays, and only handlers use the stack.
+    // SAFETY: the kernel only reads the structures, and only handlers use the stack.
     unsafe {
         call(SYS_SIGALTSTACK, [address(&stack)]).expect("the stack is large enough");
         for signal in [SIGSYS, SIGPROF, SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP] {
@@ -422,8 +436,14 @@ pub(crate) fn prepare() {
 
 /// Starts the timer behind [`Trap::Timer`]. A copy of a process does not inherit the timer.
 pub(super) fn start_timer() {
-    let microseconds = u64::from(1_000_000 / TICKS_PER_SECOND);
-    let times = [0, microseconds, 0, microseconds];
+    let interval = Timeval {
+        seconds: 0,
+        microseconds: i64::from(1_000_000 / TICKS_PER_SECOND),
+    };
+    let times = TimerValue {
+        interval,
+        first: interval,
+    };
     // SAFETY: the kernel only reads the times.
     unsafe { call(SYS_SETITIMER, [ITIMER_PROF.into(), address(&times), 0]) }
         .expect("the times are valid");

@@ -118,7 +118,11 @@ pub(crate) fn confine() {
     kernel::follow_parent();
 
     let filter = build_filter();
-    let program = [filter.len() as u64, address(filter.as_slice())];
+    let program = FilterProgram {
+        length: filter.len() as u16,
+        instructions: address(filter.as_slice()),
+        ..FilterProgram::default()
+    };
 
     // SAFETY: the kernel only reads its arguments. The loader owns no descriptor yet.
     unsafe {
@@ -133,10 +137,13 @@ pub(crate) fn confine() {
         let _ = call(SYS_PRCTL, [PR_SET_MEMORY_MERGE.into(), 0]);
 
         // The calls fail if the user has set a lower limit, which then stays.
-        let _ = call(SYS_SETRLIMIT, [RLIMIT_CORE.into(), address(&[0_u64; 2])]);
         let _ = call(
             SYS_SETRLIMIT,
-            [RLIMIT_DATA.into(), address(&[MAX_MEMORY; 2])],
+            [RLIMIT_CORE.into(), address(&Limit::fixed(0))],
+        );
+        let _ = call(
+            SYS_SETRLIMIT,
+            [RLIMIT_DATA.into(), address(&Limit::fixed(MAX_MEMORY))],
         );
 
         call(SYS_PRCTL, [PR_SET_TSC.into(), PR_TSC_SIGSEGV.into()])

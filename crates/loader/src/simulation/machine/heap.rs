@@ -104,6 +104,7 @@ pub(crate) fn used() -> u64 {
 /// Processes that still wait for their turn end when the heap becomes private.
 pub(crate) fn set_shared(is_shared: bool) {
     // SAFETY: the new memory has the same bytes at the same addresses, so references stay valid.
+    // The turn goes to no other process.
     unsafe {
         if (*header()).is_shared == is_shared {
             return;
@@ -127,7 +128,12 @@ fn turn() -> &'static AtomicU32 {
     unsafe { &(*header()).turn }
 }
 
-fn pass_turn(to: u32) {
+/// Lets another process use the heap.
+///
+/// # Safety
+///
+/// Unless `to` is [`NOBODY`], this process must not use the heap until it has the turn again.
+unsafe fn pass_turn(to: u32) {
     turn().store(to, Ordering::SeqCst);
     // SAFETY: the kernel does not change the word.
     let _ = unsafe {
@@ -138,7 +144,12 @@ fn pass_turn(to: u32) {
     };
 }
 
-fn wait_for_turn<T>(state: &mut T, own: u32) {
+/// Waits while other processes work on `state`.
+///
+/// # Safety
+///
+/// The condition of [`switch_process`] applies.
+unsafe fn wait_for_turn<T>(state: &mut T, own: u32) {
     // The compiler must assume that the system calls change the state.
     ptr::from_mut(state).expose_provenance();
 
@@ -162,27 +173,49 @@ fn wait_for_turn<T>(state: &mut T, own: u32) {
 
 /// Lets the process `to` work on `state` until the process `own` has the turn again.
 ///
-/// The caller must hold no other reference into the heap.
+/// # Safety
+///
+/// The other processes change and free the values that `state` owns. So no active function may hold
+/// another reference to these values.
 #[inline(never)]
-pub(crate) fn switch_process<T>(state: &mut T, own: u32, to: u32) {
+pub(crate) unsafe fn switch_process<T>(state: &mut T, own: u32, to: u32) {
     ptr::from_mut(state).expose_provenance();
-    pass_turn(to);
-    wait_for_turn(state, own);
+    // SAFETY: the wait does not use the heap. The caller is responsible for the references.
+    unsafe {
+        pass_turn(to);
+        wait_for_turn(state, own);
+    }
+}
+
+/// Copies this process with its heap, as a sibling. Returns the real id of the copy, and `None` in
+/// the copy. Panics if the heap is shared.
+pub(crate) fn copy_process() -> Option<i32> {
+    // SAFETY: the header always exists.
+    let is_shared = unsafe { (*header()).is_shared };
+    assert!(!is_shared, "a copy of a node needs its own heap");
+
+    // SAFETY: the heap is private.
+    unsafe { kernel::fork(true) }
 }
 
 /// Creates the real process for `child`, which works on the same `state` when it has the turn.
 /// Returns true in the new process.
 ///
-/// The caller must own no value on the heap, because both processes would free it.
+/// # Safety
+///
+/// No active function may later use or free a value on the heap, except through `state`. Both
+/// processes would own this value.
 #[inline(never)]
-pub(crate) fn fork<T>(state: &mut T, own: u32, child: u32, is_first: bool) -> bool {
+pub(crate) unsafe fn fork<T>(state: &mut T, own: u32, child: u32, is_first: bool) -> bool {
     set_shared(true);
     turn().store(own, Ordering::SeqCst);
 
     // All processes are real children of the first process, so they end exactly when it ends.
-    let is_child = kernel::fork(!is_first).is_none();
+    // SAFETY: the child waits for its turn before it uses the heap.
+    let is_child = unsafe { kernel::fork(!is_first) }.is_none();
     if is_child {
-        wait_for_turn(state, child);
+        // SAFETY: the caller uses the heap only through `state`.
+        unsafe { wait_for_turn(state, child) };
     }
     is_child
 }
@@ -190,6 +223,7 @@ pub(crate) fn fork<T>(state: &mut T, own: u32, child: u32, is_first: bool) -> bo
 /// Ends this process, and gives the turn and the `state` to another process.
 pub(crate) fn exit_to<T>(state: &mut T, to: u32) -> ! {
     ptr::from_mut(state).expose_provenance();
-    pass_turn(to);
+    // SAFETY: the process ends without a use of the heap.
+    unsafe { pass_turn(to) };
     kernel::exit()
 }

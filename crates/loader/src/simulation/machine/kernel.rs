@@ -4,6 +4,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::arch::asm;
 
+use super::plain::{Plain, structure};
 use crate::simulation::linux::*;
 
 /// The descriptor of the socket on which commands arrive.
@@ -71,7 +72,11 @@ pub(super) fn follow_parent() {
 /// Copies this process. Returns the real id of the copy, and `None` in the copy.
 ///
 /// A sibling has the same parent as this process.
-pub(crate) fn fork(is_sibling: bool) -> Option<i32> {
+///
+/// # Safety
+///
+/// If the heap is shared, the copy must wait for its turn before it uses the heap.
+pub(super) unsafe fn fork(is_sibling: bool) -> Option<i32> {
     let (flags, get_parent) = if is_sibling {
         (CLONE_PARENT | SIGCHLD, SYS_GETPPID)
     } else {
@@ -80,7 +85,7 @@ pub(crate) fn fork(is_sibling: bool) -> Option<i32> {
     // SAFETY: the call takes no pointers.
     let parent = unsafe { call(get_parent, []) };
 
-    // SAFETY: the process has one thread, and the copy has its own memory.
+    // SAFETY: the process has one thread. The caller is responsible for a shared heap.
     let pid = unsafe { call(SYS_CLONE, [flags.into()]) }.expect("the kernel copies the process");
     if pid != 0 {
         return Some(pid as i32);
@@ -108,23 +113,40 @@ pub(crate) fn send(mut bytes: &[u8]) {
     }
 }
 
+structure! {
+    /// The control data with which the controller passes two sockets.
+    struct PassedSockets {
+        header: ControlHeader,
+        commands: u32,
+        reports: u32,
+    }
+}
+
 /// Receives bytes from the controller. Returns their number, and the sockets that came with them.
 /// Ends the process if the controller is gone.
 pub(crate) fn receive(buffer: &mut [u8]) -> (usize, Option<Sockets>) {
-    // These arrays have the layout of `iovec`, `cmsghdr` with two descriptors, and `msghdr`.
-    let part = [address(&raw mut *buffer), buffer.len() as u64];
-    let mut control = [0_u32; 6];
-    let mut message = [0, 0, address(&part), 1, address(&raw mut control), 24, 0];
+    let part = Buffer::new(address(&raw mut *buffer), buffer.len() as u64);
+    let mut control = PassedSockets::default();
+    let mut message = Message {
+        buffers: address(&part),
+        buffer_count: 1,
+        control: address(&raw mut control),
+        control_length: size_of::<PassedSockets>() as u64,
+        ..Message::default()
+    };
 
-    // SAFETY: the kernel writes only to the buffer and to the last two arrays.
+    // SAFETY: the kernel writes only to the buffer, the control data and the message.
     match unsafe { call(SYS_RECVMSG, [COMMANDS, address(&raw mut message)]) } {
         Ok(0) | Err(_) => exit(),
         Ok(count) => {
             let sockets = Sockets {
-                commands: Descriptor(control[4].into()),
-                reports: Descriptor(control[5].into()),
+                commands: Descriptor(control.commands.into()),
+                reports: Descriptor(control.reports.into()),
             };
-            (count as usize, (message[5] > 0).then_some(sockets))
+            (
+                count as usize,
+                (message.control_length > 0).then_some(sockets),
+            )
         }
     }
 }
@@ -195,11 +217,11 @@ impl Descriptor {
                 return Ok(names);
             }
 
-            // An entry has its length at byte 16, and its name from byte 19 on.
             let mut rest = &buffer[..count as usize];
             while !rest.is_empty() {
-                let (entry, next) = rest.split_at(u16::from_le_bytes([rest[16], rest[17]]).into());
-                names.push(until_zero(&entry[19..]).to_vec());
+                let header = FolderEntry::read_from(rest).expect("the kernel writes whole entries");
+                let (entry, next) = rest.split_at(header.length.into());
+                names.push(until_zero(&entry[FolderEntry::NAME_OFFSET..]).to_vec());
                 rest = next;
             }
         }
@@ -220,15 +242,15 @@ pub(crate) struct Status {
 pub(crate) fn status(path: &[u8], follows_link: bool) -> Result<Status, Errno> {
     let path = [path, b"\0"].concat();
     let number = if follows_link { SYS_STAT } else { SYS_LSTAT };
-    let mut words = [0_u64; 18];
-    // SAFETY: the path ends with a zero, and the array has the size of `struct stat`.
-    unsafe { call(number, [address(path.as_slice()), address(&raw mut words)]) }?;
+    let mut stat = Stat::default();
+    // SAFETY: the path ends with a zero, and the kernel writes only to the structure.
+    unsafe { call(number, [address(path.as_slice()), address(&raw mut stat)]) }?;
 
     Ok(Status {
-        identity: (words[0], words[1]),
-        mode: words[3] as u32,
-        size: words[6],
-        modified: words[11] as i64,
+        identity: (stat.device, stat.inode),
+        mode: stat.mode,
+        size: stat.size,
+        modified: stat.modified.seconds,
     })
 }
 

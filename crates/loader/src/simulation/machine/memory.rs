@@ -10,6 +10,7 @@ use core::ops::Range;
 use core::{ptr, slice};
 
 use super::kernel::{Descriptor, call};
+use super::plain::Plain;
 use super::preload::Pages;
 use super::{BACKUP, HEAP, KERNEL_AREA, LOADER, PRELOADED};
 use crate::disk::{InodeId, PAGE};
@@ -20,28 +21,6 @@ pub(crate) const TOP: u64 = 0x5010_0000_0000;
 
 /// The lowest address that Linux lets a process map.
 const BOTTOM: u64 = 0x1_0000;
-
-/// A type without padding, for which all bytes are valid.
-///
-/// # Safety
-///
-/// The type must have these properties.
-pub(crate) unsafe trait Plain: Copy {}
-
-// SAFETY: integers have no padding and no invalid values.
-unsafe impl Plain for u8 {}
-// SAFETY: as above.
-unsafe impl Plain for u16 {}
-// SAFETY: as above.
-unsafe impl Plain for u32 {}
-// SAFETY: as above.
-unsafe impl Plain for i32 {}
-// SAFETY: as above.
-unsafe impl Plain for u64 {}
-// SAFETY: as above.
-unsafe impl Plain for i64 {}
-// SAFETY: an array has no padding between its elements.
-unsafe impl<T: Plain, const N: usize> Plain for [T; N] {}
 
 /// The origin of the bytes in a [`Region`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -209,7 +188,8 @@ impl Memory {
             && !self.changes.overlaps(&region.range)
         {
             // A rewind may have left pages of zeros here, which save page faults.
-            protect(&region.range, region.protection)?;
+            // SAFETY: the range is allowed, and its new region follows.
+            unsafe { protect(&region.range, region.protection) }?;
         } else {
             // SAFETY: the loader has nothing at these addresses.
             unsafe { call(SYS_MMAP, arguments) }?;
@@ -226,7 +206,8 @@ impl Memory {
         self.map(region.clone(), None)?;
         // SAFETY: the range belongs to the server now.
         unsafe { pages.move_to(&region.range) }?;
-        protect(&region.range, region.protection)
+        // SAFETY: the range belongs to the server, and its region has this protection.
+        unsafe { protect(&region.range, region.protection) }
     }
 
     pub(crate) fn unmap(&mut self, range: Range<u64>) {
@@ -240,7 +221,8 @@ impl Memory {
     pub(crate) fn protect(&mut self, range: Range<u64>, protection: u32) -> Result<(), Errno> {
         self.check(range.start, range.end - range.start, PROT_NONE)
             .map_err(|_| ENOMEM)?;
-        protect(&range, protection)?;
+        // SAFETY: the check has found regions for all pages, and the loop updates them.
+        unsafe { protect(&range, protection) }?;
 
         for region in self.take(range) {
             self.insert(Region {
@@ -330,8 +312,8 @@ impl Memory {
         }
 
         self.check(address, length, PROT_READ | PROT_WRITE)?;
-        // SAFETY: the bytes are readable. They do not change during the borrow, because the loader
-        // needs a mutable node to write to them or to run the server.
+        // SAFETY: the bytes are readable. They do not change during the borrow, because a write
+        // needs `&mut self`, and the callers of `cpu::run` hold no such borrow.
         Ok(unsafe { slice::from_raw_parts(pointer(address), length as usize) })
     }
 
@@ -358,7 +340,8 @@ impl Memory {
 
         self.check(address, bytes.len() as u64, PROT_NONE)?;
         let pages = address / PAGE * PAGE..(address + bytes.len() as u64).next_multiple_of(PAGE);
-        protect(&pages, PROT_READ | PROT_WRITE)?;
+        // SAFETY: the check has found regions for all pages, and the last loop restores them.
+        unsafe { protect(&pages, PROT_READ | PROT_WRITE) }?;
 
         if self.regions(pages.clone()).all(Region::is_real_file) {
             // SAFETY: the memory is readable now.
@@ -373,7 +356,9 @@ impl Memory {
 
         for region in self.regions(pages.clone()) {
             let part = region.range.start.max(pages.start)..region.range.end.min(pages.end);
-            protect(&part, region.protection).expect("the pages had this protection before");
+            // SAFETY: the pages get the protection of their region.
+            unsafe { protect(&part, region.protection) }
+                .expect("the pages had this protection before");
         }
         Ok(())
     }
@@ -390,23 +375,22 @@ impl Memory {
 
         let protection = self.region(address).ok_or(EFAULT)?.protection;
         let page = address..address + PAGE;
-        protect(&page, PROT_READ)?;
+        // SAFETY: the page has a region, and nobody can borrow a page without rights.
+        unsafe { protect(&page, PROT_READ) }?;
         // SAFETY: the page is readable now.
         let result = function(unsafe { slice::from_raw_parts(pointer(address), PAGE as usize) });
-        protect(&page, protection).expect("the page had this protection before");
+        // SAFETY: the page gets the protection of its region, and the borrow has ended.
+        unsafe { protect(&page, protection) }.expect("the page had this protection before");
         result
     }
 
     pub(crate) fn get<T: Plain>(&self, address: u64) -> Result<T, Errno> {
         let bytes = self.bytes(address, size_of::<T>() as u64)?;
-        // SAFETY: the slice has the size of the type, and all bytes are valid for the type.
-        Ok(unsafe { bytes.as_ptr().cast::<T>().read_unaligned() })
+        Ok(T::read_from(bytes).expect("the slice has the size of the type"))
     }
 
     pub(crate) fn put<T: Plain>(&mut self, address: u64, value: T) -> Result<(), Errno> {
-        // SAFETY: the value has no padding.
-        let bytes = unsafe { slice::from_raw_parts((&raw const value).cast(), size_of::<T>()) };
-        self.write(address, bytes)
+        self.write(address, value.as_bytes())
     }
 
     /// Reads a value, unless the pointer is null.
@@ -446,8 +430,14 @@ fn pointer(address: u64) -> *mut u8 {
     ptr::with_exposed_provenance_mut(address as usize)
 }
 
-fn protect(range: &Range<u64>, protection: u32) -> Result<(), Errno> {
-    // SAFETY: each caller has checked that the pages belong to the server.
+/// Changes the protection of real pages.
+///
+/// # Safety
+///
+/// The pages must belong to the server. The caller must record the new protection in the regions,
+/// or restore the old protection. A borrow of the pages must keep its rights.
+unsafe fn protect(range: &Range<u64>, protection: u32) -> Result<(), Errno> {
+    // SAFETY: the caller is responsible for the pages.
     unsafe {
         call(
             SYS_MPROTECT,

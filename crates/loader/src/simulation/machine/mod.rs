@@ -1,4 +1,6 @@
-//! The real processor, memory and kernel. Only these modules contain unsafe code.
+//! The real processor, memory and kernel.
+//!
+//! Other modules contain unsafe code only to call the unsafe functions of these modules.
 
 #![allow(unsafe_code)]
 
@@ -8,6 +10,7 @@ pub(super) mod filter;
 pub(super) mod heap;
 pub(super) mod kernel;
 pub(super) mod memory;
+pub(super) mod plain;
 pub(super) mod preload;
 #[cfg(any(program, clippy))]
 mod runtime;

@@ -74,7 +74,12 @@ core::arch::global_asm!(
     start = sym start,
 );
 
-extern "C" fn start(stack_end: u64) -> ! {
+/// Runs the loader.
+///
+/// # Safety
+///
+/// `stack_end` must be the first address above the stack. A checkpoint copies the stack up to there.
+unsafe extern "C" fn start(stack_end: u64) -> ! {
     checkpoint::STACK_END.store(stack_end, Relaxed);
     heap::create();
     crate::simulation::main()

@@ -1,12 +1,14 @@
 //! The addresses of sockets.
 
 use alloc::vec::Vec;
+use core::mem::offset_of;
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::{Peer, State};
 use crate::disk::{InodeId, Kind};
 use crate::protocol::{address_of, node_of};
 use crate::simulation::linux::*;
+use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::FileId;
 use crate::simulation::paths::Place;
 use crate::simulation::{Node, Outcome, Stop, require};
@@ -42,31 +44,69 @@ pub(super) fn unspecified(family: u32) -> SocketAddr {
 
 /// Returns `struct sockaddr` for a socket of a family.
 pub(super) fn encode(family: u32, address: Option<&Address>) -> Vec<u8> {
-    let mut bytes = (family as u16).to_le_bytes().to_vec();
     match address {
-        None if family == AF_UNIX => {}
-        None if family == AF_NETLINK => bytes.extend([0; 10]),
-        None => return encode(family, Some(&Address::Internet(unspecified(family)))),
+        None if family == AF_UNIX => (family as u16).as_bytes().to_vec(),
+        None if family == AF_NETLINK => encode(family, Some(&Address::Netlink { port: 0 })),
+        None => encode_internet(family, unspecified(family)),
         Some(Address::Unix { name, inode }) => {
-            bytes.extend(name.iter().copied().chain(inode.map(|_| 0)))
+            let mut bytes = [(family as u16).as_bytes(), name].concat();
+            // A path ends with a zero, and an abstract name does not.
+            bytes.extend(inode.map(|_| 0));
+            bytes
         }
-        Some(Address::Netlink { port }) => {
-            bytes.extend([&[0; 2][..], &port.to_le_bytes(), &[0; 4]].concat())
+        Some(&Address::Netlink { port }) => {
+            let address = NetlinkAddress {
+                family: family as u16,
+                port,
+                ..NetlinkAddress::default()
+            };
+            address.as_bytes().to_vec()
         }
-        Some(Address::Internet(address)) => {
-            bytes.extend(address.port().to_be_bytes());
-            match address.ip() {
-                IpAddr::V4(ip) if family == AF_INET => {
-                    bytes.extend([&ip.octets()[..], &[0; 8]].concat())
-                }
-                IpAddr::V4(ip) => {
-                    bytes.extend([&[0; 4][..], &ip.to_ipv6_mapped().octets(), &[0; 4]].concat())
-                }
-                IpAddr::V6(ip) => bytes.extend([&[0; 4][..], &ip.octets(), &[0; 4]].concat()),
-            }
-        }
+        Some(&Address::Internet(address)) => encode_internet(family, address),
     }
-    bytes
+}
+
+fn encode_internet(family: u32, address: SocketAddr) -> Vec<u8> {
+    let big_endian_port = address.port().to_be_bytes();
+    let ip = match address.ip() {
+        IpAddr::V4(ip) if family == AF_INET => {
+            let address = Ipv4SocketAddress {
+                family: family as u16,
+                big_endian_port,
+                address: ip.octets(),
+                ..Ipv4SocketAddress::default()
+            };
+            return address.as_bytes().to_vec();
+        }
+        IpAddr::V4(ip) => ip.to_ipv6_mapped(),
+        IpAddr::V6(ip) => ip,
+    };
+
+    let address = Ipv6SocketAddress {
+        family: family as u16,
+        big_endian_port,
+        address: ip.octets(),
+        ..Ipv6SocketAddress::default()
+    };
+    address.as_bytes().to_vec()
+}
+
+/// Reads the address of a family of the Internet. Returns `None` if the bytes are too short.
+fn decode_internet(family: u32, bytes: &[u8]) -> Option<SocketAddr> {
+    if family == AF_INET {
+        let address = Ipv4SocketAddress::read_from(bytes)?;
+        let port = u16::from_be_bytes(address.big_endian_port);
+        return Some(SocketAddr::new(address.address.into(), port));
+    }
+
+    // The scope is optional.
+    let start = bytes.get(..offset_of!(Ipv6SocketAddress, scope))?;
+    let address = Ipv6SocketAddress::read_from(&padded::<{ MAX_SIZE as usize }>(start))?;
+    let ip = Ipv6Addr::from(address.address).to_canonical();
+    Some(SocketAddr::new(
+        ip,
+        u16::from_be_bytes(address.big_endian_port),
+    ))
 }
 
 impl Node {
@@ -92,25 +132,9 @@ impl Node {
             });
         }
 
-        require(
-            length >= if own_family == AF_INET { 16 } else { 24 },
-            EINVAL,
-        )?;
+        let address = decode_internet(own_family, bytes).ok_or(EINVAL)?;
         require(family == own_family, EAFNOSUPPORT)?;
-        let ip = if family == AF_INET {
-            IpAddr::from([rest[2], rest[3], rest[4], rest[5]])
-        } else {
-            Ipv6Addr::from(
-                *rest[6..]
-                    .first_chunk::<16>()
-                    .expect("the length was checked"),
-            )
-            .to_canonical()
-        };
-        Ok(Address::Internet(SocketAddr::new(
-            ip,
-            u16::from_be_bytes([rest[0], rest[1]]),
-        )))
+        Ok(Address::Internet(address))
     }
 
     /// Writes `struct sockaddr` to a buffer whose size is at `size_address`, and updates the size.
@@ -125,7 +149,7 @@ impl Node {
         require(size >= 0, EINVAL)?;
 
         let bytes = encode(family, address);
-        self.scatter(&[[buffer, size as u64]], &bytes)?;
+        self.scatter(&[Buffer::new(buffer, size as u64)], &bytes)?;
         self.answer(size_address, bytes.len() as u32)
     }
 

@@ -3,12 +3,14 @@
 
 use alloc::vec;
 use alloc::vec::Vec;
+use core::mem::offset_of;
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::Socket;
 use super::address::{self, Address, LOOPBACK};
 use crate::protocol::address_of;
 use crate::simulation::linux::*;
+use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, require, require_flags};
 
@@ -17,27 +19,26 @@ const INDEX: u32 = 1;
 const MTU: u32 = 65_536;
 const FLAGS: u32 = IFF_UP | IFF_LOOPBACK | IFF_RUNNING;
 
-/// The size of `struct nlmsghdr`, in bytes.
-const HEADER_SIZE: usize = 16;
-
-/// The size of the name at the start of `struct ifreq`, in bytes.
-const NAME_SIZE: usize = 16;
-
-/// The size of `struct ifreq`, in bytes.
-const REQUEST_SIZE: usize = 40;
+const HEADER_SIZE: usize = size_of::<NetlinkHeader>();
+const REQUEST_SIZE: usize = size_of::<InterfaceRequest>();
 
 /// Appends `struct rtattr` with its value.
 fn add_attribute(message: &mut Vec<u8>, kind: u16, value: &[u8]) {
-    message.extend((4 + value.len() as u16).to_le_bytes());
-    message.extend(kind.to_le_bytes());
+    let length = (size_of::<AttributeHeader>() + value.len()) as u16;
+    message.extend(AttributeHeader { length, kind }.as_bytes());
     message.extend(value);
     message.resize(message.len().next_multiple_of(4), 0);
 }
 
 /// Returns `struct ifinfomsg` with its attributes.
 fn describe_link() -> Vec<u8> {
-    let words = [ARPHRD_LOOPBACK << 16, INDEX, FLAGS, 0];
-    let mut message = words.map(u32::to_le_bytes).concat();
+    let link = LinkMessage {
+        device_kind: ARPHRD_LOOPBACK,
+        index: INDEX,
+        flags: FLAGS,
+        ..LinkMessage::default()
+    };
+    let mut message = link.as_bytes().to_vec();
 
     add_attribute(&mut message, IFLA_IFNAME, NAME);
     add_attribute(&mut message, IFLA_MTU, &MTU.to_le_bytes());
@@ -47,12 +48,18 @@ fn describe_link() -> Vec<u8> {
 
 /// Returns `struct ifaddrmsg` with its attributes.
 fn describe_address(address: IpAddr) -> Vec<u8> {
-    let (family, prefix, bytes) = match address {
+    let (family, prefix_length, bytes) = match address {
         IpAddr::V4(address) => (AF_INET, 8, address.octets().to_vec()),
         IpAddr::V6(address) => (AF_INET6, 128, address.octets().to_vec()),
     };
-    let mut message = vec![family as u8, prefix, IFA_F_PERMANENT, RT_SCOPE_HOST];
-    message.extend(INDEX.to_le_bytes());
+    let header = AddressMessage {
+        family: family as u8,
+        prefix_length,
+        flags: IFA_F_PERMANENT,
+        scope: RT_SCOPE_HOST,
+        index: INDEX,
+    };
+    let mut message = header.as_bytes().to_vec();
 
     add_attribute(&mut message, IFA_ADDRESS, &bytes);
     if address.is_ipv4() {
@@ -94,10 +101,12 @@ impl Node {
 
     /// Answers a request to the kernel. All lists are empty, except for links and addresses.
     pub(super) fn answer_netlink(&mut self, id: FileId, request: &[u8]) -> Outcome<()> {
-        let header = request.first_chunk::<HEADER_SIZE>().ok_or(EINVAL)?;
-        let kind = u16::from_le_bytes([header[4], header[5]]);
-        let flags = u16::from_le_bytes([header[6], header[7]]);
-        let sequence_number = &header[8..12];
+        let NetlinkHeader {
+            kind,
+            flags,
+            sequence_number,
+            ..
+        } = NetlinkHeader::read_from(request).ok_or(EINVAL)?;
         let family = request.get(HEADER_SIZE).map_or(AF_UNSPEC, |&f| f.into());
 
         // The lowest two bits of the kind say whether the request adds, removes, gets or sets.
@@ -121,11 +130,14 @@ impl Node {
         let port = self.bind_netlink(id);
         let mut answer = Vec::new();
         for (kind, body) in messages {
-            answer.extend(((HEADER_SIZE + body.len()) as u32).to_le_bytes());
-            answer.extend(kind.to_le_bytes());
-            answer.extend(NLM_F_MULTI.to_le_bytes());
-            answer.extend(sequence_number);
-            answer.extend(port.to_le_bytes());
+            let header = NetlinkHeader {
+                length: (HEADER_SIZE + body.len()) as u32,
+                kind,
+                flags: NLM_F_MULTI,
+                sequence_number,
+                port,
+            };
+            answer.extend(header.as_bytes());
             answer.extend(body);
         }
 
@@ -145,10 +157,10 @@ impl Node {
             return self.list_addresses(request);
         }
 
-        let name = self.memory().get::<[u8; NAME_SIZE]>(request)?;
-        let value_address = request + NAME_SIZE as u64;
+        let InterfaceRequest { name, value } = self.memory().get(request)?;
+        let value_address = request + offset_of!(InterfaceRequest, value) as u64;
         if command == SIOCGIFNAME {
-            require(self.memory().get::<u32>(value_address)? == INDEX, ENODEV)?;
+            require(u32::read_from(&value) == Some(INDEX), ENODEV)?;
             self.memory_mut().write(request, NAME)?;
             return Ok(0);
         }
@@ -172,16 +184,16 @@ impl Node {
     fn list_addresses(&mut self, request: u64) -> Outcome {
         let mut list = Vec::new();
         for address in [LOOPBACK, address_of(self.index)] {
-            let mut entry = NAME.to_vec();
-            entry.resize(NAME_SIZE, 0);
-            entry.extend(socket_address(address));
-            entry.resize(REQUEST_SIZE, 0);
-            list.extend(entry);
+            let entry = InterfaceRequest {
+                name: padded(NAME),
+                value: padded(&socket_address(address)),
+            };
+            list.extend(entry.as_bytes());
         }
 
-        let [space, buffer] = self.memory().get::<[u64; 2]>(request)?;
+        let InterfaceList { length, buffer, .. } = self.memory().get(request)?;
         if buffer != 0 {
-            list.truncate(space as u32 as usize / REQUEST_SIZE * REQUEST_SIZE);
+            list.truncate(length as usize / REQUEST_SIZE * REQUEST_SIZE);
             self.memory_mut().write(buffer, &list)?;
         }
         self.answer(request, list.len() as u32)

@@ -1,12 +1,13 @@
 //! Sends and receives bytes and datagrams.
 
 use alloc::vec::Vec;
+use core::mem::offset_of;
 use core::net::SocketAddr;
 
 use super::{Address, Peer, State};
 use crate::protocol::{MAX_REPLY_BYTES, Report, STANDARD_OUTPUT};
 use crate::simulation::calls::channels::take_bytes;
-use crate::simulation::calls::transfer::{Buffer, total_length};
+use crate::simulation::calls::transfer::total_length;
 use crate::simulation::linux::*;
 use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, Stop, require};
@@ -14,12 +15,11 @@ use crate::simulation::{Node, Outcome, Stop, require};
 /// The maximum size of a datagram of UDP, in bytes.
 const MAX_DATAGRAM: usize = 65_507;
 
-// Offsets in `struct msghdr` and `struct mmsghdr`.
-const NAME_LENGTH: u64 = 8;
-const CONTROL_LENGTH: u64 = 40;
-const FLAGS: u64 = 48;
-const MESSAGE_LENGTH: u64 = 56;
-const MESSAGE_SIZE: u64 = 64;
+// The offsets of the fields that calls write.
+const NAME_LENGTH: u64 = offset_of!(Message, name_length) as u64;
+const CONTROL_LENGTH: u64 = offset_of!(Message, control_length) as u64;
+const FLAGS: u64 = offset_of!(Message, flags) as u64;
+const MESSAGE_LENGTH: u64 = offset_of!(MessageWithLength, length) as u64;
 
 /// The result of a read.
 struct Received {
@@ -63,18 +63,17 @@ impl Node {
         message: u64,
         flags: u32,
     ) -> Outcome {
-        let [name, name_length, list, count, control, control_length] =
-            self.memory().get::<[u64; 6]>(message)?;
+        let header: Message = self.memory().get(message)?;
         let id = self.socket_of(fd)?;
 
         // For the Internet, control data only selects details such as the interface.
         let mut files = Vec::new();
         if self.socket_ref(id).family == AF_UNIX {
-            files = self.files_to_pass(id, control, control_length)?;
+            files = self.files_to_pass(id, header.control, header.control_length)?;
         }
 
-        let buffers = self.buffers(list, count)?;
-        let length = self.sendto(fd, &buffers, flags, name, name_length as u32)?;
+        let buffers = self.buffers(header.buffers, header.buffer_count)?;
+        let length = self.sendto(fd, &buffers, flags, header.name, header.name_length)?;
         self.pass_files(id, files, length);
         Ok(length)
     }
@@ -336,13 +335,14 @@ impl Node {
         message: u64,
         flags: u32,
     ) -> Outcome {
-        let [name, _, list, count, control, space] = self.memory().get::<[u64; 6]>(message)?;
-        let buffers = self.buffers(list, count)?;
+        let header: Message = self.memory().get(message)?;
+        let buffers = self.buffers(header.buffers, header.buffer_count)?;
         let id = self.socket_of(fd)?;
         let (length, is_truncated) =
-            self.receive_into(id, &buffers, flags, name, message + NAME_LENGTH)?;
+            self.receive_into(id, &buffers, flags, header.name, message + NAME_LENGTH)?;
 
-        let (size, loses_files) = self.receive_files(id, [control, space], flags)?;
+        let control = Buffer::new(header.control, header.control_length);
+        let (size, loses_files) = self.receive_files(id, control, flags)?;
         let truncations = u32::from(is_truncated) * MSG_TRUNC + u32::from(loses_files) * MSG_CTRUNC;
 
         self.answer(message + CONTROL_LENGTH, size)?;
@@ -360,7 +360,7 @@ impl Node {
     ) -> Outcome {
         let count = u64::from(count as u32);
         for index in 0..count {
-            let message = list.wrapping_add(MESSAGE_SIZE * index);
+            let message = list.wrapping_add(size_of::<MessageWithLength>() as u64 * index);
             match transfer(self, message, if index == 0 { 0 } else { MSG_DONTWAIT }) {
                 Ok(length) => self.answer(message + MESSAGE_LENGTH, length as u32)?,
                 Err(_) if index > 0 => return Ok(index),

@@ -5,6 +5,7 @@ use alloc::vec;
 use super::Socket;
 use crate::protocol::SECOND;
 use crate::simulation::linux::*;
+use crate::simulation::machine::plain::Plain;
 use crate::simulation::{Node, Outcome, USER, require};
 
 /// The size that the buffers of a socket appear to have, in bytes.
@@ -31,19 +32,16 @@ impl Socket {
     /// Returns whether `SO_LINGER` is on with a time of zero.
     pub(super) fn resets_on_close(&self) -> bool {
         let value = self.options.get(&(SOL_SOCKET, SO_LINGER));
-        let has_no_time = value.is_some_and(|value| value.get(4..8) == Some(&[0; 4]));
-        self.protocol() == IPPROTO_TCP && self.is_on(SOL_SOCKET, SO_LINGER) && has_no_time
+        let linger = value.and_then(|value| Linger::read_from(value));
+        self.protocol() == IPPROTO_TCP
+            && linger.is_some_and(|linger| linger.is_on != 0 && linger.seconds == 0)
     }
 
     /// Returns the value of `SO_RCVTIMEO` in nanoseconds.
     pub(super) fn receive_timeout(&self) -> Option<i64> {
-        let (&[seconds, microseconds], _) =
-            self.options.get(&(SOL_SOCKET, SO_RCVTIMEO))?.as_chunks()
-        else {
-            return None;
-        };
-        let [seconds, microseconds] =
-            [seconds, microseconds].map(|bytes| i64::from_le_bytes(bytes).clamp(0, 1 << 30));
+        let time = Timeval::read_from(self.options.get(&(SOL_SOCKET, SO_RCVTIMEO))?)?;
+        let seconds = time.seconds.clamp(0, 1 << 30);
+        let microseconds = time.microseconds.clamp(0, 1 << 30);
         Some(seconds * SECOND + microseconds * 1000).filter(|&timeout| timeout > 0)
     }
 }
@@ -96,14 +94,21 @@ impl Node {
             (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => number(BUFFER_SIZE),
             (SOL_SOCKET, SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST)
             | (IPPROTO_TCP, TCP_NODELAY) => number(socket.is_on(level, name).into()),
-            (SOL_SOCKET, SO_PEERCRED) => [pid, USER, USER].map(number).concat(),
+            (SOL_SOCKET, SO_PEERCRED) => {
+                let peer = Credentials {
+                    pid,
+                    user: USER,
+                    group: USER,
+                };
+                peer.as_bytes().to_vec()
+            }
             _ => match socket.options.get(&(level, name)) {
                 Some(value) => value.clone(),
                 None => vec![0; size.min(MAX_VALUE) as usize],
             },
         };
 
-        let length = self.scatter(&[[buffer, size.into()]], &value)?;
+        let length = self.scatter(&[Buffer::new(buffer, size.into())], &value)?;
         self.answer(size_address, length as u32)
     }
 }

@@ -9,11 +9,7 @@ use crate::simulation::linux::*;
 use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, require};
 
-/// The size of `struct cmsghdr`, in bytes.
-const HEADER_SIZE: u64 = 16;
-
-/// The level and the type of a control message with descriptors.
-const RIGHTS: [u32; 2] = [SOL_SOCKET, SCM_RIGHTS];
+const HEADER_SIZE: u64 = size_of::<ControlHeader>() as u64;
 
 /// The files that are on their way to a socket.
 #[derive(Default)]
@@ -47,10 +43,14 @@ impl Node {
         let mut offset = 0;
         while offset + HEADER_SIZE <= length {
             let header = control.wrapping_add(offset);
-            let size = self.memory().get::<u64>(header)?;
+            let ControlHeader {
+                length: size,
+                level,
+                kind,
+            } = self.memory().get(header)?;
             require((HEADER_SIZE..=length - offset).contains(&size), EINVAL)?;
 
-            if self.memory().get::<[u32; 2]>(header + 8)? != RIGHTS {
+            if (level, kind) != (SOL_SOCKET, SCM_RIGHTS) {
                 return Err(self.unsupported("sending credentials", EOPNOTSUPP));
             }
             if self.socket_ref(id).is_datagram() {
@@ -104,13 +104,13 @@ impl Node {
     pub(super) fn receive_files(
         &mut self,
         id: FileId,
-        [control, space]: [u64; 2],
+        control: Buffer,
         flags: u32,
     ) -> Outcome<(u64, bool)> {
         let mut descriptors = Vec::new();
         let mut is_truncated = false;
         for file in self.take_passed_files(id, self.socket_ref(id).passed.position) {
-            if HEADER_SIZE + descriptors.len() as u64 + 4 > space {
+            if HEADER_SIZE + descriptors.len() as u64 + 4 > control.length {
                 self.release_file(file);
                 is_truncated = true;
                 continue;
@@ -126,10 +126,14 @@ impl Node {
         }
 
         let size = HEADER_SIZE + descriptors.len() as u64;
+        let header = ControlHeader {
+            length: size,
+            level: SOL_SOCKET,
+            kind: SCM_RIGHTS,
+        };
         let memory = self.memory_mut();
-        memory.put(control, size)?;
-        memory.put(control + 8, RIGHTS)?;
-        memory.write(control + HEADER_SIZE, &descriptors)?;
-        Ok((size.next_multiple_of(8).min(space), is_truncated))
+        memory.put(control.address, header)?;
+        memory.write(control.address + HEADER_SIZE, &descriptors)?;
+        Ok((size.next_multiple_of(8).min(control.length), is_truncated))
     }
 }
