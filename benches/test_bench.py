@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from bench import main
-from benchmark import bugs
+from benchmark import bugs, build_time, project
 from benchmark.binaries import Program, adapters
 from benchmark.bugs import Bug
 from benchmark.project import ROOT, Error
@@ -142,6 +142,17 @@ def test_only_the_affected_version_may_show_a_bug(script, affected, fixed, tmp_p
 def test_a_replay_that_checks_nothing_is_an_error(names, message, capsys):
     assert main(["replay", "known", *names]) == 2
     assert message in capsys.readouterr().err
+
+
+def test_the_time_of_a_build_needs_a_clean_clone_and_the_right_exit_code(monkeypatch):
+    monkeypatch.setenv("CARGO_TARGET_DIR", "/elsewhere")
+    commit = project.run(["git", "rev-parse", "HEAD"])
+    command = 'test -e Cargo.toml; test ! -e target; test -z "$CARGO_TARGET_DIR"; exit 77'
+
+    assert build_time.measure(commit, command, 77)[1] == commit
+    with pytest.raises(Error, match="exit code 77"):
+        build_time.measure(commit, command, 0)
+    assert build_time.first_command(commit).startswith("cargo install ")
 
 
 def trials(*seconds: float) -> list[Result]:
