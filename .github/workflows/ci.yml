@@ -16,5 +16,6 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
-      - run: git config --global --add safe.directory "$PWD"
+      # A test clones the checkout, which belongs to another user.
+      - run: git config --global --add safe.directory '*'
       - run: .ci/run

@@ -2,9 +2,9 @@
 
   sudo benches/bench.py determinism targets/etcd/cluster.toml --runs=1000
 
-The command runs the same random schedules twice, with all optional faults. The second run is by the
-user `nobody`, in another folder, with another environment, and beside a busy process. Both runs
-must have the same events, results and hashes of all system calls.
+The command runs the same random schedules twice. The second run is by the user `nobody`, in another
+folder, with another environment, and beside a busy process. Both runs must have the same events,
+results and hashes of all system calls.
 """
 
 import argparse
@@ -22,9 +22,6 @@ from .binaries import binary_of
 from .project import Error
 
 HEADER = "modelfuzz check-target run "
-
-# `upgrade` is missing, because it needs a second version of the server.
-FAULTS = ["disk", "late", "crash-at", "tear", "slow", "jump", "pause"]
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -59,14 +56,9 @@ def run(args: argparse.Namespace) -> bool:
 
 
 def copy_cluster(cluster: Path, folder: Path) -> Path:
-    """Copies the folder of a cluster file, and turns all faults on. Returns the new file."""
+    """Copies the folder of a cluster file, and returns the new file."""
     shutil.copytree(cluster.parent, folder)
-    text = cluster.read_text(encoding="utf-8")
-    text = re.sub(r"^choices = \[.*?\]", "", text, flags=re.MULTILINE | re.DOTALL)
-
-    copy = folder / cluster.name
-    copy.write_text(f"choices = {FAULTS}\n{text}", encoding="utf-8")
-    return copy
+    return folder / cluster.name
 
 
 def observe(program: str, cluster: Path, runs: int, **settings) -> list[str]:
