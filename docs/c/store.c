@@ -93,8 +93,15 @@ mf_system *mf_create(const mf_config *config) {
     return s;
 }
 
-uint32_t mf_accepts(mf_system *s, uint8_t i) {
-    return i == PRIMARY || s->copies_answer ? MF_CALLS : 0;
+int mf_accepts_tick(mf_system *s, uint8_t i) {
+    (void)s;
+    (void)i;
+    return 0;
+}
+
+int mf_accepts_call(mf_system *s, uint8_t i, const char *operation) {
+    (void)operation;
+    return i == PRIMARY || s->copies_answer;
 }
 
 int32_t mf_apply(mf_system *s, const mf_step *steps, size_t count) {

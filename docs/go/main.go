@@ -35,7 +35,7 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	return &store{id: c.ID, nodes: c.Nodes, data: map[string]uint64{}}
 }
 
-func (s *store) AcceptsCalls() bool { return s.id == 0 }
+func (s *store) Accepts(string) bool { return s.id == 0 }
 
 // Handle handles a write of a client and sends it to the other nodes.
 func (s *store) Handle(call modelfuzz.Call) {

@@ -24,9 +24,8 @@
 extern "C" {
 #endif
 
-/* The version of this interface. modelfuzz rejects libraries with a later version than its own.
- * Version 2 added operations. */
-#define MF_ABI 2u
+/* The version of this interface. modelfuzz rejects libraries with another version. */
+#define MF_ABI 1u
 
 /* ---- Input: modelfuzz to library ---- */
 
@@ -44,16 +43,14 @@ enum mf_kind {
     MF_RECEIVE = 1, /* handle the message in `bytes` from the node `from` */
     MF_TIMEOUT = 2, /* fire the timer */
     MF_TICK = 3,    /* advance the clock by one tick */
-    MF_WRITE = 4,   /* handle a write of a client; the values of an execution are 1, 2, 3, ... */
-    MF_READ = 5,    /* handle a read of a client; `value` is its number: 1, 2, 3, ... */
-    MF_SYNC = 6,    /* everything that the node wrote (MF_WROTE) is now durable */
-    /* Crash: clear the memory. Unsynced writes are kept if `value` is 1, and lost if it is 0.
-     * modelfuzz ignores the records of this step. */
-    MF_CRASH = 7,
-    MF_RESTART = 8, /* restart from the disk */
     /* Handle a call of an operation that mf_schema declares. `value` is the number of the call, and
      * `bytes` points to an mf_call. */
-    MF_CALL = 9
+    MF_CALL = 4,
+    MF_SYNC = 5, /* everything that the node wrote (MF_WROTE) is now durable */
+    /* Crash: clear the memory. Unsynced writes are kept if `value` is 1, and lost if it is 0.
+     * modelfuzz ignores the records of this step. */
+    MF_CRASH = 6,
+    MF_RESTART = 7 /* restart from the disk */
 };
 
 /* A step of one node. After a node has written, its next step is MF_SYNC or MF_CRASH. After a
@@ -68,9 +65,6 @@ typedef struct mf_step {
     const void *bytes; /* MF_RECEIVE: the message, aligned to 8 bytes; MF_CALL: an mf_call;
                           otherwise NULL. It is valid only during mf_apply. */
 } mf_step;
-
-/* The bits of mf_accepts: what a node accepts now. */
-enum mf_accept { MF_WRITES = 1, MF_READS = 2, MF_TICKS = 4, MF_CALLS = 8 };
 
 /* ---- Output: library to modelfuzz ---- */
 
@@ -312,6 +306,9 @@ uint32_t mf_abi(void);
  *   operation put key=keys(2) value=fresh
  *   api KeyValue
  *
+ * The lines `operation write value=fresh` and `operation read` declare the predefined operations.
+ * The value of a write is the number of its call.
+ *
  * The fields of observations are nodes and integers:
  *
  *   Stored node index term value   the node stores an entry in its log
@@ -323,11 +320,6 @@ uint32_t mf_abi(void);
  *   Installed node index           the node installed a snapshot of the entries up to the index
  *   Leader node term               the node became the leader of a term, view or ballot
  *   Restarted node                 the node restarted
- *   WriteAsked value               a client sent a write
- *   WriteDone value                a client received the confirmation of its write
- *   ReadAsked read                 a client sent a read
- *   ReadDone read register         a client received the value of a register
- *   ReadDone read log              a client received the sequence of all values
  */
 const char *mf_schema(void);
 
@@ -343,8 +335,12 @@ int32_t mf_apply(mf_system *system, const mf_step *steps, size_t count);
  * any function. */
 const uint64_t *mf_take(mf_system *system, size_t *words);
 
-/* Returns what a running node accepts now: bits of enum mf_accept. */
-uint32_t mf_accepts(mf_system *system, uint8_t node);
+/* Returns whether a running node accepts a step MF_TICK now. */
+int mf_accepts_tick(mf_system *system, uint8_t node);
+
+/* Returns whether a running node accepts a call of an operation now. If not, the client calls
+ * another node. */
+int mf_accepts_call(mf_system *system, uint8_t node, const char *operation);
 
 /* Returns a message as a value, for reports and for the events DropMessage and DuplicateMessage.
  * Returns NULL and 0 words if this is not implemented. The words must stay valid until the next

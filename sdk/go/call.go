@@ -6,7 +6,11 @@ import (
 	"strings"
 )
 
-var declaration string
+var (
+	declaration string
+	// operations has the names of the declared operations, in order.
+	operations []string
+)
 
 // Declare declares the operations that clients call, and the spec that checks their results. Call
 // it in an init function:
@@ -16,13 +20,23 @@ var declaration string
 //		operation get key=keys(2)
 //		api KeyValue`)
 //
-// The guide docs/c-and-go.md lists all lines and ranges. The node must be a [Handler].
-func Declare(lines string) { declaration += lines + "\n" }
+// The guide docs/c-and-go.md lists all lines and ranges. A program can declare at most 32
+// operations. The node must be a [Handler].
+func Declare(lines string) {
+	declaration += lines + "\n"
+
+	for _, line := range strings.Split(lines, "\n") {
+		if words := strings.Fields(line); len(words) > 1 && words[0] == "operation" {
+			operations = append(operations, words[1])
+		}
+	}
+}
 
 // Handler is a node that handles the calls of the operations that [Declare] declares.
 type Handler interface {
-	// AcceptsCalls returns whether the node accepts calls now. If not, clients call another node.
-	AcceptsCalls() bool
+	// Accepts returns whether the node accepts a call of the operation now. If not, the client calls
+	// another node.
+	Accepts(operation string) bool
 	// Handle handles a call. Report its outcome now or later, for example with [Succeed].
 	Handle(call Call)
 }

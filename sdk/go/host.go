@@ -61,13 +61,6 @@ var (
 	buffer []byte
 )
 
-// The bits that calls return.
-const (
-	acceptsRequests = 1 << iota
-	acceptsReads
-	acceptsCalls
-)
-
 //go:wasmexport mf_buffer
 func mfBuffer(length uint32) unsafe.Pointer {
 	if int(length) > len(buffer) {
@@ -112,17 +105,13 @@ func mfStart(node, nodes, restarted, length uint32) uint32 {
 // checkMethods makes sure that no request is lost because a method has a wrong name or type.
 func checkMethods() {
 	_, isHandler := running.(Handler)
-	_, isWriter := running.(Writer)
 
-	switch declares := declaration != ""; {
-	case declares && !isHandler:
+	if len(operations) > 0 && !isHandler {
 		panic(mistake("declares operations, but %T lacks `Handle(modelfuzz.Call)` or "+
-			"`AcceptsCalls() bool`", running))
-	case !declares && isHandler:
+			"`Accepts(operation string) bool`", running))
+	}
+	if len(operations) == 0 && isHandler {
 		panic(mistake("handles calls, but does not call modelfuzz.Declare in an init function"))
-	case !declares && !isWriter:
-		panic(mistake("declares no operations, and %T lacks `Request(uint64)` or "+
-			"`AcceptsRequests() bool`", running))
 	}
 }
 
@@ -131,15 +120,6 @@ func mfReceive(from, length uint32) uint32 {
 	reseedOrder(uint64(length)<<8 | uint64(from))
 	in := input{buffer[:length]}
 	running.Receive(int(from), Message{in.bytes(), in.bytes()})
-	return settle(1)
-}
-
-//go:wasmexport mf_request
-func mfRequest(value uint64) uint32 {
-	reseedOrder(value)
-	if writer, ok := running.(Writer); ok {
-		writer.Request(value)
-	}
 	return settle(1)
 }
 
@@ -155,14 +135,6 @@ func mfCall(number uint64, length uint32) uint32 {
 	}
 
 	running.(Handler).Handle(call)
-	return settle(1)
-}
-
-//go:wasmexport mf_read
-func mfRead(number uint64) uint32 {
-	if reader, ok := running.(Reader); ok {
-		reader.Read(number)
-	}
 	return settle(1)
 }
 
@@ -184,20 +156,18 @@ func mfTimeout() uint32 {
 
 // settle lets time pass. The host moves the clock only when all goroutines wait, so even the
 // shortest sleep returns after all of them have finished their work.
+//
+// The result has one bit for each operation that the node accepts now.
 func settle(sleep time.Duration) (accepts uint32) {
 	time.Sleep(sleep)
 	if observer, ok := running.(Observer); ok {
 		observer.Settled()
 	}
 
-	if handler, ok := running.(Handler); ok && handler.AcceptsCalls() {
-		accepts |= acceptsCalls
-	}
-	if writer, ok := running.(Writer); ok && writer.AcceptsRequests() {
-		accepts |= acceptsRequests
-	}
-	if reader, ok := running.(Reader); ok && reader.AcceptsReads() {
-		accepts |= acceptsReads
+	for position, operation := range operations {
+		if running.(Handler).Accepts(operation) {
+			accepts |= 1 << position
+		}
 	}
 	return accepts
 }

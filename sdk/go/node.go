@@ -32,26 +32,10 @@ type Cluster struct {
 // Goroutines that it starts or wakes run until all of them wait for a message, a request or a
 // timer. Only then something else happens.
 //
-// A node must also be a [Handler] or a [Writer], so that it can receive the requests of clients.
+// A node that receives the calls of clients must also be a [Handler].
 type Node interface {
 	// Receive handles a message from another node.
 	Receive(from int, message Message)
-}
-
-// Writer is a node that handles writes of clients.
-type Writer interface {
-	// Request handles a write of a client. The values of an execution are 1, 2, 3 and so on.
-	Request(value uint64)
-	// AcceptsRequests returns whether the node accepts requests now. Clients prefer nodes that do.
-	AcceptsRequests() bool
-}
-
-// Reader is a node that also handles reads of clients.
-type Reader interface {
-	// AcceptsReads returns whether the node accepts reads now.
-	AcceptsReads() bool
-	// Read handles a read of a client. The number identifies the read: 1, 2, 3 and so on.
-	Read(number uint64)
 }
 
 // Timer is a node that decides how much time passes when its timer fires. The default is a second.

@@ -17,7 +17,7 @@ pub const EVENTS_FILE: &str = "events.h";
 pub fn language(name: &str) -> Language {
     Language {
         build_dependencies: "\n[build-dependencies]\ncc = \"1\"\n",
-        imports: "use modelfuzz::{Kind, Library, Options, Simulation, TargetError};\n",
+        imports: "use modelfuzz::{Library, Options, Simulation, TargetError};\n",
         code_type: "Library",
         load: LOAD,
         has_runtime: false,

@@ -83,6 +83,12 @@ fn readme(outline: &Outline, name: &str, language: &Language) -> String {
     fill(include_str!("templates/readme.md.txt"), &values)
 }
 
+/// The lines of `src/lib.rs` for a language whose nodes have no clock by default.
+const NO_CLOCK: &str =
+    "    // The nodes have no clock. Remove this line if your system accepts ticks.
+    let simulation = simulation.unused(&[modelfuzz::Kind::Tick]);
+";
+
 /// Returns `src/lib.rs`, which defines the simulation.
 fn target(outline: &Outline, name: &str, language: &Language) -> String {
     let crashes = if mapping::has_crash(outline) {
@@ -90,21 +96,13 @@ fn target(outline: &Outline, name: &str, language: &Language) -> String {
     } else {
         NO_CRASHES
     };
-    let (unused_reason, unused) = if language.has_runtime {
-        ("Clients never read.", "Kind::Read")
-    } else {
-        (
-            "There is no clock, and clients never read.",
-            "Kind::Tick, Kind::Read",
-        )
-    };
+    let unused = if language.has_runtime { "" } else { NO_CLOCK };
 
     let values = [
         ("name", name.to_owned()),
         ("type", language.code_type.to_owned()),
         ("crashes", crashes.to_owned()),
         ("unused", unused.to_owned()),
-        ("unused_reason", unused_reason.to_owned()),
         ("imports", language.imports.to_owned()),
         ("load", language.load.to_owned()),
     ];

@@ -70,7 +70,7 @@ pub fn language() -> Language {
     Language {
         imports: "use std::path::Path;\n\n\
                   use modelfuzz::go::Program;\n\
-                  use modelfuzz::{Kind, Options, Simulation, TargetError};\n",
+                  use modelfuzz::{Options, Simulation, TargetError};\n",
         code_type: "Program",
         load: LOAD,
         has_runtime: true,

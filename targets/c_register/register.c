@@ -5,24 +5,7 @@
 enum { PRIMARY = 0, MAX_NODES = 16 };
 
 /* The numbers of the names in the schema. */
-enum {
-    WRITE,
-    TIMEOUT,
-    STORE,
-    STORED,
-    READ,
-    SYNC,
-    RESTART,
-    ASKED,
-    DONE,
-    READ_ASKED,
-    READ_DONE,
-    HAS,
-    ENDS,
-    FROM,
-    VERSION,
-    VALUE
-};
+enum { WRITE, TIMEOUT, STORE, STORED, READ, SYNC, RESTART, HAS, ENDS, FROM, VERSION, VALUE };
 static const char schema[] = "event Write v\n"
                              "event Timeout i\n"
                              "event HandleStore i m\n"
@@ -30,15 +13,14 @@ static const char schema[] = "event Write v\n"
                              "event Read value\n"
                              "event Sync i\n"
                              "event Restart i version\n"
-                             "observe WriteAsked value\n"
-                             "observe WriteDone value\n"
-                             "observe ReadAsked read\n"
-                             "observe ReadDone read register\n"
                              "observe Stored node index value\n"
                              "observe Ends node last\n"
                              "name from\n"
                              "name version\n"
-                             "name value\n";
+                             "name value\n"
+                             "operation write value=fresh\n"
+                             "operation read\n"
+                             "api Register\n";
 
 typedef struct entry {
     uint64_t version, value;
@@ -105,7 +87,6 @@ static void write_value(mf_system *s, uint64_t value) {
     p->committed = s->nodes == 1;
 
     report(s, WRITE, value);
-    report(s, ASKED, value);
     node_event(s, HAS, PRIMARY, 2, p->stored.version, value);
 
     mf_wrote(&s->out, PRIMARY);
@@ -147,18 +128,20 @@ static void handle_stored(mf_system *s, const message *m) {
     p->acks |= 1u << m->from;
     if (!p->committed && 2 * (uint32_t)__builtin_popcount(p->acks) > s->nodes) {
         p->committed = 1;
-        report(s, DONE, p->stored.value);
+        /* The value of a write is the number of its call. */
+        mf_end(&s->out, mf_outcome(&s->out, MF_SUCCEEDED, PRIMARY, p->stored.value));
     }
 }
 
-static void read_value(mf_system *s, uint64_t number) {
-    report(s, READ, s->node[PRIMARY].stored.value);
-    report(s, READ_ASKED, number);
+static void read_value(mf_system *s, uint64_t call) {
+    entry stored = s->node[PRIMARY].stored;
+    report(s, READ, stored.value);
 
-    size_t event = mf_event(&s->out, PRIMARY, READ_DONE);
-    mf_int(&s->out, (int64_t)number);
-    mf_int(&s->out, (int64_t)s->node[PRIMARY].stored.value);
-    mf_end(&s->out, event);
+    /* Before the first write, the result is Nil. */
+    size_t outcome = mf_outcome(&s->out, MF_SUCCEEDED, PRIMARY, call);
+    if (stored.version > 0)
+        mf_int(&s->out, (int64_t)stored.value);
+    mf_end(&s->out, outcome);
 }
 
 static void restart(mf_system *s, uint8_t i) {
@@ -188,11 +171,11 @@ static void apply(mf_system *s, const mf_step *step) {
         if (step->node == PRIMARY && !n->committed)
             send_all(s, MF_SEND);
         break;
-    case MF_WRITE:
-        write_value(s, step->value);
-        break;
-    case MF_READ:
-        read_value(s, step->value);
+    case MF_CALL:
+        if (mf_is_call(step, "write"))
+            write_value(s, step->value);
+        else
+            read_value(s, step->value);
         break;
     case MF_SYNC:
         n->safe = n->stored;
@@ -206,7 +189,7 @@ static void apply(mf_system *s, const mf_step *step) {
         restart(s, step->node);
         break;
     default:
-        abort(); /* mf_accepts allows no ticks */
+        abort(); /* mf_accepts_tick allows no ticks */
     }
 }
 
@@ -257,8 +240,15 @@ const uint64_t *mf_take(mf_system *s, size_t *words) {
     return mf_hand_out(&s->out, &s->returned, words);
 }
 
-uint32_t mf_accepts(mf_system *s, uint8_t i) {
-    return i == PRIMARY && s->node[i].committed ? MF_WRITES | MF_READS : 0;
+int mf_accepts_tick(mf_system *s, uint8_t i) {
+    (void)s;
+    (void)i;
+    return 0;
+}
+
+int mf_accepts_call(mf_system *s, uint8_t i, const char *operation) {
+    (void)operation;
+    return i == PRIMARY && s->node[i].committed;
 }
 
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {

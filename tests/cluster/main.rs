@@ -8,6 +8,7 @@ use std::fmt::Write;
 
 use modelfuzz_adapter::cluster::{Applied, Cluster, System};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::{Operation, Operations};
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 use modelfuzz_engine::scheduler::Random;
@@ -27,10 +28,16 @@ fn choices_have_the_expected_events() {
     });
 }
 
+fn operations() -> Operations {
+    Operations::new([Operation::write(), Operation::read()]).unwrap()
+}
+
 fn start(cluster: &mut Option<Ticking>, nodes: u8) -> String {
     let mut trace = Trace::new();
     match Cluster::new(nodes, ()) {
-        Ok(new) => cluster.insert(new).reset(&mut trace),
+        Ok(new) => cluster
+            .insert(new.with_operations(operations()))
+            .reset(&mut trace),
         Err(message) => return format!("error: {message}\n"),
     }
 
@@ -81,7 +88,7 @@ proptest! {
     ) {
         let [first, second] = [first, second].map(|bytes| Schedule::from_bytes(&bytes, usize::MAX).0);
 
-        let mut used = Ticking::new(nodes, ()).unwrap();
+        let mut used = Ticking::new(nodes, ()).unwrap().with_operations(operations());
         let first_run = run(&mut used, &first);
         let second_run = run(&mut used, &second);
 
@@ -94,7 +101,7 @@ proptest! {
         nodes in 1u8..=16,
         bytes in proptest::collection::vec(any::<u8>(), 0..1200),
     ) {
-        let mut cluster = Ticking::new(nodes, ()).unwrap();
+        let mut cluster = Ticking::new(nodes, ()).unwrap().with_operations(operations());
         let (trace, done) = run(&mut cluster, &Schedule::from_bytes(&bytes, usize::MAX).0);
 
         prop_assert_eq!(run(&mut cluster, &done), (trace, done.clone()));
@@ -104,7 +111,7 @@ proptest! {
 
 #[test]
 fn most_random_choices_have_an_effect() {
-    let mut cluster = Ticking::new(3, ()).unwrap();
+    let mut cluster = Ticking::new(3, ()).unwrap().with_operations(operations());
     let schedule = Random::choices().schedule(&mut Rng::new(1), 30_000);
     let (trace, done) = run(&mut cluster, &schedule.0);
 
@@ -131,7 +138,8 @@ fn most_random_choices_have_an_effect() {
 
 #[test]
 fn systems_without_ticks_skip_them() {
-    let mut cluster: Cluster<Toy<false>> = Cluster::new(3, ()).unwrap();
+    let mut cluster: Cluster<Toy<false>> =
+        Cluster::new(3, ()).unwrap().with_operations(operations());
     let mut trace = Trace::new();
 
     assert_eq!(

@@ -3,6 +3,7 @@
 
 use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::{AdapterError, Request};
 use modelfuzz_adapter::trace::{Event, Value};
 
 /// The contents of a disk: all written values, in order.
@@ -43,6 +44,30 @@ impl<const TICKS: bool> Toy<TICKS> {
         (0..self.nodes)
             .map(NodeId)
             .filter(move |other| *other != id)
+    }
+
+    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+        assert!(!cx.disk.is_dirty(), "a node waits until its disk is synced");
+        cx.emit(self.event("Write").with("value", Value::uint(value)));
+
+        cx.disk.write(value);
+        for other in self.others() {
+            cx.send_after_sync(other, Message::Copy(value));
+        }
+    }
+
+    fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
+        let Values(values) = cx.disk.contents();
+        let last = match values.last() {
+            Some(value) => Value::uint(*value),
+            None => Value::constant("Nil"),
+        };
+
+        cx.emit(
+            self.event("Read")
+                .with("read", Value::uint(read))
+                .with("value", last),
+        );
     }
 
     fn event(&self, name: &'static str) -> Event {
@@ -107,36 +132,16 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
         cx.emit(self.event("Tick"));
     }
 
-    fn accepts_write(&self) -> bool {
-        self.primary
+    fn accepts_call(&self, operation: &str) -> bool {
+        self.primary || (operation == "read" && self.follows)
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
-        assert!(!cx.disk.is_dirty(), "a node waits until its disk is synced");
-        cx.emit(self.event("Write").with("value", Value::uint(value)));
-
-        cx.disk.write(value);
-        for other in self.others() {
-            cx.send_after_sync(other, Message::Copy(value));
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        match request.name() {
+            "write" => self.write(request.argument("value")?, cx),
+            _ => self.read(request.number(), cx),
         }
-    }
-
-    fn accepts_read(&self) -> bool {
-        self.primary || self.follows
-    }
-
-    fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let Values(values) = cx.disk.contents();
-        let last = match values.last() {
-            Some(value) => Value::uint(*value),
-            None => Value::constant("Nil"),
-        };
-
-        cx.emit(
-            self.event("Read")
-                .with("read", Value::uint(read))
-                .with("value", last),
-        );
+        Ok(())
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {

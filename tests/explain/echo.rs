@@ -3,6 +3,7 @@
 
 use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::{AdapterError, Operation, Operations, Request};
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_adapter::{Description, Options, Profile, SpecFiles, Target, TargetError};
 
@@ -44,6 +45,7 @@ impl Target for Echo {
     fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
         Ok(Profile {
             ignored_events: vec!["Start", "DropMessage", "DuplicateMessage"],
+            operations: Operations::new([Operation::write()])?,
             ..Profile::default()
         })
     }
@@ -66,7 +68,10 @@ impl Target for Echo {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        Ok(Box::new(Cluster::<Caller>::new(options.nodes, ())?))
+        let cluster = Cluster::<Caller>::new(options.nodes, ())?;
+        Ok(Box::new(
+            cluster.with_operations(self.profile(options)?.operations),
+        ))
     }
 }
 
@@ -123,16 +128,17 @@ impl Node for Caller {
         }
     }
 
-    fn accepts_write(&self) -> bool {
+    fn accepts_call(&self, _: &str) -> bool {
         true
     }
 
-    fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
+    fn call(&mut self, _: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         cx.emit(self.event("Call"));
         cx.disk.write(());
         for other in self.others() {
             cx.send_after_sync(other, ());
         }
+        Ok(())
     }
 
     fn describe((): &()) -> Value {

@@ -3,10 +3,11 @@
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, Observation, ReadResult};
+use modelfuzz_adapter::observation::{Entry, Observation};
+use modelfuzz_adapter::operation::{FIRST_READ, Operation, Operations};
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Description, Options, Profile, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{ApiSpec, Description, Options, Profile, SpecFiles, Target, TargetError};
 
 /// The injected bugs. Each one has the name of the only oracle that finds it.
 pub const BUGS: [(&str, &str); 10] = [
@@ -54,10 +55,10 @@ impl Target for Toy {
 
     fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
         Ok(Profile {
-            ignored_events: vec![
-                "Decide", "Commit", "Apply", "Ask", "Done", "Read", "ReadDone", "Give", "Keep",
-            ],
+            ignored_events: vec!["Decide", "Commit", "Apply", "Give", "Keep"],
             observe: Some(observe),
+            operations: Operations::new([Operation::write(), Operation::read()])?,
+            api: Some(ApiSpec::shipped("Log").into()),
             ..Profile::default()
         })
     }
@@ -119,22 +120,8 @@ fn observe(event: &Event, observations: &mut Vec<Observation>) {
             index: number("index"),
             entry: entry(),
         },
-        "Ask" => Observation::WriteAsked { value: number("v") },
-        "Done" => Observation::WriteDone { value: number("v") },
-        "Read" => Observation::ReadAsked { read: number("r") },
-        "ReadDone" => Observation::ReadDone {
-            read: number("r"),
-            seen: ReadResult::Log(values(event)),
-        },
         _ => return,
     });
-}
-
-fn values(event: &Event) -> Vec<u64> {
-    match event.field("values") {
-        Some(Value::Seq(values)) => values.iter().map(unsigned).collect(),
-        _ => panic!("{event} has no values"),
-    }
 }
 
 fn unsigned(value: &Value) -> u64 {
@@ -258,7 +245,7 @@ impl Logs {
         };
 
         let value = self.decided.len() as u64 + 1;
-        trace.push(Event::new("Ask").with("v", Value::uint(value)));
+        trace.push(called(value, "write").with("value", value));
         self.decided.push(value);
         self.store_all(leader, trace);
 
@@ -275,7 +262,7 @@ impl Logs {
             self.store_all(node, trace);
         }
 
-        trace.push(Event::new("Done").with("v", Value::uint(value)));
+        trace.push(returned(value, Value::NIL));
         if self.has("conformance")
             && let Some(node) = (0..NODES).map(NodeId).find(|node| self.is_down(*node))
         {
@@ -320,12 +307,9 @@ impl Logs {
             .map(|value| Value::uint(*value))
             .collect();
 
-        trace.push(Event::new("Read").with("r", Value::uint(self.reads)));
-        trace.push(
-            Event::new("ReadDone")
-                .with("r", Value::uint(self.reads))
-                .with("values", Value::Seq(values)),
-        );
+        let call = FIRST_READ + self.reads;
+        trace.push(called(call, "read"));
+        trace.push(returned(call, Value::Seq(values)));
     }
 
     fn crash(&mut self, node: NodeId, trace: &mut Trace) {
@@ -363,6 +347,18 @@ impl Logs {
             }
         }
     }
+}
+
+fn called(call: u64, operation: &'static str) -> Event {
+    Event::new("observe Called")
+        .with("call", call)
+        .with("operation", operation)
+}
+
+fn returned(call: u64, result: Value) -> Event {
+    Event::new("observe Returned")
+        .with("call", call)
+        .with("result", result)
 }
 
 fn node_event(name: &'static str, node: NodeId) -> Event {

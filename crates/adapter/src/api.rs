@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::Path;
 use std::str::FromStr;
 
+use crate::oracle::{Kind, Selection};
 use crate::{SpecFiles, TargetError};
 
 /// The configuration of an API spec that has no `.cfg` file.
@@ -31,6 +32,9 @@ pub struct Api {
     pub unchecked: BTreeSet<String>,
     /// The operations that are linearizable although the consistency is sequential.
     pub linearizable: BTreeSet<String>,
+    /// Whether the calls are checked only if `--oracles` names `linearizability`. This saves time
+    /// if the spec of the protocol already rejects all wrong results.
+    pub is_on_request: bool,
 }
 
 impl Api {
@@ -42,6 +46,24 @@ impl Api {
             actions: BTreeMap::new(),
             unchecked: BTreeSet::new(),
             linearizable: BTreeSet::new(),
+            is_on_request: false,
+        }
+    }
+
+    /// Creates an API like [`Api::new`] that is checked only [on request](Api::is_on_request).
+    pub fn on_request(spec: ApiSpec) -> Api {
+        Api {
+            is_on_request: true,
+            ..Api::new(spec)
+        }
+    }
+
+    /// Returns whether an execution with these oracles checks the calls.
+    pub fn is_checked(&self, oracles: Selection) -> bool {
+        if self.is_on_request {
+            oracles.has(Kind::Linearizability)
+        } else {
+            oracles != Selection::NONE
         }
     }
 }

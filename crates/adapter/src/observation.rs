@@ -38,15 +38,6 @@ pub struct Entry {
     pub value: u64,
 }
 
-/// The result of a client's read.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum ReadResult {
-    /// The last value written to a register, or 0 if there is none.
-    Register(u64),
-    /// All values appended to a log, oldest first.
-    Log(Vec<u64>),
-}
-
 /// Something that a system did, in terms that the oracles understand. Log indices start at 1.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Observation {
@@ -110,28 +101,6 @@ pub enum Observation {
         /// The node.
         node: NodeId,
     },
-    /// A client asked to write a value. Each write of an execution has a different value.
-    WriteAsked {
-        /// The value.
-        value: u64,
-    },
-    /// A client received the confirmation of its write.
-    WriteDone {
-        /// The value.
-        value: u64,
-    },
-    /// A client asked to read.
-    ReadAsked {
-        /// The number of the read.
-        read: u64,
-    },
-    /// A client received the result of its read.
-    ReadDone {
-        /// The number of the read.
-        read: u64,
-        /// The result.
-        seen: ReadResult,
-    },
     /// A client called an operation.
     Called {
         /// A number that no other call of the execution has.
@@ -177,16 +146,6 @@ pub enum Observation {
     },
 }
 
-impl ReadResult {
-    /// Returns whether the result contains `value`.
-    pub fn shows(&self, value: u64) -> bool {
-        match self {
-            ReadResult::Register(last) => *last == value,
-            ReadResult::Log(values) => values.contains(&value),
-        }
-    }
-}
-
 /// Translates the events that a system reports as observations.
 ///
 /// The name of such an event is [`OBSERVATION`] followed by the name of a variant of
@@ -224,7 +183,6 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
         term: fields.number("term"),
         value: fields.number("value"),
     };
-    let value = entry.value;
 
     Some(match name {
         "Stored" => Observation::Stored { node, index, entry },
@@ -252,15 +210,6 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
             term: entry.term,
         },
         "Restarted" => Observation::Restarted { node },
-        "WriteAsked" => Observation::WriteAsked { value },
-        "WriteDone" => Observation::WriteDone { value },
-        "ReadAsked" => Observation::ReadAsked {
-            read: fields.number("read"),
-        },
-        "ReadDone" => Observation::ReadDone {
-            read: fields.number("read"),
-            seen: parse_read_result(fields),
-        },
         _ => return parse_call(name, fields),
     })
 }
@@ -316,13 +265,6 @@ fn parse_call(name: &str, fields: &Fields<'_>) -> Option<Observation> {
     })
 }
 
-fn parse_read_result(fields: &Fields<'_>) -> ReadResult {
-    match fields.get("log") {
-        Some(_) => ReadResult::Log(fields.items("log").iter().map(Value::to_uint).collect()),
-        None => ReadResult::Register(fields.number("register")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -351,28 +293,5 @@ mod tests {
             }]
         );
         assert_eq!(observations(Event::new("Applied")), []);
-    }
-
-    #[test]
-    fn a_read_returns_a_register_or_a_log() {
-        let read = Event::new("observe ReadDone").with("read", Value::Int(4));
-
-        let register = observations(read.clone().with("register", Value::Int(2)));
-        assert_eq!(
-            register,
-            [Observation::ReadDone {
-                read: 4,
-                seen: ReadResult::Register(2)
-            }]
-        );
-
-        let log = observations(read.with("log", Value::Seq(vec![Value::Int(2), Value::Int(5)])));
-        assert_eq!(
-            log,
-            [Observation::ReadDone {
-                read: 4,
-                seen: ReadResult::Log(vec![2, 5])
-            }]
-        );
     }
 }

@@ -68,6 +68,9 @@ impl Selection {
     /// The empty set: only a crash is a failure.
     pub const NONE: Selection = Selection(0);
 
+    /// The set of all oracles.
+    pub const ALL: Selection = Selection((1 << Kind::ALL.len()) - 1);
+
     /// Adds an oracle.
     #[must_use]
     pub fn with(self, kind: Kind) -> Selection {
@@ -108,7 +111,7 @@ impl FromStr for Selection {
 
     fn from_str(text: &str) -> Result<Selection, UnknownOracle> {
         if text == "all" {
-            return Ok(Kind::ALL.into_iter().fold(Selection::NONE, Selection::with));
+            return Ok(Selection::ALL);
         }
         if text == "none" {
             return Ok(Selection::NONE);

@@ -1,7 +1,7 @@
 //! The facts about a target that depend on options.
 
 use crate::observation::Observe;
-use crate::operation::Operations;
+use crate::operation::{Operation, Operations};
 use crate::schedule::Kind;
 use crate::{Api, LeftOut};
 
@@ -37,13 +37,28 @@ pub struct Profile {
 }
 
 impl Profile {
+    /// Returns whether clients make all calls with the choices `write` and `read`. Otherwise they
+    /// need the choice `call`.
+    pub fn has_predefined_calls(&self) -> bool {
+        let operations = &self.operations;
+        !operations.is_empty()
+            && operations.iter().all(Operation::is_predefined)
+            && !self.unused.contains(&Kind::Write)
+    }
+
     /// Lists the kinds of choice that schedulers do not draw.
     pub fn not_drawn(&self) -> Vec<Kind> {
         let mut kinds = self.unused.clone();
         kinds.extend(&self.left_out.kinds);
 
-        if self.operations.is_empty() {
+        if self.has_predefined_calls() {
+            let is_missing = |kind: &Kind| self.operations.predefined(kind.word()).is_none();
+            kinds.extend([Kind::Write, Kind::Read].into_iter().filter(is_missing));
             kinds.push(Kind::Call);
+        } else if self.operations.is_empty() {
+            kinds.push(Kind::Call);
+        } else {
+            kinds.extend([Kind::Write, Kind::Read]);
         }
         kinds
     }

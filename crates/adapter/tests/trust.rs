@@ -2,6 +2,7 @@
 
 use modelfuzz_adapter::cluster::{Applied, Boot, Cluster, Context, Durable, Node, System};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::{AdapterError, Operation, Operations, Request};
 use modelfuzz_adapter::schedule::Unsynced;
 use modelfuzz_adapter::trace::{Trace, Value};
 use modelfuzz_adapter::{CheckError, Owner};
@@ -40,13 +41,14 @@ impl Node for Probe {
         in_system(Probe)
     }
 
-    fn accepts_write(&self) -> bool {
+    fn accepts_call(&self, _: &str) -> bool {
         in_system(true)
     }
 
-    fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
+    fn call(&mut self, _: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         cx.disk.write(());
         cx.send(NodeId(1), in_system(Probe));
+        Ok(())
     }
 
     fn receive(&mut self, _: NodeId, _: Probe, _: &mut Context<'_, Self>) {
@@ -73,7 +75,9 @@ impl Node for Probe {
 #[test]
 fn the_cluster_calls_an_adapter_as_the_system() {
     let _scope = Owner::Modelfuzz.enter();
-    let mut cluster = Cluster::<Probe>::new(2, ()).unwrap();
+    let mut cluster = Cluster::<Probe>::new(2, ())
+        .unwrap()
+        .with_operations(Operations::new([Operation::write()]).unwrap());
     cluster.watch_messages(true);
 
     for choice in [

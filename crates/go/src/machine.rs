@@ -23,13 +23,10 @@ struct Calls {
     buffer: TypedFunc<u32, u32>,
     start: TypedFunc<(u32, u32, u32, u32), u32>,
     receive: TypedFunc<(u32, u32), u32>,
-    request: TypedFunc<u64, u32>,
-    read: TypedFunc<u64, u32>,
     tick: TypedFunc<(), u32>,
     timeout: TypedFunc<(), u32>,
-    /// Older versions of the package have no operations, and lack these two functions.
-    declare: Option<TypedFunc<(), u32>>,
-    call: Option<TypedFunc<(u64, u32), u32>>,
+    declare: TypedFunc<(), u32>,
+    call: TypedFunc<(u64, u32), u32>,
 }
 
 /// A call of a node.
@@ -46,10 +43,6 @@ pub(crate) enum Call<'a> {
     Receive { from: u8, pieces: [&'a [u8]; 2] },
     /// A client calls an operation.
     Operation(&'a Request),
-    /// A client sends a write.
-    Request(u64),
-    /// A client sends a read.
-    Read(u64),
     /// Some time passes.
     Tick,
     /// The timer of the node fires.
@@ -151,12 +144,9 @@ impl Machine {
 
     /// Returns the operations and the API spec that the `init` functions have declared.
     pub(crate) fn declaration(&mut self) -> Result<Declaration, TargetError> {
-        let Some(declare) = &self.calls.declare else {
-            return Ok(Declaration::default());
-        };
-
         self.store.data_mut().begin();
-        declare.call(&mut self.store, ()).map_err(describe)?;
+        let declared = self.calls.declare.call(&mut self.store, ());
+        declared.map_err(describe)?;
         let Some(Record::Write(text)) = self.take_records().pop() else {
             return Err("the program has no declaration: update the Go package `modelfuzz`".into());
         };
@@ -199,11 +189,9 @@ impl Machine {
             Call::Operation(request) => {
                 let pieces = request_pieces(request);
                 let length = self.put(&Vec::from_iter(pieces.iter().map(String::as_bytes)))?;
-                let call = self.calls.call.as_ref().expect("the node accepts calls");
-                call.call(&mut self.store, (request.number(), length))
+                let arguments = (request.number(), length);
+                self.calls.call.call(&mut self.store, arguments)
             }
-            Call::Request(value) => self.calls.request.call(&mut self.store, value),
-            Call::Read(number) => self.calls.read.call(&mut self.store, number),
             Call::Tick => self.calls.tick.call(&mut self.store, ()),
             Call::Timeout => self.calls.timeout.call(&mut self.store, ()),
         }
@@ -369,12 +357,10 @@ impl Calls {
             buffer: function(instance, store, "mf_buffer")?,
             start: function(instance, store, "mf_start")?,
             receive: function(instance, store, "mf_receive")?,
-            request: function(instance, store, "mf_request")?,
-            read: function(instance, store, "mf_read")?,
             tick: function(instance, store, "mf_tick")?,
             timeout: function(instance, store, "mf_timeout")?,
-            declare: function(instance, store, "mf_declare").ok(),
-            call: function(instance, store, "mf_call").ok(),
+            declare: function(instance, store, "mf_declare")?,
+            call: function(instance, store, "mf_call")?,
         })
     }
 }

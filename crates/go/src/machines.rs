@@ -7,12 +7,16 @@ use modelfuzz_adapter::TargetError;
 use modelfuzz_adapter::cluster::foreign::ForeignCode;
 use modelfuzz_adapter::cluster::{NODES, System};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::operation::Operations;
 
 use crate::machine::{Call, Machine, Snapshot};
 use crate::node::{Disk, find_mistake};
 use crate::program::Program;
 use crate::system::GoSystem;
 use crate::world::Record;
+
+/// The maximum number of operations. A node says in 32 bits which operations it accepts.
+const MAX_OPERATIONS: usize = 32;
 
 /// The machines of a node. Loading a program takes milliseconds, so the machines are reused.
 struct Slot {
@@ -47,6 +51,8 @@ pub(crate) struct Machines {
     /// One line for each option: `name=value`.
     options: String,
     slots: RefCell<Vec<Slot>>,
+    /// The operations that the program declares.
+    pub operations: Operations,
 }
 
 /// Creates a cluster whose nodes run a Go program.
@@ -61,6 +67,14 @@ pub(crate) fn cluster(
     options: &BTreeMap<String, String>,
 ) -> Result<Box<dyn System>, TargetError> {
     let operations = program.declaration()?.operations();
+    if operations.len() > MAX_OPERATIONS {
+        return Err(format!(
+            "the Go program declares {} operations: expected at most {MAX_OPERATIONS}",
+            operations.len()
+        )
+        .into());
+    }
+
     let options: String = options
         .iter()
         .map(|(name, value)| format!("{name}={value}\n"))
@@ -87,6 +101,7 @@ pub(crate) fn cluster(
         program: program.clone(),
         options,
         slots: RefCell::new(slots.collect()),
+        operations: operations.clone(),
     };
     Ok(Box::new(GoSystem::new(nodes, machines, operations)?))
 }
@@ -117,7 +132,7 @@ fn check(machine: &mut Machine) -> Result<(), String> {
     let mut run = || -> Result<_, String> {
         machine.restore()?;
         // If the program ends, executions end in the same way, and their reports are better.
-        let ended = [Call::Tick, Call::Timeout, Call::Request(1)]
+        let ended = [Call::Tick, Call::Timeout]
             .into_iter()
             .find_map(|call| machine.call(call).err());
         Ok((

@@ -40,7 +40,7 @@ pub(crate) struct GoNode {
     id: NodeId,
     machines: Rc<Machines>,
     running: Running,
-    /// The result of the last call: see [`REQUESTS`], [`READS`] and [`CALLS`].
+    /// The result of the last call: one bit for each operation that the node accepts.
     accepts: u32,
     /// The number of calls.
     calls: usize,
@@ -49,15 +49,6 @@ pub(crate) struct GoNode {
     /// The reason for which the program ended.
     ended: Option<String>,
 }
-
-/// The bit in the result of a call for a node that accepts writes.
-const REQUESTS: u32 = 1;
-
-/// The bit for a node that accepts reads.
-const READS: u32 = 2;
-
-/// The bit for a node that accepts calls of operations.
-const CALLS: u32 = 4;
 
 /// Returns the message if a program has ended with a panic that the Go package `modelfuzz` raises
 /// for a mistake in the adapter.
@@ -211,30 +202,15 @@ impl Node for GoNode {
         self.run(Call::Tick, cx);
     }
 
-    fn accepts_call(&self, _: &str) -> bool {
-        self.accepts & CALLS != 0
+    fn accepts_call(&self, operation: &str) -> bool {
+        let position = self.machines.operations.position(operation);
+        position.is_some_and(|position| self.accepts & (1 << position) != 0)
     }
 
     /// A goroutine may read an argument later, so [`GoNode::mistake`] reports the errors.
     fn call(&mut self, request: Request, cx: &mut Context<'_, GoNode>) -> Result<(), AdapterError> {
         self.run(Call::Operation(&request), cx);
         Ok(())
-    }
-
-    fn accepts_write(&self) -> bool {
-        self.accepts & REQUESTS != 0
-    }
-
-    fn write(&mut self, value: u64, cx: &mut Context<'_, GoNode>) {
-        self.run(Call::Request(value), cx);
-    }
-
-    fn accepts_read(&self) -> bool {
-        self.accepts & READS != 0
-    }
-
-    fn read(&mut self, read: u64, cx: &mut Context<'_, GoNode>) {
-        self.run(Call::Read(read), cx);
     }
 
     fn synced(&mut self, cx: &mut Context<'_, GoNode>) {

@@ -4,7 +4,7 @@
 //! In this example, each node remembers the highest value that it has seen, and tells its peers:
 //!
 //! ```
-//! use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Value};
+//! use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, Value};
 //!
 //! struct Replica {
 //!     highest: u64,
@@ -19,8 +19,10 @@
 //!         Replica { highest: 0 }
 //!     }
 //!
-//!     fn write(&mut self, value: u64, _: &mut Context<'_, Self>) {
-//!         self.highest = self.highest.max(value);
+//!     fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+//!         self.highest = self.highest.max(write.argument("value")?);
+//!         cx.succeed(write.number(), ());
+//!         Ok(())
 //!     }
 //!
 //!     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
@@ -38,10 +40,12 @@
 //!     }
 //! }
 //!
-//! let simulation = Simulation::<Replica>::new("gossip").after_healing("all nodes agree", |cluster| {
-//!     let values: Vec<u64> = cluster.running().map(|node| node.highest).collect();
-//!     values.iter().all(|value| *value == values[0])
-//! });
+//! let simulation = Simulation::<Replica>::new("gossip")
+//!     .operation(Operation::write())
+//!     .after_healing("all nodes agree", |cluster| {
+//!         let values: Vec<u64> = cluster.running().map(|node| node.highest).collect();
+//!         values.iter().all(|value| *value == values[0])
+//!     });
 //!
 //! // Call this in a `#[test]`.
 //! modelfuzz::test(&simulation).runs(100).run();
@@ -79,7 +83,9 @@ pub use modelfuzz_adapter::cluster::{
     Boot, Cluster, Context, Disk, Durable, Links, Node, Timer, Verdict,
 };
 pub use modelfuzz_adapter::node::NodeId;
-pub use modelfuzz_adapter::operation::{AdapterError, Argument, Operation, Range, Request};
+pub use modelfuzz_adapter::operation::{
+    AdapterError, Argument, FIRST_READ, Operation, Range, Request,
+};
 pub use modelfuzz_adapter::schedule::{Kind, Unsynced};
 pub use modelfuzz_adapter::trace::{Event, Fields, Text, Value};
 pub use modelfuzz_adapter::{

@@ -1,6 +1,8 @@
 //! Tests of the connections of the simulated cluster.
 
-use modelfuzz::{Boot, Context, Links, Node, NodeId, Simulation, Value};
+use modelfuzz::{
+    AdapterError, Boot, Context, Links, Node, NodeId, Operation, Request, Simulation, Value,
+};
 
 /// A node that numbers the messages of each connection, and panics at a gap.
 #[derive(Default)]
@@ -49,10 +51,11 @@ impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
     }
 
     /// Sends a message that waits for the disk, and then a message that does not.
-    fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
+    fn call(&mut self, _: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         cx.disk.write(());
         self.send_all(true, cx);
         self.send_all(false, cx);
+        Ok(())
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
@@ -75,6 +78,7 @@ impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
 #[test]
 fn a_connection_has_no_gaps_and_always_returns() {
     let simulation = Simulation::<Counter<true>>::new("connections")
+        .operation(Operation::write())
         .choices(60)
         .after_healing("all nodes are connected", |cluster| {
             let sessions = cluster.running().flat_map(|node| node.sessions);
@@ -85,13 +89,15 @@ fn a_connection_has_no_gaps_and_always_returns() {
 
 #[test]
 fn an_ordered_link_has_gaps() {
-    let simulation = Simulation::<Counter<false>>::new("links");
+    let simulation = Simulation::<Counter<false>>::new("links").operation(Operation::write());
     modelfuzz::test(&simulation).expect_failure("a gap");
 }
 
 #[test]
 fn the_healing_ends_when_the_nodes_are_idle() {
-    let simulation = Simulation::<Counter<true>>::new("idle").after_healing("never", |_| false);
+    let simulation = Simulation::<Counter<true>>::new("idle")
+        .operation(Operation::write())
+        .after_healing("never", |_| false);
     let folder = tempfile::tempdir().unwrap();
     let error = modelfuzz::test(&simulation)
         .failures(folder.path())

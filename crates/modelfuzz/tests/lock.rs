@@ -165,12 +165,6 @@ impl Node for LockNode {
     fn describe(message: &Message) -> Value {
         Value::from_serde(message)
     }
-
-    fn accepts_write(&self) -> bool {
-        false
-    }
-
-    fn write(&mut self, _: u64, _: &mut Context<'_, Self>) {}
 }
 
 impl LockNode {

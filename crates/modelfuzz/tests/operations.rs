@@ -18,18 +18,16 @@ use tempfile::tempdir;
 /// A list on each node. `push` returns the position of its value when the value is durable. `drop`
 /// needs a position, and panics for the second one. Only n3 accepts `watch`.
 #[derive(Clone)]
-struct List<const HAS_WRITES: bool = false> {
+struct List {
     id: NodeId,
     waiting: Option<u64>,
     watchers: Vec<u64>,
 }
 
-impl<const HAS_WRITES: bool> Node for List<HAS_WRITES> {
+impl Node for List {
     type Message = ();
     type Durable = Vec<u64>;
     type Options = ();
-
-    const HAS_WRITES: bool = HAS_WRITES;
 
     fn start(id: NodeId, _: u8, (): &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
         List {
@@ -217,9 +215,6 @@ fn mistakes_in_an_adapter_are_no_failures() {
     check_mistake(&with("pop"), "declares the operation `pop`, but");
     check_mistake(&with("confuse"), "no client has made call 1001");
     check_mistake(&with("a b"), "`a b` is not a name");
-
-    let with_writes = Simulation::<List<true>>::new("list");
-    check_mistake(&with_writes, "const HAS_WRITES: bool = false;");
 }
 
 #[track_caller]

@@ -18,8 +18,6 @@ impl Node for Counter {
     /// Whether each timeout counts twice.
     type Options = bool;
 
-    const HAS_WRITES: bool = false;
-
     fn start(_: NodeId, _: u8, double: &bool, _: Boot, _: &mut Context<'_, Self>) -> Counter {
         let step = if *double { 2 } else { 1 };
         Counter { count: 0, step }

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Value};
+use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, Value};
 
 thread_local! {
     static LOCKED: RefCell<BTreeSet<NodeId>> = RefCell::default();
@@ -28,7 +28,8 @@ impl Node for Owner {
         Owner { id, is_broken }
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+    fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        let value: u64 = write.argument("value")?;
         self.is_broken = true;
         assert!(value < 30, "the real bug");
         self.is_broken = false;
@@ -36,6 +37,7 @@ impl Node for Owner {
         for peer in cx.peers() {
             cx.send(peer, ());
         }
+        Ok(())
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
@@ -54,12 +56,14 @@ impl Drop for Owner {
 
 #[test]
 fn only_one_cluster_exists_at_a_time() {
-    let simulation = Simulation::<Owner>::new("owner").choices(3);
+    let simulation = Simulation::<Owner>::new("owner")
+        .operation(Operation::write())
+        .choices(3);
     modelfuzz::test(&simulation).runs(20).run();
 }
 
 #[test]
 fn a_panic_in_a_destructor_does_not_hide_the_bug() {
-    let simulation = Simulation::<Owner>::new("owner");
+    let simulation = Simulation::<Owner>::new("owner").operation(Operation::write());
     modelfuzz::test(&simulation).expect_failure("the real bug");
 }

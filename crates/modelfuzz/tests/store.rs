@@ -85,7 +85,6 @@ impl Node for Store {
     type Durable = Vec<(String, u64)>;
     type Options = Bug;
 
-    const HAS_WRITES: bool = false;
     const LINKS: Links = Links::Connections;
 
     fn start(_: NodeId, _: u8, bug: &Bug, _: Boot, cx: &mut Context<'_, Self>) -> Self {

@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use modelfuzz::{
-    Boot, Context, Event, Kind, Node, NodeId, Simulation, SpecFiles, Summary, TestError, Value,
+    AdapterError, Boot, Context, Event, Kind, Node, NodeId, Operation, Request, Simulation,
+    SpecFiles, Summary, TestError, Value,
 };
 use tempfile::tempdir;
 
@@ -68,7 +69,8 @@ impl Node for Replica {
         }
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+    fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        let value: u64 = write.argument("value")?;
         static WRITES: AtomicU64 = AtomicU64::new(0);
         static CHANCES: AtomicU64 = AtomicU64::new(0);
 
@@ -85,6 +87,8 @@ impl Node for Replica {
 
         self.highest = value;
         self.spread(cx);
+        cx.succeed(write.number(), ());
+        Ok(())
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
@@ -111,6 +115,7 @@ impl Node for Replica {
 
 fn simulation(bug: Bug) -> Simulation<Replica> {
     Simulation::<Replica>::with_options("gossip", bug)
+        .operation(Operation::write())
         .choices(40)
         .healing_choices(100)
         .invariant("values only grow", |cluster| {
@@ -304,7 +309,8 @@ fn a_system_that_is_not_deterministic_has_no_verdict() {
     let message = setup_error(run(&simulation(Bug::GlobalCounter), folder.path(), 20));
     assert!(message.contains("first execution:  Count("), "{message}");
 
-    let random = Simulation::with_options("random", Bug::RandomMessages);
+    let random =
+        Simulation::with_options("random", Bug::RandomMessages).operation(Operation::write());
     let message = setup_error(run(&random, folder.path(), 20));
     assert!(message.contains("sends different messages"), "{message}");
 }
@@ -326,7 +332,7 @@ fn a_test_that_checks_nothing_does_not_pass() {
     let test = modelfuzz::test(&correct).failures(folder.path());
     setup_error(test.time(Duration::ZERO).try_run());
 
-    let idle = Simulation::with_options("idle", Bug::Silent);
+    let idle = Simulation::with_options("idle", Bug::Silent).operation(Operation::write());
     let message = setup_error(run(&idle, folder.path(), 20));
     assert!(message.starts_with("no node sent a message"), "{message}");
 

@@ -4,7 +4,10 @@
 
 use std::time::Duration;
 
-use modelfuzz::{Boot, Cluster, Context, Event, Node, NodeId, Simulation, Timer, Value};
+use modelfuzz::{
+    AdapterError, Boot, Cluster, Context, Event, Node, NodeId, Operation, Request, Simulation,
+    Timer, Value,
+};
 use modelfuzz_adapter::cluster::System;
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
@@ -70,8 +73,6 @@ impl Node for Detector {
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         report("NoTimer", cx);
     }
-
-    fn write(&mut self, _: u64, _: &mut Context<'_, Self>) {}
 
     fn describe((): &()) -> Value {
         Value::str("heartbeat")
@@ -155,10 +156,11 @@ impl Node for Writer {
         node
     }
 
-    fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
+    fn call(&mut self, _: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         self.is_writing = true;
         cx.disk.write(());
         cx.emit(Event::new("Write"));
+        Ok(())
     }
 
     fn synced(&mut self, _: &mut Context<'_, Self>) {
@@ -175,6 +177,7 @@ impl Node for Writer {
 #[test]
 fn a_sync_does_not_wait_for_a_distant_timer() {
     let simulation = Simulation::<Writer>::new("writer")
+        .operation(Operation::write())
         .choices(5)
         .after_healing("all writes end", |cluster| {
             cluster.running().all(|node| !node.is_writing)
@@ -210,8 +213,6 @@ impl Node for Watcher {
     fn receive(&mut self, from: NodeId, (): (), cx: &mut Context<'_, Self>) {
         self.heard[from.index()] = Some(cx.now());
     }
-
-    fn write(&mut self, _: u64, _: &mut Context<'_, Self>) {}
 
     fn describe((): &()) -> Value {
         Value::str("heartbeat")

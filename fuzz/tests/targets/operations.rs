@@ -273,10 +273,6 @@ fn the_progress_oracle_calls_operations() {
         SUCCESS,
     );
 
-    // The library accepts plain writes, but does not report them.
-    change_store(&folder, "? MF_CALLS", "? MF_CALLS | MF_WRITES");
-    run(&folder, command, SUCCESS);
-
     change_store(
         &folder,
         "step->node != PRIMARY",

@@ -1,5 +1,5 @@
 /* A system with one bug, which the macro BUG selects. Most bugs appear when a client writes. The
- * bugs from CALLS on have operations instead. */
+ * bugs from CALLS on have other operations. */
 #include <signal.h>
 
 #include "modelfuzz.h"
@@ -32,8 +32,6 @@ __attribute__((constructor)) static void load(void) {
 }
 
 uint32_t mf_abi(void) {
-    if (BUG == OLD)
-        return 1;
     return BUG == VERSION ? MF_ABI + 1 : MF_ABI;
 }
 
@@ -44,7 +42,9 @@ const char *mf_schema(void) {
         return "operation get key=keys\n";
     if (BUG >= CALLS)
         return operations;
-    return BUG == SCHEMA ? "event Write v\nevnt Read\n" : "event Write v\nname Nil\n";
+    if (BUG == SCHEMA)
+        return "event Write v\nevnt Read\n";
+    return "event Write v\nname Nil\noperation write value=fresh\n";
 }
 
 mf_system *mf_create(const mf_config *config) {
@@ -148,9 +148,12 @@ static void handle_call(mf_system *s, const mf_step *step) {
 
 int32_t mf_apply(mf_system *s, const mf_step *steps, size_t count) {
     for (size_t i = 0; i < count; i++) {
-        if (steps[i].kind == MF_CALL)
+        if (steps[i].kind != MF_CALL)
+            continue;
+
+        if (BUG >= CALLS)
             handle_call(s, &steps[i]);
-        if (steps[i].kind == MF_WRITE && trigger_bug(s, steps[i].value) != 0)
+        else if (trigger_bug(s, steps[i].value) != 0)
             return -1;
     }
     return 0;
@@ -165,11 +168,16 @@ const uint64_t *mf_take(mf_system *s, size_t *words) {
     return mf_hand_out(&s->out, &s->told, words);
 }
 
-uint32_t mf_accepts(mf_system *s, uint8_t node) {
+int mf_accepts_tick(mf_system *s, uint8_t node) {
     (void)s;
-    if (BUG >= CALLS)
-        return BUG == NO_CALLS ? 0 : MF_CALLS;
-    return node == 0 ? MF_WRITES : 0;
+    (void)node;
+    return 0;
+}
+
+int mf_accepts_call(mf_system *s, uint8_t node, const char *operation) {
+    (void)s;
+    (void)operation;
+    return BUG >= CALLS ? BUG != NO_CALLS : node == 0;
 }
 
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {

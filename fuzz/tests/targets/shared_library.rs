@@ -9,7 +9,7 @@ use crate::runner::{
 
 /// The bugs of `shared_library.c`. Each one is a macro with its index as value.
 const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP APPLY JUNK CUT NAME \
-                    OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF DIGEST OLD \
+                    OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF DIGEST \
                     DECLARATION CALLS WRONG_NAME WRONG_KIND DROP_ABORTS \
                     DROP_KILLS NO_CALLS USES_SIGNALS";
 
@@ -114,8 +114,8 @@ fn libraries_that_cannot_be_used_are_rejected() {
     for (bug, message) in [
         (
             "VERSION",
-            "the library uses version 3 of sdk/c/modelfuzz.h, but this program supports \
-             versions 1 to 2",
+            "the library uses version 2 of sdk/c/modelfuzz.h, but this program needs \
+             version 1",
         ),
         ("NO_SCHEMA", "mf_schema returned NULL"),
         (
@@ -130,11 +130,6 @@ fn libraries_that_cannot_be_used_are_rejected() {
     ] {
         run(bug, "-runs=50", USAGE).1.reports(message);
     }
-}
-
-#[test]
-fn a_library_of_the_first_version_still_works() {
-    run("OLD", "-runs=20", SUCCESS);
 }
 
 #[test]

@@ -16,8 +16,7 @@ use modelfuzz_adapter::schedule::Schedule;
 use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, repository};
 
 /// Options for all checks that do not need the spec.
-const WITHOUT_SPEC: &str =
-    "--no-model --oracles=agreement,quorum,commit,leader,durability,linearizability,progress";
+const WITHOUT_SPEC: &str = "--no-model --oracles=all";
 
 /// Checks that no oracle rejects an execution, that the target is deterministic, and that its
 /// corpus is up to date. `options` ignore known bugs.

@@ -161,10 +161,11 @@ static void report_applied(rt_cluster *c, uint8_t node) {
     size_t event = node_event(c, APPLY, node);
     mf_int(&c->out, (int64_t)c->applied_from);
     rt_put_entries(&c->out, (const rt_entry *)c->applied.at, (uint32_t)c->applied.length / 2);
-    mf_seq(&c->out, (uint32_t)c->done.length);
-    for (size_t i = 0; i < c->done.length; i++)
-        mf_int(&c->out, (int64_t)c->done.at[i]);
     mf_end(&c->out, event);
+
+    /* The value of a write is the number of its call. */
+    for (size_t i = 0; i < c->done.length; i++)
+        mf_end(&c->out, mf_outcome(&c->out, MF_SUCCEEDED, node, c->done.at[i]));
 }
 
 /* The library synced the disk during the step. A follower has already updated its commit index, and

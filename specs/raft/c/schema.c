@@ -12,7 +12,7 @@ const char rt_schema[] = "event Timeout i requests\n"
                          "event ClientRequest i v index term\n"
                          "event Send i sent\n"
                          "event AdvanceCommit i c voters\n"
-                         "event Apply i first entries done\n"
+                         "event Apply i first entries\n"
                          "event DiskSynced i term vote last lastTerm commit replies\n"
                          "event Started i log\n"
                          "event Restarted i term vote last lastTerm commit log\n"
@@ -37,7 +37,8 @@ const char rt_schema[] = "event Timeout i requests\n"
                          "name VoteResponse\n"
                          "name AppendRequest\n"
                          "name AppendResponse\n"
-                         "name HeldResponse\n";
+                         "name HeldResponse\n"
+                         "operation write value=fresh\n";
 
 static void number(mf_words *out, uint32_t name, uint64_t value) {
     mf_field(out, name);

@@ -21,8 +21,16 @@ mod modules;
 mod observe;
 mod parts;
 
+use modelfuzz::{Api, ApiSpec};
+
 pub use modules::{EVENTS, PAPER, PRE_VOTE, RAFT, RETRIED_READS, SHARED, WITH_PARTS};
 pub use observe::observe;
 pub use parts::{
     COMPACT_EVERY, Part, Parts, Transition, changed_member, retried, transferee, wanted_members,
 };
+
+/// Returns the API of a target whose reads return all written values. The spec of Raft already
+/// rejects stale reads, so the API is checked only on request.
+pub fn api() -> Api {
+    Api::on_request(ApiSpec::shipped("Log"))
+}

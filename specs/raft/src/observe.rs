@@ -1,6 +1,6 @@
 //! Translates events into observations for the oracles that need no spec.
 
-use modelfuzz::observation::{Entry, Observation, ReadResult};
+use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, NodeId, Value};
 
 /// Translates an event of `RaftEvents.tla`.
@@ -29,7 +29,6 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
                 value: fields.number("v"),
             };
             let index = fields.number("index");
-            seen.push(Observation::WriteAsked { value: entry.value });
             seen.push(Observation::Stored { node, index, entry });
         }
         "ChangeMembers" | "RefuseChange" | "EnterJoint" | "LeaveJoint" | "LeaveByItself" => {
@@ -63,19 +62,6 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
             for (index, entry) in numbered(fields.items("entries"), fields.number("first")) {
                 seen.push(Observation::Applied { node, index, entry });
             }
-            for value in fields.items("done").iter().map(Value::to_uint) {
-                seen.push(Observation::WriteDone { value });
-            }
-        }
-        "ClientRead" => seen.push(Observation::ReadAsked {
-            read: fields.number("r"),
-        }),
-        "ReadDone" => {
-            let values = fields.items("values").iter().map(Value::to_uint).collect();
-            seen.push(Observation::ReadDone {
-                read: fields.number("r"),
-                seen: ReadResult::Log(values),
-            });
         }
         "Started" => stored_log(&fields, node, seen),
         "Restarted" => {

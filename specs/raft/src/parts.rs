@@ -1,6 +1,6 @@
 //! Optional parts of Raft. Each part is an option of a target and a module of the spec.
 
-use modelfuzz::{NodeId, Options, TargetError, TargetOption};
+use modelfuzz::{FIRST_READ, NodeId, Options, TargetError, TargetOption};
 
 use crate::modules;
 
@@ -143,14 +143,16 @@ fn valid_values(option: &str) -> Vec<&'static str> {
     values
 }
 
-/// Assigns numbers to reads of clients that repeat each read after one other read. Returns the
-/// number that both attempts share, and whether this is the second attempt.
-pub fn retried(read: u64) -> (u64, bool) {
-    // The reads 1, 2, 3, 4, 5, 6, 7 get the numbers 1, 2, 1, 3, 2, 4, 3.
-    match read {
-        0 | 1 => (read, false),
-        _ if read.is_multiple_of(2) => (read / 2 + 1, false),
-        _ => (read / 2, true),
+/// Decides whether a read repeats an earlier read. Clients repeat each read after one other read.
+/// Returns the number of the first attempt, and whether this is the second attempt.
+pub fn retried(call: u64) -> (u64, bool) {
+    // The third read repeats the first. Then the fifth repeats the second, the seventh repeats the
+    // fourth, and so on.
+    match call.saturating_sub(FIRST_READ) {
+        0 => (call, false),
+        2 => (FIRST_READ, true),
+        earlier if earlier.is_multiple_of(2) => (call - 3, true),
+        _ => (call, false),
     }
 }
 
@@ -234,17 +236,17 @@ mod tests {
 
     #[test]
     fn clients_repeat_each_read_once() {
-        let asked: Vec<(u64, bool)> = (1..=7).map(retried).collect();
+        let asked: Vec<(u64, bool)> = (1001..=1007).map(retried).collect();
         assert_eq!(
             asked,
             [
-                (1, false),
-                (2, false),
-                (1, true),
-                (3, false),
-                (2, true),
-                (4, false),
-                (3, true)
+                (1001, false),
+                (1002, false),
+                (1001, true),
+                (1004, false),
+                (1002, true),
+                (1006, false),
+                (1004, true)
             ]
         );
     }

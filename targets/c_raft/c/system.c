@@ -54,7 +54,7 @@ static int apply(mf_system *s, const mf_step *step) {
     case MF_TICK:
         node_tick(n);
         break;
-    case MF_WRITE:
+    case MF_CALL: /* `write` is the only operation */
         node_write(n, step->value);
         break;
     case MF_SYNC:
@@ -64,7 +64,7 @@ static int apply(mf_system *s, const mf_step *step) {
         crash(n, step->value != 0);
         break;
     default:
-        abort(); /* mf_accepts allows no reads */
+        abort();
     }
 
     return 0;
@@ -81,8 +81,15 @@ const uint64_t *mf_take(mf_system *s, size_t *words) {
     return mf_hand_out(&s->cluster.out, &s->cluster.returned, words);
 }
 
-uint32_t mf_accepts(mf_system *s, uint8_t node) {
-    return leads(&s->node[node]) ? MF_WRITES | MF_TICKS : MF_TICKS;
+int mf_accepts_tick(mf_system *s, uint8_t node) {
+    (void)s;
+    (void)node;
+    return 1;
+}
+
+int mf_accepts_call(mf_system *s, uint8_t node, const char *operation) {
+    (void)operation;
+    return leads(&s->node[node]);
 }
 
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {

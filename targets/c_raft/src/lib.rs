@@ -8,7 +8,7 @@
 //! modelfuzz run c_raft --nodes=5
 //! ```
 
-use modelfuzz::{Kind, Library, Options, Simulation, SpecFiles, TargetError, TargetOption};
+use modelfuzz::{Library, Options, Simulation, SpecFiles, TargetError, TargetOption};
 use raft_spec::known_bugs::{self, NOTHING};
 use raft_spec::{EVENTS, PAPER, RAFT};
 
@@ -48,7 +48,6 @@ pub fn simulation() -> Simulation<Library> {
         // Ignored messages change nothing, and all servers start in the initial state.
         .ignore_events(&["Ignored", "Started"])
         .observe(raft_spec::observe)
-        .unused(&[Kind::Read])
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

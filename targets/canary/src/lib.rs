@@ -25,8 +25,8 @@ pub fn simulation() -> Simulation<Register> {
     .node_range(NODES..=NODES)
     .injected_bugs(injected_bugs::NAMES)
     .spec(spec)
-    // The registers have no clocks, and clients do not read them.
-    .unused(&[Kind::Tick, Kind::Read])
+    // The registers have no clocks and no clients.
+    .unused(&[Kind::Tick, Kind::Write])
 }
 
 fn spec(_: &Options) -> Result<SpecFiles, TargetError> {

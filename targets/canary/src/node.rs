@@ -67,8 +67,6 @@ impl Node for Register {
     type Durable = ();
     type Options = Rc<RefCell<Registers>>;
 
-    const HAS_WRITES: bool = false;
-
     fn start(
         id: NodeId,
         _: u8,

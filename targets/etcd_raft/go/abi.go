@@ -83,10 +83,13 @@ func apply(s *system, n *node, step *C.mf_step) {
 		s.pass(n, s.timeout)
 	case C.MF_TICK:
 		s.pass(n, (*raft.RawNode).Tick)
-	case C.MF_WRITE:
-		s.write(n, uint64(step.value))
-	case C.MF_READ:
-		s.read(n, uint64(step.value))
+	case C.MF_CALL:
+		// The value of a write is the number of its call.
+		if isWrite((*C.mf_call)(step.bytes).operation) {
+			s.write(n, uint64(step.value))
+		} else {
+			s.read(n, uint64(step.value))
+		}
 	case C.MF_SYNC:
 		s.synced(n)
 	case C.MF_CRASH:
@@ -106,18 +109,24 @@ func mf_take(handle *C.mf_system, count *C.size_t) *C.uint64_t {
 	return (*C.uint64_t)(unsafe.SliceData(s.returned.at))
 }
 
-//export mf_accepts
-func mf_accepts(handle *C.mf_system, node C.uint8_t) C.uint32_t {
+//export mf_accepts_tick
+func mf_accepts_tick(handle *C.mf_system, node C.uint8_t) C.int { return 1 }
+
+//export mf_accepts_call
+func mf_accepts_call(handle *C.mf_system, node C.uint8_t, operation *C.char) C.int {
 	n := of(handle).nodes[node]
-	accepts := C.uint32_t(C.MF_TICKS)
-	if n.leads() {
-		accepts |= C.MF_WRITES
+	accepts := n.reads
+	if isWrite(operation) {
+		accepts = n.leads
 	}
-	if n.reads() {
-		accepts |= C.MF_READS
+
+	if accepts() {
+		return 1
 	}
-	return accepts
+	return 0
 }
+
+func isWrite(operation *C.char) bool { return C.GoString(operation) == "write" }
 
 //export mf_describe
 func mf_describe(

@@ -49,14 +49,17 @@ func (b readBook) answer(leader, term, context uint64) uint64 {
 	return 0
 }
 
-// retried returns the context of a read, for clients that repeat each read after one other read,
-// and whether this is the second attempt.
-func retried(read uint64) (context uint64, again bool) {
+// firstRead is the number of the first call of the operation read.
+const firstRead = 1001
+
+// retried decides whether a read repeats an earlier read, as in specs/raft/src/parts.rs. It returns
+// the number of the first attempt, which is the context of both attempts.
+func retried(call uint64) (context uint64, again bool) {
 	switch {
-	case read <= 1:
-		return read, false
-	case read%2 == 0:
-		return read/2 + 1, false
+	case call == firstRead+2:
+		return firstRead, true
+	case call > firstRead && (call-firstRead)%2 == 0:
+		return call - 3, true
 	}
-	return read / 2, true
+	return call, false
 }

@@ -51,12 +51,15 @@ func (r *report) rest(explained pb.MessageType) {
 
 	for _, read := range r.outcome.reads {
 		answered := r.reads.answer(uint64(r.node.id)+1, r.after.term, number(read.RequestCtx))
-		r.event(eventReadDone, r.self(), integer(answered), integer(read.Index),
-			r.values(read.Index))
+		r.event(eventReadDone, r.self(), integer(answered), integer(read.Index))
+		if answered != 0 {
+			r.out.succeed(r.node.id, answered, r.values(read.Index))
+		}
 	}
 	if len(r.outcome.applied) > 0 {
 		first := r.outcome.applied[0].GetIndex()
-		r.event(eventApply, r.self(), integer(first), entries(r.outcome.applied), r.done())
+		r.event(eventApply, r.self(), integer(first), entries(r.outcome.applied))
+		r.confirmWrites()
 	}
 	if r.outcome.compacted {
 		r.event(eventCompact, r.self(), integer(r.node.disk.base.last),
@@ -226,12 +229,14 @@ func (r *report) next(peer uint64) uint64 {
 	return next
 }
 
-// done returns the writes that are confirmed to clients: those that a leader applied.
-func (r *report) done() func(*words) {
+// confirmWrites answers the writes that a leader has applied.
+func (r *report) confirmWrites() {
 	if r.after.role != raft.StateLeader {
-		return numbers(nil)
+		return
 	}
-	return numbers(written(r.outcome.applied))
+	for _, value := range written(r.outcome.applied) {
+		r.out.succeed(r.node.id, value, nil)
+	}
 }
 
 // values returns the result of a read after the entries up to an index are applied.

@@ -130,8 +130,8 @@ var schema = strings.Join([]string{
 	"event ClientRead i r",
 	"event Send i sent",
 	"event AdvanceCommit i c voters",
-	"event ReadDone i r index values",
-	"event Apply i first entries done",
+	"event ReadDone i r index",
+	"event Apply i first entries",
 	"event Synced i term vote last lastTerm commit",
 	"event Restarted i term vote last lastTerm commit log",
 	"name Nil",
@@ -175,4 +175,6 @@ var schema = strings.Join([]string{
 	"name SnapshotRequest",
 	"name TimeoutNow",
 	"name Other",
+	"operation write value=fresh",
+	"operation read",
 }, "\n")

@@ -14,6 +14,7 @@ const (
 	recordSend       = C.MF_SEND
 	recordSendSynced = C.MF_SEND_SYNCED
 	recordWrote      = C.MF_WROTE
+	recordSucceeded  = C.MF_SUCCEEDED
 	valueBool        = C.MF_BOOL
 	valueInt         = C.MF_INT
 	valueNode        = C.MF_NODE
@@ -66,6 +67,16 @@ func (w *words) event(node uint8, name uint32, fields ...func(*words)) {
 		w.put(uint64(name))
 		for _, field := range fields {
 			field(w)
+		}
+	})
+}
+
+// succeed writes the outcome of a call. Without a result, the result is Nil.
+func (w *words) succeed(node uint8, call uint64, result func(*words)) {
+	w.record(recordSucceeded, node, 0, func() {
+		w.put(call)
+		if result != nil {
+			result(w)
 		}
 	})
 }

@@ -31,6 +31,7 @@ pub fn simulation() -> Simulation<Library> {
         // not describe.
         .node_range(3..=16)
         .options(Parts::OPTIONS)
+        .api(raft_spec::api())
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])

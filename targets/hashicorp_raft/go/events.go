@@ -128,7 +128,7 @@ func (n *node) Settled() {
 	}
 
 	for _, value := range n.machine.done {
-		modelfuzz.Event("observe WriteDone", "value", value)
+		modelfuzz.Succeed(value, nil)
 	}
 	n.machine.done = nil
 }
@@ -160,8 +160,7 @@ func (n *node) applied() {
 		panic("the state machine got entry " + index + " too early or twice")
 	}
 
-	modelfuzz.Event("Apply", "i", n.self(), "first", n.reported+1, "entries", entries(logs),
-		"done", modelfuzz.Seq{})
+	modelfuzz.Event("Apply", "i", n.self(), "first", n.reported+1, "entries", entries(logs))
 	n.machine.applied, n.reported = nil, last
 }
 

@@ -9,6 +9,10 @@ import (
 
 func init() {
 	modelfuzz.Register(start)
+	modelfuzz.Declare(`
+		operation write value=fresh
+		operation read`)
+
 	// The codec of raft is slow the first time. Every start of a node begins after the init
 	// functions.
 	raft.DecodeConfiguration(raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{}}}))

@@ -88,7 +88,23 @@ func must(err error) {
 
 func (n *node) Receive(from int, message modelfuzz.Message) { n.links.receive(from, message) }
 
-func (n *node) AcceptsRequests() bool { return n.raft.State() == raft.Leader }
+// Accepts returns whether the node is the leader. For a read, the leader must also know what is
+// committed, because it has committed an entry of its term.
+func (n *node) Accepts(operation string) bool {
+	if operation == "write" {
+		return n.raft.State() == raft.Leader
+	}
+	return n.role == raft.Leader && n.committedTerm == n.raft.CurrentTerm()
+}
+
+func (n *node) Handle(call modelfuzz.Call) {
+	// The value of a write is the number of its call.
+	if call.Operation == "write" {
+		n.write(call.Number)
+	} else {
+		n.read(call.Number)
+	}
+}
 
 // Timeout waits until the node has sent heartbeats as the leader, or until it starts an election.
 func (n *node) Timeout() {
@@ -108,7 +124,7 @@ func (n *node) Timeout() {
 	}
 }
 
-func (n *node) Request(value uint64) {
+func (n *node) write(value uint64) {
 	if to, ok := n.parts.transferee(value, n.id, n.nodes); ok {
 		n.raft.LeadershipTransferToServer(raft.ServerID(addressOf(to)), addressOf(to))
 		return
@@ -126,9 +142,9 @@ func (n *node) Request(value uint64) {
 	}()
 }
 
-// Read reads the state machine. Its result must contain everything that was committed before, so
+// read reads the state machine. Its result must contain everything that was committed before, so
 // the node first checks that it is still the leader.
-func (n *node) Read(number uint64) {
+func (n *node) read(number uint64) {
 	modelfuzz.Event("ClientRead", "i", n.self(), "r", number)
 
 	go func() {
@@ -142,15 +158,9 @@ func (n *node) Read(number uint64) {
 				values = append(values, value)
 			}
 		}
-		modelfuzz.Event("ReadDone", "i", n.self(), "r", number, "index", n.raft.AppliedIndex(),
-			"values", values)
+		modelfuzz.Event("ReadDone", "i", n.self(), "r", number, "index", n.raft.AppliedIndex())
+		modelfuzz.Succeed(number, values)
 	}()
-}
-
-// AcceptsReads returns whether a leader knows what is committed, because it committed an entry of
-// its term.
-func (n *node) AcceptsReads() bool {
-	return n.role == raft.Leader && n.committedTerm == n.raft.CurrentTerm()
 }
 
 // change adds or removes a member. At least two members remain.

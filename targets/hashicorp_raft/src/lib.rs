@@ -77,6 +77,7 @@ pub fn simulation() -> Simulation<Program> {
     .node_range(3..=5)
     .options([known_bugs::OPTION, PROGRAM])
     .options(PARTS.map(|(name, help, _)| TargetOption::switch(name, help)))
+    .api(raft_spec::api())
     .spec(spec)
     // All nodes start with the same log.
     .ignore_events(&["Started"])

@@ -72,7 +72,7 @@ impl MicroRaft {
         if entry.is_write() {
             self.promises.push((self.log.last(), entry.request));
             if self.has(Bug::AcknowledgedOnAppend) {
-                cx.emit(report::acknowledged(self.id, entry.request));
+                self.acknowledge(entry.request, cx);
             }
         }
 
@@ -231,11 +231,16 @@ impl MicroRaft {
         self.is_quorum(storing)
     }
 
+    fn acknowledge(&self, request: u64, cx: &mut Cx<'_>) {
+        cx.emit(report::acknowledged(self.id, request));
+        cx.succeed(request, ());
+    }
+
     /// Confirms the writes that have been applied.
     fn keep_promises(&mut self, cx: &mut Cx<'_>) {
         for &(index, request) in &self.promises {
             if index <= self.applied {
-                cx.emit(report::acknowledged(self.id, request));
+                self.acknowledge(request, cx);
             }
         }
         self.promises.retain(|(index, _)| *index > self.applied);
@@ -285,6 +290,7 @@ impl MicroRaft {
 
             self.reads.pop_front();
             cx.emit(report::read_done(self, read.id));
+            cx.succeed(read.id, self.machine.clone());
         }
     }
 }

@@ -19,7 +19,7 @@ mod node;
 mod observe;
 mod report;
 
-use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Api, ApiSpec, Kind, Operation, Options, Simulation, SpecFiles, TargetError};
 
 use injected_bugs::Bug;
 use node::{MicroRaft, Settings};
@@ -48,9 +48,12 @@ pub fn simulation() -> Simulation<MicroRaft> {
     Simulation::from_options("micro_raft", settings)
         .options([harm_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
+        .operation(Operation::write())
+        .operation(Operation::read())
+        .api(Api::on_request(ApiSpec::shipped("Log")))
         .spec(spec)
-        // A request of a client takes effect only when a leader appends it.
-        .ignore_events(&["Ignored", "Asked"])
+        // Ignored messages change nothing.
+        .ignore_events(&["Ignored"])
         .observe(observe::observe)
         // The nodes do not count ticks. Their timers can fire at any time.
         .unused(&[Kind::Tick])

@@ -3,10 +3,10 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz::{Boot, Context, Durable, Node, NodeId, Value};
+use modelfuzz::{AdapterError, Boot, Context, Durable, Node, NodeId, Request, Value};
 
 use crate::injected_bugs::Bug;
-use crate::leader::{Read, is_change};
+use crate::leader::Read;
 use crate::log::{Log, Nodes};
 use crate::message::{self, Body, Message};
 use crate::report;
@@ -163,31 +163,21 @@ impl Node for MicroRaft {
         }
     }
 
-    fn accepts_write(&self) -> bool {
-        self.leader.is_some()
-    }
-
-    /// Handles a request of a client. A follower forwards it to the leader.
-    fn write(&mut self, request: u64, cx: &mut Cx<'_>) {
-        // The oracles only follow writes, and a change of members is not a write.
-        if !is_change(request) {
-            cx.emit(report::asked(self.id, request));
+    fn accepts_call(&self, operation: &str) -> bool {
+        if operation == "write" {
+            return self.leader.is_some();
         }
-
-        match self.leader {
-            Some(leader) if leader != self.id => {
-                cx.send(leader, self.message(leader, Body::Forward { request }));
-            }
-            _ => self.propose(request, cx),
-        }
-    }
-
-    fn accepts_read(&self) -> bool {
         self.role == Role::Leader && (self.has_committed() || self.has(Bug::ReadBeforeCommit))
     }
 
-    fn read(&mut self, read: u64, cx: &mut Cx<'_>) {
-        self.start_read(read, cx);
+    fn call(&mut self, request: Request, cx: &mut Cx<'_>) -> Result<(), AdapterError> {
+        // The value of a write is the number of its call.
+        match request.name() {
+            "write" => self.write(request.number(), cx),
+            "read" => self.start_read(request.number(), cx),
+            _ => return Err(request.unhandled()),
+        }
+        Ok(())
     }
 
     fn describe(message: &Message) -> Value {
@@ -196,6 +186,16 @@ impl Node for MicroRaft {
 }
 
 impl MicroRaft {
+    /// Handles a write of a client. A follower forwards it to the leader.
+    fn write(&mut self, request: u64, cx: &mut Cx<'_>) {
+        match self.leader {
+            Some(leader) if leader != self.id => {
+                cx.send(leader, self.message(leader, Body::Forward { request }));
+            }
+            _ => self.propose(request, cx),
+        }
+    }
+
     pub(crate) fn has(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
     }

@@ -1,6 +1,6 @@
 //! Translates events into observations for the oracles that need no spec.
 
-use modelfuzz::observation::{Entry, Observation, ReadResult};
+use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, Value};
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
@@ -56,22 +56,6 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
                 let entry = as_entry(entry);
                 seen.push(Observation::Applied { node, index, entry });
             }
-        }
-        "Asked" => seen.push(Observation::WriteAsked {
-            value: fields.number("v"),
-        }),
-        "Acknowledge" => seen.push(Observation::WriteDone {
-            value: fields.number("v"),
-        }),
-        "ClientRead" => seen.push(Observation::ReadAsked {
-            read: fields.number("r"),
-        }),
-        "ReadDone" => {
-            let values = fields.items("result").iter().map(Value::to_uint).collect();
-            seen.push(Observation::ReadDone {
-                read: fields.number("r"),
-                seen: ReadResult::Log(values),
-            });
         }
         "Restarted" => {
             seen.push(Observation::Restarted {

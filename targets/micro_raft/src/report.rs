@@ -67,11 +67,6 @@ pub fn stepped_down(node: NodeId) -> Event {
     node_event("StepDown", node)
 }
 
-/// A client sent a write to a node.
-pub fn asked(node: NodeId, request: u64) -> Event {
-    node_event("Asked", node).with("v", Value::uint(request))
-}
-
 /// A leader appended a client's request.
 pub fn appended(node: &MicroRaft, entry: &Entry) -> Event {
     let request = Value::uint(entry.request);

@@ -16,7 +16,7 @@ mod observe;
 mod report;
 mod storage;
 
-use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Kind, Operation, Options, Simulation, SpecFiles, TargetError};
 
 use injected_bugs::Bug;
 use node::{Server, Settings};
@@ -45,12 +45,13 @@ pub fn simulation() -> Simulation<Server> {
         .node_range(2..=15)
         .options([harm_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
+        .operation(Operation::write())
         .spec(spec)
-        // These events are only for the oracles that need no spec.
-        .ignore_events(&["Wrote", "Asked", "Acknowledge"])
+        // This event is only for the oracles that need no spec.
+        .ignore_events(&["Wrote"])
         .observe(observe::observe)
-        // A timeout is the same as a tick. The crate has no reads, except of decided entries.
-        .unused(&[Kind::Tick, Kind::Read])
+        // A timeout is the same as a tick.
+        .unused(&[Kind::Tick])
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {

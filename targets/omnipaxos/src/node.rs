@@ -1,6 +1,6 @@
 //! A node that runs a server of the omnipaxos crate.
 
-use modelfuzz::{Boot, Context, Event, Links, Node, NodeId, Value as Term};
+use modelfuzz::{AdapterError, Boot, Context, Event, Links, Node, NodeId, Request, Value as Term};
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 
 use crate::injected_bugs::Bug;
@@ -95,7 +95,7 @@ impl Node for Server {
     }
 
     /// The node accepts no writes until it knows a leader.
-    fn accepts_write(&self) -> bool {
+    fn accepts_call(&self, _: &str) -> bool {
         self.storage
             .contents()
             .promise
@@ -103,14 +103,15 @@ impl Node for Server {
             .is_some_and(|promise| promise.pid != 0)
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
-        cx.emit(report::asked(self.id, value));
+    fn call(&mut self, write: Request, cx: &mut Context<'_, Server>) -> Result<(), AdapterError> {
+        let value = write.argument("value")?;
         self.asked.push(value);
 
         self.server
             .append(Value(value))
             .expect("only a reconfiguration lets `append` fail");
         self.settle(report::appended(self.id, value), &[], cx);
+        Ok(())
     }
 
     fn describe(message: &Wire) -> Term {
@@ -170,7 +171,8 @@ impl Server {
 
         let is_decided = |value: &mut u64| values.contains(&Value(*value));
         for value in self.asked.extract_if(.., is_decided) {
-            cx.emit(report::acknowledged(self.id, value));
+            // The value of a write is the number of its call.
+            cx.succeed(value, ());
         }
     }
 }

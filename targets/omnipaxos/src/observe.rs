@@ -23,12 +23,6 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
                 seen.push(Observation::Applied { node, index, entry });
             }
         }
-        "Asked" => seen.push(Observation::WriteAsked {
-            value: fields.number("v"),
-        }),
-        "Acknowledge" => seen.push(Observation::WriteDone {
-            value: fields.number("v"),
-        }),
         "Restarted" => restarted(&fields, seen),
         "HandlePromise" => {
             leads(&fields, seen);

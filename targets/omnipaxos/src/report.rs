@@ -113,13 +113,3 @@ pub fn applied(node: NodeId, first: usize, values: &[Value]) -> Event {
         .with("first", message::index(first))
         .with("entries", message::values(values))
 }
-
-/// A client sent a write to a server.
-pub fn asked(node: NodeId, value: u64) -> Event {
-    node_event("Asked", node).with("v", Term::uint(value))
-}
-
-/// A server confirmed a client's write, because it knows that the value is decided.
-pub fn acknowledged(node: NodeId, value: u64) -> Event {
-    node_event("Acknowledge", node).with("v", Term::uint(value))
-}

@@ -20,7 +20,7 @@ mod storage;
 mod types;
 mod watched;
 
-use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Operation, Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
 use injected_bugs::Bug;
@@ -41,11 +41,11 @@ pub fn simulation() -> Simulation<Server> {
         .node_range(2..=16)
         .options([known_bugs::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
+        .operation(Operation::write())
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .observe(raft_spec::observe)
-        .unused(&[Kind::Read])
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use modelfuzz::{Boot, CheckError, Context, Event, Node, NodeId, Value};
+use modelfuzz::{AdapterError, Boot, CheckError, Context, Event, Node, NodeId, Value};
 use openraft::raft::ClientWriteResult;
 use openraft::{Config, ServerState};
 use tokio::sync::oneshot;
@@ -51,6 +51,8 @@ pub struct Server {
     unsynced: bool,
     /// The events to report after the sync.
     later: Vec<Event>,
+    /// The writes to confirm after the next sync.
+    done: Vec<u64>,
     /// The error that [`Node::check`] returns.
     failure: Option<String>,
 }
@@ -83,6 +85,7 @@ impl Node for Server {
             writes: Vec::new(),
             unsynced: false,
             later: Vec::new(),
+            done: Vec::new(),
             failure: None,
         };
 
@@ -167,11 +170,16 @@ impl Node for Server {
         self.settle(Cause::Time, before, None, cx);
     }
 
-    fn accepts_write(&self) -> bool {
+    fn accepts_call(&self, _: &str) -> bool {
         self.role() == ServerState::Leader
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
+    fn call(
+        &mut self,
+        write: modelfuzz::Request,
+        cx: &mut Context<'_, Server>,
+    ) -> Result<(), AdapterError> {
+        let value = write.argument("value")?;
         let before = self.status();
         if let Some(process) = &self.process
             && let Some(raft) = &process.raft
@@ -183,6 +191,7 @@ impl Node for Server {
         }
 
         self.settle(Cause::Write(value), before, None, cx);
+        Ok(())
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Server>) {
@@ -191,6 +200,7 @@ impl Node for Server {
             for event in self.later.drain(..) {
                 cx.emit(event);
             }
+            self.confirm_writes(cx);
         }
     }
 
@@ -276,7 +286,6 @@ impl Server {
             requests: self.take_requests(),
             held,
             applied: self.applied.take(),
-            done: self.take_done(),
             next,
         };
 
@@ -290,12 +299,15 @@ impl Server {
         for event in report.before_sync(&cause) {
             cx.emit(event);
         }
+
+        self.collect_done();
         if held {
             self.later = report.after_sync();
         } else {
             for event in report.after_sync() {
                 cx.emit(event);
             }
+            self.confirm_writes(cx);
         }
 
         for message in outcome.reply.into_iter().chain(outcome.requests) {
@@ -344,20 +356,25 @@ impl Server {
         requests
     }
 
-    /// Returns the confirmed writes. Writes that failed are never reported.
-    fn take_done(&mut self) -> Vec<u64> {
-        let mut done = Vec::new();
+    fn confirm_writes(&mut self, cx: &mut Context<'_, Server>) {
+        // The value of a write is the number of its call.
+        for value in self.done.drain(..) {
+            cx.succeed(value, ());
+        }
+    }
+
+    /// Collects the writes that have succeeded. Writes that failed get no answer.
+    fn collect_done(&mut self) {
         self.writes
             .retain_mut(|(value, receiver)| match receiver.try_recv() {
                 // The write has no result yet, so it stays in the list.
                 Err(oneshot::error::TryRecvError::Empty) => true,
                 Ok(Ok(_)) => {
-                    done.push(*value);
+                    self.done.push(*value);
                     false
                 }
                 _ => false,
             });
-        done
     }
 
     /// Checks whether the server has stopped or a task has panicked.

@@ -60,8 +60,6 @@ pub struct Outcome {
     pub held: bool,
     /// The applied entries.
     pub applied: Vec<Entry>,
-    /// The confirmed writes.
-    pub done: Vec<u64>,
     /// The index from which a leader continues to send entries to the node that answered.
     pub next: u64,
 }
@@ -140,12 +138,10 @@ impl Report<'_> {
         entries.retain(|entry| entry.log_id.index > 0);
         let first = entries.first()?.log_id.index;
 
-        let done = self.outcome.done.iter().copied().map(Value::uint).collect();
         Some(
             self.event("Apply")
                 .with("first", Value::uint(first))
-                .with("entries", message::entries(entries.into_iter().map(record)))
-                .with("done", Value::Seq(done)),
+                .with("entries", message::entries(entries.into_iter().map(record))),
         )
     }
 

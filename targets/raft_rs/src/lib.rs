@@ -19,7 +19,7 @@ mod report;
 mod report_change;
 mod storage;
 
-use modelfuzz::{Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Operation, Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, Parts, RAFT, RETRIED_READS, WITH_PARTS, known_bugs};
 use slog::{Discard, Logger};
 
@@ -40,6 +40,9 @@ pub fn simulation() -> Simulation<RaftNode> {
         .options(Parts::OPTIONS)
         .options([known_bugs::OPTION, harm_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
+        .operation(Operation::write())
+        .operation(Operation::read())
+        .api(raft_spec::api())
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz::{Boot, Context, Node, NodeId, Value};
+use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Request, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Config, RawNode, StateRole};
 use raft_spec::{Part, Parts, Transition, changed_member, retried, transferee, wanted_members};
@@ -149,59 +149,22 @@ impl Node for RaftNode {
         });
     }
 
-    fn accepts_write(&self) -> bool {
-        self.raft
-            .as_ref()
-            .is_some_and(|raft| raft.raft.state == StateRole::Leader)
-    }
-
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
-        if self.parts.has(Part::Transfer)
-            && let Some(to) = transferee(value, self.id, self.nodes)
-        {
-            return self.transfer(to, cx);
-        }
-        if self.parts.has(Part::Membership)
-            && let Some(member) = changed_member(value, self.nodes)
-        {
-            return self.change(value, member, cx);
-        }
-        if self.parts.has(Part::Joint)
-            && let Some((wanted, how)) = wanted_members(value, self.nodes)
-        {
-            return self.change_jointly(value, &wanted, how, cx);
-        }
-
-        self.act(cx, Cause::Write(value), |raft| {
-            // If the crate drops the proposal, the log does not grow.
-            let _ = raft.propose(Vec::new(), value.to_le_bytes().to_vec());
-        });
-    }
-
     /// A leader drops reads until it has committed an entry of its term.
-    fn accepts_read(&self) -> bool {
-        self.accepts_write()
-            && self
-                .raft
-                .as_ref()
-                .is_some_and(|raft| raft.raft.commit_to_current_term())
+    fn accepts_call(&self, operation: &str) -> bool {
+        self.raft.as_ref().is_some_and(|raft| {
+            raft.raft.state == StateRole::Leader
+                && (operation == "write" || raft.raft.commit_to_current_term())
+        })
     }
 
-    fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let (read, again) = if self.parts.has(Part::RetryReads) {
-            retried(read)
-        } else {
-            (read, false)
-        };
-        let cause = if again {
-            Cause::RetriedRead(read)
-        } else {
-            Cause::Read(read)
-        };
-
-        self.act(cx, cause, |raft| {
-            raft.read_index(read.to_le_bytes().to_vec())
-        });
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        // The value of a write is the number of its call.
+        match request.name() {
+            "write" => self.write(request.number(), cx),
+            "read" => self.read(request.number(), cx),
+            _ => return Err(request.unhandled()),
+        }
+        Ok(())
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
@@ -226,6 +189,46 @@ impl Node for RaftNode {
 }
 
 impl RaftNode {
+    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+        if self.parts.has(Part::Transfer)
+            && let Some(to) = transferee(value, self.id, self.nodes)
+        {
+            return self.transfer(to, cx);
+        }
+        if self.parts.has(Part::Membership)
+            && let Some(member) = changed_member(value, self.nodes)
+        {
+            return self.change(value, member, cx);
+        }
+        if self.parts.has(Part::Joint)
+            && let Some((wanted, how)) = wanted_members(value, self.nodes)
+        {
+            return self.change_jointly(value, &wanted, how, cx);
+        }
+
+        self.act(cx, Cause::Write(value), |raft| {
+            // If the crate drops the proposal, the log does not grow.
+            let _ = raft.propose(Vec::new(), value.to_le_bytes().to_vec());
+        });
+    }
+
+    fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
+        let (read, again) = if self.parts.has(Part::RetryReads) {
+            retried(read)
+        } else {
+            (read, false)
+        };
+        let cause = if again {
+            Cause::RetriedRead(read)
+        } else {
+            Cause::Read(read)
+        };
+
+        self.act(cx, cause, |raft| {
+            raft.read_index(read.to_le_bytes().to_vec())
+        });
+    }
+
     /// Asks the leader to transfer the leadership.
     fn transfer(&mut self, to: NodeId, cx: &mut Context<'_, Self>) {
         let hasty = self.bug == Some(Bug::HastyTransfer);

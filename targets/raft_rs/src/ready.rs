@@ -154,6 +154,7 @@ impl RaftNode {
             joint,
         };
         report.emit(cause, |event| cx.emit(event));
+        report.answer_calls(|call, result| cx.succeed(call, result));
 
         if let Some(bug) = self.bug
             && report.leader_committed()

@@ -147,11 +147,25 @@ impl Report<'_> {
         }
     }
 
+    /// Answers the reads that are complete, and the writes that a leader has applied.
+    pub fn answer_calls(&self, mut succeed: impl FnMut(u64, Value)) {
+        for read in &self.outcome.reads {
+            let call = message::read_number(&read.request_ctx);
+            succeed(call, self.values_up_to(read.index));
+        }
+
+        if self.raft.state == StateRole::Leader {
+            let applied = self.outcome.applied.iter().map(Record::of);
+            for write in applied.filter(Record::is_write) {
+                succeed(write.value, Value::NIL);
+            }
+        }
+    }
+
     fn read_done(&self, read: &ReadState) -> Event {
         self.event("ReadDone")
             .with("r", Value::uint(message::read_number(&read.request_ctx)))
             .with("index", Value::uint(read.index))
-            .with("values", self.values_up_to(read.index))
     }
 
     fn applied(&self, first: u64) -> Event {
@@ -159,7 +173,6 @@ impl Report<'_> {
         self.event("Apply")
             .with("first", Value::uint(first))
             .with("entries", entries)
-            .with("done", self.done())
     }
 
     fn compacted(&self) -> Event {
@@ -387,16 +400,6 @@ impl Report<'_> {
             }
         }
         Value::Set(described)
-    }
-
-    /// Returns the writes that are confirmed to clients: those that a leader applied.
-    fn done(&self) -> Value {
-        if self.raft.state != StateRole::Leader {
-            return Value::Seq(Vec::new());
-        }
-
-        let applied = self.outcome.applied.iter().map(Record::of);
-        message::numbers(applied.filter(Record::is_write).map(|record| record.value))
     }
 
     /// Returns the event of a restart with the log on the disk. `first` is the index of the first

@@ -45,7 +45,7 @@ static void apply(mf_system *s, const mf_step *step) {
     case MF_TICK:
         node_tick(n);
         break;
-    case MF_WRITE:
+    case MF_CALL: /* `write` is the only operation */
         node_write(n, step->value);
         break;
     case MF_SYNC:
@@ -56,7 +56,7 @@ static void apply(mf_system *s, const mf_step *step) {
         rt_disk_crash(&n->disk, step->value != 0);
         break;
     default:
-        abort(); /* mf_accepts allows no reads */
+        abort();
     }
 }
 
@@ -72,8 +72,13 @@ const uint64_t *mf_take(mf_system *s, size_t *words) {
 }
 
 /* A tick is a heartbeat. */
-uint32_t mf_accepts(mf_system *s, uint8_t node) {
-    return raft_is_leader(s->node[node].raft) ? MF_WRITES | MF_TICKS : 0;
+int mf_accepts_tick(mf_system *s, uint8_t node) {
+    return raft_is_leader(s->node[node].raft);
+}
+
+int mf_accepts_call(mf_system *s, uint8_t node, const char *operation) {
+    (void)operation;
+    return raft_is_leader(s->node[node].raft);
 }
 
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {

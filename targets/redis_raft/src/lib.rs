@@ -8,7 +8,7 @@
 //! modelfuzz run redis_raft --nodes=5
 //! ```
 
-use modelfuzz::{Kind, Library, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Library, Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, PAPER, RAFT, known_bugs};
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
@@ -35,7 +35,6 @@ pub fn simulation() -> Simulation<Library> {
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
         .observe(raft_spec::observe)
-        .unused(&[Kind::Read])
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

@@ -18,7 +18,7 @@ mod observe;
 mod report;
 mod resource;
 
-use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Kind, Operation, Options, Simulation, SpecFiles, TargetError};
 
 use injected_bugs::Bug;
 use node::{Settings, TwoPhaseCommit};
@@ -32,10 +32,11 @@ pub fn simulation() -> Simulation<TwoPhaseCommit> {
         .node_range(2..=7)
         .options([harm_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
+        .operation(Operation::write())
         .spec(spec)
         .observe(observe::observe)
-        // The nodes do not count ticks, and there are no reads.
-        .unused(&[Kind::Tick, Kind::Read])
+        // The nodes do not count ticks.
+        .unused(&[Kind::Tick])
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {

@@ -167,6 +167,7 @@ impl Manager {
             self.decisions.count,
             &self.resources,
         ));
+        cx.succeed(txn, ());
         send(&self.to_all(txn, Body::Commit), cx);
     }
 

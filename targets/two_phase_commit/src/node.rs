@@ -1,6 +1,6 @@
 //! A node: the first one is the transaction manager, and the others are resource managers.
 
-use modelfuzz::{Boot, Context, Node, NodeId, Value};
+use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Request, Value};
 
 use crate::disk::{Contents, Record};
 use crate::injected_bugs::Bug;
@@ -64,16 +64,19 @@ impl Node for TwoPhaseCommit {
         }
     }
 
-    fn accepts_write(&self) -> bool {
+    fn accepts_call(&self, _: &str) -> bool {
         matches!(self, TwoPhaseCommit::Manager(manager) if manager.is_idle())
     }
 
     /// Starts a transaction for a client.
-    fn write(&mut self, txn: u64, cx: &mut Cx<'_>) {
+    fn call(&mut self, write: Request, cx: &mut Cx<'_>) -> Result<(), AdapterError> {
         let TwoPhaseCommit::Manager(manager) = self else {
             unreachable!("only the manager accepts writes");
         };
-        manager.begin(txn, cx);
+
+        // The number of the call names the transaction.
+        manager.begin(write.number(), cx);
+        Ok(())
     }
 
     fn synced(&mut self, cx: &mut Cx<'_>) {

@@ -11,9 +11,6 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
     let fields = Fields(&event.fields);
 
     match event.name.as_ref() {
-        "Begin" => seen.push(Observation::WriteAsked {
-            value: fields.number("t"),
-        }),
         "Commit" => decided(&fields, seen),
         "HandlePrepare" | "HandleAbort" => waits(fields.record("m").node("mdest"), &fields, seen),
         "HandleCommit" => {
@@ -58,7 +55,7 @@ const fn entry(txn: u64) -> Entry {
     }
 }
 
-/// The manager committed a transaction and confirms it to the client.
+/// The manager committed a transaction.
 fn decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     let txn = fields.number("t");
     let index = fields.number("index");
@@ -78,7 +75,6 @@ fn decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
         index,
         voters,
     });
-    seen.push(Observation::WriteDone { value: txn });
 }
 
 /// Observes the end of a resource manager's log: the transaction in doubt, if there is one, follows

@@ -10,7 +10,7 @@ mod report;
 mod server;
 mod storage;
 
-use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Api, ApiSpec, Kind, Operation, Options, Simulation, SpecFiles, TargetError};
 
 use node::{Server, Settings};
 
@@ -21,16 +21,12 @@ pub fn simulation() -> Simulation<Server> {
     Simulation::from_options("async_raft", settings)
         // `disk::members` takes too long for large clusters.
         .node_range(3..=5)
+        .operation(Operation::write())
+        .operation(Operation::read())
+        .api(Api::on_request(ApiSpec::shipped("Log")))
         .spec(spec)
         // Only the checks without a spec use these events.
-        .ignore_events(&[
-            "Asked",
-            "Acknowledge",
-            "Handle",
-            "Pass",
-            "ReadAsked",
-            "ReadDone",
-        ])
+        .ignore_events(&["Handle", "Pass"])
         .observe(report::observe)
         .unused(&[Kind::Tick])
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use async_raft::Config;
-use modelfuzz::{Boot, CheckError, Context, Node, NodeId, Text, Value};
+use modelfuzz::{AdapterError, Boot, CheckError, Context, Node, NodeId, Request, Text, Value};
 use tokio::sync::oneshot;
 
 use crate::disk::Contents;
@@ -129,28 +129,23 @@ impl Node for Server {
         self.settle(cx);
     }
 
-    fn accepts_write(&self) -> bool {
+    fn accepts_call(&self, _: &str) -> bool {
         self.process.as_ref().is_some_and(Process::leads)
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
-        cx.emit(report::node_event("Asked", self.id).with("v", Value::uint(value)));
-        if let Some(reply) = self.run(|process| process.write(value)) {
-            self.writes.push((value, reply));
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Server>) -> Result<(), AdapterError> {
+        // The value of a write is the number of its call.
+        let number = request.number();
+        if request.name() == "write" {
+            if let Some(reply) = self.run(|process| process.write(number)) {
+                self.writes.push((number, reply));
+            }
+        } else if let Some(reply) = self.run(Process::read) {
+            self.reads.push((number, reply));
         }
-        self.settle(cx);
-    }
 
-    fn accepts_read(&self) -> bool {
-        self.accepts_write()
-    }
-
-    fn read(&mut self, read: u64, cx: &mut Context<'_, Server>) {
-        cx.emit(report::node_event("ReadAsked", self.id).with("r", Value::uint(read)));
-        if let Some(reply) = self.run(Process::read) {
-            self.reads.push((read, reply));
-        }
         self.settle(cx);
+        Ok(())
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
@@ -180,10 +175,10 @@ impl Server {
         }
 
         for value in done(&mut self.writes) {
-            cx.emit(report::node_event("Acknowledge", self.id).with("v", Value::uint(value)));
+            cx.succeed(value, ());
         }
         for read in done(&mut self.reads) {
-            cx.emit(report::read_done(self.id, read, &now));
+            cx.succeed(read, report::applied_values(&now));
         }
         self.before = now;
 

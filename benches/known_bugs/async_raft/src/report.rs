@@ -1,6 +1,6 @@
 //! The events of the spec, and the observations for the checks without a spec.
 
-use modelfuzz::observation::{Entry, Observation, ReadResult};
+use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, NodeId, Value};
 
 use crate::disk::{Contents, Record};
@@ -44,15 +44,12 @@ pub fn step(node: NodeId, before: &Contents, now: &Contents) -> Option<Event> {
     )
 }
 
-/// Reports the answer to a read: the values of all applied entries.
-pub fn read_done(node: NodeId, read: u64, contents: &Contents) -> Event {
+/// Returns the answer to a read: the values of all applied entries.
+pub fn applied_values(contents: &Contents) -> Value {
     // A bug of the crate can make the log shorter than its applied part.
     let applied = contents.log.iter().take(contents.applied as usize);
     let values = applied.filter_map(|record| record.value()).map(Value::uint);
-
-    node_event("ReadDone", node)
-        .with("r", Value::uint(read))
-        .with("values", Value::Seq(values.collect()))
+    Value::Seq(values.collect())
 }
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
@@ -76,22 +73,6 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
             seen.push(Observation::Ends {
                 node,
                 last: fields.number("length"),
-            });
-        }
-        "Asked" => seen.push(Observation::WriteAsked {
-            value: fields.number("v"),
-        }),
-        "Acknowledge" => seen.push(Observation::WriteDone {
-            value: fields.number("v"),
-        }),
-        "ReadAsked" => seen.push(Observation::ReadAsked {
-            read: fields.number("r"),
-        }),
-        "ReadDone" => {
-            let values = fields.items("values").iter().map(Value::to_uint).collect();
-            seen.push(Observation::ReadDone {
-                read: fields.number("r"),
-                seen: ReadResult::Log(values),
             });
         }
         _ => {}

@@ -6,7 +6,7 @@ mod observe;
 mod report;
 mod storage;
 
-use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError, TargetOption};
+use modelfuzz::{Kind, Operation, Options, Simulation, SpecFiles, TargetError, TargetOption};
 
 use node::Server;
 
@@ -33,11 +33,12 @@ pub fn simulation() -> Simulation<Server> {
     // Other numbers are not tested.
     .node_range(3..=7)
     .options([IGNORE_BUG])
+    .operation(Operation::write())
     .spec(spec)
     // Only the checks without a spec use these events.
-    .ignore_events(&["Asked", "Acknowledge", "Handle", "Tick", "ClientAppend"])
+    .ignore_events(&["Handle", "Tick", "ClientAppend"])
     .observe(observe::observe)
-    .unused(&[Kind::Tick, Kind::Read])
+    .unused(&[Kind::Tick])
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

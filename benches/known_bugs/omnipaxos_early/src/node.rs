@@ -1,6 +1,6 @@
 //! A server of the crate as a node of the simulated cluster.
 
-use modelfuzz::{Boot, Context, Links, Node, NodeId, Text, Value as Term};
+use modelfuzz::{AdapterError, Boot, Context, Links, Node, NodeId, Request, Text, Value as Term};
 use omnipaxos::messages::Message;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 
@@ -85,21 +85,22 @@ impl Node for Server {
     }
 
     /// Clients wait until there is a leader.
-    fn accepts_write(&self) -> bool {
+    fn accepts_call(&self, _: &str) -> bool {
         self.storage
             .contents()
             .promise
             .is_some_and(|promise| promise.pid != 0)
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
-        cx.emit(report::node_event("Asked", self.id).with("v", Term::uint(value)));
+    fn call(&mut self, write: Request, cx: &mut Context<'_, Server>) -> Result<(), AdapterError> {
+        let value = write.argument("value")?;
         self.asked.push(value);
 
         self.server
             .append(Value(value))
             .expect("only a reconfiguration lets `append` fail");
         self.settle(cx);
+        Ok(())
     }
 
     fn describe(message: &Wire) -> Term {
@@ -148,7 +149,8 @@ impl Server {
 
         let is_decided = |value: &mut u64| values.contains(&Value(*value));
         for value in self.asked.extract_if(.., is_decided) {
-            cx.emit(report::node_event("Acknowledge", self.id).with("v", Term::uint(value)));
+            // The value of a write is the number of its call.
+            cx.succeed(value, ());
         }
     }
 }

@@ -32,12 +32,6 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
                 last: fields.number("length"),
             });
         }
-        "Asked" => seen.push(Observation::WriteAsked {
-            value: fields.number("v"),
-        }),
-        "Acknowledge" => seen.push(Observation::WriteDone {
-            value: fields.number("v"),
-        }),
         _ => {}
     }
 }

@@ -12,7 +12,7 @@ mod options;
 mod report;
 mod storage;
 
-use modelfuzz::{Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Operation, Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, PAPER, PRE_VOTE, RAFT, known_bugs};
 
 use message::HAS_COMMIT_INDEX;
@@ -39,6 +39,9 @@ pub fn simulation() -> Simulation<RaftNode> {
         .node_range(3..=5)
         .options([known_bugs::OPTION])
         .options(SWITCHES)
+        .operation(Operation::write())
+        .operation(Operation::read())
+        .api(raft_spec::api())
         .spec(spec)
         .ignore_events(&["Ignored", "PassRead"])
         .observe(raft_spec::observe)

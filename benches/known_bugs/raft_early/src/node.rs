@@ -1,6 +1,6 @@
 //! A node of the crate in the simulated cluster.
 
-use modelfuzz::{Boot, Context, Node, NodeId, Value};
+use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Request, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Config, INVALID_ID, RawNode, ReadOnlyOption, StateRole};
 
@@ -91,7 +91,7 @@ impl Node for RaftNode {
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         // A leader sends heartbeats, and another node starts an election.
-        let leads = self.accepts_write();
+        let leads = self.leads();
         self.act(cx, Cause::Time, |raft| {
             if leads {
                 for _ in 0..HEARTBEAT_TICK {
@@ -109,34 +109,24 @@ impl Node for RaftNode {
         });
     }
 
-    fn accepts_write(&self) -> bool {
-        self.core
-            .as_ref()
-            .is_some_and(|core| core.raw.raft.state == StateRole::Leader)
-    }
+    fn accepts_call(&self, operation: &str) -> bool {
+        if operation == "write" {
+            return self.leads();
+        }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
-        self.act(cx, Cause::Write(value), |raft| {
-            // If the crate drops the proposal, the log does not grow.
-            let _ = raft.propose(Vec::new(), value.to_le_bytes().to_vec());
-        });
-    }
-
-    fn accepts_read(&self) -> bool {
         let knows_leader = |core: &Core| core.raw.raft.leader_id != INVALID_ID;
         let may_pass_on = self.settings.forwards && self.core.as_ref().is_some_and(knows_leader);
-        self.serves_reads() || (may_pass_on && !self.accepts_write())
+        self.serves_reads() || (may_pass_on && !self.leads())
     }
 
-    fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let cause = if self.serves_reads() {
-            self.takes(read)
-        } else {
-            Cause::Passed
-        };
-        self.act(cx, cause, |raft| {
-            raft.read_index(read.to_le_bytes().to_vec());
-        });
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        // The value of a write is the number of its call.
+        match request.name() {
+            "write" => self.write(request.number(), cx),
+            "read" => self.read(request.number(), cx),
+            _ => return Err(request.unhandled()),
+        }
+        Ok(())
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
@@ -151,9 +141,33 @@ impl Node for RaftNode {
 }
 
 impl RaftNode {
+    fn leads(&self) -> bool {
+        self.core
+            .as_ref()
+            .is_some_and(|core| core.raw.raft.state == StateRole::Leader)
+    }
+
+    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+        self.act(cx, Cause::Write(value), |raft| {
+            // If the crate drops the proposal, the log does not grow.
+            let _ = raft.propose(Vec::new(), value.to_le_bytes().to_vec());
+        });
+    }
+
+    fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
+        let cause = if self.serves_reads() {
+            self.takes(read)
+        } else {
+            Cause::Passed
+        };
+        self.act(cx, cause, |raft| {
+            raft.read_index(read.to_le_bytes().to_vec());
+        });
+    }
+
     /// A leader drops reads until it has committed an entry in its term.
     fn serves_reads(&self) -> bool {
-        self.accepts_write()
+        self.leads()
             && self
                 .core
                 .as_ref()
@@ -217,6 +231,7 @@ impl RaftNode {
             reads: &self.reads,
         };
         report.emit(cause, self.settings.pre_vote, |event| cx.emit(event));
+        report.answer_calls(|call, result| cx.succeed(call, result));
 
         for (message, held) in outcome.messages {
             let to = message::node(message.get_to());

@@ -118,7 +118,6 @@ impl Report<'_> {
         self.event("Apply")
             .with("first", Value::uint(first))
             .with("entries", entries)
-            .with("done", self.done())
     }
 
     fn leads(&self) -> bool {
@@ -299,21 +298,11 @@ impl Report<'_> {
             return;
         }
 
-        let mut done = Vec::new();
-        for read in &self.outcome.reads {
-            done.push((number(&read.request_ctx), read.index));
-        }
-        for message in self.outcome.of_type(MessageType::MsgReadIndexResp) {
-            done.push((message::read_number(message), message.get_index()));
-        }
-        done.sort_by_key(|(read, _)| self.reads.iter().position(|arrived| arrived == read));
-
-        for (read, index) in done {
+        for (read, index) in self.completed_reads() {
             emit(
                 self.event("ReadDone")
                     .with("r", Value::uint(read))
-                    .with("index", Value::uint(index))
-                    .with("values", self.values_up_to(index)),
+                    .with("index", Value::uint(index)),
             );
         }
 
@@ -322,12 +311,33 @@ impl Report<'_> {
         }
     }
 
-    /// Returns the writes that the leader acknowledges to clients.
-    fn done(&self) -> Value {
-        if !self.leads() {
-            return Value::Seq(Vec::new());
+    /// Lists the numbers and indices of the completed reads, in the order of their arrival.
+    fn completed_reads(&self) -> Vec<(u64, u64)> {
+        let mut done = Vec::new();
+        for read in &self.outcome.reads {
+            done.push((number(&read.request_ctx), read.index));
         }
-        written(self.outcome.applied.iter().map(Record::of))
+        for message in self.outcome.of_type(MessageType::MsgReadIndexResp) {
+            done.push((message::read_number(message), message.get_index()));
+        }
+        done.sort_by_key(|(read, _)| self.reads.iter().position(|arrived| arrived == read));
+        done
+    }
+
+    /// Answers the reads that a leader has completed, and the writes that it has applied.
+    pub fn answer_calls(&self, mut succeed: impl FnMut(u64, Value)) {
+        if !self.leads() {
+            return;
+        }
+
+        for (read, index) in self.completed_reads() {
+            succeed(read, self.values_up_to(index));
+        }
+        if let Value::Seq(values) = written(self.outcome.applied.iter().map(Record::of)) {
+            for value in values {
+                succeed(value.to_uint(), Value::NIL);
+            }
+        }
     }
 
     /// Returns the result of a read at this index.

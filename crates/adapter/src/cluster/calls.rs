@@ -4,7 +4,8 @@ use std::fmt::Display;
 
 use super::node::{Context, Node};
 use super::simulation::Cluster;
-use crate::operation::{Operations, Workload};
+use crate::node::NodeId;
+use crate::operation::{Operations, Request, Workload};
 use crate::schedule::{Call, Choice, NodeRef};
 use crate::trace::{Event, Fields, Trace, Value};
 
@@ -61,7 +62,7 @@ impl<N: Node> Cluster<N> {
     pub(super) fn call_operation(
         &mut self,
         node: NodeRef,
-        call: Call,
+        mut call: Call,
         trace: &mut Trace,
     ) -> Option<Choice> {
         let operations = self.workload.operations();
@@ -69,9 +70,38 @@ impl<N: Node> Cluster<N> {
         let id = self.pick_node(node, |node| node.accepts_call(name))?;
 
         // The arguments come before the sync, because a skipped choice must have no effect.
-        let request = self.workload.begin(call, self.size())?;
-        let call = request.call;
+        let request = self.workload.begin(&mut call, self.size())?;
+        self.send_request(id, request, trace);
 
+        Some(Choice::Call {
+            node: NodeRef::to(id),
+            call,
+        })
+    }
+
+    /// Calls `write` or `read` at most `count` times. Returns the node and the number of calls.
+    pub(super) fn call_predefined(
+        &mut self,
+        name: &str,
+        node: NodeRef,
+        count: u8,
+        trace: &mut Trace,
+    ) -> Option<(NodeRef, u8)> {
+        let position = self.workload.operations().predefined(name)?;
+        let accepts = |node: &N| node.accepts_call(name);
+        let id = self.pick_node(node, accepts)?;
+
+        // A node may stop accepting calls after any call.
+        let mut calls = 0;
+        while calls < count && self.fulfils(id, accepts) {
+            let request = self.workload.begin_predefined(position);
+            self.send_request(id, request, trace);
+            calls += 1;
+        }
+        Some((NodeRef::to(id), calls))
+    }
+
+    fn send_request(&mut self, id: NodeId, request: Request, trace: &mut Trace) {
         // The sync may complete earlier calls. They return before this call begins.
         self.sync_until_clean(id, trace);
         trace.push(request.event(id));
@@ -81,11 +111,6 @@ impl<N: Node> Cluster<N> {
         if let Err(error) = handled {
             self.mistake.get_or_insert(error.0);
         }
-
-        Some(Choice::Call {
-            node: NodeRef::to(id),
-            call,
-        })
     }
 
     /// Records the results in the events of a choice, so that later calls can use them.

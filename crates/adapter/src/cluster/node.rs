@@ -126,7 +126,7 @@ pub struct Context<'a, N: Node> {
     pub(super) id: NodeId,
     pub(super) nodes: u8,
     pub(super) clock: &'a mut Clock<N>,
-    /// Whether the node has run the default of [`Node::timeout`] or [`Node::write`].
+    /// Whether the node has run the default of [`Node::timeout`].
     pub(super) lacks_method: bool,
     pub(super) sent: &'a mut Vec<(NodeId, N::Message, SendWhen)>,
     pub(super) trace: &'a mut Vec<Event>,
@@ -252,8 +252,8 @@ pub enum Links {
 /// The cluster syncs the disk as late as possible, so that a crash can lose as many writes as
 /// possible. It syncs before the node handles the next message, timeout, tick or request, and
 /// before it sends a message that waits for the disk. So [`Node::receive`], [`Node::timeout`],
-/// [`Node::tick`], [`Node::call`], [`Node::write`] and [`Node::read`] always start with a synced
-/// disk. If [`Node::synced`] writes again, the cluster syncs again, at most 16 times in a row.
+/// [`Node::tick`] and [`Node::call`] always start with a synced disk. If [`Node::synced`] writes
+/// again, the cluster syncs again, at most 16 times in a row.
 ///
 /// The documentation of the crate `modelfuzz` has a complete example.
 pub trait Node: Sized {
@@ -267,10 +267,6 @@ pub trait Node: Sized {
     /// Whether the system has a clock that advances in ticks. If not, [`Node::tick`] is never
     /// called.
     const HAS_TICKS: bool = false;
-
-    /// Whether clients send writes to [`Node::write`]. Set it to `false` if they only
-    /// [call operations](Node::call).
-    const HAS_WRITES: bool = true;
 
     /// The promises of the network between the nodes.
     const LINKS: Links = Links::Unordered;
@@ -342,33 +338,6 @@ pub trait Node: Sized {
             "{}\nhelp: implement `Node::call`",
             request.unhandled()
         )))
-    }
-
-    /// Returns whether the node accepts writes of clients now.
-    fn accepts_write(&self) -> bool {
-        Self::HAS_WRITES
-    }
-
-    /// Handles a write of a client. The values of an execution are 1, 2, 3 and so on.
-    ///
-    /// The node accepted writes when the cluster selected it. Since then, its disk may have been
-    /// synced.
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
-        let _ = value;
-        cx.lacks_method = true;
-    }
-
-    /// Returns whether the node accepts reads of clients now.
-    fn accepts_read(&self) -> bool {
-        false
-    }
-
-    /// Handles a read of a client. `read` is the number of the request: 1, 2, 3 and so on.
-    ///
-    /// The node accepted reads when the cluster selected it. Since then, its disk may have been
-    /// synced.
-    fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let _ = (read, cx);
     }
 
     /// Continues after a sync: everything written before is durable, and the messages that waited

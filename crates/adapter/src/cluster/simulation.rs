@@ -21,10 +21,6 @@ pub const NODES: RangeInclusive<u8> = 1..=16;
 /// a node writes again after every sync.
 const MAX_SYNCS: usize = 16;
 
-/// The error for a node that accepts writes, but has only the default of [`Node::write`].
-const LACKS_WRITE: &str = "a client sends a write, but the adapter does not handle writes\n\
-    help: implement `Node::write`, or add `const HAS_WRITES: bool = false;` to your `Node`";
-
 /// Checks the number of nodes, for a system that does not work with all of [`NODES`].
 ///
 /// ```
@@ -71,10 +67,6 @@ pub struct Cluster<N: Node> {
     /// The messages that the node sent in the current call. The vector is reused to avoid
     /// allocations.
     sent: Vec<(NodeId, N::Message, SendWhen)>,
-    /// The number of writes so far.
-    pub(super) writes: u64,
-    /// The number of reads so far.
-    pub(super) reads: u64,
     pub(super) workload: Workload,
     /// The first mistake of the adapter in this execution.
     pub(super) mistake: Option<String>,
@@ -99,8 +91,6 @@ impl<N: Node> Cluster<N> {
             clock: Clock::new(),
             checks: Checks::default(),
             sent: Vec::new(),
-            writes: 0,
-            reads: 0,
             workload: Workload::default(),
             mistake: None,
             movements: None,
@@ -148,8 +138,6 @@ impl<N: Node> Cluster<N> {
         // Messages are types of the system, so dropping them can run its code.
         N::OWNER.run(|| self.network.reset());
         N::OWNER.run(|| self.clock = Clock::new());
-        self.writes = 0;
-        self.reads = 0;
         self.workload.reset();
         self.mistake = None;
         if let Some(movements) = &mut self.movements {
@@ -415,8 +403,14 @@ impl<N: Node> Cluster<N> {
             Choice::Timeout { node } => self.time_out(node, trace),
             // Only servers have ticks without a length.
             Choice::Tick { node, count } => self.tick(node, count.max(1), trace),
-            Choice::Write { node, count } => self.write(node, count, trace),
-            Choice::Read { node } => self.read(node, trace),
+            Choice::Write { node, count } => {
+                let (node, count) = self.call_predefined("write", node, count, trace)?;
+                Some(Choice::Write { node, count })
+            }
+            Choice::Read { node } => {
+                let (node, _) = self.call_predefined("read", node, 1, trace)?;
+                Some(Choice::Read { node })
+            }
             Choice::Call { node, call } => self.call_operation(node, call, trace),
             Choice::Crash { node, unsynced } => self.crash_one(node, unsynced, trace),
             Choice::Restart { node } => self.restart(node, trace),
@@ -565,43 +559,6 @@ impl<N: Node> Cluster<N> {
         })
     }
 
-    fn write(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let id = self.pick_node(node, N::accepts_write)?;
-
-        // A node may stop accepting writes after any write.
-        let mut written = 0;
-        let mut lacks_method = false;
-        while written < count && self.fulfils(id, N::accepts_write) {
-            self.writes += 1;
-            let value = self.writes;
-            self.handle(id, trace, |node, cx| {
-                node.write(value, cx);
-                lacks_method = cx.lacks_method;
-            });
-            written += 1;
-        }
-        if lacks_method {
-            self.mistake.get_or_insert(LACKS_WRITE.to_owned());
-        }
-
-        Some(Choice::Write {
-            node: NodeRef::to(id),
-            count: written,
-        })
-    }
-
-    fn read(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
-        let id = self.pick_node(node, N::accepts_read)?;
-
-        self.reads += 1;
-        let number = self.reads;
-        self.handle(id, trace, |node, cx| node.read(number, cx));
-
-        Some(Choice::Read {
-            node: NodeRef::to(id),
-        })
-    }
-
     fn crash_one(
         &mut self,
         node: NodeRef,
@@ -643,7 +600,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Returns whether a node is running and fulfils the condition.
-    fn fulfils(&self, id: NodeId, condition: impl Fn(&N) -> bool) -> bool {
+    pub(super) fn fulfils(&self, id: NodeId, condition: impl Fn(&N) -> bool) -> bool {
         N::OWNER.run(|| self.node(id).is_some_and(condition))
     }
 

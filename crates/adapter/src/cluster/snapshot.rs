@@ -30,8 +30,6 @@ pub struct Snapshot<N: Restorable> {
     disks: Vec<Disk<N::Durable>>,
     network: Network<N::Message>,
     clock: Clock<N>,
-    writes: u64,
-    reads: u64,
     workload: Workload,
     mistake: Option<String>,
     movements: Option<Vec<Movement>>,
@@ -55,8 +53,6 @@ impl<N: Restorable> Cluster<N> {
             disks,
             network: self.network.clone(),
             clock: self.clock.clone(),
-            writes: self.writes,
-            reads: self.reads,
             workload: self.workload.clone(),
             mistake: self.mistake.clone(),
             movements: self.movements.clone(),
@@ -81,8 +77,6 @@ impl<N: Restorable> Cluster<N> {
 
         self.network = snapshot.network.clone();
         self.clock = snapshot.clock.clone();
-        self.writes = snapshot.writes;
-        self.reads = snapshot.reads;
         self.workload = snapshot.workload.clone();
         self.mistake = snapshot.mistake.clone();
         self.movements = snapshot.movements.clone();

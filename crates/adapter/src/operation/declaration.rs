@@ -257,6 +257,7 @@ mod tests {
             actions: [("peek".into(), "Get".into())].into(),
             unchecked: ["follow".into()].into(),
             linearizable: ["put".into()].into(),
+            is_on_request: false,
         };
         assert_eq!(declaration.api(Path::new("")), Ok(Some(api)));
     }

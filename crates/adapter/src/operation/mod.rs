@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 pub use declaration::Declaration;
 pub use request::{AdapterError, Argument, Request};
-pub use workload::Workload;
+pub use workload::{FIRST_READ, Workload};
 
 use crate::TargetError;
 use crate::schedule::Call;
@@ -103,6 +103,30 @@ impl Operation {
             name: name.into(),
             arguments: Vec::new(),
             weight: Operation::DEFAULT_WEIGHT,
+        }
+    }
+
+    /// Returns the predefined operation `write`. Its argument `value` is the number of the call: 1,
+    /// 2, 3 and so on. In a schedule, `write n1 3` calls it three times.
+    ///
+    /// If a target has only `write` and `read`, schedulers know the purpose of each call. For
+    /// example, they write to a leader that they have cut off.
+    pub fn write() -> Operation {
+        Operation::new("write").with("value", Range::Fresh)
+    }
+
+    /// Returns the predefined operation `read`, which has no arguments. In a schedule, `read n1`
+    /// calls it. These calls have the numbers from [`FIRST_READ`] on.
+    pub fn read() -> Operation {
+        Operation::new("read")
+    }
+
+    /// Returns whether this is [`Operation::write`] or [`Operation::read`], with any weight.
+    pub fn is_predefined(&self) -> bool {
+        match (&*self.name, &self.arguments[..]) {
+            ("write", [(name, Range::Fresh)]) => name == "value",
+            ("read", []) => true,
+            _ => false,
         }
     }
 
@@ -245,6 +269,12 @@ impl Operations {
     /// Returns the position of the operation with this name.
     pub fn position(&self, name: &str) -> Option<usize> {
         self.iter().position(|operation| operation.name == name)
+    }
+
+    /// Returns the position of the [predefined](Operation::is_predefined) operation with this name.
+    pub fn predefined(&self, name: &str) -> Option<usize> {
+        self.position(name)
+            .filter(|position| self[*position].is_predefined())
     }
 
     /// Returns the names, separated by commas.

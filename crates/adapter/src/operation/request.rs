@@ -3,7 +3,6 @@
 use std::fmt;
 
 use crate::node::NodeId;
-use crate::schedule::Call;
 use crate::trace::{Event, Fields, Text, Value};
 
 /// A call with the values of its arguments.
@@ -22,8 +21,7 @@ use crate::trace::{Event, Fields, Text, Value};
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// The call as the schedule should store it. It names exactly the values that were selected.
-    pub call: Call,
+    pub(super) number: u64,
     /// The name of the operation.
     pub operation: Text,
     /// The names and values of the arguments.
@@ -34,7 +32,7 @@ impl Request {
     /// Returns the number of the call, which no other call of the execution has. A later call may
     /// have a smaller number.
     pub fn number(&self) -> u64 {
-        self.call.number.into()
+        self.number
     }
 
     /// Returns the name of the operation.
@@ -191,7 +189,7 @@ mod tests {
             ("expected", Value::NIL),
         ];
         Request {
-            call: Call::default(),
+            number: 1,
             operation: "move".into(),
             arguments: arguments.map(|(name, value)| (name.into(), value)).into(),
         }

@@ -1,14 +1,17 @@
 //! Gives the calls of an execution their numbers and the values of their arguments.
 
-use std::collections::BTreeMap;
-
-use super::{Operations, Range, Request};
+use super::{Operation, Operations, Range, Request};
 use crate::node::NodeId;
 use crate::schedule::Call;
 use crate::trace::{Event, Fields, Text, Value};
 
-/// The distance between the fresh arguments of one call. It is greater than all numbers of calls.
+/// The distance between the fresh arguments of one call. It is greater than all numbers that a
+/// schedule can give to a call.
 const FRESH_DISTANCE: i64 = 1000;
+
+/// The number of the first call of [`Operation::read`]. The writes have the
+/// smaller numbers, so their values do not depend on the reads between them.
+pub const FIRST_READ: u64 = 1001;
 
 /// The calls of one execution.
 ///
@@ -20,8 +23,8 @@ const FRESH_DISTANCE: i64 = 1000;
 /// let operations = Operations::new([Operation::new("add").with("value", Range::Fresh)])?;
 /// let mut workload = Workload::new(operations);
 ///
-/// let first = workload.begin(Call::default(), 3).ok_or("not possible")?;
-/// let second = workload.begin(Call::default(), 3).ok_or("not possible")?;
+/// let first = workload.begin(&mut Call::default(), 3).ok_or("not possible")?;
+/// let second = workload.begin(&mut Call::default(), 3).ok_or("not possible")?;
 /// assert_eq!(first.arguments[0].1, Value::Int(1));
 /// assert_eq!(second.arguments[0].1, Value::Int(2));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
@@ -29,9 +32,10 @@ const FRESH_DISTANCE: i64 = 1000;
 #[derive(Clone, Debug, Default)]
 pub struct Workload {
     operations: Operations,
-    /// The position of the operation of each call, by the number of the call.
-    calls: BTreeMap<u8, usize>,
-    /// The numbers and results of the calls that have succeeded, oldest first.
+    /// The position of the operation of each call. The number of the call is the index.
+    calls: Vec<Option<u8>>,
+    /// The numbers and results of the calls that have succeeded, oldest first. The list stays empty
+    /// if no operation needs results.
     results: Vec<(u8, Value)>,
 }
 
@@ -55,23 +59,23 @@ impl Workload {
         self.results.clear();
     }
 
-    /// Begins a call in a cluster of `nodes` nodes.
+    /// Begins a call in a cluster of `nodes` nodes. Afterwards, `call` names exactly the values
+    /// that were selected, as the schedule should store it.
     ///
     /// Returns `None` if the call is not possible: the target has no operations, all numbers are
     /// used, or an argument needs a result that does not exist yet.
-    pub fn begin(&mut self, mut call: Call, nodes: u8) -> Option<Request> {
-        let position = self.operations.position_of(call)?;
-        let operation = &self.operations[position];
+    pub fn begin(&mut self, call: &mut Call, nodes: u8) -> Option<Request> {
+        let position = self.operations.position_of(*call)?;
         call.operation = u8::try_from(position).expect("the remainder of a byte is a byte");
 
-        if call.number == 0 || self.calls.contains_key(&call.number) {
-            call.number = (1..=u8::MAX).find(|number| !self.calls.contains_key(number))?;
+        if call.number == 0 || self.has_begun(call.number.into()) {
+            call.number = u8::try_from(self.first_free(1)).ok()?;
         }
 
         let mut fresh = i64::from(call.number);
         let mut bytes = std::mem::take(&mut call.arguments).into_iter().enumerate();
         let mut arguments = Vec::new();
-        for (name, range) in &operation.arguments {
+        for (name, range) in &self.operations[position].arguments {
             if *range == Range::Fresh {
                 arguments.push((name.clone(), Value::Int(fresh)));
                 fresh += FRESH_DISTANCE;
@@ -84,23 +88,55 @@ impl Workload {
             arguments.push((name.clone(), value));
         }
 
-        self.calls.insert(call.number, position);
-        Some(Request {
-            call,
-            operation: operation.name.clone(),
+        Some(self.add(call.number.into(), position, arguments))
+    }
+
+    /// Begins a call of the [predefined](Operations::predefined) operation at this position.
+    pub fn begin_predefined(&mut self, position: usize) -> Request {
+        let Some((name, _)) = self.operations[position].arguments.first() else {
+            return self.add(self.first_free(FIRST_READ), position, Vec::new());
+        };
+
+        let number = self.first_free(1);
+        self.add(number, position, vec![(name.clone(), number.into())])
+    }
+
+    fn first_free(&self, from: u64) -> u64 {
+        (from..)
+            .find(|number| !self.has_begun(*number))
+            .expect("an execution has fewer calls than numbers")
+    }
+
+    fn add(&mut self, number: u64, position: usize, arguments: Vec<(Text, Value)>) -> Request {
+        let index = number as usize;
+        if self.calls.len() <= index {
+            self.calls.resize(index + 1, None);
+        }
+        self.calls[index] = Some(u8::try_from(position).expect("`Operations::new` has a limit"));
+
+        Request {
+            number,
+            operation: self.operations[position].name.clone(),
             arguments,
-        })
+        }
+    }
+
+    /// Returns the operation of the call with this number, if the call has begun.
+    fn operation_of(&self, number: u64) -> Option<&Operation> {
+        let position = (*self.calls.get(usize::try_from(number).ok()?)?)?;
+        Some(&self.operations[usize::from(position)])
     }
 
     /// Returns whether a call of this execution has this number.
     pub fn has_begun(&self, number: u64) -> bool {
-        u8::try_from(number).is_ok_and(|number| self.calls.contains_key(&number))
+        self.operation_of(number).is_some()
     }
 
     /// Records the first result of a call, so that later calls can use it.
     pub fn succeed(&mut self, number: u64, result: &Value) {
-        if let Ok(number) = u8::try_from(number)
-            && self.calls.contains_key(&number)
+        if self.has_begun(number)
+            && self.operations.iter().any(Operation::needs_result)
+            && let Ok(number) = u8::try_from(number)
             && !self.results.iter().any(|(known, _)| *known == number)
         {
             self.results.push((number, result.clone()));
@@ -137,7 +173,8 @@ impl Workload {
     fn select_result(&self, operations: &[Text], path: &str, number: u8) -> Option<(u8, Value)> {
         let mut parts = Vec::new();
         for (call, result) in self.results.iter().rev() {
-            if operations.contains(&self.operations[self.calls[call]].name)
+            if let Some(operation) = self.operation_of((*call).into())
+                && operations.contains(&operation.name)
                 && let Some(part) = find_part(result, path)
             {
                 parts.push((*call, part));
@@ -167,7 +204,6 @@ fn find_part<'v>(mut value: &'v Value, path: &str) -> Option<&'v Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::operation::Operation;
     use crate::schedule::Choice;
     use crate::schedule::text::TextFormat;
 
@@ -190,17 +226,16 @@ mod tests {
         let mut done = Vec::new();
         let format = TextFormat::from(operations);
         for choice in format.parse(text).unwrap().0 {
-            let Choice::Call { node, call } = choice else {
+            let Choice::Call { node, mut call } = choice else {
                 panic!("{choice} is no call");
             };
-            let Some(request) = workload.begin(call, 3) else {
+            let Some(request) = workload.begin(&mut call, 3) else {
                 continue;
             };
 
             let revisions = Value::from(vec![0, 100 + request.number()]);
             workload.succeed(request.number(), &Value::record([("revisions", revisions)]));
 
-            let call = request.call;
             let resolved = format.show(Choice::Call { node, call });
             done.push((request.event(NodeId(node.0)).to_string(), resolved));
         }
@@ -234,6 +269,23 @@ mod tests {
         let done = run("call 5 n1 put key=key1\ncall 5 n1 put key=key1\ncall n1 compact to=@last");
         assert_eq!(done[1].1, "call 1 n1 put key=key1");
         assert_eq!(done[2].1, "call 2 n1 compact to=@1");
+    }
+
+    #[test]
+    fn predefined_calls_get_unused_numbers_without_a_limit() {
+        let operations = Operations::new([Operation::write(), Operation::read()]).unwrap();
+        let mut workload = Workload::new(operations);
+
+        let mut numbers = Vec::new();
+        for _ in 0..1500 {
+            let write = workload.begin_predefined(0);
+            assert_eq!(write.argument("value"), Ok(write.number()));
+            numbers.extend([write.number(), workload.begin_predefined(1).number()]);
+        }
+
+        assert_eq!(numbers[..4], [1, FIRST_READ, 2, FIRST_READ + 1]);
+        numbers.sort_unstable();
+        assert!(numbers.into_iter().eq(1..=3000));
     }
 
     #[test]

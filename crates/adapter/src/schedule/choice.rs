@@ -92,15 +92,14 @@ pub enum Choice {
         /// The number of ticks, 1 to 8. Unmodified servers also support [`Choice::INSTANT`].
         count: u8,
     },
-    /// Sends `count` writes of a client to a node. Each write of an execution has a different
-    /// value.
+    /// Calls the predefined operation [`write`](crate::operation::Operation::write) `count` times.
     Write {
         /// The node. It must be running and accept writes.
         node: NodeRef,
         /// The number of writes, 1 to 8.
         count: u8,
     },
-    /// Sends a read of a client to a node.
+    /// Calls the predefined operation [`read`](crate::operation::Operation::read).
     Read {
         /// The node. It must be running and accept reads.
         node: NodeRef,

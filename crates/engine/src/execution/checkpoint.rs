@@ -66,8 +66,7 @@ impl Execution {
         }
         self.system.watch_messages(watches_messages);
 
-        self.oracles.begin(self.system.nodes());
-        self.progress.begin();
+        self.begin_checks();
         for event in &checkpoint.events {
             if self.check_observations(event).is_err() {
                 return Ok(false);

@@ -10,13 +10,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 pub use crate::observer::{ModelState, Observer, Visit};
 
 use crate::failure::{Failure, wrong};
-use crate::history::{Explanation, History};
+use crate::history::{CallCheck, Explanation, History};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::Oracles;
 use checkpoint::Checkpoint;
 use healing::Repair;
 use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::observation::{Observation, Observe, declared};
+use modelfuzz_adapter::observation::{Observation, declared};
 use modelfuzz_adapter::operation::Operations;
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::text::TextFormat;
@@ -128,9 +128,10 @@ pub struct Execution {
     selection: Selection,
     oracles: Oracles,
     progress: Progress,
-    observe: Option<Observe>,
-    /// Whether calls are checked against an API spec.
-    has_api: bool,
+    /// The check of the calls against the API spec.
+    calls: Option<CallCheck>,
+    /// Whether a check reads observations. They cost time.
+    needs_observations: bool,
     observations: Vec<Observation>,
     checkpoint: Option<Checkpoint>,
     /// The events so far, while a prefix runs.
@@ -167,32 +168,18 @@ impl Execution {
             None
         };
 
-        let mut oracles = Oracles::new(options.oracles);
-        let api = profile
-            .api
-            .as_ref()
-            .filter(|_| options.oracles != Selection::NONE);
-        if let Some(api) = api {
-            oracles
-                .check_api(api)
-                .map_err(|error| SetUpError::Options(error.to_string()))?;
-        }
+        check_selection(options.oracles, &profile, target.name())?;
+        let oracles = Oracles::new(options.oracles);
 
-        // Observations cost time, so the execution makes them only if an oracle reads them.
-        let needs_observations = !oracles.is_empty() || options.oracles.has(Kind::Progress);
-        let observe = if needs_observations {
-            profile.observe.or(api.is_some().then_some(declared))
-        } else {
-            None
-        };
-        if needs_observations && observe.is_none() {
-            return Err(SetUpError::Options(format!(
-                "invalid value '{}' for '--oracles': {} supports only `conformance`; call \
-                 `Simulation::observe` to use the others",
-                options.oracles,
-                target.name()
-            )));
+        let mut calls = None;
+        if let Some(api) = &profile.api
+            && api.is_checked(options.oracles)
+        {
+            let check = CallCheck::new(api);
+            calls = Some(check.map_err(|error| SetUpError::Options(error.to_string()))?);
         }
+        let needs_observations =
+            calls.is_some() || !oracles.is_empty() || options.oracles.has(Kind::Progress);
 
         Ok(Execution {
             system,
@@ -205,8 +192,8 @@ impl Execution {
             selection: options.oracles,
             oracles,
             progress: Progress::default(),
-            observe,
-            has_api: api.is_some(),
+            calls,
+            needs_observations,
             profile,
             observations: Vec::new(),
             checkpoint: None,
@@ -305,18 +292,18 @@ impl Execution {
 
     /// Returns the calls of the last execution, if an oracle checks them.
     pub fn history(&self) -> Option<&History> {
-        self.oracles.history()
+        Some(&self.calls.as_ref()?.history)
     }
 
     /// Returns the reason why the calls of the last execution were rejected.
     pub fn explanation(&self) -> Option<&Explanation> {
-        self.oracles.explanation()
+        self.calls.as_ref()?.explanation.as_deref()
     }
 
     /// Returns the number of executions so far in which the search for an order of the calls
     /// reached its limit. These executions may hide failures.
     pub fn undecided_histories(&self) -> u64 {
-        self.oracles.undecided_histories()
+        self.calls.as_ref().map_or(0, |calls| calls.undecided)
     }
 
     /// Returns the first state of the spec that matches the events so far.
@@ -337,8 +324,7 @@ impl Execution {
         self.system.reset(&mut self.trace);
         self.report_movements_and_output(observer);
 
-        self.oracles.begin(self.system.nodes());
-        self.progress.begin();
+        self.begin_checks();
 
         self.model_stopped = false;
         if let Some(model) = &mut self.model {
@@ -347,6 +333,15 @@ impl Execution {
         }
 
         self.check_system(observer)
+    }
+
+    /// Lets the checks that read observations forget the last execution.
+    fn begin_checks(&mut self) {
+        self.oracles.begin(self.system.nodes());
+        self.progress.begin();
+        if let Some(calls) = &mut self.calls {
+            calls.begin();
+        }
     }
 
     fn report_movements_and_output(&mut self, observer: &mut dyn Observer) {
@@ -480,21 +475,26 @@ impl Execution {
 
     /// Checks an event with the oracles that need no spec.
     fn check_observations(&mut self, event: &Event) -> Result<(), Failure> {
-        let Some(observe) = self.observe else {
+        if !self.needs_observations {
             return Ok(());
-        };
+        }
 
         self.observations.clear();
-        Owner::System.run(|| observe(event, &mut self.observations));
+        if let Some(observe) = self.profile.observe {
+            Owner::System.run(|| observe(event, &mut self.observations));
+        }
 
         // The target's own function may not know the events of calls.
-        if self.has_api && self.observations.is_empty() {
+        if self.observations.is_empty() {
             declared(event, &mut self.observations);
         }
 
         for observation in &self.observations {
             self.progress.observe(observation);
             self.oracles.observe(observation, event)?;
+            if let Some(calls) = &mut self.calls {
+                calls.observe(observation, event)?;
+            }
         }
         Ok(())
     }
@@ -509,4 +509,23 @@ impl Execution {
             Ok(())
         }
     }
+}
+
+/// Rejects a selection of oracles that would check nothing for a target.
+fn check_selection(oracles: Selection, profile: &Profile, target: &str) -> Result<(), SetUpError> {
+    let needs_observe = oracles.has(Kind::Progress) || !Oracles::new(oracles).is_empty();
+    let reason = if needs_observe && profile.observe.is_none() && profile.api.is_none() {
+        "supports only `conformance`; call `Simulation::observe` to use the others"
+    } else if oracles.has(Kind::Linearizability)
+        && oracles != Selection::ALL
+        && profile.api.is_none()
+    {
+        "has no API spec; add one to check `linearizability`"
+    } else {
+        return Ok(());
+    };
+
+    Err(SetUpError::Options(format!(
+        "invalid value '{oracles}' for '--oracles': {target} {reason}"
+    )))
 }

@@ -37,7 +37,7 @@ pub(super) struct Progress {
     repaired: bool,
     /// The number of calls before the repair.
     earlier_calls: usize,
-    /// The values of the writes and the numbers of the calls since the repair.
+    /// The numbers of the calls since the repair.
     requested: Vec<u64>,
     succeeded: bool,
 }
@@ -52,8 +52,6 @@ impl Progress {
     pub(super) fn observe(&mut self, observation: &Observation) {
         match observation {
             Observation::Called { .. } if !self.repaired => self.earlier_calls += 1,
-            Observation::WriteAsked { value } if self.repaired => self.requested.push(*value),
-            Observation::WriteDone { value } => self.succeeded |= self.requested.contains(value),
             Observation::Called {
                 call, operation, ..
             } if !READS.contains(&operation.as_ref()) => {
@@ -146,18 +144,13 @@ impl Repair<'_> {
 
     /// Requests a write from a node. Returns whether any write succeeded since the repair.
     fn write_succeeds(&mut self, node: NodeRef) -> Result<bool, Failure> {
-        let before = self.execution.progress.requested.len();
-        self.apply(Choice::Write { node, count: 1 })?;
-
-        // A system may lack plain writes, or may not report them.
-        if self.execution.progress.requested.len() == before {
-            // The write would replace a value that the system has lost, so the first attempts begin
-            // with reads. More reads would use up the numbers of calls.
-            if self.execution.progress.requested.len() < MAX_ATTEMPTS_WITH_READS {
-                self.call_reads(node)?;
-            }
-            self.call_write(node)?;
+        // The write would replace a value that the system has lost, so the first attempts begin
+        // with reads. More reads would use up the numbers of calls.
+        if self.execution.progress.requested.len() < MAX_ATTEMPTS_WITH_READS {
+            self.call_reads(node)?;
         }
+
+        self.call_write(node)?;
         self.deliver_all()?;
         Ok(self.execution.progress.succeeded)
     }
@@ -165,15 +158,15 @@ impl Repair<'_> {
     /// Requests reads from all nodes, so that the other checks notice lost writes.
     fn read_everywhere(&mut self) -> Result<(), Failure> {
         for node in self.nodes() {
-            self.apply(Choice::Read { node })?;
-            self.deliver_all()?;
             self.call_reads(node)?;
         }
         Ok(())
     }
 
     fn call_write(&mut self, node: NodeRef) -> Result<(), Failure> {
-        if let Some(position) = find_write(self.execution.operations()) {
+        if self.execution.profile.has_predefined_calls() {
+            self.apply(Choice::Write { node, count: 1 })?;
+        } else if let Some(position) = find_write(self.execution.operations()) {
             self.apply(call(node, position, 0))?;
         }
         Ok(())
@@ -181,6 +174,11 @@ impl Repair<'_> {
 
     /// Calls the read with each value of its first argument, which is usually the key.
     fn call_reads(&mut self, node: NodeRef) -> Result<(), Failure> {
+        if self.execution.profile.has_predefined_calls() {
+            self.apply(Choice::Read { node })?;
+            return self.deliver_all().map(drop);
+        }
+
         let operations = self.execution.operations();
         let Some(position) = READS.iter().find_map(|name| operations.position(name)) else {
             return Ok(());

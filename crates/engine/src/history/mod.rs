@@ -30,24 +30,25 @@
 
 mod actions;
 mod calls;
+mod check;
 mod checker;
 mod diagnosis;
 mod error;
 mod explanation;
 mod load;
 mod monitor;
-pub(crate) mod search;
+mod search;
 pub mod shipped;
 mod spec_model;
 #[cfg(test)]
 mod tests;
 
 pub use calls::{Call, History, Item, Outcome};
+pub(crate) use check::CallCheck;
 pub use checker::Checker;
 pub use error::ApiError;
 pub use explanation::{Blocked, Condition, Explanation, Ordered, Step, Variables};
 pub use modelfuzz_adapter::Consistency;
-pub(crate) use monitor::Monitor;
 pub use search::DEFAULT_LIMIT;
 
 /// The result of checking a history.

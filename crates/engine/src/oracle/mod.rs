@@ -1,17 +1,13 @@
 //! Oracles that need no spec. They check [`Observation`]s, which a target derives from its events.
 //! A [`Selection`] switches oracles on.
 
-mod linearizability;
 mod replication;
 
-use modelfuzz_adapter::Api;
 use modelfuzz_adapter::observation::Observation;
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::trace::Event;
 
 use crate::failure::{Class, Failure};
-use crate::history::{ApiError, Explanation, History};
-use linearizability::Linearizability;
 use replication::{Agreement, Commit, Durability, Leaders, Quorum};
 
 /// A violation that an oracle without a spec found.
@@ -51,7 +47,6 @@ pub(super) trait Oracle {
 #[expect(missing_debug_implementations, reason = "oracles have nothing to show")]
 pub struct Oracles {
     all: Vec<(Kind, Box<dyn Oracle>)>,
-    linearizability: Option<Linearizability>,
 }
 
 impl Oracles {
@@ -63,53 +58,18 @@ impl Oracles {
                 all.push((kind, oracle));
             }
         }
-
-        let is_selected = selection.has(Kind::Linearizability);
-        Oracles {
-            all,
-            linearizability: is_selected.then(Linearizability::default),
-        }
-    }
-
-    /// Also checks all calls against an API spec.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the spec has errors.
-    pub fn check_api(&mut self, api: &Api) -> Result<(), ApiError> {
-        self.linearizability = Some(Linearizability::with_api(api)?);
-        Ok(())
-    }
-
-    /// Returns the calls of the execution, if an oracle checks them.
-    pub fn history(&self) -> Option<&History> {
-        Some(&self.linearizability.as_ref()?.history)
-    }
-
-    /// Returns the reason why the calls of the execution were rejected.
-    pub fn explanation(&self) -> Option<&Explanation> {
-        self.linearizability.as_ref()?.explanation.as_deref()
-    }
-
-    /// Returns the number of executions in which the search for an order reached its limit.
-    pub fn undecided_histories(&self) -> u64 {
-        self.linearizability
-            .as_ref()
-            .map_or(0, |oracle| oracle.undecided)
+        Oracles { all }
     }
 
     /// Returns whether no oracle is selected.
     pub fn is_empty(&self) -> bool {
-        self.all.is_empty() && self.linearizability.is_none()
+        self.all.is_empty()
     }
 
     /// Starts an execution.
     pub fn begin(&mut self, nodes: u8) {
         for (_, oracle) in &mut self.all {
             oracle.begin(nodes);
-        }
-        if let Some(oracle) = &mut self.linearizability {
-            oracle.begin();
         }
     }
 
@@ -124,25 +84,19 @@ impl Oracles {
                 return Err(violation.into_failure(*kind, event));
             }
         }
-
-        match &mut self.linearizability {
-            Some(oracle) => oracle.observe(observation, event),
-            None => Ok(()),
-        }
+        Ok(())
     }
 }
 
 fn create_oracle(kind: Kind) -> Option<Box<dyn Oracle>> {
     Some(match kind {
-        // The model and the execution make these checks.
-        Kind::Conformance | Kind::Progress => return None,
+        // The model, the API spec and the execution make these checks.
+        Kind::Conformance | Kind::Linearizability | Kind::Progress => return None,
         Kind::Agreement => Box::new(Agreement::default()),
         Kind::Quorum => Box::new(Quorum::default()),
         Kind::Commit => Box::new(Commit::default()),
         Kind::Leader => Box::new(Leaders::default()),
         Kind::Durability => Box::new(Durability::default()),
-        // Reports need more from this oracle than its violations.
-        Kind::Linearizability => return None,
     })
 }
 

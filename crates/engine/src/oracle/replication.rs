@@ -3,6 +3,7 @@
 use super::{Oracle, Violation};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::observation::{Entry, Observation};
+use modelfuzz_adapter::trace::Fields;
 use modelfuzz_tla::hash::Map;
 
 /// A limit far above real logs, so that a wrong index does not use up the memory.
@@ -205,6 +206,8 @@ impl Quorum {
 pub(super) struct Durability {
     logs: Logs,
     nodes: u8,
+    /// The numbers and values of the calls of `write` that have not succeeded yet.
+    open: Map<u64, u64>,
     acknowledged: Vec<u64>,
     newest_term: u64,
 }
@@ -213,6 +216,7 @@ impl Oracle for Durability {
     fn begin(&mut self, nodes: u8) {
         self.logs.clear();
         self.nodes = nodes;
+        self.open.clear();
         self.acknowledged.clear();
         self.newest_term = 0;
     }
@@ -221,8 +225,17 @@ impl Oracle for Durability {
         self.logs.observe(observation);
 
         match observation {
-            Observation::WriteDone { value } => {
-                self.acknowledged.push(*value);
+            Observation::Called {
+                call,
+                operation,
+                arguments,
+                ..
+            } if operation == "write" => {
+                self.open.insert(*call, Fields(arguments).number("value"));
+                Ok(())
+            }
+            Observation::Returned { call, .. } => {
+                self.acknowledged.extend(self.open.remove(call));
                 self.check_nodes()
             }
             // Storing an entry can lose a write, too, because it may replace another entry.

@@ -1,7 +1,8 @@
 //! Tests of the oracles without a spec, with short histories of three nodes.
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, ReadResult};
+use modelfuzz_adapter::observation::Entry;
+use modelfuzz_adapter::trace::Value;
 
 use super::*;
 
@@ -50,6 +51,24 @@ fn stored(node: NodeId, index: u64, value: u64) -> Observation {
 fn applied(node: NodeId, index: u64, value: u64) -> Observation {
     let entry = Entry { term: 1, value };
     Observation::Applied { node, index, entry }
+}
+
+fn write(value: u64) -> Observation {
+    Observation::Called {
+        call: value,
+        operation: "write".into(),
+        node: None,
+        client: None,
+        arguments: vec![("value".into(), value.into())],
+    }
+}
+
+fn done(call: u64) -> Observation {
+    Observation::Returned {
+        call,
+        result: Value::NIL,
+        client: None,
+    }
 }
 
 fn installed(node: NodeId, index: u64) -> Observation {
@@ -150,7 +169,8 @@ fn some_node_keeps_an_acknowledged_write() {
     let history = [
         stored(N1, 1, 7),
         stored(N3, 2, 7),
-        Observation::WriteDone { value: 7 },
+        write(7),
+        done(7),
         stored(N1, 1, 8),
         Observation::Ends { node: N3, last: 2 },
         Observation::Ends { node: N3, last: 1 },
@@ -164,7 +184,8 @@ fn the_leader_of_a_new_term_has_all_acknowledged_writes() {
         leader(N3, 2),
         stored(N1, 1, 7),
         applied(N1, 1, 7),
-        Observation::WriteDone { value: 7 },
+        write(7),
+        done(7),
         // These terms are not new.
         leader(N3, 1),
         leader(N3, 2),
@@ -188,54 +209,13 @@ fn huge_indices_cause_no_hang_and_no_overflow() {
 }
 
 #[test]
-fn a_stale_read_is_reported_with_its_history() {
-    let history = [
-        Observation::WriteAsked { value: 7 },
-        Observation::WriteDone { value: 7 },
-        Observation::ReadAsked { read: 1 },
-        Observation::ReadDone {
-            read: 1,
-            seen: ReadResult::Register(0),
-        },
-    ];
-
-    let lines = "  write 7, from 1 to 2\n  read 1 = 0, from 3 to 4\n";
-    assert_fails("linearizability", &history, lines);
-}
-
-#[test]
-fn a_wrong_result_is_found_after_more_than_64_operations() {
-    let mut history = Vec::new();
-    for call in 1..=66 {
-        let result = call.min(65);
-        history.push(Observation::Called {
-            call,
-            operation: "add".into(),
-            node: None,
-            client: None,
-            arguments: vec![("key".into(), 1.into()), ("value".into(), 1.into())],
-        });
-        history.push(Observation::Returned {
-            call,
-            result: result.into(),
-            client: None,
-        });
-    }
-
-    assert_fails(
-        "linearizability",
-        &history,
-        "call 66, time 131 to 132: add(key = 1, value = 1) returned 65",
-    );
-}
-
-#[test]
 fn a_snapshot_has_the_entries_that_were_applied_first() {
     let history = [
         applied(N1, 1, 7),
         applied(N2, 1, 8),
         installed(N3, 1),
-        Observation::WriteDone { value: 7 },
+        write(7),
+        done(7),
     ];
     assert_eq!(check("durability", &history), Ok(()));
 }

@@ -1,7 +1,8 @@
 //! Draws calls of named operations.
 //!
 //! Schedulers know where a request of a client is useful, for example just before a crash. They
-//! put a `write` or a `read` there, and [`Calls`] replaces this choice:
+//! put a `write` or a `read` there, and [`Calls`] replaces this choice, unless the target has
+//! only these predefined operations:
 //!
 //! ```text
 //! write n2 2    becomes    call n2 put key=key1
@@ -10,7 +11,7 @@
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::operation::{Operations, Range};
-use modelfuzz_adapter::schedule::{Call, Choice, Kind, NodeRef, Rng};
+use modelfuzz_adapter::schedule::{Call, Choice, NodeRef, Rng};
 
 use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
@@ -28,20 +29,16 @@ pub struct Calls {
     operations: Operations,
     /// The number of nodes of the system.
     nodes: u8,
-    /// The kinds of choice that the target does not support. Half of the other writes and reads
-    /// stay as they are.
-    unused: Vec<Kind>,
     /// The weight of each operation in the current execution.
     weights: Vec<u32>,
 }
 
 impl Calls {
-    /// Prepares calls for a target with these [unused](modelfuzz_adapter::unused) kinds of choice.
-    pub fn new(operations: Operations, unused: &[Kind]) -> Calls {
+    /// Prepares calls of these operations.
+    pub fn new(operations: Operations) -> Calls {
         Calls {
             operations,
             nodes: 1,
-            unused: unused.to_vec(),
             weights: Vec::new(),
         }
     }
@@ -72,9 +69,6 @@ impl Calls {
             Choice::Read { node } => (node, 1),
             _ => return choices.push(choice),
         };
-        if !self.unused.contains(&choice.kind()) && rng.percent(50) {
-            return choices.push(choice);
-        }
 
         choices.push(self.draw(node, rng));
         for _ in 1..count {
@@ -149,6 +143,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use modelfuzz_adapter::operation::Operation;
+    use modelfuzz_adapter::schedule::Kind;
     use modelfuzz_adapter::schedule::text::TextFormat;
 
     use super::*;
@@ -165,7 +160,7 @@ mod tests {
         ])
         .unwrap();
         let unused = [Kind::Write, Kind::Read];
-        let calls = Calls::new(operations.clone(), &unused);
+        let calls = Calls::new(operations.clone());
 
         let schedulers: [Box<dyn Scheduler>; 2] = [
             Box::new(Random::with_macros(10)),

@@ -51,7 +51,7 @@ impl Factory {
 
         Factory {
             kinds: Kinds::new(description.faults, &unused),
-            calls: has_calls.then(|| Calls::new(profile.operations.clone(), &unused)),
+            calls: has_calls.then(|| Calls::new(profile.operations.clone())),
             recovers: has_calls && description.runtime.ticks_deliver_messages(),
             left_out: profile.left_out.clone(),
         }

@@ -199,11 +199,9 @@ mod tests {
     use crate::scheduler::calls::Calls;
     use crate::scheduler::toy::Relay;
 
-    const UNUSED: [Kind; 2] = [Kind::Write, Kind::Read];
-
     fn calls() -> Calls {
         let operations = Operations::new([Operation::new("get")]).unwrap();
-        Calls::new(operations, &UNUSED)
+        Calls::new(operations)
     }
 
     /// A scheduler that only calls.

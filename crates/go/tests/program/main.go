@@ -19,6 +19,8 @@ func init() {
 		operation put key=keys(2) value=fresh to=node force=one_of(FALSE,TRUE)
 		operation watch from=result(put.revision) until=result(put.next)
 		operation refuse
+		operation write value=fresh
+		operation read
 		api KeyValue`)
 }
 
@@ -40,12 +42,17 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 }
 
 func (*node) Receive(int, modelfuzz.Message) {}
-func (*node) AcceptsRequests() bool          { return true }
-func (*node) AcceptsReads() bool             { return true }
-func (*node) AcceptsCalls() bool             { return true }
+func (*node) Accepts(string) bool            { return true }
 
 func (n *node) Handle(call modelfuzz.Call) {
 	switch {
+	case call.Operation == "write":
+		n.write()
+
+	case call.Operation == "read":
+		// This passes an address at the end of the memory to modelfuzz.
+		modelfuzz.Write(n.block[len(n.block)-1:])
+
 	case n.test == "wrong type":
 		call.Int("key")
 
@@ -69,7 +76,7 @@ func (n *node) Handle(call modelfuzz.Call) {
 	}
 }
 
-func (n *node) Request(uint64) {
+func (n *node) write() {
 	switch n.test {
 	case "panics":
 		for start := time.Now(); time.Since(start) < time.Second; {
@@ -86,6 +93,3 @@ func (n *node) Request(uint64) {
 		n.block = make([]byte, len(n.block)+(4<<20))
 	}
 }
-
-// Read passes an address at the end of the memory to modelfuzz.
-func (n *node) Read(uint64) { modelfuzz.Write(n.block[len(n.block)-1:]) }

@@ -58,6 +58,7 @@ impl<N: Node + 'static> Simulation<N> {
     /// Adds an operation that clients can call. [`Node::call`] receives the calls.
     ///
     /// ```ignore
+    /// simulation.operation(Operation::write())
     /// simulation.operation(Operation::new("get").with("key", Range::keys(2)))
     /// ```
     pub fn operation(mut self, operation: Operation) -> Self {
@@ -113,9 +114,6 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
         let mut unused = Vec::new();
         if N::LINKS != Links::Unordered {
             unused.extend([Kind::Duplicate, Kind::Reorder]);
-        }
-        if !N::HAS_WRITES {
-            unused.push(Kind::Write);
         }
 
         let checks = &self.checks;

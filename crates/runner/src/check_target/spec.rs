@@ -183,6 +183,10 @@ fn advice_for_no_effect(kind: Kind, has_calls: bool) -> Option<&'static str> {
         // Nodes have clocks, timeouts and reads only if their adapter asks for them.
         Kind::Tick | Kind::Timeout | Kind::Read => None,
         Kind::Write if has_calls => None,
+        Kind::Write => Some(
+            "declare the operations of clients and let a node accept their calls; if the system \
+             has no clients, add `Kind::Write` to `Simulation::unused`",
+        ),
         Kind::Call => Some(
             "the target declares operations, but no node accepts calls, or each operation needs \
              the result of an earlier call",

@@ -44,8 +44,8 @@ impl System for Running {
             } => self.error = Some("the data is lost"),
             Choice::Drop { .. } => self.error = Some("a message is missing"),
             Choice::Fault(_) => trace.extend(hard_history()),
-            Choice::Call { call, .. } => {
-                let Some(request) = self.workload.begin(call, 1) else {
+            Choice::Call { mut call, .. } => {
+                let Some(request) = self.workload.begin(&mut call, 1) else {
                     return Applied::Skipped;
                 };
                 trace.push(request.event(NodeId(0)));

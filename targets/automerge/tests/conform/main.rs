@@ -4,7 +4,10 @@ mod spec;
 
 use automerge::sync::{self, State, SyncDoc};
 use automerge::{AutoCommit, ROOT, ReadDoc, transaction::Transactable};
-use modelfuzz::{Boot, Cluster, Context, Links, Node, NodeId, Simulation, Value};
+use modelfuzz::{
+    AdapterError, Boot, Cluster, Context, Links, Node, NodeId, Operation, Request, Simulation,
+    Value,
+};
 use spec::events;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -72,11 +75,14 @@ impl Node for Peer {
         self.save_and_send(cx);
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+    fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        let value: u64 = write.argument("value")?;
         self.doc.put(ROOT, value.to_string(), true).unwrap();
         cx.emit(events::edit(cx.id(), value, self.edits()));
 
         self.save_and_send(cx);
+        cx.succeed(write.number(), ());
+        Ok(())
     }
 
     fn receive(&mut self, from: NodeId, bytes: Vec<u8>, cx: &mut Context<'_, Self>) {
@@ -109,6 +115,7 @@ fn all_agree(cluster: &Cluster<Peer>) -> bool {
 
 fn simulation(bug: Option<Bug>) -> Simulation<Peer> {
     let simulation = Simulation::with_options("conform", bug)
+        .operation(Operation::write())
         .after_healing("all peers have the same edits", all_agree)
         .choices(30);
     spec::add_to(simulation)

@@ -2,7 +2,10 @@
 
 use automerge::sync::{Message, State, SyncDoc};
 use automerge::{AutoCommit, ROOT, ReadDoc, transaction::Transactable};
-use modelfuzz::{Boot, Cluster, Context, Links, Node, NodeId, Simulation, Value};
+use modelfuzz::{
+    AdapterError, Boot, Cluster, Context, Links, Node, NodeId, Operation, Request, Simulation,
+    Value,
+};
 
 struct Peer {
     doc: AutoCommit,
@@ -40,10 +43,13 @@ impl Node for Peer {
         self.save_and_send(cx);
     }
 
-    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+    fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        let value: u64 = write.argument("value")?;
         self.doc.put(ROOT, value.to_string(), value).unwrap();
         self.doc.put(ROOT, "shared", value).unwrap(); // Concurrent edits conflict here.
         self.save_and_send(cx);
+        cx.succeed(write.number(), ());
+        Ok(())
     }
 
     fn receive(&mut self, from: NodeId, body: Message, cx: &mut Context<'_, Self>) {
@@ -67,6 +73,7 @@ fn has_converged(cluster: &Cluster<Peer>) -> bool {
 #[test]
 fn search_for_failures() {
     let simulation = Simulation::new("converge")
+        .operation(Operation::write())
         .after_healing("each peer has every saved edit", has_converged)
         .choices(30);
     modelfuzz::test(&simulation).runs(60).run();

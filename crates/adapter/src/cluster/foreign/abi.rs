@@ -1,9 +1,9 @@
 //! The types and functions of the C interface, as `sdk/c/modelfuzz.h` declares them.
 
-use std::ffi::{c_char, c_void};
+use std::ffi::{c_char, c_int, c_void};
 
-/// The newest version of the interface: `MF_ABI`. This program also supports all earlier versions.
-pub const ABI: u32 = 2;
+/// The version of the interface: `MF_ABI`.
+pub const ABI: u32 = 1;
 
 /// `mf_system`: a cluster inside the library.
 #[repr(C)]
@@ -38,18 +38,14 @@ pub enum StepKind {
     Timeout = 2,
     /// Advance the clock by one tick.
     Tick = 3,
-    /// Handle a write of a client.
-    Write = 4,
-    /// Handle a read of a client.
-    Read = 5,
-    /// Continue after the disk was synced.
-    Sync = 6,
-    /// Crash.
-    Crash = 7,
-    /// Restart from the disk.
-    Restart = 8,
     /// Handle a call of an operation.
-    Call = 9,
+    Call = 4,
+    /// Continue after the disk was synced.
+    Sync = 5,
+    /// Crash.
+    Crash = 6,
+    /// Restart from the disk.
+    Restart = 7,
 }
 
 /// `mf_step`: one step of one node.
@@ -66,25 +62,10 @@ pub struct Step {
     pub reserved: u8,
     /// The length of the message in bytes.
     pub length: u32,
-    /// The value of a write, the number of a read or a call, or whether a crash keeps unsynced
-    /// writes (0 or 1).
+    /// The number of a call, or whether a crash keeps unsynced writes (0 or 1).
     pub value: u64,
     /// The message, the `mf_call` of a call, or null.
     pub bytes: *const c_void,
-}
-
-/// `enum mf_accept`: the bits that say what a node accepts now.
-#[repr(u32)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Accepts {
-    /// Writes of clients.
-    Writes = 1,
-    /// Reads of clients.
-    Reads = 2,
-    /// Ticks.
-    Ticks = 4,
-    /// Calls of operations.
-    Calls = 8,
 }
 
 /// The functions that a library exports.
@@ -96,7 +77,8 @@ pub struct Functions {
     pub mf_create: unsafe extern "C" fn(*const Config) -> *mut Opaque,
     pub mf_apply: unsafe extern "C" fn(*mut Opaque, *const Step, usize) -> i32,
     pub mf_take: unsafe extern "C" fn(*mut Opaque, *mut usize) -> *const u64,
-    pub mf_accepts: unsafe extern "C" fn(*mut Opaque, u8) -> u32,
+    pub mf_accepts_tick: unsafe extern "C" fn(*mut Opaque, u8) -> c_int,
+    pub mf_accepts_call: unsafe extern "C" fn(*mut Opaque, u8, *const c_char) -> c_int,
     pub mf_describe:
         unsafe extern "C" fn(*mut Opaque, *const c_void, u32, *mut usize) -> *const u64,
     pub mf_digest: unsafe extern "C" fn(*mut Opaque) -> u64,
@@ -117,7 +99,7 @@ pub struct Functions {
 #[macro_export]
 macro_rules! linked_library {
     () => {{
-        use std::ffi::{c_char, c_void};
+        use std::ffi::{c_char, c_int, c_void};
         use $crate::cluster::foreign::{Config, Functions, Library, Opaque, Step};
         // SAFETY: the library was compiled with sdk/c/modelfuzz.h, which declares these signatures.
         unsafe extern "C" {
@@ -126,7 +108,8 @@ macro_rules! linked_library {
             fn mf_create(config: *const Config) -> *mut Opaque;
             fn mf_apply(system: *mut Opaque, steps: *const Step, count: usize) -> i32;
             fn mf_take(system: *mut Opaque, words: *mut usize) -> *const u64;
-            fn mf_accepts(system: *mut Opaque, node: u8) -> u32;
+            fn mf_accepts_tick(system: *mut Opaque, node: u8) -> c_int;
+            fn mf_accepts_call(system: *mut Opaque, node: u8, operation: *const c_char) -> c_int;
             fn mf_describe(
                 system: *mut Opaque,
                 bytes: *const c_void,
@@ -145,7 +128,8 @@ macro_rules! linked_library {
             mf_create,
             mf_apply,
             mf_take,
-            mf_accepts,
+            mf_accepts_tick,
+            mf_accepts_call,
             mf_describe,
             mf_digest,
             mf_check,

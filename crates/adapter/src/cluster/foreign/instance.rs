@@ -3,7 +3,7 @@
 use std::ffi::{CStr, CString, c_char};
 use std::ptr;
 
-use super::abi::{Accepts, Config, Functions, Opaque, Step};
+use super::abi::{Config, Functions, Opaque, Step};
 use super::library::Library;
 use super::records::{Reader, Record};
 use crate::node::NodeId;
@@ -119,15 +119,23 @@ impl Instance {
         Ok(())
     }
 
-    /// Returns whether a running node accepts something now.
-    pub(super) fn accepts(&self, node: NodeId, what: Accepts) -> bool {
+    /// Returns whether a running node accepts a tick now.
+    pub(super) fn accepts_tick(&self, node: NodeId) -> bool {
+        // SAFETY: `system` is valid.
+        self.error.is_none()
+            && unsafe { (self.functions().mf_accepts_tick)(self.system, node.0) } != 0
+    }
+
+    /// Returns whether a running node accepts a call of an operation now.
+    pub(super) fn accepts_call(&self, node: NodeId, operation: &str) -> bool {
         if self.error.is_some() {
             return false;
         }
 
-        // SAFETY: `system` is valid.
-        let accepted = unsafe { (self.functions().mf_accepts)(self.system, node.0) };
-        accepted & what as u32 != 0
+        let operation = CString::new(operation).expect("a name has no zero byte");
+        let accepts = self.functions().mf_accepts_call;
+        // SAFETY: `system` is valid, and the name outlives the call.
+        unsafe { accepts(self.system, node.0, operation.as_ptr()) != 0 }
     }
 
     /// Returns a message as it appears in events.

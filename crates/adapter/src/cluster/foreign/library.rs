@@ -50,7 +50,7 @@ impl fmt::Display for LibraryError {
                 write!(
                     f,
                     "the library uses version {found} of sdk/c/modelfuzz.h, but this program \
-                     supports versions 1 to {ABI}: compile the library with the header of this \
+                     needs version {ABI}: compile the library with the header of this \
                      program"
                 )
             }
@@ -164,9 +164,8 @@ impl Library {
     }
 }
 
-/// Accepts all versions up to [`ABI`], because each version has only added to the interface.
 fn check_version(version: u32) -> Result<(), LibraryError> {
-    if !(1..=ABI).contains(&version) {
+    if version != ABI {
         return Err(LibraryError::Version(version));
     }
     Ok(())
@@ -190,7 +189,8 @@ fn find(library: &'static libloading::Library) -> Result<Functions, &'static str
         mf_create,
         mf_apply,
         mf_take,
-        mf_accepts,
+        mf_accepts_tick,
+        mf_accepts_call,
         mf_describe,
         mf_digest,
         mf_check,

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::ptr;
 use std::rc::Rc;
 
-use super::abi::{Accepts, Step, StepKind};
+use super::abi::{Step, StepKind};
 use super::call::with_c_call;
 use super::instance::Instance;
 use super::records::Record;
@@ -79,10 +79,6 @@ impl LibraryNode {
             }
         });
     }
-
-    fn accepts(&self, what: Accepts) -> bool {
-        self.instance.borrow().accepts(self.id, what)
-    }
 }
 
 impl Node for LibraryNode {
@@ -133,11 +129,11 @@ impl Node for LibraryNode {
     }
 
     fn accepts_tick(&self) -> bool {
-        self.accepts(Accepts::Ticks)
+        self.instance.borrow().accepts_tick(self.id)
     }
 
-    fn accepts_call(&self, _: &str) -> bool {
-        self.accepts(Accepts::Calls)
+    fn accepts_call(&self, operation: &str) -> bool {
+        self.instance.borrow().accepts_call(self.id, operation)
     }
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
@@ -148,22 +144,6 @@ impl Node for LibraryNode {
             };
             self.apply(&step, cx);
         })
-    }
-
-    fn accepts_write(&self) -> bool {
-        self.accepts(Accepts::Writes)
-    }
-
-    fn write(&mut self, value: u64, cx: &mut Context<'_, LibraryNode>) {
-        self.step(StepKind::Write, value, cx);
-    }
-
-    fn accepts_read(&self) -> bool {
-        self.accepts(Accepts::Reads)
-    }
-
-    fn read(&mut self, read: u64, cx: &mut Context<'_, LibraryNode>) {
-        self.step(StepKind::Read, read, cx);
     }
 
     fn synced(&mut self, cx: &mut Context<'_, LibraryNode>) {

@@ -8,6 +8,7 @@ Init == log = <<>> /\ result = Nil
 
 \* The name Append belongs to the module Sequences.
 append(value) == log' = Append(log, value)
+Write(value) == append(value)
 
 \* Appends a value and returns its offset.
 Produce(value) == result' = Len(log) /\ append(value)

@@ -8,6 +8,7 @@ use modelfuzz_adapter::observation::Observation;
 use modelfuzz_adapter::schedule::Rng;
 
 use super::*;
+use crate::history::monitor::Monitor;
 
 const HISTORIES_PER_CASE: usize = 700;
 

@@ -142,11 +142,11 @@ impl Clients {
     }
 
     /// Begins the call of an operation. Returns the resolved call, or `None` if it is not possible.
-    pub(crate) fn call(&mut self, node: NodeId, call: Call, trace: &mut Trace) -> Option<Call> {
-        let request = self.workload.begin(call, self.servers())?;
+    pub(crate) fn call(&mut self, node: NodeId, mut call: Call, trace: &mut Trace) -> Option<Call> {
+        let request = self.workload.begin(&mut call, self.servers())?;
         trace.push(request.event(node));
 
-        let plan = self.plans.calls[usize::from(request.call.operation)].clone();
+        let plan = self.plans.calls[usize::from(call.operation)].clone();
         self.begin(
             Purpose::Call(request.number()),
             plan,
@@ -154,7 +154,7 @@ impl Clients {
             request.arguments,
             trace,
         );
-        Some(request.call)
+        Some(call)
     }
 
     /// Begins a step of `form` or `start`. Its outcome will be in [`Clients::form_outcome`].
