@@ -210,8 +210,8 @@ fn a_cut_stops_one_direction_until_the_network_heals() {
     let code = "
         def write():
             other = 'n2' if NODE == 'n1' else 'n1'
-            socket.create_connection((other, 5000)).sendall(b'bytes')
             own.sendto(b'datagram', (other, 5000))
+            socket.create_connection((other, 5000)).sendall(b'bytes')
 
         own = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         own.bind(('0.0.0.0', 5000))
