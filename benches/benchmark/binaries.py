@@ -14,6 +14,8 @@ from .versions import write_workspace
 # The next build of a target can replace its binary, so this folder gets copies.
 FOLDER = ROOT / "target/bench"
 
+SEARCH_OPTIONS = ("--coverage=", "--view=", "--symmetry", "--ignore=")
+
 
 @dataclass
 class Program:
@@ -24,6 +26,11 @@ class Program:
 
     def command(self, *arguments: str | Path) -> list[str]:
         return [str(word) for word in (self.binary, *arguments, *self.options)]
+
+    def repeat(self, name: str, *arguments: str | Path) -> list[str]:
+        """Returns `replay` or `minimize`, without the options that only a search has."""
+        words = self.command(name, *arguments)
+        return [word for word in words if not word.startswith(SEARCH_OPTIONS)]
 
 
 def prepare(bug: Bug, binaries: Path | None) -> Program:

@@ -31,7 +31,7 @@ def run(args: argparse.Namespace) -> bool:
             print(f"warning: {bug.name} is NOT checked: it has no schedule", file=sys.stderr)
             continue
 
-        command = prepare(bug, args.binaries).command("replay", bug.schedule)
+        command = prepare(bug, args.binaries).repeat("replay", bug.schedule)
         lines = project.run(command, COMPLETE).splitlines()
         cause = next((failure[1] for failure in map(FAILURE.match, lines) if failure), "")
 

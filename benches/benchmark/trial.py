@@ -135,5 +135,5 @@ def has_choices(bug: Bug, program: Program, failures: Path) -> bool:
         raise Error(f"a trial for {bug.name} has failed, but it has stored no schedule")
 
     options = [f"--out={failures}/minimised", f"--seconds={MINIMISE_SECONDS}"]
-    project.run(program.command("minimize", schedules[0], *options))
+    project.run(program.repeat("minimize", schedules[0], *options))
     return bug.has_choices(failures / "minimised.txt")

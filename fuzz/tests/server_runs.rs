@@ -71,7 +71,7 @@ impl Cluster {
     #[track_caller]
     fn run(&self, command: &str, code: i32, parts: &[&str]) {
         let output = Command::new(env!("CARGO_BIN_EXE_server"))
-            .args(command.split(' '))
+            .args(modelfuzz_report::split_options(command).unwrap())
             .arg("--cluster=cluster.toml")
             .current_dir(&self.0)
             .output()
@@ -129,6 +129,32 @@ fn an_ignored_failure_does_not_end_a_run() {
 
     let parts = ["job 1:\noperation", "job 2:\noperation", ended];
     cluster.run("-runs=5 -seed=1 --jobs=2", SUCCESS, &parts);
+}
+
+#[test]
+fn lists_can_be_repeated_and_replay_needs_no_ignore() {
+    let cluster = Cluster::new("");
+    let run = "-runs=40 -seed=1 -exact_artifact_path=found";
+
+    let without = format!("{run} --without='crash lose' --without=partition");
+    cluster.run(&without, SUCCESS, &["crash lose", "partition"]);
+
+    let ignore = format!("{run} --ignore='first cause' --ignore=has_data");
+    cluster.run(
+        &ignore,
+        SUCCESS,
+        &["\"first cause\" ended 0", "\"has_data\" ended"],
+    );
+
+    let printed = "replay server found --cluster=cluster.toml\n";
+    cluster.run(&format!("{run} --ignore=other"), FUZZ_FAILURE, &[printed]);
+    cluster.run("replay found.txt", FAILURE, &[LOST_DATA]);
+    cluster.run("replay found.txt --ignore=other", USAGE, &["'--ignore'"]);
+
+    let head = "# modelfuzz schedule, format 1\n# options --ignore=has_data";
+    cluster.write("hidden", &format!("{head}\ncrash n1 lose\nrestart n1"));
+    cluster.run("minimize hidden", SUCCESS, &[LOST_DATA]);
+    cluster.run("replay hidden", FAILURE, &[LOST_DATA]);
 }
 
 #[test]

@@ -61,8 +61,9 @@ pub struct NewArgs {
     /// Language of the system [default: rust]
     #[arg(long, value_enum)]
     system: Option<System>,
-    /// Source of the crate `modelfuzz`: URL#REVISION of a git repository, a version, a folder, or
-    /// `archive` [default: the git remote of this program, or else `archive`]
+    /// Source of the crate `modelfuzz`: URL#REVISION, a version, a folder or `archive`
+    ///
+    /// The default is the git remote of this program, or else `archive`.
     #[arg(long, value_name = "SOURCE")]
     modelfuzz: Option<String>,
 }

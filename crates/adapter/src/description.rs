@@ -43,6 +43,11 @@ pub struct TargetOption {
     /// Whether a schedule may set the option. If not, the user must pass the option again to replay
     /// the schedule.
     pub schedule_may_set: bool,
+    /// Whether the value is a list with commas. The user can then repeat the option.
+    pub is_list: bool,
+    /// Whether the option changes only the failures that a run reports, and no execution. Schedules
+    /// do not record such an option, and `replay` does not have it.
+    pub is_filter: bool,
 }
 
 impl TargetOption {
@@ -53,6 +58,8 @@ impl TargetOption {
             default,
             help,
             schedule_may_set: false,
+            is_list: false,
+            is_filter: false,
         }
     }
 
@@ -66,6 +73,20 @@ impl TargetOption {
     #[must_use]
     pub const fn allow_in_schedules(mut self) -> Self {
         self.schedule_may_set = true;
+        self
+    }
+
+    /// Lets the user repeat the option. `--NAME=a --NAME=b` has the value `a,b`.
+    #[must_use]
+    pub const fn list(mut self) -> Self {
+        self.is_list = true;
+        self
+    }
+
+    /// Declares that the option changes only the failures that a run reports.
+    #[must_use]
+    pub const fn filter(mut self) -> Self {
+        self.is_filter = true;
         self
     }
 }

@@ -1,6 +1,6 @@
 //! Parses the options of a target, from the command line and from files.
 
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use modelfuzz_adapter::{Target, TargetOption};
 use modelfuzz_report::quoted_or;
 
@@ -10,8 +10,12 @@ use crate::{CommandError, ExecutionArgs, SearchArgs};
 /// help.
 pub fn with_own_options(target: &dyn Target, mut command: Command) -> Command {
     let description = target.description();
+    // These commands show each failure.
+    let has_filters = !matches!(command.get_name(), "replay" | "coverage");
     for option in &description.options {
-        command = command.arg(own_option(option));
+        if has_filters || !option.is_filter {
+            command = command.arg(own_option(option));
+        }
     }
 
     if description.injected_bugs.is_empty() {
@@ -27,6 +31,9 @@ pub fn with_own_options(target: &dyn Target, mut command: Command) -> Command {
 fn own_option(declared: &TargetOption) -> Arg {
     let default = declared.default;
     let mut help = declared.help.to_owned();
+    if declared.is_list {
+        help += "; can be repeated";
+    }
     if !default.is_empty() {
         help += &format!(" [default: {default}]");
     }
@@ -42,6 +49,7 @@ fn own_option(declared: &TargetOption) -> Arg {
             .num_args(0..=1)
             .require_equals(true)
             .default_missing_value("on"),
+        _ if declared.is_list => option.value_name("LIST").action(ArgAction::Append),
         _ => option.value_name("VALUE"),
     }
 }
@@ -49,8 +57,10 @@ fn own_option(declared: &TargetOption) -> Arg {
 /// Reads the options that [`with_own_options`] has added.
 pub fn add_own_options(target: &dyn Target, matches: &ArgMatches, execution: &mut ExecutionArgs) {
     for name in target.defaults().extra.into_keys() {
-        if let Some(value) = matches.get_one::<String>(&name) {
-            execution.extra.insert(name, value.clone());
+        // Some commands lack some options.
+        if let Ok(Some(values)) = matches.try_get_many::<String>(&name) {
+            let values: Vec<&str> = values.map(String::as_str).collect();
+            execution.extra.insert(name, values.join(","));
         }
     }
 }
@@ -84,9 +94,14 @@ pub(crate) fn add_recorded_options(
     command_line: &ExecutionArgs,
     recorded: &[String],
 ) -> Result<SearchArgs, CommandError> {
-    let recorded = parse_options(target, recorded)?;
-
     let description = target.description();
+    let mut recorded = parse_options(target, recorded)?;
+
+    // A filter in a file must not hide a failure, and the execution does not need it.
+    for option in description.options.iter().filter(|option| option.is_filter) {
+        recorded.execution.extra.remove(option.name);
+    }
+
     let mut refused = Vec::new();
     for (name, value) in &recorded.execution.extra {
         if !description.schedule_may_set(name) && !command_line.extra.contains_key(name) {

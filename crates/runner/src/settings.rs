@@ -63,7 +63,6 @@ impl Settings {
     pub fn replay_args(&self, target: &dyn Target) -> Vec<String> {
         let mut settings = self.clone();
         let defaults = Settings::defaults(target);
-        settings.coverage = defaults.coverage;
         settings.options.view = defaults.options.view;
         settings.options.symmetry = defaults.options.symmetry;
         settings.file_args(target)
@@ -74,6 +73,12 @@ impl Settings {
     pub fn file_args(&self, target: &dyn Target) -> Vec<String> {
         let mut settings = self.clone();
         settings.coverage = CoverageSource::default();
+
+        for option in target.description().options {
+            if option.is_filter {
+                settings.options.extra.remove(option.name);
+            }
+        }
         settings.to_args(target)
     }
 

@@ -60,7 +60,8 @@ const OPTIONS: [TargetOption; 6] = [
         "options",
         "",
         "options for the library: key=value, separated by commas",
-    ),
+    )
+    .list(),
     TargetOption::new(
         "library-seed",
         "0",
@@ -72,6 +73,7 @@ const OPTIONS: [TargetOption; 6] = [
         "",
         "kinds of choice that have no effect on the system, such as tick,read",
     )
+    .list()
     .allow_in_schedules(),
 ];
 

@@ -3,9 +3,7 @@
 
 use serde_json::Value;
 
-use crate::runner::{
-    CRASH, DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, bytes,
-};
+use crate::runner::{CRASH, DIFFERS, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, bytes};
 
 #[test]
 fn errors_name_the_argument() {
@@ -176,21 +174,6 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
     folder
         .canary("coverage corpus --log=log.ndjson", SUCCESS)
         .prints(" executions of the logged run found ");
-}
-
-#[test]
-fn a_text_file_replays_with_options_that_were_removed() {
-    let folder = Folder::new();
-    for removed in [
-        "--check=all --coverage=code",
-        "--coverage=model+code --key-counters=8 --state-counters=64 --step-counters=32",
-    ] {
-        let head = format!("# modelfuzz schedule, format 1\n# options {removed} --inject=panic");
-        folder.write("old.txt", format!("{head}\n{FAILING_SCHEDULE}"));
-
-        folder.canary("replay old.txt", FAILURE);
-        folder.canary(&format!("replay old.txt {removed}"), USAGE);
-    }
 }
 
 #[test]

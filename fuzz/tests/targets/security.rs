@@ -102,7 +102,8 @@ fn a_schedule_cannot_set_an_option_of_servers() {
     let options = modelfuzz_server::Server.defaults().extra;
     assert!(!options.is_empty());
 
-    for name in options.keys() {
+    // `replay` skips `--ignore`, because it shows each failure.
+    for name in options.keys().filter(|name| *name != "ignore") {
         folder.write("report", report(&format!("options --{name}=on")));
         folder
             .run("server", "replay report", USAGE)
@@ -329,6 +330,7 @@ fn damaged_logs_of_runs_cause_no_panic() {
     let sample = |executions: u64, features: u64| {
         serde_json::json!({"sample": {
             "executions": executions, "millis": u64::MAX, "cpu_millis": 0,
+            "checked": executions, "counters": features,
             "features": features,
         }})
     };

@@ -12,6 +12,7 @@ pub const OPTION: TargetOption = TargetOption::new(
     NOTHING,
     "known bugs to ignore, separated by commas, or `nothing`",
 )
+.list()
 .allow_in_schedules();
 
 /// Adds the ignored bugs to the constant `KnownBugs` of a configuration. `known` contains the name

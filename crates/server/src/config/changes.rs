@@ -1,7 +1,7 @@
 //! The options of the command line that change a cluster file.
 //!
 //! ```text
-//! --set=program=/opt/etcd,snapshots=5 --without=defragment,crash+lose --ignore=out+of+range
+//! --set=program=/opt/etcd,snapshots=5 --without='crash lose' --without=defragment --ignore='out of range'
 //! ```
 
 use modelfuzz_adapter::{Options, TargetOption};
@@ -11,17 +11,21 @@ pub(crate) const OPTIONS: [TargetOption; 3] = [
         "set",
         "",
         "values for the variables of the cluster file, such as program=/opt/etcd,size=5",
-    ),
+    )
+    .list(),
     TargetOption::new(
         "without",
         "",
-        "faults and operations to leave out, such as partition,crash+lose (+ is a space)",
-    ),
+        "faults and operations to leave out, such as 'partition,crash lose'",
+    )
+    .list(),
     TargetOption::new(
         "ignore",
         "",
-        "parts of the causes of known failures, separated by commas (+ is a space)",
-    ),
+        "parts of the causes of known failures, separated by commas",
+    )
+    .list()
+    .filter(),
 ];
 
 /// The changes to a cluster file.
@@ -57,8 +61,7 @@ impl Changes {
             set.push((name.to_owned(), value.to_owned()));
         }
 
-        // Schedules and child processes separate their options by spaces.
-        let texts = |name| entries(name).map(|entry| entry.replace('+', " ")).collect();
+        let texts = |name| entries(name).map(str::to_owned).collect();
         Ok(Changes {
             set,
             without: texts("without"),

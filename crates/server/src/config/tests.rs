@@ -152,14 +152,14 @@ fn errors_name_the_file_that_has_the_mistake() {
 
 #[test]
 fn the_command_line_turns_off_faults_and_operations() {
-    let options = [("without", "get,crash+lose"), ("ignore", "a+b,c")];
+    let options = [("without", "get,crash lose"), ("ignore", "a b,c+d")];
     let file = read(&[BASE], &options).unwrap();
 
     assert_eq!(weights(&file), ["set 10", "get 0"]);
     assert_eq!(file.left_out.to_string(), "crash lose");
     let optional = ["jump", "client"].map(|word| fault_table().kind(word).unwrap());
     assert_eq!(file.optional_choices(), optional);
-    assert_eq!(file.ignore, ["old", "a b", "c"]);
+    assert_eq!(file.ignore, ["old", "a b", "c+d"]);
 
     let error = read(&[BASE], &[("without", "got")]).unwrap_err();
     assert!(
