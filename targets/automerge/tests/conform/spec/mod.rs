@@ -26,4 +26,4 @@ pub fn files(nodes: u8) -> Result<SpecFiles, TargetError> {
     files.with_nodes("Peer", nodes)
 }
 
-// `modelfuzz new` replaces this file unless you edit it. Checksum: 48fcadf6d2b582a1
+// `modelfuzz new` replaces this file unless you edit it. Checksum: 31b1ddd7a90751a1
