@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs, io};
 
-use cargo_metadata::{Message, MetadataCommand, Package, Target};
 use modelfuzz_runner::CommandError;
 use modelfuzz_tla::nearest;
+use serde_json::Value;
 use toml_edit::{DocumentMut, Item};
 
 use crate::built_in;
@@ -72,7 +72,7 @@ impl FuzzProject {
         check_system()?;
         let manifest = self.manifest();
         let package = read_package(&manifest)?;
-        let features = &find_binary(&package, name)?.required_features;
+        let features = texts(&find_binary(&package, name)?["required-features"]);
         check_compiler()?;
 
         let mut cargo = Command::new("cargo");
@@ -158,36 +158,67 @@ fn no_cargo(error: &io::Error) -> CommandError {
     ))
 }
 
-/// Asks cargo for the package that a manifest defines.
-fn read_package(manifest: &Path) -> Result<Package, CommandError> {
-    let shown = manifest.display();
-    let metadata = MetadataCommand::new()
-        .cargo_path("cargo")
-        .manifest_path(manifest)
-        .no_deps()
-        .exec()
-        .map_err(|error| match error {
-            cargo_metadata::Error::Io(error) => no_cargo(&error),
-            error => CommandError::usage(format!("cargo could not read {shown}: {error}")),
-        })?;
+/// Asks cargo for the packages in the workspace of a manifest.
+///
+/// The crate `cargo_metadata` would add several seconds to each build of this program.
+pub fn read_packages(manifest: &Path) -> Result<Vec<Value>, CommandError> {
+    let output = Command::new("cargo")
+        .args(["metadata", "--format-version=1", "--no-deps"])
+        .arg("--manifest-path")
+        .arg(manifest)
+        .output()
+        .map_err(|error| no_cargo(&error))?;
+    if !output.status.success() {
+        return Err(CommandError::usage(format!(
+            "cargo could not read {}: {}",
+            manifest.display(),
+            String::from_utf8_lossy(&output.stderr).trim_end()
+        )));
+    }
 
-    // Cargo lists all packages of the workspace. Their paths can contain links.
+    let metadata: Value = serde_json::from_slice(&output.stdout).map_err(|error| {
+        CommandError::usage(format!("`cargo metadata` printed invalid JSON: {error}"))
+    })?;
+    Ok(list(&metadata["packages"]).to_vec())
+}
+
+/// Asks cargo for the package that a manifest defines.
+fn read_package(manifest: &Path) -> Result<Value, CommandError> {
+    let packages = read_packages(manifest)?;
+
+    // The paths of the packages can contain links.
     let wanted = manifest.canonicalize()?;
-    for package in metadata.packages {
-        if package.manifest_path.canonicalize()? == wanted {
+    for package in packages {
+        if let Some(path) = package["manifest_path"].as_str()
+            && fs::canonicalize(path)? == wanted
+        {
             return Ok(package);
         }
     }
-    Err(CommandError::usage(format!("{shown} has no [package]")))
+
+    let message = format!("{} has no [package]", manifest.display());
+    Err(CommandError::usage(message))
 }
 
-fn find_binary<'p>(package: &'p Package, name: &str) -> Result<&'p Target, CommandError> {
-    let binaries = package.targets.iter().filter(|target| target.is_bin());
-    if let Some(binary) = binaries.clone().find(|binary| binary.name == name) {
-        return Ok(binary);
+fn list(array: &Value) -> &[Value] {
+    array.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn texts(array: &Value) -> Vec<&str> {
+    list(array).iter().filter_map(Value::as_str).collect()
+}
+
+fn find_binary<'p>(package: &'p Value, name: &str) -> Result<&'p Value, CommandError> {
+    let mut names = Vec::new();
+    for target in list(&package["targets"]) {
+        if texts(&target["kind"]).contains(&"bin") {
+            if target["name"] == name {
+                return Ok(target);
+            }
+            names.extend(target["name"].as_str());
+        }
     }
 
-    let mut names: Vec<&str> = binaries.map(|binary| binary.name.as_str()).collect();
     names.extend(built_in::NAMES);
     names.sort_unstable();
     names.dedup();
@@ -210,10 +241,11 @@ pub fn similar_target(name: &str, targets: &[&str]) -> Option<String> {
 
 /// Finds the path of a binary in the JSON messages of `cargo build`.
 fn executable(messages: &str, name: &str) -> Option<PathBuf> {
-    for message in Message::parse_stream(messages.as_bytes()) {
-        if let Message::CompilerArtifact(artifact) = message.expect("a string can be read")
-            && artifact.target.name == name
-            && let Some(path) = artifact.executable
+    for line in messages.lines() {
+        // Procedural macros can print other lines.
+        if let Ok(message) = serde_json::from_str::<Value>(line)
+            && message["target"]["name"] == name
+            && let Some(path) = message["executable"].as_str()
         {
             return Some(path.into());
         }
@@ -271,7 +303,7 @@ mod tests {
         let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/Cargo.toml");
         let package = read_package(&manifest).unwrap();
         let canary = find_binary(&package, "canary").unwrap();
-        assert_eq!(canary.required_features, ["canary"]);
+        assert_eq!(texts(&canary["required-features"]), ["canary"]);
 
         let message = find_binary(&package, "cannary").unwrap_err().to_string();
         assert!(

@@ -27,7 +27,8 @@ fn main() {
     rustc
         .args(["src/lib.rs", "--edition=2024", "--target", &target])
         .args(["--crate-type=bin", "--crate-name=loader", "--cfg=program"])
-        .args(["-Copt-level=2", "-Ccodegen-units=1", "-Cpanic=abort"])
+        // Level 2 takes twice as long to compile, and servers gain little from it.
+        .args(["-Copt-level=s", "-Ccodegen-units=1", "-Cpanic=abort"])
         .args(["-Crelocation-model=static", "-Cstrip=debuginfo"])
         .args(["-Clink-args=-static -nostdlib", "-o"])
         .arg(out.join("loader"));

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use cargo_metadata::semver::Version;
 use modelfuzz_runner::CommandError;
+use semver::Version;
 use toml_edit::{DocumentMut, InlineTable, Item};
 
 use super::archive;

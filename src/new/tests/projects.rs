@@ -2,23 +2,17 @@
 
 use std::fs;
 
-use cargo_metadata::MetadataCommand;
 use toml_edit::DocumentMut;
 
 use super::{LOCK, PACKAGE, Project};
+use crate::project::read_packages;
 
 /// Returns the names of the packages in the workspace of a manifest. Cargo rejects a workspace
 /// whose packages do not fit together.
 fn members(project: &Project, manifest: &str) -> Vec<String> {
-    let metadata = MetadataCommand::new()
-        .manifest_path(project.path(manifest))
-        .no_deps()
-        .exec()
-        .unwrap_or_else(|error| panic!("{manifest}: {error}"));
-
     let mut names: Vec<String> = Vec::new();
-    for package in metadata.packages {
-        names.push(package.name.to_string());
+    for package in read_packages(&project.path(manifest)).unwrap() {
+        names.push(package["name"].as_str().unwrap().to_owned());
     }
     names.sort();
     names
