@@ -254,14 +254,22 @@ fn timers_fire_while_nodes_exchange_messages_without_a_break() {
             while True:
                 own.sendto(*own.recvfrom(100))
 
-        def write():
+        def play():
             own.sendto(b'ball', ('n2', 5000))
             time.sleep(0.3)
-            print('timer')";
-    // The first requests would start the messages too early.
-    let setup = python(2, "start = ['n1 write']", code);
+            print('timer')
 
-    assert_eq!(output(&mut *setup.start(), "tick n1 1"), ["n1: timer"]);
+        def read():
+            global write
+            write = play";
+    // modelfuzz tries each operation alone at the start, which would be slow with these messages.
+    // So only a write after a read sends them.
+    let schedule = "call n1 read\ncall n1 write\ntick n1 1";
+
+    assert_eq!(
+        output(&mut *python(2, "", code).start(), schedule),
+        ["n1: timer"]
+    );
 }
 
 #[test]
