@@ -9,6 +9,7 @@
 //! - It first allows few optional steps in a row, and then raises this bound. A walk without a
 //!   bound runs in turns with the bounded walk.
 //! - It takes a possible read at once, without trying other steps first.
+//! - It tries no alternatives after a state that contradicts the result of a remaining step.
 
 mod cache;
 mod plan;

@@ -6,6 +6,10 @@ use super::{Decision, Model, Order, Plan, Request, State, Unevaluable};
 /// The number of evaluation errors after which a walk ends. Errors are slow.
 const MAX_ERRORS: usize = 1_000;
 
+/// The number of steps among which each frame looks for a condition. Without a limit, a long history
+/// with few reads would take quadratic time.
+const MAX_LOOK_AHEAD: usize = 256;
+
 /// A configuration on the current path.
 #[derive(Debug)]
 struct Frame {
@@ -17,6 +21,9 @@ struct Frame {
     /// The start of the frame's part of [`Walk::children`].
     children: usize,
     next: Next,
+    /// Whether a remaining step can no longer get its result. The walk then follows only one path
+    /// from here, because the explanation needs the steps before the wrong result.
+    is_hopeless: bool,
 }
 
 /// The steps that a frame tries next.
@@ -161,7 +168,9 @@ impl Walk {
         self.ready[ready..].sort_unstable();
         self.work += (self.ready.len() - ready) as u64 / 8;
 
+        let is_hopeless = self.frames.last().is_some_and(|parent| parent.is_hopeless);
         self.frames.push(Frame {
+            is_hopeless,
             configuration,
             step,
             ready,
@@ -250,6 +259,8 @@ impl Walk {
         let next = match self.top().next {
             Next::Nothing => return self.leave(plan),
             Next::Reads => {
+                self.look_ahead(plan, model);
+
                 // A read changes nothing. So if any order exists, an order starts with this read.
                 let has_read = (first..self.ready.len()).any(|index| {
                     let step = self.ready[index];
@@ -263,10 +274,12 @@ impl Walk {
             }
             Next::Write(index) if index < self.ready.len() => {
                 let step = self.ready[index];
-                if !plan.steps[step].is_read {
-                    self.try_required(plan, model, step);
+                let is_possible = !plan.steps[step].is_read && self.try_required(plan, model, step);
+                if is_possible && self.top().is_hopeless {
+                    Next::Nothing
+                } else {
+                    Next::Write(index + 1)
                 }
-                Next::Write(index + 1)
             }
             Next::Write(_) => {
                 self.try_optional(plan, model);
@@ -274,6 +287,26 @@ impl Walk {
             }
         };
         self.frames.last_mut().expect("the path is not empty").next = next;
+    }
+
+    /// Marks the last frame as hopeless if its state contradicts the result of a remaining step.
+    /// Otherwise the walk would try all orders of overlapping writes before a read rejects them.
+    fn look_ahead(&mut self, plan: &Plan, model: &mut dyn Model) {
+        let frame = self.top();
+        let has_choice = self.ready.len() - frame.ready > 1;
+        if frame.is_hopeless || !has_choice {
+            return;
+        }
+
+        let state = frame.configuration.state;
+        if let Some((later, request)) = self.next_with_condition(plan, MAX_LOOK_AHEAD) {
+            self.successors.clear();
+            let is_possible = self.evaluate(model, later, request, state);
+            self.frames
+                .last_mut()
+                .expect("the path is not empty")
+                .is_hopeless = !is_possible;
+        }
     }
 
     /// Adds the children for a required step. Returns whether the step is possible.
@@ -306,7 +339,11 @@ impl Walk {
             return;
         }
 
-        let ahead = self.next_with_condition(plan);
+        if plan.optional.is_empty() {
+            return;
+        }
+
+        let ahead = self.next_with_condition(plan, usize::MAX);
         self.work += plan.optional.len() as u64 / 8;
 
         for (index, optional) in plan.optional.iter().enumerate().rev() {
@@ -349,12 +386,13 @@ impl Walk {
     }
 
     /// Returns the first remaining step that has a condition for earlier states, and the condition.
-    fn next_with_condition(&mut self, plan: &Plan) -> Option<(usize, Request)> {
-        if !plan.looks_ahead || plan.optional.is_empty() {
+    /// Looks at no more than `limit` steps.
+    fn next_with_condition(&mut self, plan: &Plan, limit: usize) -> Option<(usize, Request)> {
+        if !plan.looks_ahead {
             return None;
         }
 
-        for step in &plan.queues[0].steps[self.fronts[0]..] {
+        for step in plan.queues[0].steps[self.fronts[0]..].iter().take(limit) {
             self.work += 1;
             if let (false, Some(request)) = (self.is_done[*step], plan.steps[*step].later) {
                 return Some((*step, request));
