@@ -92,7 +92,8 @@ proptest! {
         let first_run = run(&mut used, &first);
         let second_run = run(&mut used, &second);
 
-        prop_assert_eq!(run(&mut Ticking::new(nodes, ()).unwrap(), &second), second_run);
+        let mut new = Ticking::new(nodes, ()).unwrap().with_operations(operations());
+        prop_assert_eq!(run(&mut new, &second), second_run);
         prop_assert_eq!(run(&mut used, &first), first_run);
     }
 

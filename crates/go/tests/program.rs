@@ -79,7 +79,6 @@ fn a_node_cannot_send_to_itself() {
     assert!(error.starts_with(expected), "{error}");
 }
 
-/// modelfuzz also sends a request before the first execution, which must not end the command.
 #[test]
 fn a_panic_is_a_failure_of_each_execution() {
     let Some(system) = cluster("panics") else {
@@ -108,7 +107,7 @@ fn a_program_has_no_files() {
     system.reset(&mut Vec::new());
 
     let expected = Event::new("Create").with("failed", Value::Bool(true));
-    assert_eq!(apply(system, &["write n1"]), [expected]);
+    assert_eq!(apply(system, &["write n1"])[1..], [expected]);
 }
 
 #[test]

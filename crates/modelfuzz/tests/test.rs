@@ -70,10 +70,10 @@ impl Node for Replica {
     }
 
     fn call(&mut self, write: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
-        let value: u64 = write.argument("value")?;
         static WRITES: AtomicU64 = AtomicU64::new(0);
         static CHANCES: AtomicU64 = AtomicU64::new(0);
 
+        let value: u64 = write.argument("value")?;
         match self.bug {
             Bug::GlobalCounter => {
                 cx.emit(Event::new("Count").with("n", WRITES.fetch_add(1, Ordering::Relaxed)));
@@ -87,7 +87,9 @@ impl Node for Replica {
 
         self.highest = value;
         self.spread(cx);
-        cx.succeed(write.number(), ());
+        if self.bug != Bug::Silent {
+            cx.succeed(write.number(), ());
+        }
         Ok(())
     }
 

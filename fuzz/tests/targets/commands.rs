@@ -47,11 +47,16 @@ fn lines<'a>(output: &'a Output, word: &str) -> Vec<&'a str> {
 #[test]
 fn check_target_accepts_good_targets() {
     let folder = Folder::new();
-    for output in [
-        folder.canary("check-target --runs=10", SUCCESS),
-        folder.micro_raft("check-target --runs=5 --nodes=4 --oracles=all", SUCCESS),
+
+    // A target with operations also gets a table of its calls.
+    for (output, checks) in [
+        (folder.canary("check-target --runs=10", SUCCESS), 9),
+        (
+            folder.micro_raft("check-target --runs=5 --nodes=4 --oracles=all", SUCCESS),
+            10,
+        ),
     ] {
-        assert_eq!(lines(&output, "ok").len(), 9, "{output:#?}");
+        assert_eq!(lines(&output, "ok").len(), checks, "{output:#?}");
         output.prints("schedules ran again in another process");
     }
 }

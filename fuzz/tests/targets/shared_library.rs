@@ -174,7 +174,7 @@ fn bugs_of_a_library_are_failures() {
         ),
         (
             "NAME",
-            format!("{invalid}unknown name 5: the schema has 2 lines, starting at 0"),
+            format!("{invalid}unknown name 5: the schema has 3 lines, starting at 0"),
         ),
         (
             "OTHER_NODE",

@@ -118,7 +118,9 @@ impl Observer for SanityChecks {
 
     fn event(&mut self, event: &Event) {
         let name = &*event.name;
-        if !EVENTS.contains(&name) {
+
+        // The cluster reports each call, even if the node does nothing.
+        if !EVENTS.contains(&name) && name != "observe Called" {
             self.lacks_activity = false;
             self.lacks_events &=
                 self.ignored_events.contains(&name) || name.starts_with(OBSERVATION);

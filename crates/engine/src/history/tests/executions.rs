@@ -186,22 +186,39 @@ fn an_operation_without_an_action_is_an_error_of_the_setup() {
 }
 
 #[test]
-fn without_an_api_missing_numbers_are_zero() {
-    let nothing = Event::new("observe Returned").with("call", 1);
+fn linearizability_needs_an_api_spec() {
     let target = Recorded {
         api: None,
-        events: vec![called(1, "get"), nothing, called(2, "add"), returned(2, 3)],
+        events: vec![called(1, "add"), returned(1, 3)],
         observe: Some(modelfuzz_adapter::observation::declared),
     };
+    let start = |oracles: &str| {
+        let oracles = oracles.parse().unwrap();
+        let options = Options {
+            model: false,
+            oracles,
+            ..Options::default()
+        };
+        Execution::new(&target, &options).map(drop)
+    };
 
-    let failure = target
-        .run("linearizability".parse().unwrap())
-        .1
-        .unwrap_err();
-    assert_eq!(
-        failure.class.detail,
-        "the result of add contradicts earlier results"
-    );
+    let error = start("linearizability,progress").unwrap_err().to_string();
+    assert!(error.contains("has no API spec"), "{error}");
+    assert!(start("all").is_ok());
+}
+
+#[test]
+fn an_api_on_request_is_checked_only_if_the_oracle_is_selected() {
+    let target = Recorded {
+        api: Some(Api::on_request(ApiSpec::shipped("Register"))),
+        events: vec![called(1, "read"), returned(1, 3)],
+        observe: None,
+    };
+
+    assert!(target.run(Selection::default()).1.is_ok());
+    for oracles in ["linearizability", "all"] {
+        assert!(target.run(oracles.parse().unwrap()).1.is_err());
+    }
 }
 
 #[test]
