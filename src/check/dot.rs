@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use modelfuzz_tla::checker::Step;
+use modelfuzz_tla::checker::VisitedStep;
 use modelfuzz_tla::{Spec, shorten};
 
 /// The number of bytes of a value that are written.
@@ -17,7 +17,7 @@ pub(super) fn start(out: &mut dyn Write) -> io::Result<()> {
 }
 
 /// Writes a step, and its second state if the state is new.
-pub(super) fn step(spec: &Spec, step: &Step<'_>, out: &mut dyn Write) -> io::Result<()> {
+pub(super) fn step(spec: &Spec, step: &VisitedStep<'_>, out: &mut dyn Write) -> io::Result<()> {
     if step.is_new {
         let mut label = String::new();
         for (name, value) in spec.variables().iter().zip(step.state.values()) {

@@ -68,11 +68,11 @@ impl Event {
     /// use modelfuzz_adapter::trace::Event;
     ///
     /// #[derive(serde::Serialize)]
-    /// enum Step {
+    /// enum StoreEvent {
     ///     Store { i: NodeId, v: u64 },
     /// }
     ///
-    /// let event = Event::from_serde(&Step::Store { i: NodeId(1), v: 7 });
+    /// let event = Event::from_serde(&StoreEvent::Store { i: NodeId(1), v: 7 });
     /// assert_eq!(event.to_string(), "Store(i = n2, v = 7)");
     /// ```
     ///
@@ -447,7 +447,7 @@ mod tests {
     }
 
     #[derive(Serialize)]
-    enum Step {
+    enum StoreEvent {
         Idle,
         Wrapped(Entry),
         Number(i32),
@@ -471,24 +471,24 @@ mod tests {
     #[test]
     fn a_variant_is_the_type_of_a_value_and_the_name_of_an_event() {
         for (step, as_value, as_event) in [
-            (Step::Idle, r#""Idle""#, "Idle()"),
+            (StoreEvent::Idle, r#""Idle""#, "Idle()"),
             (
-                Step::Wrapped(Entry { term: 1 }),
+                StoreEvent::Wrapped(Entry { term: 1 }),
                 r#"[type |-> "Wrapped", term |-> 1]"#,
                 "Wrapped(term = 1)",
             ),
             (
-                Step::Number(-1),
+                StoreEvent::Number(-1),
                 r#"[type |-> "Number", value |-> -1]"#,
                 "Number(value = -1)",
             ),
             (
-                Step::Pair(true, 'x'),
+                StoreEvent::Pair(true, 'x'),
                 r#"[type |-> "Pair", value |-> <<TRUE, "x">>]"#,
                 r#"Pair(value = <<TRUE, "x">>)"#,
             ),
             (
-                Step::Typed { r#type: 2 },
+                StoreEvent::Typed { r#type: 2 },
                 r#"[type |-> "Typed", value |-> [type |-> 2]]"#,
                 "Typed(type = 2)",
             ),

@@ -12,7 +12,7 @@ use crate::equations::{self, Equation};
 use crate::events::{Kind, Line, bits};
 use crate::forms::Form;
 use crate::names::similarity;
-use crate::stepper::{Step, Stepper};
+use crate::stepper::{FormStep, Stepper};
 
 /// The bits for a line that changes the state.
 const CHANGE_BITS: f64 = 0.5;
@@ -189,7 +189,7 @@ impl Candidate {
         kind: &Kind,
         line: &Line,
         evidence: &Evidence,
-        steps: &[Rc<Step>],
+        steps: &[Rc<FormStep>],
     ) -> Vec<(Candidate, Vec<State>)> {
         let mut masks: Vec<Vec<bool>> = Vec::new();
         for step in steps {

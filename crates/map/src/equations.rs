@@ -7,7 +7,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::value::Value;
 
 use crate::events::selector;
-use crate::stepper::Step;
+use crate::stepper::FormStep;
 use crate::text;
 
 /// The maximum number of keys in a term.
@@ -55,7 +55,7 @@ enum Key {
 /// The simplest equations of a source come first.
 pub(crate) fn find(
     spec: &Spec,
-    steps: &[Rc<Step>],
+    steps: &[Rc<FormStep>],
     values: &[Value],
     sources: &[usize],
 ) -> (Vec<Equation>, usize) {
@@ -79,7 +79,7 @@ pub(crate) fn find(
 }
 
 /// Returns the terms that fit the structure of the values in a step.
-fn terms(spec: &Spec, step: &Step, values: &[Value]) -> Vec<Term> {
+fn terms(spec: &Spec, step: &FormStep, values: &[Value]) -> Vec<Term> {
     let variables = 0..step.after.values().len();
     let roots = (0..step.open.len())
         .map(Root::Open)
@@ -154,7 +154,7 @@ impl Term {
         }
     }
 
-    fn value(&self, step: &Step, values: &[Value]) -> Option<Value> {
+    fn value(&self, step: &FormStep, values: &[Value]) -> Option<Value> {
         let mut value = match self.root {
             Root::After(variable) => &step.after.values()[variable],
             Root::Before(variable) => &step.before.values()[variable],
@@ -184,7 +184,7 @@ impl Term {
 
 impl Equation {
     /// Returns whether the equation holds for a step and the values of a line.
-    pub fn holds(&self, step: &Step, values: &[Value]) -> bool {
+    pub fn holds(&self, step: &FormStep, values: &[Value]) -> bool {
         self.term.value(step, values).as_ref() == Some(&values[self.source])
     }
 

@@ -34,7 +34,7 @@ const MAX_TRIALS: usize = 3000;
 const MAX_WAYS: usize = 2000;
 
 /// A step of a form.
-pub(crate) struct Step {
+pub(crate) struct FormStep {
     pub before: State,
     pub after: State,
     /// The values of the open parameters.
@@ -54,7 +54,7 @@ pub(crate) struct Stepper {
     operators: Vec<ActionId>,
     other_work: u64,
     /// The results for the current line. Many hypotheses have the same states.
-    known_steps: Map<(usize, Vec<Value>, State), Vec<Rc<Step>>>,
+    known_steps: Map<(usize, Vec<Value>, State), Vec<Rc<FormStep>>>,
     known_arguments: Map<(usize, State), Vec<Vec<usize>>>,
 }
 
@@ -129,7 +129,7 @@ impl Stepper {
         args: &[Value],
         line: &LogLine,
         from: &State,
-    ) -> Vec<Rc<Step>> {
+    ) -> Vec<Rc<FormStep>> {
         self.other_work += WORK_PER_EVALUATION;
         let key = (form, args.to_vec(), from.clone());
         if let Some(steps) = self.known_steps.get(&key) {
@@ -146,7 +146,7 @@ impl Stepper {
                 .reader
                 .matches(line, &self.spec, &mut self.evaluator, &after)
             {
-                steps.push(Rc::new(Step {
+                steps.push(Rc::new(FormStep {
                     before: from.clone(),
                     after,
                     open: open.range().expect("the values are a tuple").to_vec(),

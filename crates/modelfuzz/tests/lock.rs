@@ -42,7 +42,7 @@ INVARIANT Exclusive
 
 /// The steps of the spec that nodes report.
 #[derive(Serialize)]
-enum Step {
+enum LockEvent {
     Grant { i: NodeId },
     Hold { i: NodeId },
     Release { i: NodeId },
@@ -95,7 +95,7 @@ impl Node for LockNode {
     fn start(id: NodeId, _: u8, forgetful: &bool, boot: Boot, cx: &mut Context<'_, Self>) -> Self {
         let stored = cx.disk.contents().clone();
         if boot == Boot::Again && id == SERVER {
-            cx.emit(Event::from_serde(&Step::Recover { h: stored.holder }));
+            cx.emit(Event::from_serde(&LockEvent::Recover { h: stored.holder }));
         }
 
         LockNode {
@@ -111,7 +111,7 @@ impl Node for LockNode {
         match message {
             Message::Acquire if self.stored.holder.is_none() => {
                 self.decide(
-                    Step::Grant { i: from },
+                    LockEvent::Grant { i: from },
                     Stored {
                         holder: Some(from),
                         grant: self.stored.grant + 1,
@@ -124,7 +124,7 @@ impl Node for LockNode {
                 if self.stored.holder == Some(from) && grant == self.stored.grant =>
             {
                 self.decide(
-                    Step::Free { i: from },
+                    LockEvent::Free { i: from },
                     Stored {
                         holder: None,
                         grant,
@@ -136,7 +136,7 @@ impl Node for LockNode {
                 self.stored.grant = grant;
                 cx.disk.write(self.stored.clone());
                 self.holding = true;
-                cx.emit(Event::from_serde(&Step::Hold { i: self.id }));
+                cx.emit(Event::from_serde(&LockEvent::Hold { i: self.id }));
             }
             _ => {}
         }
@@ -149,7 +149,7 @@ impl Node for LockNode {
 
         if self.holding {
             self.holding = false;
-            cx.emit(Event::from_serde(&Step::Release { i: self.id }));
+            cx.emit(Event::from_serde(&LockEvent::Release { i: self.id }));
             cx.send(SERVER, Message::Release(self.stored.grant));
         } else {
             cx.send(SERVER, Message::Acquire);
@@ -170,7 +170,7 @@ impl Node for LockNode {
 impl LockNode {
     /// Gives the lock to a client or takes it back. The event is emitted when the decision is on
     /// disk.
-    fn decide(&mut self, step: Step, stored: Stored, cx: &mut Context<'_, Self>) {
+    fn decide(&mut self, step: LockEvent, stored: Stored, cx: &mut Context<'_, Self>) {
         let event = Event::from_serde(&step);
         self.stored = stored;
         if self.forgetful {

@@ -8,7 +8,7 @@ use modelfuzz_adapter::trace::Event;
 use modelfuzz_engine::history::History;
 
 use crate::printable;
-use crate::recording::Step;
+use crate::recording::ReplayStep;
 
 /// The requests and nodes of the calls of an execution, by the numbers of the calls.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(crate) struct CallEvent {
 }
 
 impl Calls {
-    pub fn new(steps: &[Step]) -> Calls {
+    pub fn new(steps: &[ReplayStep]) -> Calls {
         let events = steps.iter().flat_map(|step| &step.events);
         let history = History::from_events(events.map(|recorded| &recorded.event));
 

@@ -15,7 +15,7 @@ use modelfuzz_tla::value::Symbol;
 
 use super::calls::Calls;
 use super::recording::{
-    Message, Messages, RecordedEvent, Recording, SpecStep, Step, add_implied_messages, ends,
+    Message, Messages, RecordedEvent, Recording, ReplayStep, SpecStep, add_implied_messages, ends,
 };
 
 /// A description of the system that was run.
@@ -37,7 +37,7 @@ pub struct Explanation {
     /// The system that was run.
     pub subject: Subject,
     /// The start of the system, then one step for each choice.
-    pub steps: Vec<Step>,
+    pub steps: Vec<ReplayStep>,
     /// The failure, if there is one.
     pub failure: Option<Failure>,
     /// Whether the search for an order of the calls has reached its limit.
@@ -115,7 +115,7 @@ impl Explanation {
 
     /// Returns the events of a step, without those that only repeat a delivery. Servers without a
     /// spec have an event `Deliver(i, j, m)` for each message.
-    pub(super) fn shown_events<'s>(&self, step: &'s Step) -> Vec<&'s RecordedEvent> {
+    pub(super) fn shown_events<'s>(&self, step: &'s ReplayStep) -> Vec<&'s RecordedEvent> {
         let is_repeated = |event: &Event| {
             let names = event.fields.iter().map(|(name, _)| name);
             self.subject.target == "server" && event.name == "Deliver" && names.eq(["i", "j", "m"])
@@ -230,7 +230,7 @@ impl Explanation {
 }
 
 /// Returns the position of the step that failed.
-fn failed_step(failure: &Failure, steps: &[Step]) -> usize {
+fn failed_step(failure: &Failure, steps: &[ReplayStep]) -> usize {
     // An execution ends at its failure, unless the system catches its own panic.
     let last = steps.len() - 1;
     if failure.class.oracle != CRASH {
@@ -245,7 +245,7 @@ fn failed_step(failure: &Failure, steps: &[Step]) -> usize {
 
 /// Returns for each step whether it can have led to the failure (happened-before relation, Lamport,
 /// 1978). A loss or a reordering also counts if it decided which message a later step received.
-fn causal_cone(steps: &[Step], messages: &Messages, violation: Option<usize>) -> Vec<bool> {
+fn causal_cone(steps: &[ReplayStep], messages: &Messages, violation: Option<usize>) -> Vec<bool> {
     let Some(violation) = violation else {
         return vec![true; steps.len()];
     };
@@ -278,7 +278,7 @@ struct Past {
 
 impl Past {
     /// Returns whether a step can have influenced one of the later steps that were added.
-    fn includes(&self, position: usize, step: &Step) -> bool {
+    fn includes(&self, position: usize, step: &ReplayStep) -> bool {
         let on_link = match step.choice {
             Some(Choice::Drop { link, .. } | Choice::Reorder { link, .. }) if step.done => {
                 self.links.contains(&ends(link))
@@ -294,7 +294,7 @@ impl Past {
     }
 
     /// Makes the causes of a step relevant: the past of its nodes, and the origins of its messages.
-    fn add(&mut self, step: &Step, messages: &Messages) {
+    fn add(&mut self, step: &ReplayStep, messages: &Messages) {
         self.nodes.extend(active_nodes(step));
 
         for movement in &step.movements {
@@ -318,7 +318,7 @@ impl Past {
 }
 
 /// Returns the nodes that did something in a step.
-pub(super) fn active_nodes(step: &Step) -> Vec<NodeId> {
+pub(super) fn active_nodes(step: &ReplayStep) -> Vec<NodeId> {
     let mut nodes: Vec<NodeId> = Vec::new();
     if step.done
         && let Some(node) = step.choice.and_then(choice_node)

@@ -19,7 +19,7 @@ const MAX_LISTED_DELIVERIES: usize = 4;
 
 /// The start of the system or a choice, with everything that it caused.
 #[derive(Debug)]
-pub struct Step {
+pub struct ReplayStep {
     /// 0 for the start, otherwise the number of the choice from 1.
     pub number: usize,
     /// The choice as the system applied it, or as the schedule has it if it had no effect. The
@@ -66,9 +66,9 @@ pub struct Recording {
     choices: usize,
     format: TextFormat,
     pub(super) initial: Vec<State>,
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<ReplayStep>,
     /// The step of a choice that the system has begun, but not completed.
-    pub(super) interrupted: Option<Step>,
+    pub(super) interrupted: Option<ReplayStep>,
     /// The states before and after a step that the model rejected.
     pub(super) rejected: Option<(Option<State>, State)>,
 }
@@ -82,31 +82,31 @@ impl Recording {
             choices,
             format: format.clone(),
             initial: Vec::new(),
-            steps: vec![Step::new(0, None, true)],
+            steps: vec![ReplayStep::new(0, None, true)],
             interrupted: None,
             rejected: None,
         }
     }
 
     /// Creates the step of the choice at `index`.
-    fn step(&self, index: usize, choice: Choice, done: bool) -> Step {
-        Step {
+    fn step(&self, index: usize, choice: Choice, done: bool) -> ReplayStep {
+        ReplayStep {
             text: self.format.show(choice),
             role: self.format.faults.role_of(choice),
-            ..Step::new(index + 1, Some(choice), done)
+            ..ReplayStep::new(index + 1, Some(choice), done)
         }
     }
 
-    fn current_step(&mut self) -> &mut Step {
+    fn current_step(&mut self) -> &mut ReplayStep {
         self.steps
             .last_mut()
             .expect("a recording begins with the start of the system")
     }
 }
 
-impl Step {
-    pub(super) fn new(number: usize, choice: Option<Choice>, done: bool) -> Step {
-        Step {
+impl ReplayStep {
+    pub(super) fn new(number: usize, choice: Option<Choice>, done: bool) -> ReplayStep {
+        ReplayStep {
             number,
             choice,
             text: choice.map_or("start".to_owned(), |choice| choice.to_string()),
@@ -304,7 +304,7 @@ pub enum End {
 pub(super) struct Messages(Vec<Message>);
 
 impl Messages {
-    pub(super) fn new(steps: &[Step]) -> Messages {
+    pub(super) fn new(steps: &[ReplayStep]) -> Messages {
         let mut messages = Messages::default();
         for (position, step) in steps.iter().enumerate() {
             for movement in &step.movements {
@@ -371,7 +371,7 @@ impl Messages {
 }
 
 /// Adds a message to each delivery of a system that does not report movements of messages.
-pub(super) fn add_implied_messages(steps: &mut [Step]) {
+pub(super) fn add_implied_messages(steps: &mut [ReplayStep]) {
     if steps.iter().any(|step| !step.movements.is_empty()) {
         return;
     }

@@ -6,7 +6,7 @@ use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::{shorten, state_changes};
 
 use super::explanation::Explanation;
-use super::recording::{RecordedEvent, Step};
+use super::recording::{RecordedEvent, ReplayStep};
 
 /// The number of steps that the text shows at the start and at the end of the healing.
 const HEALING_STEPS: usize = 12;
@@ -74,7 +74,12 @@ pub(super) fn lines_of_output(count: usize) -> String {
     format!("{count} {noun} of output")
 }
 
-fn add_steps(explanation: &Explanation, steps: &[Step], shows_output: bool, text: &mut String) {
+fn add_steps(
+    explanation: &Explanation,
+    steps: &[ReplayStep],
+    shows_output: bool,
+    text: &mut String,
+) {
     for step in steps {
         if step.choice.is_some() {
             push_line!(text, "{:>4}. {}", step.number, step.title());
@@ -97,7 +102,7 @@ fn add_steps(explanation: &Explanation, steps: &[Step], shows_output: bool, text
     }
 }
 
-fn add_messages(explanation: &Explanation, step: &Step, text: &mut String) {
+fn add_messages(explanation: &Explanation, step: &ReplayStep, text: &mut String) {
     for movement in &step.movements {
         let verb = match movement.what {
             Moved::Delivered => "receives",

@@ -399,7 +399,7 @@ pub enum Pattern {
 #[derive(Clone, Debug)]
 pub struct Update {
     /// The path to the changed value, with at least one step.
-    pub path: Vec<Step>,
+    pub path: Vec<ExceptStep>,
     /// The new value, in which `@` is the old value.
     pub value: Expr,
     /// From `!` to the end of the value.
@@ -408,7 +408,7 @@ pub struct Update {
 
 /// One step of the path of a change.
 #[derive(Clone, Debug)]
-pub enum Step {
+pub enum ExceptStep {
     /// `[a]` or `[a, b]`.
     Index(Vec<Expr>),
     /// `.a`.

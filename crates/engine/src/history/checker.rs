@@ -11,7 +11,7 @@ use super::actions::{Action, Actions, Operation, argument};
 use super::load::{Conventions, Independent, load};
 use super::search::{DEFAULT_LIMIT, Decision, Model, Order, Plan, Request, TimedStep, decide};
 use super::spec_model::SpecModel;
-use super::{ApiError, Call, Explanation, History, Ordered, Outcome, Step, Verdict};
+use super::{ApiError, Call, CallPart, Explanation, History, Ordered, Outcome, Verdict};
 
 /// The memory of the model above which the next history starts with a new model, in bytes.
 const MAX_KEPT_BYTES: usize = 16 << 20;
@@ -35,7 +35,7 @@ pub(super) struct Group<'h> {
 /// The verdict for groups of calls.
 pub(super) enum Found {
     /// All groups have an order. This is the order of one group, with the meaning of its indices.
-    Order(Order, Vec<Step>),
+    Order(Order, Vec<CallPart>),
     Rejected(Box<Explanation>),
     Unknown,
 }
@@ -200,7 +200,7 @@ impl Checker {
     }
 
     /// Converts checked calls to steps. Also returns the call or item of each step.
-    fn steps(&mut self, calls: &[&Call]) -> Result<(Vec<TimedStep>, Vec<Step>), ApiError> {
+    fn steps(&mut self, calls: &[&Call]) -> Result<(Vec<TimedStep>, Vec<CallPart>), ApiError> {
         let (mut steps, mut meaning) = (Vec::new(), Vec::new());
         let mut clients: Map<&Value, usize> = Map::default();
 
@@ -216,7 +216,7 @@ impl Checker {
                 step.client = Some(*clients.entry(client).or_insert(count));
             }
             steps.push(step.clone());
-            meaning.push(Step {
+            meaning.push(CallPart {
                 call: index,
                 item: None,
             });
@@ -232,7 +232,7 @@ impl Checker {
                     ..step
                 };
                 steps.push(step.clone());
-                meaning.push(Step {
+                meaning.push(CallPart {
                     call: index,
                     item: Some(position),
                 });
@@ -301,7 +301,7 @@ impl Checker {
         &mut self,
         group: &Group<'_>,
         plan: &Plan,
-        meaning: &[Step],
+        meaning: &[CallPart],
         longest: &Order,
     ) -> Explanation {
         let model = &mut self.model;

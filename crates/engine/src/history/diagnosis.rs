@@ -7,7 +7,7 @@ use modelfuzz_tla::value::Value as Tla;
 use super::load::RESULT;
 use super::search::{Request, State};
 use super::spec_model::SpecModel;
-use super::{ApiError, Blocked, Call, Condition, Step, Variables};
+use super::{ApiError, Blocked, Call, CallPart, Condition, Variables};
 use crate::failure::{one_line, place};
 
 /// The maximum length of a value in an explanation, in bytes.
@@ -30,7 +30,7 @@ impl SpecModel {
     }
 
     /// Explains a request that the search has evaluated, and that has no successor.
-    pub fn blocked(&mut self, step: Step, state: State, request: Request) -> Blocked {
+    pub fn blocked(&mut self, step: CallPart, state: State, request: Request) -> Blocked {
         let violation = self
             .evaluate(state, request)
             .expect("the search evaluated this step");

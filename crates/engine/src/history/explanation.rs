@@ -40,7 +40,7 @@ pub struct Explanation {
 
 /// A call or an item of a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct CallPart {
     /// The index in [`Explanation::calls`].
     pub call: usize,
     /// The index in [`Call::items`], or `None` for the call itself.
@@ -51,7 +51,7 @@ pub struct Step {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ordered {
     /// The step.
-    pub step: Step,
+    pub step: CallPart,
     /// The state after the step.
     pub state: Variables,
 }
@@ -60,7 +60,7 @@ pub struct Ordered {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Blocked {
     /// The step.
-    pub step: Step,
+    pub step: CallPart,
     /// The name of its action.
     pub action: String,
     /// The condition of the action that is false, or the invariant that the step makes false.
@@ -102,7 +102,7 @@ impl Explanation {
     }
 
     /// Returns a line with a step, its client and its times.
-    fn line(&self, step: Step) -> String {
+    fn line(&self, step: CallPart) -> String {
         let call = &self.calls[step.call];
         let client = call
             .client

@@ -47,7 +47,7 @@ pub use calls::{Call, History, Item, Outcome};
 pub(crate) use check::CallCheck;
 pub use checker::Checker;
 pub use error::ApiError;
-pub use explanation::{Blocked, Condition, Explanation, Ordered, Step, Variables};
+pub use explanation::{Blocked, CallPart, Condition, Explanation, Ordered, Variables};
 pub use modelfuzz_adapter::Consistency;
 pub use search::DEFAULT_LIMIT;
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use modelfuzz_adapter::trace::{Fields, Value};
-use modelfuzz_engine::history::{Explanation, Outcome, Step};
+use modelfuzz_engine::history::{CallPart, Explanation, Outcome};
 
 use super::{LAST_STEPS, last_ended_before, state_before};
 
 /// Returns all calls and items. The steps that explain the failure come first.
-pub(super) fn by_importance(explanation: &Explanation) -> Vec<Step> {
+pub(super) fn by_importance(explanation: &Explanation) -> Vec<CallPart> {
     let order = &explanation.order;
     let cause = explanation.blocked[0].step;
     let mut steps = vec![cause];
@@ -21,13 +21,13 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<Step> {
     }
 
     // An item needs its call.
-    steps.push(Step {
+    steps.push(CallPart {
         item: None,
         ..cause
     });
 
     let mut others = by_distance(explanation, cause);
-    let is_source = |step: &&Step| passes_value(explanation, **step, cause);
+    let is_source = |step: &&CallPart| passes_value(explanation, **step, cause);
     steps.extend(others.iter().find(is_source));
 
     steps.extend(order.iter().rev().take(LAST_STEPS / 2).map(|one| one.step));
@@ -45,11 +45,11 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<Step> {
 
 /// Returns all steps, sorted by the distance of their starts from `cause`. Steps that start after
 /// `cause` has ended come last.
-fn by_distance(explanation: &Explanation, cause: Step) -> Vec<Step> {
+fn by_distance(explanation: &Explanation, cause: CallPart) -> Vec<CallPart> {
     let mut steps = Vec::new();
     for (call, one) in explanation.calls.iter().enumerate() {
-        steps.push(Step { call, item: None });
-        steps.extend((0..one.items.len()).map(|item| Step {
+        steps.push(CallPart { call, item: None });
+        steps.extend((0..one.items.len()).map(|item| CallPart {
             call,
             item: Some(item),
         }));
@@ -64,7 +64,7 @@ fn by_distance(explanation: &Explanation, cause: Step) -> Vec<Step> {
 }
 
 /// Returns the start and the end of a step. A call with an unknown outcome has no end.
-pub(super) fn times(explanation: &Explanation, step: Step) -> (u64, Option<u64>) {
+pub(super) fn times(explanation: &Explanation, step: CallPart) -> (u64, Option<u64>) {
     let call = &explanation.calls[step.call];
     match (step.item, &call.outcome) {
         (Some(item), _) => (call.items[item].time, Some(call.items[item].time)),
@@ -74,7 +74,7 @@ pub(super) fn times(explanation: &Explanation, step: Step) -> (u64, Option<u64>)
 }
 
 /// Returns whether the result of `reader` contains the argument `value` of `writer`.
-fn passes_value(explanation: &Explanation, writer: Step, reader: Step) -> bool {
+fn passes_value(explanation: &Explanation, writer: CallPart, reader: CallPart) -> bool {
     let call = &explanation.calls[reader.call];
     let result = match (reader.item, &call.outcome) {
         (Some(item), _) => &call.items[item].value,

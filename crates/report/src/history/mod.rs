@@ -5,7 +5,7 @@ mod importance;
 mod time_line;
 
 use modelfuzz_engine::history::{
-    Blocked, Call, Consistency, Explanation, Outcome, Step, Variables,
+    Blocked, Call, CallPart, Consistency, Explanation, Outcome, Variables,
 };
 
 use importance::times;
@@ -94,7 +94,7 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
 
 /// Returns the position of the last call of the order that ended before a call began. A
 /// linearizable call must come after this position.
-fn last_ended_before(explanation: &Explanation, step: Step) -> Option<usize> {
+fn last_ended_before(explanation: &Explanation, step: CallPart) -> Option<usize> {
     if explanation.consistency != Consistency::Linearizable || step.item.is_some() {
         return None;
     }
@@ -260,7 +260,7 @@ fn origin(call: &Call) -> String {
 }
 
 /// Returns the text of a step without the key, which all calls share.
-fn label(explanation: &Explanation, step: Step) -> String {
+fn label(explanation: &Explanation, step: CallPart) -> String {
     let key = explanation.key.as_ref().map(|(name, _)| name.as_str());
     step_text(&explanation.calls[step.call], step.item, key)
 }

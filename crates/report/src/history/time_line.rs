@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_adapter::trace::Value;
-use modelfuzz_engine::history::{Explanation, Outcome, Step};
+use modelfuzz_engine::history::{CallPart, Explanation, Outcome};
 use unicode_width::UnicodeWidthStr;
 
 use super::importance::{by_importance, times};
@@ -29,7 +29,7 @@ const GAP: usize = 2;
 
 /// A call or an item on the time line.
 struct Mark {
-    step: Step,
+    step: CallPart,
     start: u64,
     /// The time of the outcome, or `None` if the call may take effect at any later time.
     end: Option<u64>,
@@ -39,7 +39,7 @@ struct Mark {
 }
 
 impl Mark {
-    fn new(explanation: &Explanation, step: Step, max_label: usize) -> Mark {
+    fn new(explanation: &Explanation, step: CallPart, max_label: usize) -> Mark {
         let (start, end) = times(explanation, step);
         let position = explanation.order.iter().position(|one| one.step == step);
         Mark {
@@ -119,7 +119,7 @@ impl<'e> TimeLine<'e> {
         TimeLine::new(explanation, &steps, MAX_LABEL)
     }
 
-    fn new(explanation: &'e Explanation, steps: &[Step], max_label: usize) -> TimeLine<'e> {
+    fn new(explanation: &'e Explanation, steps: &[CallPart], max_label: usize) -> TimeLine<'e> {
         let mut marks: Vec<Mark> = steps
             .iter()
             .map(|step| Mark::new(explanation, *step, max_label))

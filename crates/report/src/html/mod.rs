@@ -14,7 +14,7 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::explanation::Explanation;
 use super::history::history_html;
-use super::recording::{RecordedEvent, Step};
+use super::recording::{RecordedEvent, ReplayStep};
 use super::text::lines_of_output;
 use crate::{escape, quoted};
 
@@ -272,7 +272,7 @@ fn rows(explanation: &Explanation) -> Vec<Row> {
     rows
 }
 
-fn folds(explanation: &Explanation, step: &Step) -> Vec<Fold> {
+fn folds(explanation: &Explanation, step: &ReplayStep) -> Vec<Fold> {
     let mut folds = Vec::new();
     if let Some(summary) = step.folded_messages() {
         let mut messages = Vec::new();
@@ -292,7 +292,7 @@ fn folds(explanation: &Explanation, step: &Step) -> Vec<Fold> {
     folds
 }
 
-fn lines(explanation: &Explanation, position: usize, step: &Step) -> Vec<Line> {
+fn lines(explanation: &Explanation, position: usize, step: &ReplayStep) -> Vec<Line> {
     let mut lines = Vec::new();
     let class = if step.done { "choice" } else { "skipped" };
     add_text(&mut lines, class, &step.title());
@@ -348,7 +348,7 @@ fn add_start(lines: &mut Vec<Line>, class: &'static str, text: &str) {
     }
 }
 
-fn add_messages(explanation: &Explanation, step: &Step, lines: &mut Vec<Line>) {
+fn add_messages(explanation: &Explanation, step: &ReplayStep, lines: &mut Vec<Line>) {
     let mut sent = Vec::new();
     for movement in &step.movements {
         let number = movement.message;

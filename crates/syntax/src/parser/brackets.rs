@@ -2,7 +2,7 @@
 
 use super::precedence::Item;
 use super::{Parse, Parser};
-use crate::ast::{Bound, Expr, ExprKind, Ident, Step, Update};
+use crate::ast::{Bound, ExceptStep, Expr, ExprKind, Ident, Update};
 use crate::lexer::token::{Keyword, TokenKind};
 
 impl Parser<'_> {
@@ -123,10 +123,12 @@ impl Parser<'_> {
         let mut path = Vec::new();
         loop {
             match self.peek() {
-                TokenKind::LeftBracket => path.push(Step::Index(self.indices()?)),
+                TokenKind::LeftBracket => path.push(ExceptStep::Index(self.indices()?)),
                 TokenKind::Dot => {
                     self.bump();
-                    path.push(Step::Field(self.expect_any_name("the name of a field")?));
+                    path.push(ExceptStep::Field(
+                        self.expect_any_name("the name of a field")?,
+                    ));
                 }
                 TokenKind::Operator(operator) if operator.name == "=" && !path.is_empty() => break,
                 _ if path.is_empty() => return Err(self.unexpected("`[` or `.`")),

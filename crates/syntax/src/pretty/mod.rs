@@ -4,8 +4,8 @@
 //! operators.
 
 use crate::ast::{
-    Bound, Expr, ExprKind, Ident, InstanceDef, OpDecl, OpDef, OpName, Pattern, Quantifier, Step,
-    Unit, Update,
+    Bound, ExceptStep, Expr, ExprKind, Ident, InstanceDef, OpDecl, OpDef, OpName, Pattern,
+    Quantifier, Unit, Update,
 };
 use crate::operators::{Fixity, find};
 use parentheses::{Text, chain, infix, postfix, prefix};
@@ -254,8 +254,8 @@ fn update(update: &Update) -> String {
     let mut path = String::new();
     for step in &update.path {
         match step {
-            Step::Index(indices) => path += &format!("[{}]", list(indices)),
-            Step::Field(name) => path += &format!(".{}", name.name),
+            ExceptStep::Index(indices) => path += &format!("[{}]", list(indices)),
+            ExceptStep::Field(name) => path += &format!(".{}", name.name),
         }
     }
     format!("!{path} = {}", expression(&update.value))

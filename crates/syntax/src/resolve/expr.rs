@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use super::tree::{Binder, Expr, ExprKind, Pattern, Quantifier, Update};
 use super::{INVALID, Resolver};
-use crate::ast::{self, Bound, Ident, Step};
+use crate::ast::{self, Bound, ExceptStep, Ident};
 use crate::diagnostic::Diagnostic;
 use crate::hash::Set;
 
@@ -209,10 +209,10 @@ impl Resolver {
         }
     }
 
-    fn step(&mut self, step: &Step) -> Expr {
+    fn step(&mut self, step: &ExceptStep) -> Expr {
         match step {
-            Step::Index(args) => self.index(args),
-            Step::Field(field) => Expr::new(ExprKind::Str(field.name.clone()), field.span),
+            ExceptStep::Index(args) => self.index(args),
+            ExceptStep::Field(field) => Expr::new(ExprKind::Str(field.name.clone()), field.span),
         }
     }
 }

@@ -43,7 +43,7 @@ use symmetry::Symmetry;
 
 pub use coverage::Coverage;
 pub use simulation::{Simulation, simulate};
-pub use steps::{Step, visit_steps};
+pub use steps::{VisitedStep, visit_steps};
 pub use trace::{LastState, LineCounter, TraceResult, TraceVerdict, check_trace};
 
 /// Bounds on a search.

@@ -15,7 +15,7 @@ use super::{CheckLimits, Workers, check_assumptions};
 /// A step between two states. States have numbers in the order in which they are found, beginning
 /// with 0.
 #[derive(Clone, Copy, Debug)]
-pub struct Step<'s> {
+pub struct VisitedStep<'s> {
     /// The number of the first state. `None` if the second state is an initial one.
     pub from: Option<usize>,
     /// The number of the second state.
@@ -38,7 +38,7 @@ pub fn visit_steps(
     spec: &Spec,
     limits: CheckLimits,
     workers: &Workers<'_>,
-    visit: &mut dyn FnMut(&Step<'_>),
+    visit: &mut dyn FnMut(&VisitedStep<'_>),
 ) -> Result<(), EvalError> {
     let mut evaluator = workers.evaluator(spec, limits.evaluation);
     evaluator.set_progress(SearchStats {
@@ -82,7 +82,7 @@ pub fn visit_steps(
 
             let next = known.len();
             let to = *known.entry(fingerprint).or_insert(next);
-            visit(&Step {
+            visit(&VisitedStep {
                 from,
                 to,
                 action,

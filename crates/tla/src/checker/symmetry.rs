@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use crate::compile::ir::{Expr, Kind, Step};
+use crate::compile::ir::{Expr, Kind, PathAccess};
 use crate::eval::{EvalError, Evaluator};
 use crate::fast::{FastEvaluator, StateRef, Word};
 use crate::spec::Spec;
@@ -125,9 +125,9 @@ pub(super) fn copies_values(expr: &Expr) -> bool {
         Kind::Const(value) => matches!(value, Value::Int(_) | Value::Str(_) | Value::Bool(_)),
         Kind::Tuple(parts) | Kind::Record(_, parts) => parts.iter().all(copies_values),
         Kind::Path(path) => {
-            let is_copied = |step: &Step| match step {
-                Step::Field(..) => true,
-                Step::Index(key, _) => copies_values(key),
+            let is_copied = |step: &PathAccess| match step {
+                PathAccess::Field(..) => true,
+                PathAccess::Index(key, _) => copies_values(key),
             };
             copies_values(&path.root) && path.steps.iter().all(is_copied)
         }

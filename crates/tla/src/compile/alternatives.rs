@@ -26,7 +26,7 @@ pub enum Relation<'t> {
 pub(super) struct Alternative<'t> {
     /// The innermost definition around the step. `None` if the specification contains the step.
     pub owner: Option<Rc<Application<'t>>>,
-    pub step: Step<'t>,
+    pub step: Innermost<'t>,
     /// The parts of the relation around the step, from the innermost to the outermost.
     pub around: Vec<Around<'t>>,
     /// Whether the step is inside of a conjunction, an `IF` or a `CASE`. TLC does not look there.
@@ -45,7 +45,7 @@ pub(super) struct Application<'t> {
 }
 
 /// The innermost part of an alternative.
-pub(super) enum Step<'t> {
+pub(super) enum Innermost<'t> {
     /// The whole definition of the owner, which is therefore an action.
     Owner,
     /// An expression without a name.
@@ -66,7 +66,7 @@ pub(super) enum Around<'t> {
 }
 
 impl<'t> Alternative<'t> {
-    fn new(step: Step<'t>, is_stuttering: bool) -> Alternative<'t> {
+    fn new(step: Innermost<'t>, is_stuttering: bool) -> Alternative<'t> {
         Alternative {
             owner: None,
             step,
@@ -77,7 +77,7 @@ impl<'t> Alternative<'t> {
     }
 
     fn is_named(&self) -> bool {
-        matches!(self.step, Step::Owner)
+        matches!(self.step, Innermost::Owner)
     }
 }
 
@@ -88,7 +88,7 @@ impl<'t> Compiler<'t> {
         let mut names = Vec::new();
 
         for alternative in self.alternatives(relation, false, &mut fresh) {
-            if let (Step::Owner, Some(owner)) = (&alternative.step, &alternative.owner) {
+            if let (Innermost::Owner, Some(owner)) = (&alternative.step, &alternative.owner) {
                 let name = self.definition(owner.def).name.to_string();
                 if !names.contains(&name) {
                     names.push(name);
@@ -171,7 +171,7 @@ impl<'t> Splitter<'_, 't> {
             }
             ExprKind::Square(action, subscript) => {
                 let mut found = self.split(action, env, false);
-                let unchanged = Step::Unchanged(subscript, env.clone());
+                let unchanged = Innermost::Unchanged(subscript, env.clone());
                 found.push(Alternative::new(unchanged, true));
                 found
             }
@@ -224,7 +224,7 @@ impl<'t> Splitter<'_, 't> {
         let is_inner_action =
             |inner: &Alternative<'_>| inner.is_named() && (is_whole || !inner.is_nested);
         if !found.iter().any(is_inner_action) {
-            found = vec![Alternative::new(Step::Owner, false)];
+            found = vec![Alternative::new(Innermost::Owner, false)];
         }
 
         let call = Rc::new(call);
@@ -257,7 +257,7 @@ impl<'t> Splitter<'_, 't> {
         if !found.iter().any(Alternative::is_named) {
             let is_stuttering = !self.changes_variables(expr, env);
             return vec![Alternative::new(
-                Step::Expr(expr, env.clone()),
+                Innermost::Expr(expr, env.clone()),
                 is_stuttering,
             )];
         }

@@ -8,7 +8,7 @@ use crate::source::Span;
 
 use super::env::{Binding, Env, Frame};
 use super::info::{Code, Info};
-use super::ir::{Bind, Binder, Kind, PathExpr, RecursiveExpr, SlotId, Step, Target};
+use super::ir::{Bind, Binder, Kind, PathAccess, PathExpr, RecursiveExpr, SlotId, Target};
 use super::{Compiler, Result};
 
 /// The error for a name without a set, as in `\E x : p`.
@@ -187,7 +187,7 @@ fn function(bind: Bind) -> Kind {
 
 /// Checks whether a path is `f[x]`, where `x` is the only bound name and `f` does not depend on it.
 fn is_element(path: &PathExpr, binders: &[Binder]) -> bool {
-    let ([binder], [Step::Index(index, _)]) = (binders, &*path.steps) else {
+    let ([binder], [PathAccess::Index(index, _)]) = (binders, &*path.steps) else {
         return false;
     };
     let (Target::Slot(slot), Kind::Slot(index)) = (&binder.target, &index.kind) else {

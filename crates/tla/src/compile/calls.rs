@@ -355,8 +355,8 @@ fn is_cheap(expr: &Expr) -> bool {
         Kind::Path(path) => {
             is_cheap(&path.root)
                 && path.steps.iter().all(|step| match step {
-                    super::ir::Step::Index(index, _) => is_cheap(index),
-                    super::ir::Step::Field(..) => true,
+                    super::ir::PathAccess::Index(index, _) => is_cheap(index),
+                    super::ir::PathAccess::Field(..) => true,
                 })
         }
         Kind::Tuple(items) => items.iter().all(is_cheap),

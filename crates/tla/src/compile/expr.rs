@@ -11,7 +11,7 @@ use crate::value::{Shape, Symbol, Value};
 
 use super::env::{Binding, Env, RecursiveOperator};
 use super::info::{Code, Info};
-use super::ir::{CaseExpr, ExceptExpr, Expr, Kind, PathExpr, Step, Update};
+use super::ir::{CaseExpr, ExceptExpr, Expr, Kind, PathAccess, PathExpr, Update};
 use super::{Compiler, Result};
 
 /// Expressions in general, conditionals, and `LET`.
@@ -401,7 +401,7 @@ impl<'t> Compiler<'t> {
                 let name = self.program.symbols.intern(field);
                 let site = self.site(span);
                 let info = Info::from_parts([&record.info]);
-                let step = Step::Field(name, Cell::new(0), site);
+                let step = PathAccess::Field(name, Cell::new(0), site);
                 Ok(self.step(record.expr, step, info, span))
             }
             _ => unreachable!("an unknown kind of expression"),
@@ -457,12 +457,12 @@ impl<'t> Compiler<'t> {
         let function = self.expr(function, env)?;
         let arg = self.expr(arg, env)?;
         let info = Info::from_parts([&function.info, &arg.info]);
-        let step = Step::Index(arg.expr, Cell::new(0));
+        let step = PathAccess::Index(arg.expr, Cell::new(0));
         Ok(self.step(function.expr, step, info, span))
     }
 
     /// Adds a step to the path that leads to `root`.
-    fn step(&mut self, root: Expr, step: Step, info: Info, span: Span) -> Code {
+    fn step(&mut self, root: Expr, step: PathAccess, info: Info, span: Span) -> Code {
         let Expr { kind, site } = root;
         let kind = match kind {
             Kind::Path(path) => {

@@ -310,11 +310,11 @@ pub struct PathExpr {
     /// The function or record.
     pub root: Expr,
     /// The arguments and fields.
-    pub steps: Box<[Step]>,
+    pub steps: Box<[PathAccess]>,
 }
 
 /// One step of a path.
-pub enum Step {
+pub enum PathAccess {
     /// `[a]`, and the position of the last argument in the domain.
     Index(Expr, Cell<usize>),
     /// `.a`, and the position of the field in the last record.
@@ -545,7 +545,7 @@ impl Expr {
             Kind::Path(path) => {
                 visit(&path.root);
                 for step in &path.steps {
-                    if let Step::Index(index, _) = step {
+                    if let PathAccess::Index(index, _) = step {
                         visit(index);
                     }
                 }

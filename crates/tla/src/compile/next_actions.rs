@@ -8,7 +8,7 @@ use crate::source::Span;
 use crate::value::Value;
 
 use super::Compiler;
-use super::alternatives::{Alternative, Application, Around, Relation, Step};
+use super::alternatives::{Alternative, Application, Around, Innermost, Relation};
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
 use super::replacement::Meaning;
@@ -129,7 +129,7 @@ impl<'t> Compiler<'t> {
             parameters: Vec::new(),
             occurrences: Vec::new(),
             omitted: Vec::new(),
-            is_remainder: !matches!(first.step, Step::Owner),
+            is_remainder: !matches!(first.step, Innermost::Owner),
         };
         for (alternative, parameters) in alternatives.iter().zip(&calls) {
             let mut writer = Writer::new(self);
@@ -227,14 +227,14 @@ fn same_owner(left: &Alternative<'_>, right: &Alternative<'_>) -> bool {
 
 fn place(alternative: &Alternative<'_>) -> Span {
     match &alternative.step {
-        Step::Owner => {
+        Innermost::Owner => {
             alternative
                 .owner
                 .as_ref()
                 .expect("a call has an owner")
                 .span
         }
-        Step::Expr(expr, _) | Step::Unchanged(expr, _) => expr.span,
+        Innermost::Expr(expr, _) | Innermost::Unchanged(expr, _) => expr.span,
     }
 }
 
@@ -273,11 +273,11 @@ fn occurrence<'t>(
 
     let mut conditions = Vec::new();
     let step = match &alternative.step {
-        Step::Expr(expr, env) => writer.expr(expr, env)?,
-        Step::Unchanged(subscript, env) => {
+        Innermost::Expr(expr, env) => writer.expr(expr, env)?,
+        Innermost::Unchanged(subscript, env) => {
             ast::Expr::apply("UNCHANGED", vec![writer.expr(subscript, env)?])
         }
-        Step::Owner => {
+        Innermost::Owner => {
             let owner = alternative.owner.as_ref().expect("a call has an owner");
             let call = writer.definition(owner.def, &owner.env, &owner.args, owner.span)?;
             conditions = own_conditions(writer, owner);

@@ -546,7 +546,7 @@ impl<'t> Writer<'_, 't> {
         for update in updates {
             let mut path = Vec::new();
             for index in self.exprs(&update.path, env)? {
-                path.push(ast::Step::Index(vec![index]));
+                path.push(ast::ExceptStep::Index(vec![index]));
             }
 
             let (slot, old_value) = self.compiler.new_slot();

@@ -2,7 +2,9 @@
 
 use std::cell::Cell;
 
-use crate::compile::ir::{ExceptExpr, Expr, Kind, LazyId, PathExpr, Site, SlotId, Step, Update};
+use crate::compile::ir::{
+    ExceptExpr, Expr, Kind, LazyId, PathAccess, PathExpr, Site, SlotId, Update,
+};
 use crate::standard::{Arith, Unary, describe};
 use crate::value::{Symbol, Value};
 
@@ -340,8 +342,8 @@ impl<'r> Machine<'r> {
         let mut at = self.peek(&path.root)?;
         for step in &path.steps {
             at = match step {
-                Step::Field(name, hint, _) => field_near(at, name, hint)?,
-                Step::Index(index, hint) => self.peek_index(at, index, hint)?,
+                PathAccess::Field(name, hint, _) => field_near(at, name, hint)?,
+                PathAccess::Index(index, hint) => self.peek_index(at, index, hint)?,
             };
         }
         Some(at)
@@ -362,10 +364,10 @@ impl<'r> Machine<'r> {
     }
 
     #[inline]
-    fn step<'v>(&mut self, value: &'v Value, step: &'r Step, site: Site) -> Eval<&'v Value> {
+    fn step<'v>(&mut self, value: &'v Value, step: &'r PathAccess, site: Site) -> Eval<&'v Value> {
         match step {
-            Step::Field(name, hint, site) => self.field(value, name, hint, *site),
-            Step::Index(index, hint) => {
+            PathAccess::Field(name, hint, site) => self.field(value, name, hint, *site),
+            PathAccess::Index(index, hint) => {
                 if let Some(found) = self.peek_index(value, index, hint) {
                     return Ok(found);
                 }

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use super::{Part, Type, Types};
 use crate::Spec;
 use crate::compile::ir::{
-    Action, Argument, Bind, Binder, CallExpr, ExceptExpr, Expr, Kind, LazyId, PathExpr, Program,
-    SlotId, Step, Target,
+    Action, Argument, Bind, Binder, CallExpr, ExceptExpr, Expr, Kind, LazyId, PathAccess, PathExpr,
+    Program, SlotId, Target,
 };
 use crate::standard::{Arith, Binary, Unary};
 use crate::value::Value;
@@ -318,8 +318,8 @@ impl<'a> Inference<'a> {
         let mut current = self.expr(&path.root);
         for step in &path.steps {
             current = match step {
-                Step::Field(name, ..) => self.types.use_field(name.as_str()),
-                Step::Index(argument, _) => self.apply(current, argument),
+                PathAccess::Field(name, ..) => self.types.use_field(name.as_str()),
+                PathAccess::Index(argument, _) => self.apply(current, argument),
             };
         }
         current

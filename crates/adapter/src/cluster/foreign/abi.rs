@@ -51,7 +51,7 @@ pub enum StepKind {
 /// `mf_step`: one step of one node.
 #[repr(C)]
 #[derive(Debug)]
-pub struct Step {
+pub struct NodeStep {
     /// The kind of the step.
     pub kind: StepKind,
     /// The node.
@@ -75,7 +75,7 @@ pub struct Functions {
     pub mf_abi: unsafe extern "C" fn() -> u32,
     pub mf_schema: unsafe extern "C" fn() -> *const c_char,
     pub mf_create: unsafe extern "C" fn(*const Config) -> *mut Opaque,
-    pub mf_apply: unsafe extern "C" fn(*mut Opaque, *const Step, usize) -> i32,
+    pub mf_apply: unsafe extern "C" fn(*mut Opaque, *const NodeStep, usize) -> i32,
     pub mf_take: unsafe extern "C" fn(*mut Opaque, *mut usize) -> *const u64,
     pub mf_accepts_tick: unsafe extern "C" fn(*mut Opaque, u8) -> c_int,
     pub mf_accepts_call: unsafe extern "C" fn(*mut Opaque, u8, *const c_char) -> c_int,
@@ -100,13 +100,13 @@ pub struct Functions {
 macro_rules! linked_library {
     () => {{
         use std::ffi::{c_char, c_int, c_void};
-        use $crate::cluster::foreign::{Config, Functions, Library, Opaque, Step};
+        use $crate::cluster::foreign::{Config, Functions, Library, NodeStep, Opaque};
         // SAFETY: the library was compiled with sdk/c/modelfuzz.h, which declares these signatures.
         unsafe extern "C" {
             fn mf_abi() -> u32;
             fn mf_schema() -> *const c_char;
             fn mf_create(config: *const Config) -> *mut Opaque;
-            fn mf_apply(system: *mut Opaque, steps: *const Step, count: usize) -> i32;
+            fn mf_apply(system: *mut Opaque, steps: *const NodeStep, count: usize) -> i32;
             fn mf_take(system: *mut Opaque, words: *mut usize) -> *const u64;
             fn mf_accepts_tick(system: *mut Opaque, node: u8) -> c_int;
             fn mf_accepts_call(system: *mut Opaque, node: u8, operation: *const c_char) -> c_int;

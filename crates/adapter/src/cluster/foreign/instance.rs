@@ -3,7 +3,7 @@
 use std::ffi::{CStr, CString, c_char};
 use std::ptr;
 
-use super::abi::{Config, Functions, Opaque, Step};
+use super::abi::{Config, Functions, NodeStep, Opaque};
 use super::library::Library;
 use super::records::{Reader, Record};
 use crate::node::NodeId;
@@ -65,7 +65,7 @@ impl Instance {
     }
 
     /// Applies a step and calls `each` for every record that the library writes.
-    pub(super) fn step(&mut self, step: &Step, each: impl FnMut(Record<'_>)) {
+    pub(super) fn step(&mut self, step: &NodeStep, each: impl FnMut(Record<'_>)) {
         // A failed cluster takes no more steps. `check` reports its error.
         if self.error.is_some() {
             return;

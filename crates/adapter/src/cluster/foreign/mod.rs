@@ -19,7 +19,7 @@ use std::cell::RefCell;
 use std::ffi::CString;
 use std::rc::Rc;
 
-pub use abi::{ABI, Config, Functions, Opaque, Step, StepKind};
+pub use abi::{ABI, Config, Functions, NodeStep, Opaque, StepKind};
 pub use library::{Library, LibraryError};
 pub use records::SchemaError;
 

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::ptr;
 use std::rc::Rc;
 
-use super::abi::{Step, StepKind};
+use super::abi::{NodeStep, StepKind};
 use super::call::with_c_call;
 use super::instance::Instance;
 use super::records::Record;
@@ -51,7 +51,7 @@ impl LibraryNode {
         self.apply(&step(kind, self.id, value), cx);
     }
 
-    fn apply(&self, step: &Step, cx: &mut Context<'_, LibraryNode>) {
+    fn apply(&self, step: &NodeStep, cx: &mut Context<'_, LibraryNode>) {
         let mut instance = self.instance.borrow_mut();
         instance.step(step, |record| match record {
             Record::Event(event) => cx.emit(event),
@@ -111,7 +111,7 @@ impl Node for LibraryNode {
 
     fn receive(&mut self, from: NodeId, message: Packet, cx: &mut Context<'_, LibraryNode>) {
         let bytes = message.words.as_ptr().cast();
-        let step = Step {
+        let step = NodeStep {
             from: from.0,
             length: message.length,
             bytes,
@@ -138,7 +138,7 @@ impl Node for LibraryNode {
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         with_c_call(&request, |bytes| {
-            let step = Step {
+            let step = NodeStep {
                 bytes,
                 ..step(StepKind::Call, self.id, request.number())
             };
@@ -167,8 +167,8 @@ impl Node for LibraryNode {
 }
 
 /// Creates a step without a message.
-fn step(kind: StepKind, node: NodeId, value: u64) -> Step {
-    Step {
+fn step(kind: StepKind, node: NodeId, value: u64) -> NodeStep {
+    NodeStep {
         kind,
         node: node.0,
         from: 0,

@@ -139,16 +139,16 @@ pub(super) fn path_from_root(parents: &[u32], mut node: u32) -> Vec<u32> {
 }
 
 /// A step to a state, with the truth of all conditions on steps.
-struct Step {
+struct LabelledStep {
     target: u32,
     row: Vec<bool>,
     /// The conditions that cannot be evaluated, by their index.
     errors: Vec<(usize, EvalError)>,
 }
 
-impl Step {
-    fn to(target: u32) -> Step {
-        Step {
+impl LabelledStep {
+    fn to(target: u32) -> LabelledStep {
+        LabelledStep {
             target,
             row: Vec::new(),
             errors: Vec::new(),
@@ -331,8 +331,8 @@ impl<'s> Explorer<'s> {
     }
 
     /// Returns the step from a state to itself.
-    fn stuttering_step(&mut self, number: u32, state: &State) -> Step {
-        let mut step = Step::to(number);
+    fn stuttering_step(&mut self, number: u32, state: &State) -> LabelledStep {
+        let mut step = LabelledStep::to(number);
 
         for (at, condition) in self.conditions.steps.iter().enumerate() {
             // A stuttering step is no step of a fair action.
@@ -356,7 +356,10 @@ impl<'s> Explorer<'s> {
     /// Finds the successors of a state, or the initial states, and adds the new ones to the queue.
     /// Returns one step for each successor other than the state itself, and no step for an initial
     /// state.
-    fn successors(&mut self, origin: Option<(u32, &State)>) -> Result<Vec<Step>, EvalError> {
+    fn successors(
+        &mut self,
+        origin: Option<(u32, &State)>,
+    ) -> Result<Vec<LabelledStep>, EvalError> {
         let before = origin.map(|(_, state)| state);
         let from = origin.map(|(number, _)| number);
         let mut found = Vec::new();
@@ -391,7 +394,7 @@ impl<'s> Explorer<'s> {
 
             // The caller adds the step from the state to itself.
             if seen.insert(number) && from.is_some_and(|from| from != number) {
-                let mut step = Step::to(number);
+                let mut step = LabelledStep::to(number);
                 self.invariants.set_level(self.level + 1);
                 for condition in &self.conditions.steps {
                     step.add(self.invariants.holds_for_step(condition.code, &mut state));

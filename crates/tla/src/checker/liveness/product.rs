@@ -444,7 +444,7 @@ impl Tarjan {
 }
 
 /// A step of a path, with the node where it begins.
-type Step<'p> = (Node, Edge<'p>);
+type PathEdge<'p> = (Node, Edge<'p>);
 
 /// Counterexamples.
 impl<'g> Product<'g> {
@@ -478,7 +478,7 @@ impl<'g> Product<'g> {
     }
 
     /// Returns a loop from `start` that satisfies all conditions.
-    fn fair_loop(&self, component: &Component, start: Node) -> Vec<Step<'g>> {
+    fn fair_loop(&self, component: &Component, start: Node) -> Vec<PathEdge<'g>> {
         let back = |_: Node, edge: &Edge<'g>| edge.target == start;
         let mut steps = self.walk(component, start, &back);
 
@@ -498,14 +498,14 @@ impl<'g> Product<'g> {
     }
 
     /// Returns a condition that a loop must satisfy, but does not.
-    fn unsatisfied(&self, component: &Component, steps: &[Step<'g>]) -> Option<usize> {
+    fn unsatisfied(&self, component: &Component, steps: &[PathEdge<'g>]) -> Option<usize> {
         for condition in 0..self.conditions() {
             if component.forbidden.contains(&condition) {
                 continue;
             }
 
-            let requires = |(node, edge): &Step<'g>| self.is_given(condition, *node, edge);
-            let satisfies = |(node, edge): &Step<'g>| self.is_satisfied(condition, *node, edge);
+            let requires = |(node, edge): &PathEdge<'g>| self.is_given(condition, *node, edge);
+            let satisfies = |(node, edge): &PathEdge<'g>| self.is_satisfied(condition, *node, edge);
             if steps.iter().any(requires) && !steps.iter().any(satisfies) {
                 return Some(condition);
             }
@@ -520,8 +520,8 @@ impl<'g> Product<'g> {
         component: &Component,
         from: Node,
         is_goal: &dyn Fn(Node, &Edge<'g>) -> bool,
-    ) -> Vec<Step<'g>> {
-        let mut reached: Map<Node, Option<Step<'g>>> = Map::default();
+    ) -> Vec<PathEdge<'g>> {
+        let mut reached: Map<Node, Option<PathEdge<'g>>> = Map::default();
         reached.insert(from, None);
         let mut queue = VecDeque::from([from]);
 
@@ -530,8 +530,8 @@ impl<'g> Product<'g> {
             while let Some(edge) = self.next_inner_edge(node, &mut position, &component.forbidden) {
                 if is_goal(node, &edge) {
                     // Follow the steps back to `from`, which no step has reached.
-                    let before = |(node, _): &Step<'g>| reached[node];
-                    let mut steps: Vec<Step<'g>> =
+                    let before = |(node, _): &PathEdge<'g>| reached[node];
+                    let mut steps: Vec<PathEdge<'g>> =
                         std::iter::successors(Some((node, edge)), before).collect();
                     steps.reverse();
                     return steps;

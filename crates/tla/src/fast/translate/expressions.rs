@@ -338,7 +338,7 @@ impl<'a> Translator<'a> {
             let to = if is_last { to } else { None };
 
             value = match step {
-                ir::Step::Field(name, ..) => {
+                ir::PathAccess::Field(name, ..) => {
                     let name = self.heap.name(tag::STRING, name);
                     let key = self.constants.register(name);
                     let field = self.field(name);
@@ -348,7 +348,7 @@ impl<'a> Translator<'a> {
                         field,
                     })
                 }
-                ir::Step::Index(key, _) => {
+                ir::PathAccess::Index(key, _) => {
                     let key = self.value(key);
                     self.share(Computation::Apply(from, key), to, |to| Op::Apply {
                         to,
