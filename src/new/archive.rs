@@ -82,11 +82,13 @@ fn manifests() -> BTreeMap<String, DocumentMut> {
     let mut manifests = BTreeMap::new();
     let mut needed = vec![LIBRARY.to_owned()];
     while let Some(folder) = needed.pop() {
-        if !manifests.contains_key(&folder) {
-            let mut manifest = read(&format!("{folder}/Cargo.toml"));
-            needed.extend(make_standalone(&mut manifest, &workspace["workspace"]));
-            manifests.insert(folder, manifest);
+        if manifests.contains_key(&folder) {
+            continue;
         }
+
+        let mut manifest = read(&format!("{folder}/Cargo.toml"));
+        needed.extend(make_standalone(&mut manifest, &workspace["workspace"]));
+        manifests.insert(folder, manifest);
     }
     manifests
 }

@@ -10,7 +10,7 @@ use std::fmt::Write;
 use std::path::Path;
 
 use super::{parse_expression, parse_module};
-use crate::ast::{Bound, Expr, ExprKind, Ident, Module, OpDecl, OpName, Pattern, Step, Unit};
+use crate::ast::{Bound, ExceptStep, Expr, ExprKind, Ident, Module, OpDecl, OpName, Pattern, Unit};
 use crate::source::{FileId, SourceMap};
 
 /// Parses an expression and prints its tree.
@@ -175,10 +175,10 @@ fn bracketed(kind: &ExprKind) -> String {
     }
 }
 
-fn step(step: &Step) -> String {
+fn step(step: &ExceptStep) -> String {
     match step {
-        Step::Index(indices) => format!("[{}]", join([], indices)),
-        Step::Field(name) => format!(".{}", name.name),
+        ExceptStep::Index(indices) => format!("[{}]", join([], indices)),
+        ExceptStep::Field(name) => format!(".{}", name.name),
     }
 }
 
