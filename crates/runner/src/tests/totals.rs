@@ -7,7 +7,8 @@ use modelfuzz_adapter::operation::{Operation, Operations, Range, Workload};
 use modelfuzz_adapter::schedule::{Kind, Unsynced};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_adapter::{
-    CheckError, Description, LeftOut, Options, Profile, SpecFiles, TargetError, Variant,
+    Api, ApiSpec, CheckError, Description, LeftOut, Options, Profile, SpecFiles, TargetError,
+    Variant,
 };
 use modelfuzz_engine::features::CoverageSource;
 
@@ -118,6 +119,7 @@ impl Target for Store {
                 Operation::new("lock"),
                 Operation::new("unlock").with("token", Range::result("lock", "token")),
             ])?,
+            api: Some(Api::on_request(ApiSpec::shipped("NumberStore"))),
             observe: Some(declared),
             left_out: LeftOut {
                 kinds: self.left_out.clone(),
