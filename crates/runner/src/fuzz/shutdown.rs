@@ -2,7 +2,7 @@
 //!
 //! libFuzzer would end the process in the middle of an execution. This module lets the execution
 //! end first, so that its input is kept and the final statistics are printed. libFuzzer's own
-//! handler runs after that, or after a second signal, or after [`TIMEOUT_SECONDS`].
+//! handler runs after that, or after a second signal, or after a timeout.
 
 use std::io;
 use std::mem::MaybeUninit;
