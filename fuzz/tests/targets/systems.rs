@@ -13,7 +13,7 @@ use std::fs;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 
-use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, repository};
+use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, bytes, repository};
 
 /// Options for all checks that do not need the spec.
 const WITHOUT_SPEC: &str = "--no-model --oracles=all";
@@ -21,14 +21,19 @@ const WITHOUT_SPEC: &str = "--no-model --oracles=all";
 /// Checks that no oracle rejects an execution, that the target is deterministic, and that its
 /// corpus is up to date. `options` ignore known bugs.
 fn check(target: &str, options: &str) {
+    check_with_choices(target, options, 240);
+}
+
+/// Checks a target like [`check`]. The searches with three nodes have this number of choices.
+fn check_with_choices(target: &str, options: &str, choices: usize) {
     check_corpus(target, options);
     let folder = Folder::new();
 
     for arguments in [
-        "-runs=500",
+        &format!("-runs=500 --choices={choices}"),
         "-runs=100 --nodes=4 --choices=120",
         "-runs=100 --nodes=5 --choices=120",
-        "-runs=20 --compare-evaluators",
+        &format!("-runs=20 --choices={choices} --compare-evaluators"),
     ] {
         folder.run(target, &format!("{RANDOM} {arguments} {options}"), SUCCESS);
     }
@@ -54,15 +59,17 @@ fn check_corpus(target: &str, options: &str) {
     let corpus = repository(&format!("corpus/{target}"));
     std::os::unix::fs::symlink(corpus, folder.path().join("corpus")).unwrap();
 
+    // New schedules may show the harm of an ignored bug, and only their features matter here.
+    let unchecked = format!("{} --oracles=none", options.replace("--oracles=all", ""));
     let count = folder.files("corpus").len();
     folder.create("drawn");
     folder.run(
         target,
-        &format!("-runs={count} -seed=1 drawn {options}"),
+        &format!("-runs={count} -seed=1 drawn {unchecked}"),
         SUCCESS,
     );
 
-    let [stored, drawn] = ["corpus", "drawn"].map(|name| {
+    let [stored, drawn] = [("corpus", options), ("drawn", &unchecked)].map(|(name, options)| {
         let output = folder.run(target, &format!("-runs=0 {name} {options}"), SUCCESS);
         output.statistics().features
     });
@@ -186,10 +193,16 @@ fn micro_raft_bugs_are_found_and_minimised() {
 #[test]
 #[ignore = "slow"]
 fn minimize_is_at_least_as_good_as_libfuzzer() {
-    for bug in ["applied_twice", "commit_old_term"] {
+    for (bug, schedule) in [
+        ("applied_twice", include_str!("schedules/applied_twice.txt")),
+        (
+            "commit_old_term",
+            include_str!("schedules/commit_old_term.txt"),
+        ),
+    ] {
         let folder = Folder::new();
-        folder.micro_raft(&format!("{RANDOM} -runs=20000 --inject={bug}"), CRASH);
-        let file = folder.schedule(".", "crash-");
+        let file = "found";
+        folder.write(file, bytes(schedule));
 
         folder.micro_raft(
             &format!("minimize {file} --inject={bug} --out=ours"),
@@ -202,7 +215,7 @@ fn minimize_is_at_least_as_good_as_libfuzzer() {
         folder.micro_raft(&format!("replay theirs --inject={bug}"), FAILURE);
 
         let theirs = folder.size("theirs");
-        assert!(theirs < folder.size(&file), "libFuzzer has removed nothing");
+        assert!(theirs < folder.size(file), "libFuzzer has removed nothing");
         assert!(
             folder.size("ours") <= theirs,
             "{bug}: {} bytes, libFuzzer {theirs}",
@@ -369,7 +382,9 @@ fn c_raft() {
     let patched = "--patch-bug=success_echoes_last_index";
     let ignored =
         "--ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
-    check("c_raft", &format!("{patched} {ignored}"));
+
+    // In longer schedules, `old_term_committed` soon loses a committed entry: see the last case below.
+    check_with_choices("c_raft", &format!("{patched} {ignored}"), 60);
 
     for (options, failure) in [
         (ignored.to_owned(), "reply.mindex <= Vouched(m)"),
