@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use async_raft::Config;
-use modelfuzz::{AdapterError, Boot, CheckError, Context, Node, NodeId, Request, Text, Value};
+use modelfuzz::{AdapterError, Boot, CheckError, Context, Node, NodeId, Text, Value};
 use tokio::sync::oneshot;
 
 use crate::disk::Contents;
@@ -133,7 +133,11 @@ impl Node for Server {
         self.process.as_ref().is_some_and(Process::leads)
     }
 
-    fn call(&mut self, request: Request, cx: &mut Context<'_, Server>) -> Result<(), AdapterError> {
+    fn call(
+        &mut self,
+        request: modelfuzz::Request,
+        cx: &mut Context<'_, Server>,
+    ) -> Result<(), AdapterError> {
         // The value of a write is the number of its call.
         let number = request.number();
         if request.name() == "write" {
