@@ -13,6 +13,7 @@ pub mod cluster;
 mod description;
 mod error;
 mod injected_bug;
+mod interned;
 mod left_out;
 mod liveness;
 pub mod node;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+use crate::interned::intern;
 use crate::node::NodeId;
 
 /// The prefix in the names of events that are observations, such as `observe Applied`.
@@ -45,9 +46,9 @@ pub struct Event {
 
 impl Event {
     /// Creates an event without fields.
-    pub fn new(name: impl Into<Text>) -> Event {
+    pub fn new(name: impl AsRef<str>) -> Event {
         Event {
-            name: name.into(),
+            name: intern(name.as_ref()),
             fields: Vec::new(),
             after_sync: false,
         }
@@ -56,8 +57,8 @@ impl Event {
     /// Adds a field.
     #[must_use]
     #[inline(always)]
-    pub fn with(mut self, name: impl Into<Text>, value: impl Into<Value>) -> Event {
-        self.fields.push((name.into(), value.into()));
+    pub fn with(mut self, name: impl AsRef<str>, value: impl Into<Value>) -> Event {
+        self.fields.push((intern(name.as_ref()), value.into()));
         self
     }
 
@@ -94,7 +95,7 @@ impl fmt::Display for Event {
     }
 }
 
-/// A name or a string. It is borrowed if the adapter knows it at compile time.
+/// A name or a string. Frequent names are borrowed, so that they need no allocation.
 pub type Text = Cow<'static, str>;
 
 /// A value in an event.
@@ -134,24 +135,24 @@ pub enum Value {
 
 impl Value {
     /// The constant `Nil`, which stands for a missing value.
-    pub const NIL: Value = Value::constant("Nil");
+    pub const NIL: Value = Value::Constant(Cow::Borrowed("Nil"));
 
-    /// Creates a constant from a name that is known at compile time.
-    pub const fn constant(name: &'static str) -> Value {
-        Value::Constant(Cow::Borrowed(name))
+    /// Creates a constant.
+    pub fn constant(name: impl AsRef<str>) -> Value {
+        Value::Constant(intern(name.as_ref()))
     }
 
-    /// Creates a string from a text that is known at compile time.
-    pub const fn str(text: &'static str) -> Value {
-        Value::Str(Cow::Borrowed(text))
+    /// Creates a string.
+    pub fn str(text: impl AsRef<str>) -> Value {
+        Value::Str(intern(text.as_ref()))
     }
 
-    /// Creates a record from field names that are known at compile time.
-    pub fn record<const N: usize>(fields: [(&'static str, Value); N]) -> Value {
+    /// Creates a record.
+    pub fn record<const N: usize>(fields: [(&str, Value); N]) -> Value {
         Value::Record(
             fields
                 .into_iter()
-                .map(|(name, value)| (Text::Borrowed(name), value))
+                .map(|(name, value)| (intern(name), value))
                 .collect(),
         )
     }
@@ -190,8 +191,14 @@ impl From<NodeId> for Value {
     }
 }
 
-impl From<&'static str> for Value {
-    fn from(text: &'static str) -> Value {
+impl From<&str> for Value {
+    fn from(text: &str) -> Value {
+        Value::str(text)
+    }
+}
+
+impl From<&String> for Value {
+    fn from(text: &String) -> Value {
         Value::str(text)
     }
 }
@@ -399,6 +406,21 @@ impl<'a> Fields<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn names_and_strings_can_be_borrowed_for_a_short_time() {
+        let key = String::from("k");
+        let event = Event::new(&key)
+            .with(&key, &key)
+            .with("r", Value::record([(&key, key.as_str().into())]))
+            .with("s", vec![Value::str(&key), Value::constant(&key)]);
+        drop(key);
+
+        assert_eq!(
+            event.to_string(),
+            r#"k(k = "k", r = [k |-> "k"], s = <<"k", k>>)"#
+        );
+    }
 
     #[test]
     fn missing_fields_read_as_zero_or_empty() {

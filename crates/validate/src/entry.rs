@@ -168,7 +168,7 @@ impl Interpreter {
             return Err(self.unknown(name, renamed));
         };
 
-        let mut event = Event::new(action.clone());
+        let mut event = Event::new(action);
         for (position, parameter) in parameters.iter().enumerate() {
             let found = find_first(fields, &parameter.fields)
                 .or_else(|| find_by_identifier(fields, &parameter.name));
@@ -191,7 +191,7 @@ impl Interpreter {
     /// Returns an event with each field that can become an argument, under the name of a parameter
     /// that gets the field.
     fn whole_event(&self, name: &str, fields: &Fields, node: Option<Value>) -> Event {
-        let mut event = Event::new(name.to_owned());
+        let mut event = Event::new(name);
         for (field, value) in fields {
             if *field == self.format.event || *field == self.format.time {
                 continue;

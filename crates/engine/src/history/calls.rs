@@ -176,7 +176,7 @@ impl Call {
 
     /// Returns the operation with its arguments, such as `put(key = "a", value = 7)`.
     pub fn request(&self) -> String {
-        let mut event = Event::new(self.operation.clone());
+        let mut event = Event::new(&self.operation);
         event.fields.clone_from(&self.arguments);
         event.to_string()
     }

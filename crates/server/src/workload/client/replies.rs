@@ -423,7 +423,7 @@ impl Clients {
         }
 
         let event = if self.has_spec {
-            Event::new(name.to_owned()).with("i", node)
+            Event::new(name).with("i", node)
         } else {
             Event::new("Status")
                 .with("i", node)
