@@ -4,6 +4,8 @@ use std::fmt;
 
 use modelfuzz_adapter::trace::Value;
 use modelfuzz_tla::Spec;
+use modelfuzz_tla::cfg::{Constant, ConstantKind};
+use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;
 
 /// The name of a node or a constant that the configuration of the spec does not define.
@@ -80,4 +82,41 @@ pub fn node_value(index: usize, spec: &Spec) -> Result<Tla, UnknownConstant> {
 fn lookup(name: &str, spec: &Spec) -> Result<Tla, UnknownConstant> {
     spec.constant(name)
         .ok_or_else(|| UnknownConstant(name.to_owned()))
+}
+
+/// Names of constants that `null` can mean in a log.
+pub const NULLS: [&str; 9] = [
+    "Nil", "None", "Null", "NIL", "NONE", "NULL", "nil", "none", "null",
+];
+
+/// Returns the constants and model values that a string in a log can name. Sets are not among them.
+pub fn named_constants(spec: &Spec) -> Map<String, Tla> {
+    let mut names = Vec::new();
+    for assignment in &spec.config().assignments {
+        let is_set = matches!(assignment.value.kind, ConstantKind::Set(_));
+        if assignment.args.is_empty() && !is_set {
+            names.push(assignment.name.name.to_string());
+        }
+        add_model_values(&assignment.value, &mut names);
+    }
+
+    let mut constants = Map::default();
+    for name in names {
+        if let Some(value) = spec.constant(&name) {
+            constants.insert(name, value);
+        }
+    }
+    constants
+}
+
+fn add_model_values(constant: &Constant, names: &mut Vec<String>) {
+    match &constant.kind {
+        ConstantKind::ModelValue(name) => names.push(name.to_string()),
+        ConstantKind::Set(elements) => {
+            for element in elements {
+                add_model_values(element, names);
+            }
+        }
+        ConstantKind::Number(_) | ConstantKind::String(_) | ConstantKind::Bool(_) => {}
+    }
 }

@@ -74,12 +74,15 @@
 //! | --- | --- |
 //! | `libfuzzer` | lets [`fuzz_target!`] define a binary, and adds `execute` for ordinary fuzz targets; needs Linux and a C++ compiler |
 //! | `go` | adds the module `go`, which runs Go programs as nodes |
+//! | `tracing` | adds `Simulation::events_from_tracing` |
 
 #[doc(hidden)]
 pub mod generated;
 mod macros;
 mod simulation;
 mod test;
+#[cfg(feature = "tracing")]
+mod traced;
 
 #[cfg(feature = "libfuzzer")]
 pub use macros::execute;

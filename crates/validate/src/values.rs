@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::rc::Rc;
 
 use modelfuzz_adapter::trace::Value;
-use modelfuzz_tla::cfg::{Constant, ConstantKind};
+use modelfuzz_engine::values::{NULLS, named_constants};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::{Set, Symbol, Value as Tla};
 use modelfuzz_tla::{Comparison, Spec};
@@ -17,11 +17,6 @@ use serde_json::Value as Json;
 use crate::fields::Fields;
 use crate::format::{FieldType, LogFormat};
 use crate::lines::LineError;
-
-/// Names of constants that `null` can mean.
-const NULLS: [&str; 9] = [
-    "Nil", "None", "Null", "NIL", "NONE", "NULL", "nil", "none", "null",
-];
 
 /// Converts values of a log.
 #[derive(Debug)]
@@ -35,22 +30,7 @@ pub(crate) struct Values {
 
 impl Values {
     pub fn new(spec: &Spec, format: Rc<LogFormat>) -> Values {
-        let mut names = Vec::new();
-        for assignment in &spec.config().assignments {
-            let is_set = matches!(assignment.value.kind, ConstantKind::Set(_));
-            if assignment.args.is_empty() && !is_set {
-                names.push(assignment.name.name.to_string());
-            }
-            add_model_values(&assignment.value, &mut names);
-        }
-
-        let mut constants = Map::default();
-        for name in names {
-            if let Some(value) = spec.constant(&name) {
-                constants.insert(name, value);
-            }
-        }
-
+        let constants = named_constants(spec);
         let null = match format.values.get("null") {
             Some(name) => Some(name.clone()),
             None => NULLS
@@ -350,18 +330,6 @@ impl Values {
             .get(text)
             .cloned()
             .unwrap_or_else(|| Tla::string(text))
-    }
-}
-
-fn add_model_values(constant: &Constant, names: &mut Vec<String>) {
-    match &constant.kind {
-        ConstantKind::ModelValue(name) => names.push(name.to_string()),
-        ConstantKind::Set(elements) => {
-            for element in elements {
-                add_model_values(element, names);
-            }
-        }
-        ConstantKind::Number(_) | ConstantKind::String(_) | ConstantKind::Bool(_) => {}
     }
 }
 

@@ -23,6 +23,7 @@
 //! A message may wait until its sender's disk is synced ([`Context::send_after_sync`]). Before the
 //! network delivers, drops or copies such a message, it syncs the disk.
 
+pub mod callback;
 mod calls;
 mod checks;
 mod clock;

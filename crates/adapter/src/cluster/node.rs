@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::callback;
 use super::clock::{Clock, Timer};
 use super::faults::{Faults, LastingFaults};
 use crate::CheckError;
@@ -223,6 +224,7 @@ impl<N: Node> Context<'_, N> {
 
     /// Reports an event. [`Event::from_serde`] makes an event from a struct or an enum.
     pub fn emit(&mut self, event: Event) {
+        callback::flush(self.trace);
         self.trace.push(event);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use super::callback::Callback;
 use super::checks::Checks;
 use super::clock::Clock;
 use super::faults::{Faults, LastingFaults};
@@ -183,7 +184,9 @@ impl<N: Node> Cluster<N> {
             mistake: &mut self.mistake,
         };
 
+        let callback = Callback::begin(id);
         host.node = Some(N::OWNER.run(|| N::start(id, nodes, &self.options, boot, &mut cx)));
+        callback.end(trace);
         self.send_messages(id);
     }
 
@@ -210,7 +213,9 @@ impl<N: Node> Cluster<N> {
             faults: &mut host.faults,
             mistake: &mut self.mistake,
         };
+        let callback = Callback::begin(id);
         N::OWNER.run(|| node.crash(unsynced, &mut cx));
+        callback.end(trace);
 
         // A node that crashes may still report events, but it cannot write or send.
         host.disk.lose_unsynced();
@@ -308,7 +313,9 @@ impl<N: Node> Cluster<N> {
             mistake: &mut self.mistake,
         };
 
+        let callback = Callback::begin(id);
         N::OWNER.run(|| act(node, &mut cx));
+        callback.end(trace);
         self.send_messages(id);
     }
 

@@ -59,6 +59,8 @@ pub struct Simulation<N> {
     api: Option<Api>,
     spec: Option<FromOptions<SpecFiles>>,
     observe: Option<Observe>,
+    #[cfg(feature = "tracing")]
+    tracing_target: Option<String>,
     ignored_events: Vec<&'static str>,
     ignored_failures: Vec<String>,
     required: Vec<String>,
@@ -82,6 +84,8 @@ impl<N> Simulation<N> {
             api: None,
             spec: None,
             observe: None,
+            #[cfg(feature = "tracing")]
+            tracing_target: None,
             ignored_events: NETWORK_EVENTS.into(),
             ignored_failures: Vec::new(),
             required: Vec::new(),
@@ -193,6 +197,27 @@ impl<N> Simulation<N> {
     ) -> Self {
         self.spec = Some(Box::new(files));
         self.description.defaults.model = true;
+        self
+    }
+
+    /// Reports each event of the crate `tracing` with this target, as `cx.emit` does:
+    ///
+    /// ```ignore
+    /// simulation.events_from_tracing("spec")
+    ///
+    /// // In the system. On the node `n2`, this is the event `Store(i = n2, v = 7)`.
+    /// tracing::info!(target: "spec", v = 7, "Store");
+    /// ```
+    ///
+    /// The message is the name of the action. If no field has the name of the first parameter, this
+    /// parameter gets the node. Log lists and records as JSON: `entries = %json!(entries)`.
+    ///
+    /// Events count in each method and timer of a node that has a [`Context`](crate::Context). Other
+    /// subscribers get nothing from this thread meanwhile. The simulation does not start if a
+    /// feature of `tracing` such as `max_level_info` removes events at compile time.
+    #[cfg(feature = "tracing")]
+    pub fn events_from_tracing(mut self, target: &str) -> Self {
+        self.tracing_target = Some(target.to_owned());
         self
     }
 
@@ -325,6 +350,19 @@ impl<N> Target for Simulation<N> {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        let system = self.start(options)?;
+
+        #[cfg(feature = "tracing")]
+        if let Some(target) = &self.tracing_target {
+            let spec = self.spec.as_ref().map(|files| files(options)).transpose()?;
+            return Ok(Box::new(crate::traced::Traced::new(system, target, spec)?));
+        }
+        Ok(system)
+    }
+}
+
+impl<N> Simulation<N> {
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         check_nodes(options.nodes, self.node_range.clone())?;
 
         let varying = self.description.varying_options();
