@@ -73,8 +73,6 @@ def build(target: str, version: str | None) -> Path:
     environment = dict(os.environ)
     if "variable" in adapter:
         environment[adapter["variable"]] = version
-    if "rustflags" in adapter:
-        environment["RUSTFLAGS"] = " ".join([os.getenv("RUSTFLAGS", ""), *adapter["rustflags"]])
 
     command = ["cargo", "build", "--release", "--message-format=json-render-diagnostics"]
     if "package" in adapter:

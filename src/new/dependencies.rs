@@ -33,7 +33,29 @@ pub fn update(destination: &Destination, changes: &mut Changes) -> Result<(), Co
     }
 
     let entries = of_tests(destination);
-    changes.edit_manifest(path, "", |manifest| replace_copies(manifest, entries))
+    changes.edit_manifest(path, "", |manifest| {
+        add_features_of_library(manifest, &entries);
+        replace_copies(manifest, entries)
+    })
+}
+
+/// Passes on the features of `modelfuzz`. Its entry is no copy, because it also has `libfuzzer`.
+fn add_features_of_library(manifest: &mut DocumentMut, entries: &Entries) -> Option<()> {
+    let of_tests = entries.get(&(None, "modelfuzz".to_owned()))?;
+    let wanted = of_tests.get("features")?.as_array()?;
+
+    let mut item = manifest.as_item_mut();
+    for key in ["dependencies", "modelfuzz", "features"] {
+        item = item.as_table_like_mut()?.get_mut(key)?;
+    }
+
+    let features = item.as_array_mut()?;
+    for feature in wanted.iter().filter_map(Value::as_str) {
+        if !features.iter().any(|known| known.as_str() == Some(feature)) {
+            features.push(feature);
+        }
+    }
+    Some(())
 }
 
 /// Returns the crates that a test of the project can import, with paths for the folder `fuzz`.

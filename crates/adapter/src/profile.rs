@@ -37,6 +37,8 @@ pub struct Profile {
     pub left_out: LeftOut,
     /// The kinds of choice that have no effect on the system. Schedulers save their time.
     pub unused: Vec<Kind>,
+    /// Whether each execution needs a new thread, because the system may have thread-local seeds.
+    pub needs_new_threads: bool,
 }
 
 impl Profile {

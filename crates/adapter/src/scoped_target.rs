@@ -80,6 +80,10 @@ impl System for ScopedSystem {
             .run(|| self.system.reset_to(configuration, trace));
     }
 
+    fn stop(&mut self) {
+        self.owner.run(|| self.system.stop());
+    }
+
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         let applied = self.owner.run(|| self.system.apply(choice, trace));
 

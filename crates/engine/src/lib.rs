@@ -54,6 +54,7 @@ pub mod minimize;
 pub mod model;
 pub mod observer;
 pub mod oracle;
+mod own_thread;
 pub mod panics;
 pub mod runner;
 pub mod scheduler;

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 
 use modelfuzz_adapter::Owner;
+use modelfuzz_adapter::cluster::environment;
 
 use crate::failure::{Failure, panicked};
 
@@ -145,6 +146,8 @@ fn hook(info: &PanicHookInfo<'_>) {
     let handlers = *lock(&HANDLERS);
 
     match (handlers, Owner::current()) {
+        (_, Owner::System) if environment::excuses_panic() => {}
+
         (None, _) if !IS_EXECUTING.get() => print(info),
         (None, Owner::Modelfuzz) => print_bug(info),
         (None, Owner::System) => record(info),

@@ -3,6 +3,7 @@
 
 use std::panic::resume_unwind;
 
+use modelfuzz_adapter::cluster::environment;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::{Options, Target};
 
@@ -10,9 +11,9 @@ use crate::execution::{Execution, Observer, SetUpError};
 use crate::failure::Failure;
 use crate::features::CoverageSource;
 use crate::minimize::{AppliedChoices, FailedRun};
-use crate::panics;
 use crate::search::Search;
 use crate::totals::Totals;
+use crate::{own_thread, panics};
 
 /// An [`Execution`] that survives panics of the system.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
@@ -34,10 +35,20 @@ impl<'a> Runner<'a> {
     pub fn new(target: &'a dyn Target, options: &Options) -> Result<Runner<'a>, SetUpError> {
         panics::install_hook();
 
+        // Statics that the nodes initialise at their start must not change the first execution. A
+        // panic happens again in that execution.
+        let mut execution = start(target, options)?;
+        if execution.profile().needs_new_threads {
+            let _ = execute_on_new_thread(&mut execution, &mut |execution| {
+                execution.reset_system();
+                Ok(())
+            })?;
+        }
+
         Ok(Runner {
             target,
             options: options.clone(),
-            execution: Some(start(target, options)?),
+            execution: Some(execution),
             skips_views: false,
         })
     }
@@ -170,8 +181,19 @@ impl<'a> Runner<'a> {
             model.skip_views();
         }
 
-        let outcome = panics::executing(|| run(self.execution_mut()));
-        if let Some(panic) = panics::take() {
+        let mut run = Some(run);
+        self.execute(&mut |execution| run.take().expect("the function runs once")(execution))
+    }
+
+    fn execute(&mut self, run: &mut Run<'_>) -> Result<Option<Failure>, SetUpError> {
+        let execution = self.execution_mut();
+        let (outcome, panic) = if execution.profile().needs_new_threads {
+            execute_on_new_thread(execution, run)?
+        } else {
+            (execute_here(execution, run), panics::take())
+        };
+
+        if let Some(panic) = panic {
             self.replace_system()?;
             return Ok(Some(panic));
         }
@@ -195,7 +217,8 @@ impl<'a> Runner<'a> {
         // A broken node may panic again when it is dropped, and two such panics at once would abort
         // the process. A reset drops one node after the other.
         let mut attempts = 0..=self.options.nodes;
-        if attempts.any(|_| panics::executing(|| old.reset_system()).is_ok()) {
+        let has_stopped = old.profile().needs_new_threads;
+        if has_stopped || attempts.any(|_| panics::executing(|| old.reset_system()).is_ok()) {
             // The old nodes must release their resources before new nodes start.
             drop(old);
         } else {
@@ -205,6 +228,50 @@ impl<'a> Runner<'a> {
         self.execution = Some(start(self.target, &self.options)?);
         Ok(())
     }
+}
+
+/// A function that runs a schedule.
+type Run<'a> = dyn FnMut(&mut Execution) -> Result<(), Failure> + 'a;
+
+/// The result of a [`Run`], or its panic.
+type Outcome = std::thread::Result<Result<(), Failure>>;
+
+fn execute_here(execution: &mut Execution, run: &mut Run<'_>) -> Outcome {
+    let outcome = panics::executing(|| run(execution));
+
+    // For example, a node panics because it gets no real socket.
+    match (outcome, environment::error()) {
+        (Err(_), Some(error)) => Ok(Err(Failure::from_setup_error(error))),
+        (outcome, _) => outcome,
+    }
+}
+
+/// Returns the outcome, and the first panic of the system.
+fn execute_on_new_thread(
+    execution: &mut Execution,
+    run: &mut Run<'_>,
+) -> Result<(Outcome, Option<Failure>), SetUpError> {
+    let nodes = execution.nodes();
+    let mut result = None;
+    let mut execute = || {
+        let outcome = execute_here(execution, run);
+
+        // The destructor of each node may panic.
+        for _ in 0..=nodes {
+            if panics::executing(|| execution.system_mut().stop()).is_ok() {
+                break;
+            }
+        }
+        result = Some((outcome, panics::take()));
+    };
+
+    // SAFETY: the thread creates and drops the nodes. The engine keeps nothing of the thread.
+    unsafe { own_thread::run(&mut execute) }.map_err(|error| {
+        SetUpError::Options(format!(
+            "could not start a thread for an execution: {error}"
+        ))
+    })?;
+    Ok(result.expect("the thread has called the function"))
 }
 
 fn start(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {

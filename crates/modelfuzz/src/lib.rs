@@ -65,8 +65,8 @@
 //!
 //! Nodes in C or Go need no `Node`. [`Simulation::foreign`] loads them.
 //!
-//! Your code must be deterministic. It must not read the real clock, start threads, draw random
-//! numbers without a fixed seed, or send messages in the order of a `HashMap`.
+//! On Linux, `HashMap`, `rand`, `Instant` and `SystemTime` give the same results in each execution
+//! of a schedule. Your code must not start threads, or keep state in global variables.
 //!
 //! # Features
 //!
@@ -74,13 +74,25 @@
 //! | --- | --- |
 //! | `libfuzzer` | lets [`fuzz_target!`] define a binary, and adds `execute` for ordinary fuzz targets; needs Linux and a C++ compiler |
 //! | `go` | adds the module `go`, which runs Go programs as nodes |
+//! | `tokio` | adds the module `tokio`, whose nodes are async functions; needs Linux with glibc |
 //! | `tracing` | adds `Simulation::events_from_tracing` |
+
+#[cfg(all(feature = "tokio", not(all(target_os = "linux", target_env = "gnu"))))]
+compile_error!("the feature `tokio` of modelfuzz needs Linux with glibc");
 
 #[doc(hidden)]
 pub mod generated;
 mod macros;
+#[cfg(all(
+    target_os = "linux",
+    target_env = "gnu",
+    not(target_feature = "crt-static")
+))]
+mod replaced;
 mod simulation;
 mod test;
+#[cfg(feature = "tokio")]
+pub mod tokio;
 #[cfg(feature = "tracing")]
 mod traced;
 

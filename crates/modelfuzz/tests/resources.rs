@@ -59,6 +59,7 @@ impl Drop for Owner {
 fn only_one_cluster_exists_at_a_time() {
     let simulation = Simulation::<Owner>::new("owner")
         .operation(Operation::write())
+        .reuse_thread()
         .choices(3);
     modelfuzz::test(&simulation).runs(20).run();
 }
@@ -67,4 +68,5 @@ fn only_one_cluster_exists_at_a_time() {
 fn a_panic_in_a_destructor_does_not_hide_the_bug() {
     let simulation = Simulation::<Owner>::new("owner").operation(Operation::write());
     modelfuzz::test(&simulation).expect_failure("the real bug");
+    modelfuzz::test(&simulation.reuse_thread()).expect_failure("the real bug");
 }

@@ -90,3 +90,15 @@ fn a_renamed_project_is_not_added_again() {
     project.run("lock").unwrap();
     assert_eq!(project.read("fuzz/Cargo.toml").matches("shop").count(), 1);
 }
+
+#[test]
+fn the_fuzz_package_gets_the_features_of_the_library() {
+    let library = "modelfuzz = { version = '0.1', features = ['tokio'] }";
+    let package = format!("{PACKAGE}[dev-dependencies]\n{library}\n");
+    let project = Project::with(&[("Cargo.toml", &package)]);
+    project.run("lock").unwrap();
+
+    assert!(!update_dependencies(&project.path(""), "lock").unwrap());
+    let fuzz = project.read("fuzz/Cargo.toml");
+    assert!(fuzz.contains(r#"["libfuzzer", "tokio"]"#), "{fuzz}");
+}

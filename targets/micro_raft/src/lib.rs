@@ -46,6 +46,7 @@ const MODULES: [(&str, &str); 4] = [
 /// Returns the target `micro_raft`.
 pub fn simulation() -> Simulation<MicroRaft> {
     Simulation::from_options("micro_raft", settings)
+        .reuse_thread()
         .options([harm_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())

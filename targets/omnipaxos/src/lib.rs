@@ -41,6 +41,7 @@ const MODULES: [(&str, &str); 6] = [
 /// Returns the target `omnipaxos`.
 pub fn simulation() -> Simulation<Server> {
     Simulation::from_options("omnipaxos", settings)
+        .reuse_thread()
         // The crate needs two servers, and a ballot in the spec can name fifteen.
         .node_range(2..=15)
         .options([node::RESEND_TICKS, harm_only::OPTION])

@@ -10,7 +10,6 @@
 
 mod apply;
 mod injected_bugs;
-mod machine;
 mod message;
 mod network;
 mod node;
@@ -18,7 +17,6 @@ mod report;
 mod server;
 mod storage;
 mod types;
-mod watched;
 
 use modelfuzz::{Operation, Options, Simulation, SpecFiles, TargetError};
 use raft_spec::{EVENTS, RAFT, known_bugs};

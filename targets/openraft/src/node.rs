@@ -18,7 +18,6 @@ use crate::report::{self, Cause, Outcome, Report, Status};
 use crate::server::{ELECTION_TIMEOUT, HEARTBEAT_TIMEOUT, Parts, Process};
 use crate::storage::{Contents, Storage, Write};
 use crate::types::{Types, Write as ClientWrite};
-use crate::watched;
 
 /// The settings of a cluster.
 #[derive(Debug)]
@@ -145,15 +144,15 @@ impl Node for Server {
         if let Some(process) = &self.process
             && let Some(raft) = &process.raft
         {
-            let machine = &process.machine;
+            let runtime = &process.runtime;
             let trigger = raft.trigger();
             if before.role == ServerState::Leader {
-                machine.pass(HEARTBEAT_TIMEOUT);
+                runtime.advance(HEARTBEAT_TIMEOUT);
                 // This fails only if the server has stopped, which the check detects.
-                machine.run(async { drop(trigger.heartbeat().await) });
+                runtime.run(async { drop(trigger.heartbeat().await) });
             } else {
-                machine.pass(ELECTION_TIMEOUT);
-                machine.run(async { drop(trigger.elect().await) });
+                runtime.advance(ELECTION_TIMEOUT);
+                runtime.run(async { drop(trigger.elect().await) });
             }
         }
 
@@ -165,7 +164,7 @@ impl Node for Server {
     fn tick(&mut self, cx: &mut Context<'_, Server>) {
         let before = self.status();
         if let Some(process) = &self.process {
-            process.machine.pass(ELECTION_TIMEOUT);
+            process.runtime.advance(ELECTION_TIMEOUT);
         }
 
         self.settle(Cause::Time, before, None, cx);
@@ -185,7 +184,7 @@ impl Node for Server {
         if let Some(process) = &self.process
             && let Some(raft) = &process.raft
             && let Some(Ok(receiver)) = process
-                .machine
+                .runtime
                 .run(raft.client_write_ff(ClientWrite(value)))
         {
             self.writes.push((value, receiver));
@@ -251,7 +250,7 @@ impl Server {
     }
 
     fn run<T>(&self, work: impl Future<Output = T>) -> Option<T> {
-        self.process.as_ref()?.machine.run(work)
+        self.process.as_ref()?.runtime.run(work)
     }
 
     /// Lets the server handle a request. Returns `None` if it does not answer.
@@ -378,17 +377,11 @@ impl Server {
             });
     }
 
-    /// Checks whether the server has stopped or a task has panicked.
+    /// Checks whether the server has stopped.
     fn detect_failure(&mut self) {
-        // The panic is always taken, or the next node would report it.
-        let panic = watched::take_panic();
-        if self.failure.is_some() {
-            return;
-        }
-
-        if let Some(panic) = panic {
-            self.failure = Some(format!("a task of the crate panicked: {panic}"));
-        } else if let Some(reason) = self.process.as_ref().and_then(Process::stopped) {
+        if self.failure.is_none()
+            && let Some(reason) = self.process.as_ref().and_then(Process::stopped)
+        {
             self.failure = Some(format!("the server has stopped: {reason}"));
         }
     }

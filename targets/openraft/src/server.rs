@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use modelfuzz::tokio::Runtime;
 use openraft::{Config, RaftMetrics, ServerState};
 use tokio::sync::watch;
 
 use crate::apply::StateMachine;
-use crate::machine::Machine;
 use crate::network::Calls;
 use crate::storage::Storage;
 use crate::types::Raft;
@@ -39,7 +39,7 @@ pub struct Process {
     pub raft: Option<Raft>,
     /// The state that the server publishes.
     metrics: Option<watch::Receiver<RaftMetrics<u64, ()>>>,
-    pub machine: Machine,
+    pub runtime: Runtime,
 }
 
 impl Process {
@@ -54,7 +54,7 @@ impl Process {
         config: &Arc<Config>,
         parts: Parts,
     ) -> Result<(Process, Option<String>), String> {
-        let machine = Machine::start(|_| {})
+        let runtime = Runtime::new()
             .map_err(|error| format!("could not create the runtime of node {id}: {error}"))?;
 
         let start = Raft::new(
@@ -64,7 +64,7 @@ impl Process {
             parts.storage,
             parts.state_machine,
         );
-        let (raft, refused) = match machine.run(start) {
+        let (raft, refused) = match runtime.run(start) {
             Some(Ok(raft)) => (Some(raft), None),
             Some(Err(error)) => (None, Some(error.to_string())),
             None => (
@@ -77,7 +77,7 @@ impl Process {
         let process = Process {
             raft,
             metrics,
-            machine,
+            runtime,
         };
         Ok((process, refused))
     }

@@ -3,7 +3,6 @@
 use openraft::{EntryPayload, LogId};
 
 use crate::storage::Record;
-use crate::watched::Watched;
 
 /// A client's write. Values are greater than 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,7 +16,7 @@ openraft::declare_raft_types!(
         NodeId = u64,
         Node = (),
         SnapshotData = (),
-        AsyncRuntime = Watched,
+        AsyncRuntime = openraft::TokioRuntime,
 );
 
 pub type Raft = openraft::Raft<Types>;

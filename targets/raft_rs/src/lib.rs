@@ -40,6 +40,7 @@ const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndex
 /// Returns the target `raft_rs`.
 pub fn simulation() -> Simulation<RaftNode> {
     Simulation::from_options("raft_rs", settings)
+        .reuse_thread()
         // A joint consensus of two nodes can leave a single member, whose election the spec does
         // not describe. A change of members has one byte for a set of nodes.
         .node_range(3..=8)

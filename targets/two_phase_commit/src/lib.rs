@@ -28,6 +28,7 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 /// Returns the target `two_phase_commit`.
 pub fn simulation() -> Simulation<TwoPhaseCommit> {
     Simulation::from_options("two_phase_commit", settings)
+        .reuse_thread()
         // With more nodes, some resource manager refuses every transaction.
         .node_range(2..=7)
         .options([harm_only::OPTION])

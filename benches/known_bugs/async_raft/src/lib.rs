@@ -2,8 +2,6 @@
 //! describes any replicated log.
 
 mod disk;
-#[path = "../../../../targets/openraft/src/machine.rs"]
-mod machine;
 mod network;
 mod node;
 mod report;

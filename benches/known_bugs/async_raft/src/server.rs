@@ -5,11 +5,10 @@ use std::time::Duration;
 
 use async_raft::raft::ClientWriteRequest;
 use async_raft::{Config, Raft, RaftMetrics, State};
-use tokio::runtime::RngSeed;
+use modelfuzz::tokio::Runtime;
 use tokio::sync::{oneshot, watch};
 
 use crate::disk::{Done, Write};
-use crate::machine::Machine;
 use crate::network::{Answer, Calls, Request, append_request, vote_request};
 use crate::storage::Storage;
 
@@ -27,10 +26,10 @@ const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(HEARTBEAT + 1);
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(31);
 
 pub struct Process {
-    /// This field must be dropped before `machine`.
+    /// This field must be dropped before `runtime`.
     raft: Raft<Write, Done, Calls, Storage>,
     metrics: watch::Receiver<RaftMetrics>,
-    machine: Machine,
+    runtime: Runtime,
 }
 
 /// Whether a request of a client succeeded. Empty while the client waits.
@@ -48,23 +47,19 @@ impl Process {
         calls: Calls,
         storage: Storage,
     ) -> Result<Process, String> {
-        // The seed decides which of several tasks tokio runs first.
-        let machine = Machine::start(|builder| {
-            builder.rng_seed(RngSeed::from_bytes(b"modelfuzz"));
-        });
-        let machine = machine
+        let runtime = Runtime::new()
             .map_err(|error| format!("the runtime of node {id} cannot be built: {error}"))?;
 
         let config = Arc::clone(config);
         let raft =
-            machine.run(async move { Raft::new(id, config, Arc::new(calls), Arc::new(storage)) });
+            runtime.run(async move { Raft::new(id, config, Arc::new(calls), Arc::new(storage)) });
         let raft = raft.ok_or_else(|| format!("node {id} waits for something while it starts"))?;
 
         let metrics = raft.metrics();
         Ok(Process {
             raft,
             metrics,
-            machine,
+            runtime,
         })
     }
 
@@ -78,13 +73,13 @@ impl Process {
     }
 
     pub fn run(&self) {
-        self.machine.run(async {});
+        self.runtime.run(async {});
     }
 
     /// Passes enough time for the heartbeats of a leader, or for the election timeout of other
     /// servers.
     pub fn pass(&self) {
-        self.machine.pass(if self.leads() {
+        self.runtime.advance(if self.leads() {
             HEARTBEAT_TIMEOUT
         } else {
             ELECTION_TIMEOUT
@@ -95,12 +90,12 @@ impl Process {
     pub fn answer(&self, request: &Request) -> Option<Answer> {
         match request {
             Request::Vote(request) => {
-                let answer = self.machine.run(self.raft.vote(vote_request(request)))?;
+                let answer = self.runtime.run(self.raft.vote(vote_request(request)))?;
                 answer.ok().map(|answer| Answer::Vote(Arc::new(answer)))
             }
             Request::Append(request) => {
                 let answer = self
-                    .machine
+                    .runtime
                     .run(self.raft.append_entries(append_request(request)))?;
                 answer.ok().map(|answer| Answer::Append(Arc::new(answer)))
             }
@@ -123,7 +118,7 @@ impl Process {
 
     fn ask(&self, done: impl Future<Output = bool> + Send + 'static) -> Reply {
         let (sender, reply) = oneshot::channel();
-        self.machine.run(async move {
+        self.runtime.run(async move {
             tokio::spawn(async move { sender.send(done.await) });
         });
         reply

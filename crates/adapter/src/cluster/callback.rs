@@ -29,6 +29,12 @@ pub fn emit(event: Event) {
     EVENTS.with_borrow_mut(|events| events.push(event));
 }
 
+/// Forgets the events that are not in the trace yet.
+#[inline]
+pub fn discard() {
+    EVENTS.with_borrow_mut(Vec::clear);
+}
+
 /// Moves the reported events to the trace.
 #[inline]
 pub(super) fn flush(trace: &mut Trace) {
@@ -61,6 +67,6 @@ impl Drop for Callback {
         NODE.set(None);
 
         // After a panic, the remaining events must not reach the next execution.
-        EVENTS.with_borrow_mut(Vec::clear);
+        discard();
     }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::environment;
 use super::node::{Context, Node};
 use crate::node::NodeId;
 
@@ -67,13 +68,14 @@ impl<N: Node> Clock<N> {
     }
 
     pub(super) fn is_used(&self) -> bool {
-        self.is_used.get()
+        self.is_used.get() || environment::has_read_clock()
     }
 
     /// Advances the clock for the choice `tick`, whose count is between 1 and 8.
     pub(super) fn tick(&mut self, count: u8) {
         let time = SHORTEST_TICK * 4_u32.pow(u32::from(count - 1));
         self.now = self.now.saturating_add(time);
+        environment::set_time(self.now);
     }
 
     pub(super) fn set(&mut self, node: NodeId, delay: Duration, handler: Handler<N>) -> Timer {
@@ -99,7 +101,19 @@ impl<N: Node> Clock<N> {
     pub(super) fn take_next(&mut self, node: NodeId) -> Option<Handler<N>> {
         let (&timer, _) = self.timers.iter().find(|(_, (owner, _))| *owner == node)?;
         self.now = self.now.max(timer.deadline);
+        environment::set_time(self.now);
+
         self.timers.remove(&timer).map(|(_, handler)| handler)
+    }
+
+    pub(super) fn has_timer(&self, node: NodeId) -> bool {
+        self.timers.values().any(|(owner, _)| *owner == node)
+    }
+
+    /// Returns whether a node has the earliest timer.
+    pub(super) fn is_next(&self, node: NodeId) -> bool {
+        let first = self.timers.values().next();
+        first.is_some_and(|(owner, _)| *owner == node)
     }
 
     /// Lists the nodes that have timers. The node with the earliest timer comes first.

@@ -64,7 +64,7 @@ impl<N: Node> Cluster<N> {
         self.call(other, trace, |node, cx| node.connected(one, cx));
     }
 
-    fn running_ids(&self) -> Vec<NodeId> {
+    pub(super) fn running_ids(&self) -> Vec<NodeId> {
         let ids = (0..self.size()).map(NodeId);
         ids.filter(|id| self.is_up(*id)).collect()
     }

@@ -28,6 +28,7 @@ mod calls;
 mod checks;
 mod clock;
 mod connections;
+pub mod environment;
 mod faults;
 pub mod foreign;
 mod network;
@@ -36,6 +37,7 @@ mod pending;
 mod simulation;
 mod snapshot;
 mod system;
+mod time;
 
 pub use checks::{Checks, Verdict};
 pub use clock::Timer;

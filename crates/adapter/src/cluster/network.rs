@@ -181,6 +181,11 @@ impl<M> Network<M> {
         (packet.number, packet.message)
     }
 
+    /// Returns the message at the head of a link.
+    pub(super) fn head(&self, route: Route) -> Option<&M> {
+        Some(&self.link(route).packets.front()?.message)
+    }
+
     /// Moves the message `depth` places behind the head of a link to its head.
     pub(super) fn advance(&mut self, route: Route, depth: usize) {
         let packets = &mut self.link_mut(route).packets;

@@ -227,6 +227,12 @@ impl<N: Node> Context<'_, N> {
         callback::flush(self.trace);
         self.trace.push(event);
     }
+
+    /// Ends the test or the command without a verdict.
+    #[doc(hidden)]
+    pub fn report_setup_error(&mut self, error: impl std::fmt::Display) {
+        self.mistake.get_or_insert_with(|| error.to_string());
+    }
 }
 
 /// The reason for which a node starts.
@@ -287,6 +293,11 @@ pub trait Node: Sized {
     #[doc(hidden)]
     const OWNER: Owner = Owner::System;
 
+    /// Whether the choice `timeout` goes on until a timer has a visible effect. Only async nodes
+    /// change it, because tokio has many timers of its own.
+    #[doc(hidden)]
+    const SKIPS_SILENT_TIMERS: bool = false;
+
     /// Starts a node from the contents of its disk, `cx.disk.contents()`.
     fn start(
         id: NodeId,
@@ -307,6 +318,26 @@ pub trait Node: Sized {
 
     /// Handles a message.
     fn receive(&mut self, from: NodeId, message: Self::Message, cx: &mut Context<'_, Self>);
+
+    /// Tells the sender and the receiver that a message is lost. Only async nodes use this method,
+    /// to break the connection of the message.
+    #[doc(hidden)]
+    fn lost(&mut self, message: &Self::Message, cx: &mut Context<'_, Self>) {
+        let _ = (message, cx);
+    }
+
+    /// Tells the node that a peer is about to restart. Only async nodes use this method.
+    #[doc(hidden)]
+    fn peer_restarts(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
+        let _ = (peer, cx);
+    }
+
+    /// Returns whether the network may clone a message. Only async nodes use this method.
+    #[doc(hidden)]
+    fn can_duplicate(message: &Self::Message) -> bool {
+        let _ = message;
+        true
+    }
 
     /// Lets the node act as if it had waited long enough, for example to start an election or to
     /// send a message again.

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use super::callback::Callback;
 use super::checks::Checks;
 use super::clock::Clock;
+use super::environment;
 use super::faults::{Faults, LastingFaults};
 use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Links, Node, SendWhen};
@@ -87,9 +88,20 @@ impl<N: Node> Cluster<N> {
     ///
     /// Fails if `nodes` is not within [`NODES`].
     pub fn new(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
+        let mut cluster = Cluster::stopped(nodes, options)?;
+        cluster.start_all(&mut Trace::new());
+        Ok(cluster)
+    }
+
+    /// Creates a cluster whose nodes start with the first [`System::reset`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if `nodes` is not within [`NODES`].
+    pub fn stopped(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
         check_nodes(nodes, NODES)?;
 
-        let mut cluster = Cluster {
+        Ok(Cluster {
             options,
             hosts: (0..nodes).map(|_| Host::default()).collect(),
             network: Network::new(nodes),
@@ -100,9 +112,7 @@ impl<N: Node> Cluster<N> {
             workload: Workload::default(),
             mistake: None,
             movements: None,
-        };
-        cluster.start_all(&mut Trace::new());
-        Ok(cluster)
+        })
     }
 
     /// Sets the conditions that the cluster must fulfil.
@@ -137,28 +147,30 @@ impl<N: Node> Cluster<N> {
         self.node(id).is_some()
     }
 
+    /// Gives Rust code the clock of the cluster. The runtimes of other languages need the real
+    /// environment.
+    fn enter_environment(&self) -> environment::Scope {
+        let clock = environment::Clock::Cluster(self.clock.elapsed());
+        environment::enter((N::OWNER == Owner::System).then_some(clock))
+    }
+
     /// Empties all disks and the network, and starts every node for the first time.
     fn start_all(&mut self, trace: &mut Trace) {
         let _scope = Owner::Modelfuzz.enter();
 
-        // Messages are types of the system, so dropping them can run its code.
-        N::OWNER.run(|| self.network.reset());
-        N::OWNER.run(|| self.clock = Clock::new());
+        // Dropping a node may release resources that a new node needs.
+        self.stop();
         self.workload.reset();
         self.mistake = None;
         if let Some(movements) = &mut self.movements {
             movements.clear();
         }
 
-        // Dropping a node may release resources that a new node needs.
-        for host in &mut self.hosts {
-            N::OWNER.run(|| host.node = None);
-            N::OWNER.run(|| host.disk.wipe());
-            host.faults.end();
-        }
-        // The assertions of these destructors depend on the previous execution.
+        // The effects of the destructors depend on the previous execution.
         crate::assertion::recording::clear();
+        environment::reset();
 
+        let _environment = self.enter_environment();
         for id in (0..self.size()).map(NodeId) {
             self.start(id, Boot::First, trace);
         }
@@ -239,7 +251,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Lets a node handle an input.
-    fn handle(
+    pub(super) fn handle(
         &mut self,
         id: NodeId,
         trace: &mut Trace,
@@ -368,8 +380,25 @@ impl<N: Node> System for Cluster<N> {
         self.start_all(trace);
     }
 
+    fn stop(&mut self) {
+        let _environment = self.enter_environment();
+
+        // Dropping a message or a timer can run code of the system, too.
+        N::OWNER.run(|| {
+            self.network.reset();
+            self.clock = Clock::new();
+
+            for host in &mut self.hosts {
+                host.node = None;
+                host.disk.wipe();
+                host.faults.end();
+            }
+        });
+    }
+
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         let _scope = Owner::Modelfuzz.enter();
+        let _environment = self.enter_environment();
 
         let first_event = trace.len();
         let Some(resolved) = self.try_apply(choice, trace) else {
@@ -383,7 +412,7 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn setup_error(&self) -> Option<String> {
-        self.mistake.clone()
+        environment::error().or_else(|| self.mistake.clone())
     }
 
     fn pending(&self, links: &mut PendingLinks) {
@@ -392,6 +421,8 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
+        let _environment = self.enter_environment();
+
         for host in &mut self.hosts {
             if let Some(node) = &mut host.node {
                 N::OWNER.run(|| node.check())?;
@@ -401,6 +432,7 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn check_healed(&mut self) -> Result<(), CheckError> {
+        let _environment = self.enter_environment();
         self.checks.check_healed(self)
     }
 
@@ -549,13 +581,21 @@ impl<N: Node> Cluster<N> {
 
         self.record(route, number, Moved::Lost);
         trace.push(message_event::<N>("DropMessage", route, &message));
+
+        for id in [route.from, route.to] {
+            if self.is_up(id) {
+                self.call(id, trace, |node, cx| node.lost(&message, cx));
+            }
+        }
     }
 
     fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
         if N::LINKS != Links::Unordered {
             return None;
         }
-        let route = self.pick_link(link, |route| self.holds(route, 1))?;
+        let route = self.pick_link(link, |route| {
+            self.network.head(route).is_some_and(N::can_duplicate)
+        })?;
 
         self.release_message(route, 0, trace);
         // Cloning the message runs code of the system.
@@ -565,50 +605,6 @@ impl<N: Node> Cluster<N> {
 
         Some(Choice::Duplicate {
             link: LinkRef::between(route.from, route.to),
-        })
-    }
-
-    fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
-        let id = self.pick_node(node, |_| true)?;
-        let mut has_effect = self.hosts[id.index()].disk.is_dirty();
-
-        if has_effect && self.clock.waiting_nodes().contains(&id) {
-            // A sync must be possible without a jump to a distant timer.
-            self.sync_until_clean(id, trace);
-        } else {
-            // A timeout without any other effect still counts as an input for a slow disk.
-            has_effect |= self.hosts[id.index()].faults != LastingFaults::default();
-            self.handle(id, trace, |node, cx| {
-                match cx.clock.take_next(id) {
-                    Some(handler) => handler(node, cx),
-                    None => node.timeout(cx),
-                }
-                has_effect |= !cx.lacks_method;
-            });
-        }
-
-        has_effect.then_some(Choice::Timeout {
-            node: NodeRef::to(id),
-        })
-    }
-
-    fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        // A tick is also possible if it only advances the clock.
-        let has_clock = self.clock.is_used();
-        let id = self.pick_node(node, |node| has_clock || node.accepts_tick())?;
-        if has_clock {
-            self.clock.tick(count);
-        }
-
-        if self.fulfils(id, N::accepts_tick) {
-            for _ in 0..count {
-                self.handle(id, trace, N::tick);
-            }
-        }
-
-        Some(Choice::Tick {
-            node: NodeRef::to(id),
-            count,
         })
     }
 
@@ -629,6 +625,10 @@ impl<N: Node> Cluster<N> {
 
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = node.resolve(self.size(), |id| !self.is_up(id))?;
+        for peer in self.running_ids() {
+            self.call(peer, trace, |node, cx| node.peer_restarts(id, cx));
+        }
+
         if N::LINKS == Links::Connections {
             self.restart_connected(id, trace);
         } else {
@@ -654,6 +654,7 @@ impl<N: Node> Cluster<N> {
 
     /// Returns whether a node is running and fulfils the condition.
     pub(super) fn fulfils(&self, id: NodeId, condition: impl Fn(&N) -> bool) -> bool {
+        let _environment = self.enter_environment();
         N::OWNER.run(|| self.node(id).is_some_and(condition))
     }
 

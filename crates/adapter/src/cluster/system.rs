@@ -112,6 +112,10 @@ pub trait System {
         self.reset(trace);
     }
 
+    /// Drops the nodes, if they must not outlive the thread of their execution. The system needs a
+    /// reset afterwards. After a panic, another call drops the remaining nodes.
+    fn stop(&mut self) {}
+
     /// Applies a choice and appends the events that it causes to `trace`.
     ///
     /// Implementations must resolve operands with

@@ -1,7 +1,7 @@
 //! A target that consists of nodes in the process of modelfuzz, with its checks.
 
 mod foreign;
-mod rust;
+pub(crate) mod rust;
 mod varying;
 
 use std::any::Any;
@@ -11,6 +11,7 @@ use std::rc::Rc;
 
 use modelfuzz_adapter::cluster::{NODES, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::schedule::fault::FaultTable;
 use modelfuzz_adapter::schedule::{Configuration, Kind};
 use modelfuzz_adapter::{
     Api, Description, Liveness, Options, Profile, SpecFiles, Target, TargetError, TargetOption,
@@ -29,7 +30,7 @@ type FromOptions<T> = Box<dyn Fn(&Options) -> Result<T, TargetError>>;
 ///
 /// The code of a trait object is compiled once, in the crate that creates the simulation. Generic
 /// methods would be compiled again in each binary and each test.
-trait Nodes: Any {
+pub(crate) trait Nodes: Any {
     /// Returns the facts that follow from the nodes alone.
     fn profile(&self, options: &Options) -> Result<Profile, TargetError>;
 
@@ -70,7 +71,7 @@ pub struct Simulation<N> {
 }
 
 impl<N> Simulation<N> {
-    fn of(name: &'static str, nodes: Rc<dyn Nodes>) -> Simulation<N> {
+    pub(crate) fn of(name: &'static str, nodes: Rc<dyn Nodes>) -> Simulation<N> {
         let mut description = Description::default();
         description.defaults.model = false;
 
@@ -96,13 +97,18 @@ impl<N> Simulation<N> {
     }
 
     /// Returns the nodes for a change. `T` is the type that the constructor has created.
-    fn nodes_mut<T: Nodes>(&mut self) -> &mut T {
+    pub(crate) fn nodes_mut<T: Nodes>(&mut self) -> &mut T {
         let nodes =
             Rc::get_mut(&mut self.nodes).expect("no system runs while a simulation is built");
         let nodes: &mut dyn Any = nodes;
         nodes
             .downcast_mut()
             .expect("the constructor has created this type")
+    }
+
+    pub(crate) fn with_faults(mut self, faults: FaultTable) -> Self {
+        self.description.faults = faults;
+        self
     }
 
     /// Sets the number of nodes, from 1 to 16. The default is 3.

@@ -11,11 +11,24 @@ use modelfuzz_adapter::{Liveness, Options, Profile, TargetError};
 use super::{FromOptions, Nodes, Simulation};
 
 /// Nodes of the type `N`, with their operations and their checks.
-struct RustNodes<N: Node> {
+pub(crate) struct RustNodes<N: Node> {
     node_options: FromOptions<N::Options>,
-    operations: Vec<Operation>,
-    checks: Checks<N>,
-    faults: Faults,
+    pub operations: Vec<Operation>,
+    pub checks: Checks<N>,
+    pub faults: Faults,
+    needs_new_threads: bool,
+}
+
+impl<N: Node> RustNodes<N> {
+    pub fn new(node_options: FromOptions<N::Options>) -> RustNodes<N> {
+        RustNodes {
+            node_options,
+            operations: Vec::new(),
+            checks: Checks::default(),
+            faults: Faults::default(),
+            needs_new_threads: true,
+        }
+    }
 }
 
 impl<N: Node + 'static> Simulation<N> {
@@ -48,12 +61,7 @@ impl<N: Node + 'static> Simulation<N> {
         name: &'static str,
         node_options: impl Fn(&Options) -> Result<N::Options, TargetError> + 'static,
     ) -> Simulation<N> {
-        let nodes = RustNodes::<N> {
-            node_options: Box::new(node_options),
-            operations: Vec::new(),
-            checks: Checks::default(),
-            faults: Faults::default(),
-        };
+        let nodes = RustNodes::<N>::new(Box::new(node_options));
         Simulation::of(name, Rc::new(nodes))
     }
 
@@ -101,15 +109,24 @@ impl<N: Node + 'static> Simulation<N> {
     /// leaves the node.
     pub fn slow_disks(mut self) -> Self {
         self.rust_nodes().faults.has_slow_disks = true;
-        self.description.faults = self.rust_nodes().faults.table();
-        self
+        let faults = self.rust_nodes().faults.table();
+        self.with_faults(faults)
     }
 
     /// Declares the names that nodes pass to [`Context::decide`](crate::Context::decide). Each name
     /// is one word. Add new names at the end, and the corpus keeps its meaning.
     pub fn decisions(mut self, names: &'static [&'static str]) -> Self {
         self.rust_nodes().faults.decisions = names;
-        self.description.faults = self.rust_nodes().faults.table();
+        let faults = self.rust_nodes().faults.table();
+        self.with_faults(faults)
+    }
+
+    /// Runs all executions on the calling thread, which is faster for small systems.
+    ///
+    /// By default, each execution has a new thread, so that `HashMap` and `rand` get the same seeds
+    /// again. Call this method only if the nodes depend on neither.
+    pub fn reuse_thread(mut self) -> Self {
+        self.rust_nodes().needs_new_threads = false;
         self
     }
 
@@ -134,12 +151,13 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
             },
             sometimes: Some(modelfuzz_assert::recording::declared()),
             unused,
+            needs_new_threads: self.needs_new_threads,
             ..Profile::default()
         })
     }
 
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        let cluster = Cluster::<N>::new(options.nodes, (self.node_options)(options)?)?
+        let cluster = Cluster::<N>::stopped(options.nodes, (self.node_options)(options)?)?
             .with_operations(Operations::new(self.operations.clone())?)
             .with_faults(self.faults)
             .with_checks(self.checks.clone());

@@ -106,6 +106,12 @@ impl System for Varying {
         self.get_mut().reset(trace);
     }
 
+    fn stop(&mut self) {
+        if let Some(system) = &mut self.system {
+            system.stop();
+        }
+    }
+
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         let is_first = std::mem::take(&mut self.is_at_start);
         if !matches!(choice, Choice::Configure(_)) {

@@ -44,7 +44,7 @@ const FAILURES: &str = "modelfuzz-failures";
 /// | `MODELFUZZ_SECONDS` | [`Test::time`] |
 /// | `MODELFUZZ_SEED` | [`Test::seed`] |
 ///
-/// The test runs in the current thread. It cannot store the schedule of an endless loop or a stack
+/// The test runs in the current process. It cannot store the schedule of an endless loop or a stack
 /// overflow, and it does not see panics in other threads. A [fuzz target](crate::fuzz_target)
 /// handles these failures, too.
 pub fn test<N>(simulation: &Simulation<N>) -> Test<'_> {

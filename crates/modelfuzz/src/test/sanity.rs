@@ -17,8 +17,8 @@ use super::TestError;
 const REPEATED_SCHEDULES: usize = 10;
 
 /// The advice for a system that is not deterministic.
-pub const DETERMINISM_HELP: &str = "help: look for a `HashMap` whose order is visible, random \
-    numbers without a fixed seed, the real clock, threads, and global variables";
+pub const DETERMINISM_HELP: &str = "help: look for global variables, files, and maps whose hashers \
+    use addresses, such as those of `ahash` and `hashbrown`: see docs/determinism.md";
 
 pub struct SanityChecks {
     schedules: usize,

@@ -81,6 +81,10 @@ impl System for Traced {
         with_default(&self.dispatch, || self.system.apply(choice, trace))
     }
 
+    fn stop(&mut self) {
+        self.system.stop();
+    }
+
     fn nodes(&self) -> u8 {
         self.system.nodes()
     }

@@ -1,0 +1,64 @@
+//! Nodes that are async functions.
+//!
+//! In this example, each node greets its peers once a second, and remembers who has greeted it:
+//!
+//! ```
+//! use std::collections::HashSet;
+//! use std::sync::{Arc, Mutex};
+//! use std::time::Duration;
+//!
+//! use modelfuzz::Simulation;
+//! use modelfuzz::tokio::{Host, address};
+//! use tokio::net::UdpSocket;
+//!
+//! let simulation = Simulation::tokio("greetings", async |host: Host| {
+//!     let socket = UdpSocket::bind("0.0.0.0:7000").await?;
+//!     let known = Arc::new(Mutex::new(HashSet::new()));
+//!
+//!     let senders = Arc::clone(&known);
+//!     tokio::spawn(async move {
+//!         let mut seconds = tokio::time::interval(Duration::from_secs(1));
+//!         let mut buffer = [0; 16];
+//!         loop {
+//!             tokio::select! {
+//!                 _ = seconds.tick() => for peer in host.peers() {
+//!                     socket.send_to(b"hello", address(peer, 7000)).await.unwrap();
+//!                 },
+//!                 Ok((_, sender)) = socket.recv_from(&mut buffer) => {
+//!                     senders.lock().unwrap().insert(sender);
+//!                 }
+//!             }
+//!         }
+//!     });
+//!     Ok(known)
+//! })
+//! .after_healing("each node knows both peers", async |nodes| {
+//!     nodes.iter().all(|known| known.lock().unwrap().len() == 2)
+//! });
+//!
+//! modelfuzz::test(&simulation).runs(10).run();
+//! ```
+//!
+//! Each node has its own runtime, whose clock stands still until the schedule advances it. The UDP
+//! and TCP sockets of `tokio::net` use the simulated network, also in dependencies. If your code has
+//! a trait for its transport, a [`Channel`] or a [`Service`] gives better reports than bytes.
+//!
+//! A crash drops all tasks of a node. A panic in any task is a failure.
+
+mod channel;
+mod describe;
+mod disk;
+mod host;
+mod node;
+mod order;
+mod runtime;
+mod seed;
+mod simulation;
+mod sockets;
+
+pub use channel::{Channel, Reply, Service};
+pub use host::Host;
+pub use runtime::Runtime;
+pub use simulation::{Error, Refused, Tokio};
+pub(crate) use sockets::open_socket;
+pub use sockets::{address, node_at};

@@ -1,0 +1,303 @@
+//! Connects the runtime of an async node to the simulated cluster.
+
+use std::any::Any;
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeMap;
+use std::pin::{Pin, pin};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use modelfuzz_adapter::cluster::{callback, environment};
+
+use super::channel::Envelope;
+use super::disk::{Cache, Contents};
+use super::runtime::Stop;
+use super::sockets::{self, Packet, Sockets};
+use super::{Error, Host, Refused, Runtime, order};
+use crate::{
+    AdapterError, Boot, CheckError, Context, Node, NodeId, Options, Request, Timer, Unsynced, Value,
+};
+
+/// The number of polls after which time passes, so that a task can wait in a loop with `yield_now`.
+const MAX_POLLS: usize = 1000;
+
+/// The time that passes after [`MAX_POLLS`].
+const BUSY_TIME: Duration = Duration::from_millis(1);
+
+/// The longest wait for a timer. After a jump of days, each `interval` of the other nodes would
+/// make up for millions of ticks.
+const MAX_WAIT: Duration = Duration::from_secs(16);
+
+type Task<T> = Pin<Box<dyn Future<Output = Result<T, Error>>>>;
+
+/// The value that the function of a node returns.
+pub(super) type Handle = Rc<dyn Any>;
+
+pub(super) type Handler = Box<dyn Fn(Handle, Request) -> Task<Value>>;
+
+/// The number of a call, and the result of its handler.
+type Outcome = (u64, Result<Value, Error>);
+
+/// The async functions of the user.
+pub(super) struct Functions {
+    pub start: Box<dyn Fn(Host) -> Task<Handle>>,
+    pub operations: RefCell<BTreeMap<String, Handler>>,
+}
+
+/// The data that all nodes of a cluster share.
+pub(super) struct Settings {
+    functions: Rc<Functions>,
+    options: Arc<Options>,
+    restarts: Vec<Cell<u64>>,
+}
+
+impl Settings {
+    pub fn new(functions: &Rc<Functions>, options: &Options) -> Settings {
+        Settings {
+            functions: Rc::clone(functions),
+            options: Arc::new(options.clone()),
+            restarts: vec![Cell::new(0); options.nodes.into()],
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(super) enum Message {
+    Typed(Envelope),
+    Packet(Packet),
+}
+
+pub(super) struct AsyncNode {
+    pub host: Host,
+    functions: Rc<Functions>,
+    /// The runtime, or `None` after an error of the setup.
+    pub runtime: Option<Runtime>,
+    sockets: Rc<RefCell<Sockets>>,
+    /// The result of the node's function.
+    started: Rc<OnceCell<Result<Handle, Error>>>,
+    outcomes: Rc<RefCell<Vec<Outcome>>>,
+    timer: Option<Timer>,
+    until_yield: Cell<usize>,
+    /// Whether the schedule has stopped the node while tasks were ready.
+    pub is_interrupted: bool,
+}
+
+impl AsyncNode {
+    /// Returns the value of the node's function, if the function has returned.
+    pub fn handle(&self) -> Option<&Handle> {
+        self.started.get()?.as_ref().ok()
+    }
+
+    /// Runs the tasks at the time of the node's last input, so that no timer fires.
+    pub fn answer_queries(&self) {
+        self.run_tasks(MAX_POLLS);
+    }
+
+    fn run_tasks(&self, polls: usize) -> Stop {
+        let Some(runtime) = self.runtime.as_ref().filter(|_| polls > 0) else {
+            return Stop::Busy;
+        };
+        let _sockets = sockets::enter(&self.sockets);
+
+        loop {
+            let stop = runtime.run_until_stop(polls, pin!(async {}));
+
+            let has_yielded = self.host.end_yield() | self.sockets.borrow_mut().end_yield();
+            if !has_yielded || stop == Stop::Busy {
+                return stop;
+            }
+        }
+    }
+
+    /// Runs the tasks at the time of the cluster, and sets a timer for their next run.
+    fn step(&mut self, cx: &mut Context<'_, Self>) {
+        let Some(runtime) = &self.runtime else { return };
+        runtime.now.set(cx.now());
+
+        for event in self.host.state().late_events.drain(..) {
+            cx.emit(event);
+        }
+
+        let interrupt = order::take_interrupt(cx);
+        let polls = interrupt.unwrap_or(MAX_POLLS);
+        let stop = order::with_yield(cx, &self.until_yield, || self.run_tasks(polls));
+
+        self.is_interrupted = stop == Stop::Busy && interrupt.is_some();
+        self.pass_on_effects(cx);
+
+        let delay = match stop {
+            Stop::Idle(delay) => delay,
+            Stop::Busy if self.is_interrupted => Some(Duration::ZERO),
+            Stop::Busy => Some(BUSY_TIME),
+        };
+        if let Some(timer) = self.timer.take() {
+            cx.cancel_timer(timer);
+        }
+        self.timer = delay.map(|delay| cx.set_timer(delay.min(MAX_WAIT), AsyncNode::step));
+    }
+
+    fn pass_on_effects(&self, cx: &mut Context<'_, Self>) {
+        self.host.state().disk.flush(cx.disk);
+
+        for (to, envelope) in self.host.state().mailboxes.outbox.drain(..) {
+            cx.send(to, Message::Typed(envelope));
+        }
+        for (to, packet) in self.sockets.borrow_mut().outbox.drain(..) {
+            cx.send(to, Message::Packet(packet));
+        }
+
+        for (call, outcome) in self.outcomes.take() {
+            match outcome {
+                Ok(result) => cx.succeed(call, result),
+                Err(error) if error.is::<AdapterError>() => cx.report_setup_error(error),
+                Err(error) if error.is::<Refused>() => cx.fail(call, error),
+                Err(error) => cx.give_up(call, error),
+            }
+        }
+    }
+
+    fn spawn(&mut self, task: impl Future<Output = ()> + 'static, cx: &mut Context<'_, Self>) {
+        if let Some(runtime) = &self.runtime {
+            runtime.spawn(task);
+        }
+        self.step(cx);
+    }
+}
+
+impl Node for AsyncNode {
+    type Message = Message;
+    type Durable = Contents;
+    type Options = Settings;
+
+    const SKIPS_SILENT_TIMERS: bool = true;
+
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        settings: &Settings,
+        boot: Boot,
+        cx: &mut Context<'_, Self>,
+    ) -> AsyncNode {
+        let restarts = match boot {
+            Boot::First => 0,
+            Boot::Again => settings.restarts[id.index()].get() + 1,
+        };
+        settings.restarts[id.index()].set(restarts);
+
+        let runtime = Runtime::starting_at(cx.now());
+        if let Err(error) = &runtime {
+            cx.report_setup_error(format!("could not create the runtime of {id}: {error}"));
+        }
+
+        let options = Arc::clone(&settings.options);
+        let mut node = AsyncNode {
+            host: Host::new(id, restarts, options, Cache::new(cx.disk)),
+            functions: Rc::clone(&settings.functions),
+            runtime: runtime.ok(),
+            sockets: Rc::new(RefCell::new(Sockets::new(id, nodes, restarts))),
+            started: Rc::default(),
+            outcomes: Rc::default(),
+            timer: None,
+            until_yield: Cell::new(0),
+            is_interrupted: false,
+        };
+
+        let start = (node.functions.start)(node.host.clone());
+        let started = Rc::clone(&node.started);
+        node.spawn(async move { drop(started.set(start.await)) }, cx);
+        node
+    }
+
+    fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
+        match message {
+            Message::Typed(envelope) => self.host.state().mailboxes.receive(from, envelope),
+            Message::Packet(packet) => self.sockets.borrow_mut().receive(from, packet),
+        }
+        self.step(cx);
+    }
+
+    fn lost(&mut self, message: &Message, cx: &mut Context<'_, Self>) {
+        let is_affected = match message {
+            Message::Typed(envelope) => self.host.state().mailboxes.lose(envelope),
+            Message::Packet(packet) => self.sockets.borrow_mut().lose(packet),
+        };
+        if is_affected {
+            self.step(cx);
+        }
+    }
+
+    fn peer_restarts(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
+        let had_requests = self.host.state().mailboxes.disconnect(peer);
+        let had_connections = self.sockets.borrow_mut().disconnect(peer);
+        if had_requests || had_connections {
+            self.step(cx);
+        }
+    }
+
+    fn accepts_call(&self, _: &str) -> bool {
+        self.handle().is_some()
+    }
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        let handle = Rc::clone(self.handle().expect("the node has accepted the call"));
+        let number = request.number();
+        let call = self.functions.operations.borrow()[request.name()](handle, request);
+
+        let outcomes = Rc::clone(&self.outcomes);
+        let task = async move {
+            let outcome = call.await;
+            outcomes.borrow_mut().push((number, outcome));
+        };
+        self.spawn(task, cx);
+        Ok(())
+    }
+
+    fn synced(&mut self, cx: &mut Context<'_, Self>) {
+        let has_waiting_task = self.host.state().disk.end_sync();
+        if has_waiting_task {
+            self.step(cx);
+        }
+    }
+
+    fn check(&mut self) -> Result<(), CheckError> {
+        let Some(Err(error)) = self.started.get() else {
+            return Ok(());
+        };
+
+        let id = self.host.id();
+        Err(format!("the function of a node returns an error\n{id}: {error:#}").into())
+    }
+
+    fn crash(self, _: Unsynced, _: &mut Context<'_, Self>) {
+        // A real crash runs no destructors, so their events do not count.
+        drop(self);
+        callback::discard();
+    }
+
+    fn can_duplicate(message: &Message) -> bool {
+        match message {
+            Message::Typed(envelope) => envelope.can_duplicate(),
+            Message::Packet(packet) => matches!(packet, Packet::Udp(_)),
+        }
+    }
+
+    fn describe(message: &Message) -> Value {
+        match message {
+            Message::Typed(envelope) => envelope.describe(),
+            Message::Packet(packet) => packet.describe(),
+        }
+    }
+}
+
+impl Drop for AsyncNode {
+    fn drop(&mut self) {
+        let _sockets = sockets::enter(&self.sockets);
+
+        // The destructors of the system may use the runtime and the sockets.
+        if let Some(runtime) = self.runtime.take() {
+            let started = std::mem::take(&mut self.started);
+            runtime.enter(|| environment::ignore_panics(|| drop(started)));
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! The two decisions with which a schedule changes the order of tasks.
+//!
+//! ```text
+//! decide n1 2 yield        the second use of the network waits until all other tasks wait
+//! decide n1 3 interrupt    n1 stops after two polls, so another input or a crash can come first
+//! ```
+//!
+//! tokio offers no way to sort its queue of tasks.
+
+use std::cell::Cell;
+
+use crate::{Context, Node};
+
+const YIELD: &str = "yield";
+const INTERRUPT: &str = "interrupt";
+
+pub(super) const DECISIONS: &[&str] = &[YIELD, INTERRUPT];
+
+thread_local! {
+    /// The number of uses of the network until a task yields, or 0.
+    static UNTIL_YIELD: Cell<usize> = const { Cell::new(0) };
+}
+
+/// Takes the decision `interrupt`. Returns the number of polls after which the node stops.
+pub(super) fn take_interrupt<N: Node>(cx: &mut Context<'_, N>) -> Option<usize> {
+    take_count(cx, INTERRUPT).checked_sub(1)
+}
+
+/// Runs the tasks of a node with the decision `yield`. `until_yield` keeps the count for the next
+/// input of the node.
+pub(super) fn with_yield<N: Node, T>(
+    cx: &mut Context<'_, N>,
+    until_yield: &Cell<usize>,
+    run_tasks: impl FnOnce() -> T,
+) -> T {
+    match take_count(cx, YIELD) {
+        0 => UNTIL_YIELD.set(until_yield.get()),
+        count => UNTIL_YIELD.set(count),
+    }
+
+    let result = run_tasks();
+    until_yield.set(UNTIL_YIELD.take());
+    result
+}
+
+fn take_count<N: Node>(cx: &mut Context<'_, N>, decision: &str) -> usize {
+    (0..).take_while(|_| cx.decide(decision)).count()
+}
+
+/// Counts a use of the network. Returns whether the task must let all other tasks run first.
+pub(super) fn must_yield() -> bool {
+    UNTIL_YIELD.replace(UNTIL_YIELD.get().saturating_sub(1)) == 1
+}

@@ -1,0 +1,316 @@
+//! The UDP and TCP sockets of one async node.
+//!
+//! Each socket has a real descriptor, which only stores options such as `TCP_NODELAY`. The kernel
+//! never sees its addresses or its data.
+
+mod address;
+mod functions;
+mod tcp;
+mod udp;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ffi::c_int;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+
+pub use address::{address, node_at};
+pub(crate) use functions::open_socket;
+pub(super) use functions::{enter, write_events};
+
+use super::{describe, order};
+use crate::{NodeId, Value};
+use tcp::{Segment, Stream};
+use udp::Datagram;
+
+/// The first port that a socket gets if it does not choose one.
+const FIRST_FREE_PORT: u16 = 32768;
+
+type Errno = c_int;
+
+/// The number of a socket on its node. Unlike a descriptor, it is equal in each execution.
+type SocketId = u64;
+
+/// A message between two sockets.
+#[derive(Clone)]
+pub(super) enum Packet {
+    Udp(Datagram),
+    Tcp(Segment),
+}
+
+impl Packet {
+    pub fn describe(&self) -> Value {
+        match self {
+            Packet::Udp(datagram) => describe::from_bytes(&datagram.bytes),
+            Packet::Tcp(segment) => segment.describe(),
+        }
+    }
+}
+
+struct Socket {
+    kind: Kind,
+    is_v6: bool,
+    /// The own address. Its port is 0 until the socket is bound.
+    local: SocketAddr,
+    peer: Option<SocketAddr>,
+    /// The value with which tokio has registered the socket.
+    token: Option<u64>,
+}
+
+enum Kind {
+    Udp(VecDeque<Datagram>),
+    /// A TCP socket before `listen` or `connect`.
+    NewTcp,
+    /// A TCP socket with the connections that wait for `accept`.
+    Listener(VecDeque<SocketId>),
+    Stream(Stream),
+}
+
+impl Socket {
+    fn is_udp(&self) -> bool {
+        matches!(self.kind, Kind::Udp(_))
+    }
+
+    fn is_bound_to(&self, address: SocketAddr) -> bool {
+        let is_any_ip = self.local.ip().is_unspecified() || address.ip().is_unspecified();
+        self.local.port() == address.port() && (is_any_ip || self.local.ip() == address.ip())
+    }
+
+    /// Converts an address to the family of this socket.
+    fn in_family(&self, address: SocketAddr) -> SocketAddr {
+        match address {
+            SocketAddr::V4(v4) if self.is_v6 => (v4.ip().to_ipv6_mapped(), v4.port()).into(),
+            _ => address,
+        }
+    }
+
+    /// Returns the flags for `epoll_wait`.
+    fn readiness(&self) -> c_int {
+        match &self.kind {
+            Kind::Udp(inbox) if inbox.is_empty() => libc::EPOLLOUT,
+            Kind::Udp(_) => libc::EPOLLIN | libc::EPOLLOUT,
+            Kind::Listener(waiting) if !waiting.is_empty() => libc::EPOLLIN,
+            Kind::Listener(_) | Kind::NewTcp => 0,
+            Kind::Stream(stream) => stream.readiness(),
+        }
+    }
+}
+
+pub(super) struct Sockets {
+    node: NodeId,
+    nodes: u8,
+    restarts: u64,
+    by_id: BTreeMap<SocketId, Socket>,
+    descriptors: BTreeMap<c_int, SocketId>,
+    last_id: SocketId,
+    next_port: u16,
+    /// The sockets that the next `epoll_wait` reports.
+    changed: BTreeSet<SocketId>,
+    /// The socket whose task lets the other tasks run first.
+    yielded: Option<SocketId>,
+    pub outbox: Vec<(NodeId, Packet)>,
+}
+
+impl Sockets {
+    pub fn new(node: NodeId, nodes: u8, restarts: u64) -> Sockets {
+        Sockets {
+            node,
+            nodes,
+            restarts,
+            by_id: BTreeMap::new(),
+            descriptors: BTreeMap::new(),
+            last_id: 0,
+            // Linux draws the ports, so a restarted program rarely gets its old ports again.
+            next_port: FIRST_FREE_PORT + (restarts % 128) as u16 * 256,
+            changed: BTreeSet::new(),
+            yielded: None,
+            outbox: Vec::new(),
+        }
+    }
+
+    pub fn receive(&mut self, from: NodeId, packet: Packet) {
+        match packet {
+            Packet::Udp(datagram) => self.receive_datagram(datagram),
+            Packet::Tcp(segment) => self.receive_segment(from, segment),
+        }
+    }
+
+    /// Wakes the task that has yielded. Returns whether there was such a task.
+    pub fn end_yield(&mut self) -> bool {
+        self.changed.extend(self.yielded);
+        self.yielded.take().is_some()
+    }
+
+    /// Lets all other tasks run first, if the schedule has decided so.
+    fn take_turn(&mut self, id: SocketId) -> Result<(), Errno> {
+        if self.get(id).token.is_some() && order::must_yield() {
+            self.yielded = Some(id);
+            return Err(libc::EAGAIN);
+        }
+        Ok(())
+    }
+
+    fn get(&mut self, id: SocketId) -> &mut Socket {
+        self.by_id.get_mut(&id).expect("the socket is open")
+    }
+
+    fn add(&mut self, kind: Kind, is_v6: bool) -> SocketId {
+        let local = if is_v6 {
+            (Ipv6Addr::UNSPECIFIED, 0).into()
+        } else {
+            (Ipv4Addr::UNSPECIFIED, 0).into()
+        };
+        let socket = Socket {
+            kind,
+            is_v6,
+            local,
+            peer: None,
+            token: None,
+        };
+
+        self.last_id += 1;
+        self.by_id.insert(self.last_id, socket);
+        self.last_id
+    }
+
+    fn find(&self, condition: impl Fn(&Socket) -> bool) -> Option<SocketId> {
+        let (id, _) = self.by_id.iter().find(|(_, socket)| condition(socket))?;
+        Some(*id)
+    }
+
+    fn close(&mut self, id: SocketId) {
+        self.close_tcp(id);
+        self.by_id.remove(&id);
+    }
+
+    fn bind(&mut self, id: SocketId, mut address: SocketAddr) -> Result<(), Errno> {
+        if self.owner_of(address) != Some(self.node) {
+            return Err(libc::EADDRNOTAVAIL);
+        }
+        if address.port() == 0 {
+            address.set_port(self.free_port());
+        }
+
+        let Socket { is_v6, .. } = *self.get(id);
+        let is_udp = self.get(id).is_udp();
+        let other = self.find(|other| {
+            let is_alike = other.is_udp() == is_udp && other.is_v6 == is_v6;
+            is_alike && !matches!(other.kind, Kind::Stream(_)) && other.is_bound_to(address)
+        });
+        if other.is_some() {
+            return Err(libc::EADDRINUSE);
+        }
+
+        self.get(id).local = address;
+        Ok(())
+    }
+
+    fn free_port(&mut self) -> u16 {
+        loop {
+            let port = self.next_port;
+            self.next_port = port.checked_add(1).unwrap_or(FIRST_FREE_PORT);
+
+            if self.find(|socket| socket.local.port() == port).is_none() {
+                return port;
+            }
+        }
+    }
+
+    fn ensure_port(&mut self, id: SocketId) {
+        if self.get(id).local.port() == 0 {
+            let port = self.free_port();
+            self.get(id).local.set_port(port);
+        }
+    }
+
+    /// Returns the address from which a socket sends to `to`.
+    fn source(&mut self, id: SocketId, to: SocketAddr) -> SocketAddr {
+        self.ensure_port(id);
+
+        let local = self.get(id).local;
+        if !local.ip().is_unspecified() {
+            local
+        } else if self.owner_of(to) == Some(self.node) {
+            SocketAddr::new(to.ip(), local.port())
+        } else {
+            address(self.node, local.port())
+        }
+    }
+
+    /// Returns the node that an address reaches from this node.
+    fn owner_of(&self, address: SocketAddr) -> Option<NodeId> {
+        match node_at(address) {
+            Some(node) => (node.0 < self.nodes).then_some(node),
+            None => {
+                let is_local = address.ip().is_loopback() || address.ip().is_unspecified();
+                is_local.then_some(self.node)
+            }
+        }
+    }
+
+    fn connect(&mut self, id: SocketId, to: SocketAddr) -> Result<(), Errno> {
+        let local = self.source(id, to);
+
+        let socket = self.get(id);
+        if matches!(socket.kind, Kind::Listener(_) | Kind::Stream(_)) {
+            return Err(libc::EISCONN);
+        }
+        socket.local = local;
+        socket.peer = Some(to);
+
+        if socket.is_udp() {
+            return Ok(());
+        }
+        self.begin_connection(id, local, to)
+    }
+
+    fn send(&mut self, id: SocketId, bytes: Vec<u8>, to: Option<SocketAddr>) -> Result<(), Errno> {
+        self.take_turn(id)?;
+
+        if self.get(id).is_udp() {
+            self.send_datagram(id, bytes, to)
+        } else {
+            self.write_stream(id, bytes)
+        }
+    }
+
+    /// Returns a whole datagram or at most `limit` bytes of a stream, and the sender.
+    fn read(
+        &mut self,
+        id: SocketId,
+        limit: usize,
+        is_peek: bool,
+    ) -> Result<(Vec<u8>, SocketAddr), Errno> {
+        self.take_turn(id)?;
+
+        let socket = self.get(id);
+        let (bytes, from) = match (&mut socket.kind, socket.peer) {
+            (Kind::Udp(inbox), _) => udp::read(inbox, is_peek)?,
+            (Kind::Stream(stream), Some(peer)) => (stream.read(limit, is_peek)?, peer),
+            _ => return Err(libc::ENOTCONN),
+        };
+        Ok((bytes, socket.in_family(from)))
+    }
+
+    fn post(&mut self, to: NodeId, packet: Packet) {
+        if to == self.node {
+            self.receive(to, packet);
+        } else {
+            self.outbox.push((to, packet));
+        }
+    }
+
+    /// Returns the next socket that has become ready, as `epoll_wait` does with `EPOLLET`.
+    fn next_event(&mut self) -> Option<libc::epoll_event> {
+        while let Some(id) = self.changed.pop_first() {
+            if let Some(socket) = self.by_id.get(&id)
+                && let Some(token) = socket.token
+                && socket.readiness() != 0
+            {
+                return Some(libc::epoll_event {
+                    events: socket.readiness() as u32,
+                    u64: token,
+                });
+            }
+        }
+        None
+    }
+}

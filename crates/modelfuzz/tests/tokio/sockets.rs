@@ -1,0 +1,167 @@
+//! The sockets of `tokio::net`.
+
+use std::io::{self, IoSlice};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use modelfuzz::Simulation;
+use modelfuzz::tokio::{Host, address};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream, UdpSocket, UnixDatagram, UnixStream};
+
+use crate::{N1, N2, pair, replay, say, search, setup_error};
+
+/// Uses sockets on one machine, and returns all results.
+async fn use_loopback() -> io::Result<Vec<String>> {
+    let mut results = Vec::new();
+    let mut note = |result: &dyn std::fmt::Debug| results.push(format!("{result:?}"));
+    let mut buffer = [0; 4];
+
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let port: SocketAddr = listener.local_addr()?;
+    note(&TcpListener::bind(port).await.err());
+    note(&TcpListener::bind("192.0.2.1:0").await.err());
+
+    // One direction of a connection outlives the other direction.
+    let mut client = TcpStream::connect(port).await?;
+    let (mut server, peer) = listener.accept().await?;
+    note(&(peer == client.local_addr()?, client.peer_addr()? == port));
+    note(&(client.set_nodelay(true), client.nodelay()));
+    note(&client.write_vectored(&[IoSlice::new(b"abc"); 2]).await);
+    note(&(client.shutdown().await, client.write(b"x").await));
+    note(&(server.peek(&mut buffer).await, buffer));
+    for _ in 0..3 {
+        note(&(server.read(&mut buffer).await, buffer));
+    }
+    note(&(server.write(b"z").await, client.read_u8().await));
+
+    // A socket closes before it has read its data.
+    let mut client = TcpStream::connect(port).await?;
+    let (server, _) = listener.accept().await?;
+    client.write_all(b"x").await?;
+    server.readable().await?;
+    drop(server);
+    note(&(
+        client.read(&mut buffer).await,
+        client.read(&mut buffer).await,
+    ));
+    note(&(client.write(b"x").await, client.peer_addr()));
+
+    // A listener closes before it has accepted a connection.
+    let mut client = TcpStream::connect(port).await?;
+    drop(listener);
+    note(&client.read(&mut buffer).await);
+    note(&TcpStream::connect(port).await.err());
+
+    let one = UdpSocket::bind("127.0.0.1:0").await?;
+    let other = UdpSocket::bind("127.0.0.1:0").await?;
+    note(&one.send(b"x").await);
+    one.connect(other.local_addr()?).await?;
+    for datagram in [&b"too long"[..], b"", &[0; 66_000]] {
+        note(&one.send(datagram).await);
+    }
+    note(&(other.peek_sender().await? == one.local_addr()?));
+    for _ in 0..2 {
+        note(&(other.recv(&mut buffer).await, buffer));
+    }
+
+    Ok(results)
+}
+
+#[test]
+fn sockets_have_the_results_of_the_real_kernel() {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_io()
+        .build();
+    let real = runtime.unwrap().block_on(use_loopback()).unwrap();
+
+    let simulation = pair(async |host| {
+        for result in use_loopback().await.unwrap() {
+            say(&host, result);
+        }
+    });
+
+    let expected = Vec::from_iter(real.iter().map(|result| format!("n1: {result}")));
+    assert_eq!(replay(&simulation.nodes(1), ""), expected);
+}
+
+#[test]
+fn datagrams_can_be_lost_duplicated_and_reordered() {
+    let simulation = pair(async |host| {
+        let socket = UdpSocket::bind("0.0.0.0:7").await.unwrap();
+        if host.id() == N1 {
+            for byte in 1..=3 {
+                socket.send_to(&[byte], address(N2, 7)).await.unwrap();
+            }
+        }
+
+        let mut buffer = [0];
+        while let Ok((_, from)) = socket.recv_from(&mut buffer).await {
+            assert_eq!(from, address(N1, 7));
+            say(&host, buffer[0]);
+        }
+    });
+
+    let choices = "drop n1->n2 1; reorder n1->n2 1; duplicate n1->n2; deliver n1->n2 8";
+    assert_eq!(replay(&simulation, choices), ["n2: 3", "n2: 2", "n2: 3"]);
+}
+
+async fn echo(listener: TcpListener) {
+    while let Ok((mut stream, _)) = listener.accept().await {
+        tokio::spawn(async move {
+            let (mut reader, mut writer) = stream.split();
+            tokio::io::copy(&mut reader, &mut writer).await
+        });
+    }
+}
+
+async fn exchange(server: SocketAddr) -> io::Result<()> {
+    let mut stream = TcpStream::connect(server).await?;
+    for byte in 1..=3 {
+        stream.write_u8(byte).await?;
+    }
+    for byte in 1..=3 {
+        assert_eq!(stream.read_u8().await?, byte);
+    }
+    Ok(())
+}
+
+/// The client has no timeout. So it finishes only if it learns of each broken connection.
+#[test]
+fn a_connection_keeps_its_order_or_breaks() {
+    let start = async |host: Host| {
+        tokio::spawn(echo(TcpListener::bind("0.0.0.0:7").await?));
+
+        for peer in host.peers() {
+            while let Err(error) = exchange(address(peer, 7)).await {
+                modelfuzz::assert_sometimes!(
+                    error.kind() == io::ErrorKind::ConnectionReset,
+                    "reset"
+                );
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        }
+        Ok(())
+    };
+
+    let simulation = Simulation::tokio("echo", start).choices(60);
+    search(&simulation.require(&["reset"]), 300).unwrap();
+}
+
+#[test]
+fn other_sockets_are_errors_of_the_setup() {
+    let unix = pair(async |_| UnixDatagram::unbound().unwrap());
+    assert!(setup_error(&unix).contains("opens a real socket"));
+
+    let unix_pair = pair(async |_| UnixStream::pair().unwrap());
+    assert!(setup_error(&unix_pair).contains("waits for a pipe"));
+
+    let blocking = pair(async |_| std::net::TcpStream::connect(address(N2, 7)).unwrap());
+    assert!(setup_error(&blocking).contains("blocks its thread"));
+
+    let multicast = pair(async |_| {
+        let socket = UdpSocket::bind("127.0.0.1:0").await?;
+        socket.send_to(b"", "224.0.0.1:7").await
+    });
+    assert!(setup_error(&multicast).contains("multicast"));
+}
