@@ -2,10 +2,13 @@
 
 use std::fmt::Write;
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::{Movement, System};
 use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_adapter::trace::{Event, Trace};
 use modelfuzz_adapter::{Options, Target};
+use modelfuzz_engine::execution::Observer;
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::Random;
 
 /// The number of schedules for each number of nodes.
@@ -45,6 +48,59 @@ pub fn random_traces(target: &dyn Target, options: &Options, schedules: u64) -> 
     (0..schedules)
         .map(|seed| trace(&mut *system, &schedule(seed)))
         .collect()
+}
+
+/// Checks that a search has the same events and messages alone, and beside another search in this
+/// process.
+pub fn check_parallel_searches<T: Target>(create: fn() -> T, schedules: u64) {
+    let search = || transcripts(&create(), schedules);
+    let alone = search();
+
+    std::thread::scope(|scope| {
+        for thread in [scope.spawn(search), scope.spawn(search)] {
+            for (number, transcript) in thread.join().unwrap().iter().enumerate() {
+                assert_eq!(*transcript, alone[number], "schedule {number}");
+            }
+        }
+    });
+}
+
+fn transcripts(target: &dyn Target, schedules: u64) -> Vec<Transcript> {
+    let options = target.defaults();
+    let mut runner = Runner::new(target, &options).unwrap();
+    let mut search = runner.new_search(CoverageSource::default());
+
+    let mut transcripts = Vec::new();
+    for seed in 0..schedules {
+        let mut plan = search.plan(&[], options.choices, seed);
+        let outcome = runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}));
+        outcome.unwrap();
+
+        let mut transcript = Transcript::default();
+        runner.run(plan.schedule(), &mut transcript).unwrap();
+        transcripts.push(transcript);
+    }
+    transcripts
+}
+
+#[derive(Debug, Default, PartialEq)]
+struct Transcript {
+    events: Vec<Event>,
+    movements: Vec<Movement>,
+}
+
+impl Observer for Transcript {
+    fn watches_messages(&self) -> bool {
+        true
+    }
+
+    fn movement(&mut self, movement: &Movement) {
+        self.movements.push(movement.clone());
+    }
+
+    fn event(&mut self, event: &Event) {
+        self.events.push(event.clone());
+    }
 }
 
 fn schedule(seed: u64) -> Schedule {

@@ -33,7 +33,7 @@ use modelfuzz_adapter::schedule::text::TextFormat;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::runner::Runner;
 
-pub use determinism::{check_determinism, random_traces};
+pub use determinism::{check_determinism, check_parallel_searches, random_traces};
 pub use sizes::check_sizes;
 pub use snapshots::check_snapshots;
 pub use stories::{check_cluster_stories, check_stories};

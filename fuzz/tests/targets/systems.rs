@@ -250,10 +250,22 @@ fn omnipaxos() {
     assert!(oracles.contains(&oracle.as_str()), "{oracle}");
 }
 
+#[cfg(feature = "chitchat")]
+#[test]
+#[ignore = "slow"]
+fn chitchat() {
+    modelfuzz_testkit::check_parallel_searches(chitchat_target::simulation, 1000);
+
+    let output = Folder::new().run("chitchat", "-seed=1 -runs=20000", CRASH);
+    output.reports("the nodes see these keys of");
+}
+
 #[cfg(feature = "openraft")]
 #[test]
 #[ignore = "slow"]
 fn openraft() {
+    modelfuzz_testkit::check_parallel_searches(openraft_target::simulation, 1000);
+
     let ignored = "--ignore-bug=late_entries";
     check("openraft", &format!("--oracles=all {ignored}"));
     check_injected_bugs(

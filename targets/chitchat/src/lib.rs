@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chitchat::transport::UdpTransport;
 use chitchat::{ChitchatConfig, ChitchatHandle, ChitchatId, ProtocolVersion, spawn_chitchat};
-use modelfuzz::tokio::{Error, Host, Tokio, address};
+use modelfuzz::tokio::{AsyncSimulation, Error, Host, Tokio, address};
 use modelfuzz::{Operation, Range, Simulation};
 
 /// Returns the target `chitchat`.

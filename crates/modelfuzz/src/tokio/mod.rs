@@ -8,7 +8,7 @@
 //! use std::time::Duration;
 //!
 //! use modelfuzz::Simulation;
-//! use modelfuzz::tokio::{Host, address};
+//! use modelfuzz::tokio::{AsyncSimulation, Host, address};
 //! use tokio::net::UdpSocket;
 //!
 //! let simulation = Simulation::tokio("greetings", async |host: Host| {
@@ -59,6 +59,6 @@ mod sockets;
 pub use channel::{Channel, Reply, Service};
 pub use host::Host;
 pub use runtime::Runtime;
-pub use simulation::{Error, Refused, Tokio};
+pub use simulation::{AsyncSimulation, Error, Refused, Tokio};
 pub(crate) use sockets::open_socket;
 pub use sockets::{address, node_at};

@@ -73,7 +73,7 @@ impl<T: 'static> Simulation<Tokio<T>> {
     /// Creates a simulation of three async nodes. The [module](crate::tokio) has an example.
     ///
     /// `start` runs when a node starts or restarts. It spawns the tasks of the node, and returns a
-    /// value for operations and conditions. An error of `start` is a failure.
+    /// value for [operations and conditions](AsyncSimulation). An error of `start` is a failure.
     pub fn tokio(
         name: &'static str,
         start: impl AsyncFn(Host) -> Result<T, Error> + 'static,
@@ -90,7 +90,11 @@ impl<T: 'static> Simulation<Tokio<T>> {
         let faults = nodes.nodes.faults.table();
         Simulation::of(name, Rc::new(nodes)).with_faults(faults)
     }
+}
 
+/// The operations and the conditions of async nodes whose function returns a `T`.
+// As inherent methods, they would be ambiguous wherever the compiler infers the type of a `Node`.
+pub trait AsyncSimulation<T> {
     /// Adds an operation that clients can call. Each call is a new task on its node.
     ///
     /// ```ignore
@@ -101,7 +105,37 @@ impl<T: 'static> Simulation<Tokio<T>> {
     ///
     /// After an error, the outcome of the call is unknown. Return [`Refused`] if the call has
     /// certainly had no effect.
-    pub fn operation<V: Into<Value>>(
+    #[must_use]
+    fn operation<V: Into<Value>>(
+        self,
+        operation: Operation,
+        handler: impl AsyncFn(&T, Request) -> Result<V, Error> + 'static,
+    ) -> Self;
+
+    /// Adds a condition that must hold after each choice. The condition gets the values of all
+    /// running nodes that have started.
+    #[must_use]
+    fn invariant<V: Verdict>(
+        self,
+        name: &'static str,
+        condition: impl Fn(&[&T]) -> V + 'static,
+    ) -> Self;
+
+    /// Adds a condition that must become true after the cluster has healed. The condition gets the
+    /// values of all nodes, in order.
+    ///
+    /// The condition can wait for locks and for the answers of tasks, but not for timers or for the
+    /// network. It must not change the nodes.
+    #[must_use]
+    fn after_healing<V: Verdict>(
+        self,
+        name: &'static str,
+        condition: impl AsyncFn(&[&T]) -> V + 'static,
+    ) -> Self;
+}
+
+impl<T: 'static> AsyncSimulation<T> for Simulation<Tokio<T>> {
+    fn operation<V: Into<Value>>(
         mut self,
         operation: Operation,
         handler: impl AsyncFn(&T, Request) -> Result<V, Error> + 'static,
@@ -119,9 +153,7 @@ impl<T: 'static> Simulation<Tokio<T>> {
         self
     }
 
-    /// Adds a condition that must hold after each choice. The condition gets the values of all
-    /// running nodes that have started.
-    pub fn invariant<V: Verdict>(
+    fn invariant<V: Verdict>(
         mut self,
         name: &'static str,
         condition: impl Fn(&[&T]) -> V + 'static,
@@ -131,12 +163,7 @@ impl<T: 'static> Simulation<Tokio<T>> {
         self
     }
 
-    /// Adds a condition that must become true after the cluster has healed. The condition gets the
-    /// values of all nodes, in order.
-    ///
-    /// The condition can wait for locks and for the answers of tasks, but not for timers or for the
-    /// network. It must not change the nodes.
-    pub fn after_healing<V: Verdict>(
+    fn after_healing<V: Verdict>(
         mut self,
         name: &'static str,
         condition: impl AsyncFn(&[&T]) -> V + 'static,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use modelfuzz::tokio::{Error, Host, Refused, Tokio};
+use modelfuzz::tokio::{AsyncSimulation, Error, Host, Refused, Tokio};
 use modelfuzz::{ApiSpec, Operation, Range, Simulation};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
