@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use modelfuzz_engine::model::failures::describe_culprit;
 use modelfuzz_tla::checker::{CheckResult, Limit, Verdict};
 use modelfuzz_tla::diagnostic::{Diagnostic, floor_char_boundary};
 use modelfuzz_tla::value::Value;
@@ -179,6 +180,13 @@ impl Report<'_> {
     fn print_verdict(&self, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "{}", shorten(&self.message()))?;
         print_path(self, out)?;
+
+        if let Some((invariant, state)) = self.found.verdict.false_invariant(self.spec)
+            && let Some(culprit) = Evaluator::new(self.spec).culprit(self.spec, invariant, state)
+        {
+            let why = describe_culprit(&culprit, self.spec.sources());
+            writeln!(out, "in the last state, {}", shorten(&why))?;
+        }
 
         if let Verdict::Liveness {
             path, repeats_from, ..

@@ -160,7 +160,8 @@ fn a_counterexample_shows_changes_and_the_last_state() {
             state 4 (Add)\n    \
             n: 2 -> 3\n\
             /\\ n = 3\n\
-            /\\ m = \"a\"\n\n"
+            /\\ m = \"a\"\n\n\
+            in the last state, this is false\n"
         ),
         "{out}"
     );

@@ -221,8 +221,16 @@ impl Trace<'_> {
             }
         };
 
+        let mut why = String::new();
+        if let Some((invariant, state)) = verdict.false_invariant(self.spec) {
+            why = format!(
+                "\n{}",
+                failures::describe_invariant(self.spec, invariant, state)
+            );
+        }
+
         if path.len() == 1 {
-            let reason = format!("{cause} in the initial state");
+            let reason = format!("{cause} in the initial state{why}");
             return self.reject(path, 1, cause, reason);
         }
 
@@ -231,7 +239,7 @@ impl Trace<'_> {
 
         // Each line lies between two states, so the context needs one more state than lines.
         let last = &path[path.len().saturating_sub(MAX_CONTEXT + 1)..];
-        self.reject(last, path.len(), cause.clone(), cause)
+        self.reject(last, path.len(), cause.clone(), cause + &why)
     }
 
     /// Describes the line that follows the last state of a path. `level` is the number of states on
@@ -418,6 +426,10 @@ Explained == <>(l > Len(Log))
             let rejection = rejection(report);
             assert_eq!((rejection.cause.as_str(), rejection.line), (cause, line));
             assert_eq!(rejection.accepted.len() as u64, line - 1);
+            assert_eq!(
+                rejection.reason.contains("    count = "),
+                cause.contains("invariant")
+            );
         }
     }
 

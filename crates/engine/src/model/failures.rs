@@ -5,7 +5,9 @@ use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
 use crate::failure::{Class, Failure, INVARIANT, SPEC, one_line, place};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::{EvalError, FailedCondition, Requirement};
+use modelfuzz_tla::{
+    Culprit, EvalError, Evaluator, ExprId, FailedCondition, Requirement, Spec, State,
+};
 
 const ORACLE: &str = "conformance";
 
@@ -36,6 +38,9 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
 fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
     let place = place(condition.span, sources);
     let mut text = format!("    {}\n  at {place}\n", condition.text);
+    if let Some(culprit) = &condition.culprit {
+        return text + &describe_culprit(culprit, sources);
+    }
 
     // Values with parts can be large, so show only how they differ.
     let compared = condition.compared.as_ref().filter(|pair| pair.has_parts());
@@ -50,6 +55,53 @@ fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
         if !is_shown {
             text += &format!("    {expression} = {value}\n");
         }
+    }
+    text
+}
+
+/// Returns the false part of a formula, with its bound names, its place and its values.
+pub fn describe_culprit(culprit: &Culprit, sources: &SourceMap) -> String {
+    let mut text = String::new();
+    if !culprit.bound.is_empty() {
+        text += "for ";
+    }
+    for (name, value) in &culprit.bound {
+        text += &format!("{name} = {value}, ");
+    }
+
+    let part = one_line(sources.text(culprit.span));
+    let place = place(culprit.span, sources);
+    text += &format!("this is false\n    {part}\n  at {place}\n");
+
+    for (expression, value) in &culprit.values {
+        text += &format!("    {} = {value}\n", one_line(expression));
+    }
+    text
+}
+
+/// Explains why an invariant is false in a state.
+pub fn describe_invariant(spec: &Spec, invariant: ExprId, state: &State) -> String {
+    let mut text = String::new();
+    if let Some(culprit) = Evaluator::new(spec).culprit(spec, invariant, state) {
+        text = describe_culprit(&culprit, spec.sources());
+        if !culprit.is_partial {
+            return text;
+        }
+    }
+
+    let mut variables = String::new();
+    for &index in spec.reads(invariant).iter() {
+        let line = format!(
+            "    {} = {}\n",
+            spec.variables()[index],
+            state.values()[index]
+        );
+        if !text.contains(&line) {
+            variables += &line;
+        }
+    }
+    if !variables.is_empty() {
+        text += &format!("in this state\n{variables}");
     }
     text
 }
@@ -122,13 +174,13 @@ fn class(detail: String) -> Class {
     }
 }
 
-/// Reports a false invariant. `state` is the model state after the event, as text.
-pub fn broken(name: &str, event: &str, state: &str) -> Failure {
+/// Reports a false invariant. `why` is the result of [`describe_invariant`].
+pub fn broken(name: &str, event: &str, why: &str) -> Failure {
     let class = Class {
         oracle: INVARIANT,
         detail: name.to_owned(),
     };
-    let reason = format!("the invariant {name} is false after this step\n{state}");
+    let reason = format!("the invariant {name} is false after this step\n{why}");
     Failure::new(class, event.to_owned(), reason)
 }
 

@@ -132,8 +132,9 @@ impl InvariantChecker {
             invariant.evaluated += 1;
             let holds = evaluator.holds(spec, invariant.expr, state);
             if !holds.map_err(faulty)? {
-                let state = describe(spec, evaluator, state);
-                return Err(failures::broken(&invariant.name, event, &state));
+                let why =
+                    failures::describe_invariant(spec, invariant.expr, &evaluator.export(state));
+                return Err(failures::broken(&invariant.name, event, &why));
             }
         }
 
@@ -191,13 +192,4 @@ impl InvariantChecker {
             view::symmetric_fingerprint(evaluator, value, &self.permutations)
         })
     }
-}
-
-/// Returns the variables of a state with their values, one in each line.
-pub(super) fn describe(spec: &Spec, evaluator: &FastEvaluator, state: StateRef) -> String {
-    let state = evaluator.export(state);
-    let pairs = spec.variables().iter().zip(state.values());
-    pairs
-        .map(|(name, value)| format!("    {name} = {value}\n"))
-        .collect()
 }

@@ -216,7 +216,10 @@ impl Model {
             1 => "in this state".to_owned(),
             count => format!("in the closest of {count} possible model states"),
         };
-        let state = format!("{heading}\n{}", self.describe_reads(&[expr], *state));
+        let state = match &closest.culprit {
+            Some(culprit) if !culprit.is_partial && conditions.len() == 1 => String::new(),
+            _ => format!("{heading}\n{}", self.describe_reads(&[expr], *state)),
+        };
         failures::unhealed(closest, wait, &state, self.spec.sources())
     }
 

@@ -185,6 +185,16 @@ pub enum Verdict {
 }
 
 impl Verdict {
+    /// Returns the invariant that is false, and the state in which it is false.
+    pub fn false_invariant(&self, spec: &Spec) -> Option<(crate::ExprId, &State)> {
+        let Verdict::Invariant { name, path } = self else {
+            return None;
+        };
+
+        let (_, invariant) = spec.invariants().iter().find(|(other, _)| other == name)?;
+        Some((*invariant, path.last()?))
+    }
+
     /// Returns the path of the verdict. It is empty if the verdict is not about a state.
     pub fn path(&self) -> &[State] {
         match self {

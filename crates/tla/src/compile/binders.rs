@@ -143,8 +143,10 @@ impl<'t> Compiler<'t> {
             let set = self.expr(set, env)?;
             bound.info.add(&set.info);
             let target = self.target(&binder.pattern, &mut bound);
+            let names = binder.locals().iter().map(|local| self.local_name(*local));
             codes.push(Binder {
                 target,
+                names: names.collect(),
                 set: set.expr,
             });
         }

@@ -455,9 +455,17 @@ impl<'t> Compiler<'t> {
         }
 
         let function = self.expr(function, env)?;
-        let arg = self.expr(arg, env)?;
-        let info = Info::from_parts([&function.info, &arg.info]);
-        let step = PathAccess::Index(arg.expr, Cell::new(0));
+        let mut index = self.expr(arg, env)?;
+
+        // A parameter has the place of its argument. A report about `log[i]` needs the name `i`.
+        if matches!(index.expr.kind, Kind::Slot(_)) && self.span(index.expr.site) != arg.span {
+            index.expr.site = self.site(arg.span);
+            // The site adds no code, so it does not count towards the limit of inlining.
+            self.first_site += 1;
+        }
+
+        let info = Info::from_parts([&function.info, &index.info]);
+        let step = PathAccess::Index(index.expr, Cell::new(0));
         Ok(self.step(function.expr, step, info, span))
     }
 

@@ -349,8 +349,10 @@ pub struct Bind {
 
 /// One or more bound names with their set.
 pub struct Binder {
-    /// The names.
+    /// The slots of the names.
     pub target: Target,
+    /// The names, for reports.
+    pub names: Box<[Rc<str>]>,
     /// The set. It does not depend on names of the same quantifier.
     pub set: Expr,
 }

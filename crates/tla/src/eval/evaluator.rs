@@ -9,6 +9,7 @@ use crate::standard::describe;
 use crate::state::State;
 use crate::value::Value;
 
+use super::culprit::Culprit;
 use super::explain::{Explanation, FailedCondition};
 use super::frames::{Next, Slot};
 use super::{Eval, EvalError, Interrupt, Limits, Machine, Registers, Scratch, SearchStats};
@@ -403,6 +404,20 @@ impl Evaluator {
     pub fn holds(&mut self, spec: &Spec, expr: ExprId, state: &State) -> Result<bool, EvalError> {
         let value = self.eval(spec, expr, state)?;
         to_bool(spec, expr, value)
+    }
+
+    /// Finds out why a predicate is false in a state. Returns `None` if the predicate is true or
+    /// cannot be evaluated.
+    pub fn culprit(&mut self, spec: &Spec, expr: ExprId, state: &State) -> Option<Culprit> {
+        if self.holds(spec, expr, state).ok()? {
+            return None;
+        }
+
+        let found = self.with_machine(spec, expr, state, |machine, code| {
+            Ok(machine.find_culprit(code))
+        });
+        self.reset();
+        found.ok()?.map(|found| found.into_culprit(spec))
     }
 
     /// Checks whether a condition on a step is true for the step from `before` to `after`.

@@ -9,6 +9,7 @@ use crate::spec::Spec;
 use crate::value::Value;
 
 use super::Machine;
+use super::culprit::{Culprit, CulpritSites};
 
 /// The maximum number of values in an explanation.
 const MAX_VALUES: usize = 16;
@@ -43,6 +44,8 @@ pub struct FailedCondition {
     pub values: Vec<(String, Value)>,
     /// The two values that should be equal, if the condition is an equation.
     pub compared: Option<Comparison>,
+    /// The false case, if the condition has a false `\A`. It explains more than `values`.
+    pub culprit: Option<Culprit>,
 }
 
 /// The search for the condition that prevents an action.
@@ -58,6 +61,7 @@ pub(crate) struct Explanation {
     values: Vec<(Part, Value)>,
     /// The two sides, if the condition is an equation.
     sides: Option<Sides>,
+    culprit: Option<CulpritSites>,
 }
 
 /// A part of a condition: its place, and the variable if the part is a primed variable.
@@ -113,6 +117,7 @@ impl Explanation {
                 progress: 0,
                 values: Vec::new(),
                 compared: None,
+                culprit: None,
             };
         };
 
@@ -142,6 +147,7 @@ impl Explanation {
             progress: progress as usize,
             values,
             compared,
+            culprit: self.culprit.map(|found| found.into_culprit(spec)),
         }
     }
 }
@@ -194,6 +200,10 @@ impl<'r> Machine<'r> {
             explanation.condition = Some((site, passed));
             explanation.sides = self.compare(conjunct, expr, explanation.arguments);
             self.record_values(conjunct, expr, &mut explanation);
+
+            let guard = expr.filter(|_| matches!(conjunct, Action::Guard(_)));
+            let culprit = guard.and_then(|guard| self.find_culprit(guard));
+            explanation.culprit = culprit.filter(|found| !found.bound.is_empty());
         }
 
         self.depth = depth;
@@ -220,6 +230,7 @@ impl<'r> Machine<'r> {
         {
             explanation.values.clear();
             explanation.sides = None;
+            explanation.culprit = None;
             explanation.condition = Some((set.site, self.passed));
             self.record_value(set, &mut explanation);
             self.record_operands(set, MAX_DEPTH, &mut explanation);

@@ -8,6 +8,7 @@
 mod action;
 mod cached;
 mod collections;
+mod culprit;
 mod disjunction;
 mod evaluator;
 mod explain;
@@ -28,6 +29,7 @@ use crate::value::Value;
 
 use frames::{Next, Slot};
 
+pub use culprit::Culprit;
 pub use evaluator::Evaluator;
 pub use explain::FailedCondition;
 pub(crate) use registers::Registers;

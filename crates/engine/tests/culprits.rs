@@ -1,0 +1,133 @@
+//! The explanations of false invariants and conditions.
+
+#![allow(clippy::unwrap_used, reason = "tests panic to fail")]
+
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_adapter::{Options, SpecFiles};
+use modelfuzz_engine::failure::Failure;
+use modelfuzz_engine::model::Model;
+
+const HEAD: &str = r"---- MODULE M ----
+EXTENDS Naturals
+VARIABLES seen, up, other
+Init == seen = <<<<5, 6>>, <<0, 8>>>> /\ up = <<TRUE, TRUE>> /\ other = 0
+Next == UNCHANGED <<seen, up, other>>
+Knows(i, k) == seen[i][k] > 0";
+
+/// Returns the failure of the event `Step`, whose condition `P` is this formula.
+fn failure(formula: &str, config: &str) -> Failure {
+    let module = format!("{HEAD}\nP == {formula}\nStep == P /\\ Next\n====");
+    let config = format!("INIT Init NEXT Next {config}");
+    let files = SpecFiles::new([("M.tla", &*module)], "M.tla", ("M.cfg", &config));
+
+    let mut model = Model::load(&files, &[], &Options::default()).unwrap();
+    let begun = model.begin(&mut ());
+    begun
+        .and_then(|()| model.step(Event::new("Step"), &mut ()))
+        .unwrap_err()
+}
+
+/// Returns the lines about a false invariant, without the heading and the place.
+fn explanation(formula: &str) -> Vec<String> {
+    let failure = failure(formula, "INVARIANT P");
+    assert_eq!(failure.class.to_string(), "invariant: P");
+
+    let lines = failure.reason.lines().skip(1).map(str::trim);
+    lines
+        .filter(|line| !line.starts_with("at "))
+        .map(String::from)
+        .collect()
+}
+
+#[test]
+fn an_invariant_shows_its_bound_names_and_only_the_parts_that_matter() {
+    assert_eq!(
+        explanation(r"other = 0 /\ \A i \in 1..2 : up[i] => \A k \in 1..2 : Knows(i, k)"),
+        [
+            "for i = 2, k = 1, this is false",
+            "seen[i][k] > 0",
+            "seen[i][k] = 0",
+            "up[i] = TRUE"
+        ]
+    );
+}
+
+#[test]
+fn parameters_show_their_own_values() {
+    assert_eq!(
+        explanation(r"\A <<i, k>> \in {<<1, 2>>} : Knows(k, i)"),
+        [
+            "for i = 1, k = 2, this is false",
+            "seen[i][k] > 0",
+            "seen[i][k] = 0",
+            "i = 2",
+            "k = 1"
+        ]
+    );
+}
+
+#[test]
+fn local_definitions_have_the_values_of_the_false_case() {
+    assert_eq!(
+        explanation(r"\A i \in 1..2 : LET s == seen[i][1] IN IF up[i] THEN s * s > 0 ELSE TRUE"),
+        [
+            "for i = 2, this is false",
+            "s * s > 0",
+            "s * s = 0",
+            "s = 0",
+            "seen[i][1] = 0",
+            "up[i] = TRUE"
+        ]
+    );
+}
+
+#[test]
+fn a_negated_existence_shows_its_witness() {
+    let formula = r"~ \E i, k \in 1..2 : seen[i][k] = 8";
+    assert_eq!(
+        explanation(formula),
+        ["for i = 2, k = 2, this is false", formula, "seen[i][k] = 8"]
+    );
+}
+
+#[test]
+fn a_formula_without_a_single_culprit_shows_the_variables_that_it_reads() {
+    let formula = r"\E i \in 1..2 : ~up[i]";
+    assert_eq!(
+        explanation(formula),
+        [
+            "this is false",
+            formula,
+            "in this state",
+            "up = <<TRUE, TRUE>>"
+        ]
+    );
+}
+
+#[test]
+fn an_operand_without_a_value_is_left_out() {
+    let formula = r"(other > 0 /\ up[other]) \/ other = 7";
+    assert_eq!(
+        explanation(formula),
+        ["this is false", formula, "other = 0"]
+    );
+}
+
+#[test]
+fn a_condition_shows_its_culprit_and_keeps_its_cause() {
+    let failure = failure(r"\A i, k \in 1..2 : Knows(i, k)", "");
+    assert_eq!(
+        failure.class.detail,
+        r"Step needs \A i, k \in 1..2 : Knows(i, k)"
+    );
+
+    let expected = r"the spec does not allow this step of Step: this is false
+    \A i, k \in 1..2 : Knows(i, k)
+  at M.tla:7:6
+for i = 2, k = 1, this is false
+    seen[i][k] > 0
+  at M.tla:6:16
+    seen[i][k] = 0
+";
+    assert_eq!(failure.reason, expected);
+}
