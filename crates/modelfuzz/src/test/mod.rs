@@ -201,7 +201,8 @@ impl Test<'_> {
         }
         print!("{}", summary.totals);
         println!(
-            "modelfuzz: {name} passed {} stored and {} new schedules, with {} features",
+            "modelfuzz: {name} passed {} stored and {} new schedules, with {} features (kinds of \
+             situations)",
             summary.replayed, summary.executions, summary.features
         );
     }

@@ -39,6 +39,12 @@ pub(super) fn check_spec(
     }
 
     let mut results = vec![choices];
+
+    // The user has not written this spec, and cannot change it.
+    if profile.has_generic_spec {
+        return results;
+    }
+
     let nodes = runner.execution().nodes();
     if let Some(model) = runner.execution_mut().model_mut() {
         results.push(check_events(&profile, model, counts));

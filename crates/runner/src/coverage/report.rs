@@ -201,7 +201,10 @@ impl Report {
 
     fn add_reached(&self, document: &mut Document) {
         document.heading("Reached");
-        document.line(format!("The schedules reach {} features.", self.features));
+        document.line(format!(
+            "The schedules reach {} features. A feature is a kind of situation.",
+            self.features
+        ));
 
         let head = [
             "",

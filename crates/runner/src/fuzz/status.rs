@@ -23,6 +23,11 @@ help: use fewer --nodes, or fuzz the optional parts of the system in separate ru
 help: with --coverage=view, remove values that grow without end from the view
 ";
 
+/// The line before the first status.
+const LEGEND: &str = "\
+modelfuzz: a feature is a kind of situation that the system has reached; libFuzzer's counters record the features
+";
+
 /// The status of a run. All times count from `start`.
 pub struct Status {
     /// The line of the terminal, or `None` if each update is a new line.
@@ -32,6 +37,7 @@ pub struct Status {
     features: usize,
     last_feature: Duration,
     has_warned: bool,
+    has_legend: bool,
 }
 
 impl Status {
@@ -51,12 +57,14 @@ impl Status {
             features: 0,
             last_feature: Duration::ZERO,
             has_warned: false,
+            has_legend: false,
         }
     }
 
     /// Prints the status if an update is due. `failures` counts each cause once.
     pub fn update(&mut self, statistics: Statistics, failures: usize) {
         if self.must_warn(statistics.counters) {
+            self.print_legend();
             self.clear();
             print_message(COUNTERS_WARNING);
         }
@@ -64,6 +72,7 @@ impl Status {
         let Some(text) = self.next_text(statistics, failures, self.start.elapsed()) else {
             return;
         };
+        self.print_legend();
         match &mut self.terminal {
             Some(line) => line.update(&text),
             None => print_message(format_args!("modelfuzz: {text}\n")),
@@ -80,6 +89,7 @@ impl Status {
     /// Prints the final statistics of a process.
     pub fn finish(&mut self, statistics: Statistics) {
         self.clear();
+        self.print_legend();
 
         let selected = match (100 * statistics.selected).checked_div(statistics.planned) {
             Some(percent) => {
@@ -96,6 +106,12 @@ impl Status {
             statistics.counters,
             self.start.elapsed().as_secs()
         ));
+    }
+
+    fn print_legend(&mut self) {
+        if !std::mem::replace(&mut self.has_legend, true) {
+            print_message(LEGEND);
+        }
     }
 
     fn must_warn(&mut self, counters: usize) -> bool {
