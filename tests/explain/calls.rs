@@ -38,6 +38,7 @@ fn explain(events: &[Event], messages: u64) -> Explanation {
         let (from, to) = (NodeId(0), NodeId(1 + (message % 2) as u8));
         let sent = Moved::Sent {
             content: Value::str("ping"),
+            label: None,
             waits: false,
         };
         for what in [sent, Moved::Delivered] {

@@ -1,5 +1,7 @@
 //! Wraps a target, so that a panic in its code counts as a failure of the system.
 
+use std::time::Duration;
+
 use std::mem::ManuallyDrop;
 
 use crate::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
@@ -96,6 +98,10 @@ impl System for ScopedSystem {
 
     fn check_healed(&mut self) -> Result<(), CheckError> {
         self.owner.run(|| self.system.check_healed())
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.owner.run(|| self.system.elapsed())
     }
 
     fn status(&self) -> Status {

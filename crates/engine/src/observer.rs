@@ -1,5 +1,7 @@
 //! Observers see everything that happens in an execution.
 
+use std::time::Duration;
+
 use modelfuzz_adapter::cluster::{Applied, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
@@ -98,6 +100,11 @@ pub trait Observer {
         let _ = (index, choice, applied);
     }
 
+    /// Reports the simulated time at the end of the current choice.
+    fn time(&mut self, elapsed: Duration) {
+        let _ = elapsed;
+    }
+
     /// Returns whether the observer needs [`Observer::movement`] or [`Observer::output`]. The
     /// execution asks once, at its start.
     fn watches_messages(&self) -> bool {
@@ -149,6 +156,11 @@ impl<A: Observer + ?Sized, B: Observer + ?Sized> Observer for (&mut A, &mut B) {
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
         self.0.choice(index, choice, applied);
         self.1.choice(index, choice, applied);
+    }
+
+    fn time(&mut self, elapsed: Duration) {
+        self.0.time(elapsed);
+        self.1.time(elapsed);
     }
 
     fn watches_messages(&self) -> bool {

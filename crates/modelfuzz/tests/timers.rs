@@ -8,7 +8,10 @@ use modelfuzz::{
     AdapterError, Boot, Cluster, Context, Event, Node, NodeId, Operation, Request, Simulation,
     Timer, Value,
 };
+use modelfuzz_adapter::Target;
 use modelfuzz_adapter::cluster::System;
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_report::{Explanation, Recording, Subject, html, text};
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_millis(250);
@@ -94,6 +97,44 @@ fn events(choices: &[&str]) -> String {
     trace.retain(|event| event.name != "Crash");
     let events: Vec<String> = trace.iter().map(Event::to_string).collect();
     events.join(" ")
+}
+
+#[test]
+fn text_and_page_show_the_time_and_fold_the_stable_phase() {
+    let simulation = Simulation::<Detector>::new("detector")
+        .nodes(2)
+        .after_healing("never", |_| false);
+    let mut execution = Execution::new(&simulation, &simulation.defaults()).unwrap();
+
+    let schedule = "timeout n1\ndeliver n1->n2 1".parse().unwrap();
+    let mut recording = Recording::new(2, execution.text_format());
+    let failure = execution.run(&schedule, &mut recording).err();
+    let subject = Subject {
+        nodes: 2,
+        ..Subject::default()
+    };
+    let explanation = Explanation::new(subject, &schedule, recording, failure);
+
+    let text = text(&explanation);
+    for part in [
+        "1. timeout n1 (time: 0.100 s)\n",
+        "2. deliver n1->n2 1\n",
+        "follows with 4000 choices, until 200.100 s;",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+
+    let page = html(&explanation);
+    assert!(page.len() < 50_000, "{} bytes", page.len());
+    for part in [
+        ">timeout n1 (time: 0.100 s)<",
+        ">stable phase: timeout n1 (time: 0.200 s)<",
+        "(3976 more choices;",
+        "\"#step-4002\">in the stable phase<",
+        "id=\"step-4002\"",
+    ] {
+        assert!(page.contains(part), "{part}: {page}");
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! A recorded execution with its failure and the steps that can have led to the failure.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use modelfuzz_adapter::assertion::Assertion;
 use modelfuzz_adapter::cluster::Moved;
@@ -18,6 +19,9 @@ use super::calls::Calls;
 use super::recording::{
     Message, Messages, RecordedEvent, Recording, ReplayStep, SpecStep, add_implied_messages, ends,
 };
+
+/// The number of steps that reports show at the start and at the end of a long stable phase.
+const STABLE_STEPS: usize = 12;
 
 /// A description of the system that was run.
 #[derive(Clone, Debug, Default)]
@@ -63,7 +67,7 @@ impl Explanation {
         subject: Subject,
         schedule: &Schedule,
         recording: Recording,
-        failure: Option<Failure>,
+        mut failure: Option<Failure>,
     ) -> Explanation {
         let Recording {
             initial,
@@ -87,7 +91,12 @@ impl Explanation {
             causal_cone(&steps, &messages, violation)
         };
 
+        // The hook that records a panic does not know where the schedule ends.
         let choices = schedule.0.len();
+        if let (Some(failure), Some(position)) = (&mut failure, violation) {
+            failure.is_in_stable_phase |= steps[position].number > choices;
+        }
+
         Explanation {
             is_undecided: false,
             subject,
@@ -138,6 +147,27 @@ impl Explanation {
             Some(call) => call.text,
             None => event.to_string(),
         }
+    }
+
+    /// Returns the position of the first step of the stable phase, or else the number of steps.
+    pub(super) fn stable_start(&self) -> usize {
+        self.steps
+            .partition_point(|step| step.number <= self.choices)
+    }
+
+    /// Returns the positions of the steps that reports leave out. A stable phase can have thousands
+    /// of steps.
+    pub(super) fn omitted(&self) -> Range<usize> {
+        let start = self.stable_start();
+        let end = match self.violation {
+            Some(position) if position >= start => position + 1,
+            _ => self.steps.len(),
+        };
+
+        if end - start <= 3 * STABLE_STEPS {
+            return 0..0;
+        }
+        start + STABLE_STEPS..end - STABLE_STEPS
     }
 
     /// Returns all nodes.

@@ -1,6 +1,7 @@
 //! Records an execution with its messages, events and spec states.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
@@ -31,6 +32,8 @@ pub struct ReplayStep {
     role: Option<Role>,
     /// Whether the choice had an effect.
     pub done: bool,
+    /// The simulated time after the choice, if the choice has advanced the clock.
+    pub time: Option<Duration>,
     /// The movements of messages, in order.
     pub movements: Vec<Movement>,
     /// The events, in order.
@@ -65,6 +68,8 @@ pub struct SpecStep {
 pub struct Recording {
     choices: usize,
     format: TextFormat,
+    /// The simulated time of the last step.
+    elapsed: Duration,
     pub(super) initial: Vec<State>,
     pub(super) steps: Vec<ReplayStep>,
     /// The step of a choice that the system has begun, but not completed.
@@ -81,6 +86,7 @@ impl Recording {
         Recording {
             choices,
             format: format.clone(),
+            elapsed: Duration::ZERO,
             initial: Vec::new(),
             steps: vec![ReplayStep::new(0, None, true)],
             interrupted: None,
@@ -112,6 +118,7 @@ impl ReplayStep {
             text: choice.map_or("start".to_owned(), |choice| choice.to_string()),
             role: None,
             done,
+            time: None,
             movements: Vec::new(),
             events: Vec::new(),
             output: Vec::new(),
@@ -186,14 +193,19 @@ impl ReplayStep {
         Some(summary)
     }
 
-    /// Returns the choice as text, or `start`.
+    /// Returns the choice as text, or `start`, with the time if the time has changed.
     pub fn title(&self) -> String {
-        if self.done {
-            self.text.clone()
-        } else {
-            format!("{} (no effect)", self.text)
+        match self.time {
+            _ if !self.done => format!("{} (no effect)", self.text),
+            Some(time) => format!("{} (time: {})", self.text, seconds(time)),
+            None => self.text.clone(),
         }
     }
+}
+
+/// Returns a time such as `1.250 s`.
+pub(super) fn seconds(time: Duration) -> String {
+    format!("{}.{:03} s", time.as_secs(), time.subsec_millis())
 }
 
 impl Observer for Recording {
@@ -210,6 +222,19 @@ impl Observer for Recording {
             }
             // The execution added this choice to heal the cluster. It is not part of the schedule.
             Applied::Skipped => {}
+        }
+    }
+
+    fn time(&mut self, elapsed: Duration) {
+        // Reports show milliseconds, and each system call of a server takes a little time.
+        if elapsed.as_millis() == self.elapsed.as_millis() {
+            return;
+        }
+
+        self.elapsed = elapsed;
+        match &mut self.interrupted {
+            Some(step) => step.time = Some(elapsed),
+            None => self.current_step().time = Some(elapsed),
         }
     }
 
@@ -344,8 +369,12 @@ impl Messages {
         };
 
         match &movement.what {
-            Moved::Sent { content, waits } => {
-                message.content = content.to_string();
+            Moved::Sent {
+                content,
+                label,
+                waits,
+            } => {
+                message.content = label.clone().unwrap_or_else(|| content.to_string());
                 message.waits = *waits;
                 self.0.push(message);
             }
@@ -386,6 +415,7 @@ pub(super) fn add_implied_messages(steps: &mut [ReplayStep]) {
         let (from, to) = ends(link);
         let sent = Moved::Sent {
             content: Value::constant("a message"),
+            label: None,
             waits: false,
         };
         for what in [sent, Moved::Delivered] {

@@ -7,10 +7,7 @@ use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::{shorten, state_changes};
 
 use super::explanation::Explanation;
-use super::recording::{RecordedEvent, ReplayStep};
-
-/// The number of steps that the text shows at the start and at the end of a long stable phase.
-const STABLE_STEPS: usize = 12;
+use super::recording::{RecordedEvent, ReplayStep, seconds};
 
 /// Returns the steps of an execution and its failure as text.
 pub fn text(explanation: &Explanation) -> String {
@@ -24,8 +21,7 @@ pub fn text_with_output(explanation: &Explanation) -> String {
 
 fn print(explanation: &Explanation, shows_output: bool) -> String {
     let steps = &explanation.steps;
-    let (schedule, stable) =
-        steps.split_at(steps.partition_point(|step| step.number <= explanation.choices));
+    let (schedule, stable) = steps.split_at(explanation.stable_start());
 
     let mut text = String::new();
     add_steps(explanation, schedule, shows_output, &mut text);
@@ -69,23 +65,38 @@ fn add_stable_phase(
         } else {
             "choices"
         };
+        let until = match steps.iter().rev().find_map(|step| step.time) {
+            Some(time) => format!(", until {}", seconds(time)),
+            None => String::new(),
+        };
         push_line!(
             text,
-            "the stable phase follows with {} {noun}; --format=verbose shows all",
+            "the stable phase follows with {} {noun}{until}; --format=verbose shows all",
             steps.len()
         );
         return;
     }
 
     push_line!(text, "the stable phase follows:");
-    if shows_all || steps.len() <= 3 * STABLE_STEPS {
+    let omitted = explanation.omitted();
+    if shows_all || omitted.is_empty() {
         return add_steps(explanation, steps, shows_all, text);
     }
 
-    let end = steps.len() - STABLE_STEPS;
-    add_steps(explanation, &steps[..STABLE_STEPS], false, text);
-    push_line!(text, "      ({} more choices)", end - STABLE_STEPS);
-    add_steps(explanation, &steps[end..], false, text);
+    let all = &explanation.steps;
+    add_steps(
+        explanation,
+        &all[explanation.stable_start()..omitted.start],
+        false,
+        text,
+    );
+    push_line!(text, "      {}", more_choices(omitted.len()));
+    add_steps(explanation, &all[omitted.end..], false, text);
+}
+
+/// Returns the line that replaces the omitted steps.
+pub(super) fn more_choices(count: usize) -> String {
+    format!("({count} more choices; --format=verbose shows all)")
 }
 
 /// Returns a text such as `2 lines of output`.

@@ -38,6 +38,8 @@ pub(crate) struct Interpreter {
     observables: Vec<Observable>,
     /// Whether events need no action. Such an event has all fields that can become arguments.
     pub keeps_fields: bool,
+    /// Whether the user can skip events with the option `--ignore`.
+    pub has_ignore_option: bool,
 }
 
 /// A part of the state that a log can mention: a variable, or an operator without parameters.
@@ -77,6 +79,7 @@ impl Interpreter {
             actions,
             observables,
             keeps_fields: false,
+            has_ignore_option: true,
         }
     }
 
@@ -260,6 +263,14 @@ impl Interpreter {
         let mut message = format!("the spec has no action `{action}`");
         if let Some(similar) = nearest(action, self.actions.keys().map(String::as_str)) {
             message += &format!("; a similar action is `{similar}`");
+        }
+
+        if !self.has_ignore_option {
+            let help = format!(
+                "skip or rename this event in a description (--log-format=FILE): \
+                 ignore = [{name:?}], or events.{name:?} = \"ACTION\""
+            );
+            return LineError::new(message, help);
         }
 
         // The name comes from the log, and the user may paste this option into a shell.

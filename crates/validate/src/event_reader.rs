@@ -37,15 +37,28 @@ pub struct EventReader(Interpreter);
 impl EventReader {
     /// Creates a reader for the events of a spec.
     pub fn new(spec: &mut Spec, format: LogFormat) -> EventReader {
-        EventReader(Interpreter::new(spec, Rc::new(format)))
+        let mut interpreter = Interpreter::new(spec, Rc::new(format));
+        interpreter.has_ignore_option = false;
+        EventReader(interpreter)
     }
 
     /// Converts a line of the log of a node. Returns `None` if the line is no event.
     ///
     /// # Errors
     ///
-    /// Fails if the spec does not know the event of the line, or if the line lacks an argument.
+    /// Fails if the spec does not know the event of the line, or if the line lacks an argument. The
+    /// help is for the user of a cluster file.
     pub fn event(&self, line: &str, node: &str) -> Result<Option<Event>, LineError> {
+        self.read(line, node).map_err(|error| LineError {
+            help: error.help.replace(
+                "--log-format=FILE",
+                "the key `log_format` of the cluster file",
+            ),
+            ..error
+        })
+    }
+
+    fn read(&self, line: &str, node: &str) -> Result<Option<Event>, LineError> {
         let line = Line {
             text: line,
             is_complete: true,

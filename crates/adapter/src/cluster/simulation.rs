@@ -1,6 +1,7 @@
 //! The simulation of a cluster: it applies choices to nodes, their disks and the network.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use super::callback::Callback;
 use super::checks::Checks;
@@ -340,7 +341,11 @@ impl<N: Node> Cluster<N> {
                     message,
                     from,
                     to,
-                    what: Moved::Sent { content, waits },
+                    what: Moved::Sent {
+                        content,
+                        label: None,
+                        waits,
+                    },
                 });
             }
         }
@@ -402,6 +407,10 @@ impl<N: Node> System for Cluster<N> {
 
     fn check_healed(&mut self) -> Result<(), CheckError> {
         self.checks.check_healed(self)
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.clock.elapsed()
     }
 
     fn status(&self) -> Status {

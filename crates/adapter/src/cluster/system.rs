@@ -39,6 +39,8 @@ pub enum Moved {
     Sent {
         /// The message, as it appears in events.
         content: Value,
+        /// The text for reports, if `content` would mislead a reader.
+        label: Option<String>,
         /// Whether the message waits until its sender's disk is synced.
         waits: bool,
     },
@@ -143,6 +145,12 @@ pub trait System {
     /// Returns the faults that last, and the state of the clock.
     fn status(&self) -> Status {
         Status::default()
+    }
+
+    /// Returns the simulated time since the start of the execution, for reports. If each node has
+    /// its own clock, the clock that has advanced most counts.
+    fn elapsed(&self) -> Duration {
+        Duration::ZERO
     }
 
     /// Returns whether a call of an operation would go to this node now, and not to another node.

@@ -362,7 +362,7 @@ impl Execution {
                 observer.output(*node, line);
             }
         }
-        self.report_movements_and_output(observer);
+        self.report_effects(observer);
 
         self.begin_checks();
 
@@ -383,7 +383,9 @@ impl Execution {
         }
     }
 
-    fn report_movements_and_output(&mut self, observer: &mut dyn Observer) {
+    /// Reports the time, the messages and the output.
+    fn report_effects(&mut self, observer: &mut dyn Observer) {
+        observer.time(self.system.elapsed());
         for movement in self.system.take_movements() {
             observer.movement(&movement);
         }
@@ -420,7 +422,7 @@ impl Execution {
         // The message that causes a panic is the most important message of the report.
         let applied = catch_unwind(AssertUnwindSafe(|| act(self, choice)));
         let applied = applied.unwrap_or_else(|panic| {
-            self.report_movements_and_output(observer);
+            self.report_effects(observer);
             resume_unwind(panic)
         });
 
@@ -450,7 +452,7 @@ impl Execution {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         observer.choice(index, choice, applied);
-        self.report_movements_and_output(observer);
+        self.report_effects(observer);
 
         self.check_system(observer).map_err(|failure| Failure {
             choice: Some(index),

@@ -71,6 +71,15 @@ impl Failure {
         self.class.oracle == SETUP
     }
 
+    /// Says when the failure happened, such as `at choice 3 of the schedule`.
+    pub fn moment(&self) -> String {
+        match self.choice {
+            _ if self.is_in_stable_phase => "in the stable phase".to_owned(),
+            Some(index) => format!("at choice {} of the schedule", index + 1),
+            None => "when the system started".to_owned(),
+        }
+    }
+
     /// Returns the lines that follow the class in a report: the event and the reason.
     pub fn details(&self) -> String {
         // These checks are not about one event. The reason of `CHECK` starts with its class.
@@ -100,11 +109,8 @@ impl Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "failure: {}", shorten(&self.class.to_string()))?;
-        match self.choice {
-            _ if self.class.oracle == LIVENESS => {}
-            _ if self.is_in_stable_phase => writeln!(f, "  in the stable phase")?,
-            Some(index) => writeln!(f, "  at choice {} of the schedule", index + 1)?,
-            None => writeln!(f, "  when the system started")?,
+        if self.class.oracle != LIVENESS {
+            writeln!(f, "  {}", self.moment())?;
         }
 
         for line in shorten(&self.details()).lines() {

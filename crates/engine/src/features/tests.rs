@@ -112,6 +112,7 @@ fn sent(term: i64) -> Moved {
     let content = Value::record([("mterm", Value::Int(term))]);
     Moved::Sent {
         content,
+        label: None,
         waits: false,
     }
 }

@@ -1,6 +1,7 @@
 //! A system whose schedules choose the values of some options.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use modelfuzz_adapter::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
 use modelfuzz_adapter::node::NodeId;
@@ -135,6 +136,13 @@ impl System for Varying {
 
     fn check_healed(&mut self) -> Result<(), CheckError> {
         self.get_mut().check_healed()
+    }
+
+    fn elapsed(&self) -> Duration {
+        // The execution also asks for the time after a panic.
+        self.system
+            .as_deref()
+            .map_or(Duration::ZERO, System::elapsed)
     }
 
     fn status(&self) -> Status {

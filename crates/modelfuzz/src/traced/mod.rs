@@ -3,6 +3,8 @@
 mod subscriber;
 mod vocabulary;
 
+use std::time::Duration;
+
 use modelfuzz_adapter::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Configuration};
@@ -99,6 +101,10 @@ impl System for Traced {
 
     fn check_healed(&mut self) -> Result<(), CheckError> {
         self.system.check_healed()
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.system.elapsed()
     }
 
     fn status(&self) -> Status {

@@ -53,7 +53,7 @@ impl Lanes {
 
     /// Adds the names of the lanes, which stay visible while the page scrolls.
     pub(super) fn add_names(self, explanation: &Explanation, page: &mut String) {
-        page.push_str("<div class=\"lanes\"><span style=\"left:0px\">step</span>");
+        page.push_str("<div class=\"lanes\"><span style=\"left:0px\">choice</span>");
 
         let others = [
             ("client".to_owned(), self.client()),
@@ -100,14 +100,23 @@ pub(super) fn draw(explanation: &Explanation, rows: &[Row], lanes: &Lanes, page:
         .map(|step| step.folded_messages().is_some())
         .collect();
     let mut drawn = BTreeSet::new();
+    let omitted = explanation.omitted();
     for message in explanation.messages() {
+        let end = match message.end {
+            End::Delivered(position) | End::Lost(position) | End::Unsent(position) => position,
+            End::Pending => message.sent,
+        };
+        if omitted.contains(&message.sent) && omitted.contains(&end) {
+            continue;
+        }
+
         let is_in_fold = is_folded[message.sent] && message.end == End::Delivered(message.sent);
         if !is_in_fold || drawn.insert((message.sent, message.from, message.to)) {
             diagram.message(message);
         }
     }
 
-    for position in 0..rows.len() {
+    for position in (0..omitted.start).chain(omitted.end..rows.len()) {
         diagram.step(position);
         diagram.replies(position);
     }

@@ -15,7 +15,7 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 use super::explanation::Explanation;
 use super::history::history_html;
 use super::recording::{RecordedEvent, ReplayStep};
-use super::text::lines_of_output;
+use super::text::{lines_of_output, more_choices};
 use crate::{escape, quoted};
 
 /// Returns the page.
@@ -49,7 +49,7 @@ pub fn html(explanation: &Explanation) -> String {
     push_line!(page, "<main>");
     lanes.add_names(explanation, &mut page);
     push_line!(page, "<div class=\"chart\">");
-    for row in &rows {
+    for row in rows.iter().filter(|row| row.height > 0) {
         row.add(&lanes, &mut page);
     }
     draw(explanation, &rows, &lanes, &mut page);
@@ -86,11 +86,12 @@ fn add_header(explanation: &Explanation, page: &mut String) {
         "<p class=\"{class}\">{}",
         escape(&verdict(explanation))
     ));
-    if let Some(position) = explanation.violation {
+    if let (Some(position), Some(failure)) = (explanation.violation, &explanation.failure) {
         let step = &explanation.steps[position];
         page.push_str(&format!(
-            " <a id=\"violation\" href=\"#step-{0}\">at step {0}</a>",
-            step.number
+            " <a id=\"violation\" href=\"#step-{}\">{}</a>",
+            step.number,
+            failure.moment()
         ));
     }
 
@@ -155,7 +156,7 @@ struct Row {
     folds: Vec<Fold>,
     /// The distance from the top of the diagram in pixels.
     top: usize,
-    /// The height in pixels.
+    /// The height in pixels. It is 0 if the page leaves out the row.
     height: usize,
     /// Whether the step can have led to the failure.
     matters: bool,
@@ -185,6 +186,10 @@ struct Line {
 impl Row {
     /// Returns the vertical position of the step in the diagram: the middle of the first line.
     fn middle(&self) -> usize {
+        // The row above stands for all rows that are left out.
+        if self.height == 0 {
+            return self.top - PADDING - LINE_HEIGHT / 2;
+        }
         self.top + PADDING + LINE_HEIGHT / 2
     }
 
@@ -253,11 +258,22 @@ impl Row {
 fn rows(explanation: &Explanation) -> Vec<Row> {
     let mut rows = Vec::new();
     let mut top = 0;
+    let omitted = explanation.omitted();
 
     for (position, step) in explanation.steps.iter().enumerate() {
-        let lines = lines(explanation, position, step);
-        let folds = folds(explanation, step);
-        let height = (lines.len() + folds.len()) * LINE_HEIGHT + 2 * PADDING;
+        let (mut lines, folds) = if omitted.contains(&position) {
+            (Vec::new(), Vec::new())
+        } else {
+            (lines(explanation, position, step), folds(explanation, step))
+        };
+        if !omitted.is_empty() && position == omitted.start {
+            add_text(&mut lines, "skipped", &more_choices(omitted.len()));
+        }
+
+        let height = match lines.len() + folds.len() {
+            0 => 0,
+            count => count * LINE_HEIGHT + 2 * PADDING,
+        };
         rows.push(Row {
             number: step.number,
             lines,
@@ -295,7 +311,11 @@ fn folds(explanation: &Explanation, step: &ReplayStep) -> Vec<Fold> {
 fn lines(explanation: &Explanation, position: usize, step: &ReplayStep) -> Vec<Line> {
     let mut lines = Vec::new();
     let class = if step.done { "choice" } else { "skipped" };
-    add_text(&mut lines, class, &step.title());
+    let mut title = step.title();
+    if position >= explanation.stable_start() {
+        title.insert_str(0, "stable phase: ");
+    }
+    add_text(&mut lines, class, &title);
 
     if step.folded_messages().is_none() {
         add_messages(explanation, step, &mut lines);

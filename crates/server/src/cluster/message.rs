@@ -56,12 +56,34 @@ pub(crate) fn describe(packet: &Packet) -> Value {
     match packet {
         Packet::Connect { .. } => Value::str("connect"),
         Packet::Finish | Packet::Close | Packet::Reset(_) => Value::str("close"),
-        Packet::Data(bytes) | Packet::Datagram { bytes, .. } => Value::Str(words(bytes).into()),
+        Packet::Data(bytes) | Packet::Datagram { bytes, .. } => {
+            words(bytes).map_or(Value::str("data"), Value::from)
+        }
+    }
+}
+
+/// Returns the text of a packet for reports, unless its words describe the packet well.
+pub(crate) fn label(packet: &Packet) -> Option<String> {
+    let (Packet::Data(bytes) | Packet::Datagram { bytes, .. }) = packet else {
+        return None;
+    };
+
+    let mut start = bytes.iter().take(2 * MAX_LENGTH);
+    let is_binary = start.any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace());
+    let length = bytes.len();
+    match words(bytes) {
+        Some(words) if is_binary => Some(format!("{length} bytes that contain {words:?}")),
+        Some(_) => None,
+        None if !is_binary && length <= MAX_LENGTH && bytes.is_ascii() => {
+            Some(format!("\"{}\"", bytes.escape_ascii()))
+        }
+        None if length == 1 => Some("1 byte".to_owned()),
+        None => Some(format!("{length} bytes")),
     }
 }
 
 /// Returns the first words of a message, separated by spaces.
-fn words(bytes: &[u8]) -> String {
+fn words(bytes: &[u8]) -> Option<String> {
     let mut text = String::new();
     for word in bytes.split(|byte| !byte.is_ascii_alphabetic() && !b"_-.".contains(byte)) {
         // Single letters are left out, too. Binary data contains them by chance.
@@ -78,16 +100,22 @@ fn words(bytes: &[u8]) -> String {
         text.push_str(&String::from_utf8_lossy(word));
     }
 
-    if text.is_empty() {
-        "data".to_owned()
-    } else {
-        text
-    }
+    (!text.is_empty()).then_some(text)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reports_show_the_size_of_a_binary_message() {
+        let label = |bytes: &[u8]| label(&Packet::Data(bytes.to_vec()));
+
+        assert_eq!(label(b"\0\x01").unwrap(), "2 bytes");
+        assert_eq!(label(b"\x03key").unwrap(), "4 bytes that contain \"key\"");
+        assert_eq!(label(b"17\n").unwrap(), r#""17\n""#);
+        assert_eq!(label(b"PING\r\n"), None);
+    }
 
     #[test]
     fn messages_of_the_same_kind_look_the_same() {

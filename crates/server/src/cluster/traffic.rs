@@ -113,16 +113,18 @@ impl Cluster {
     }
 
     fn send(&mut self, from: End, to: NodeId, packet: Packet) {
-        let content = self.movements.as_ref().map(|_| message::describe(&packet));
+        let is_recorded = self.movements.is_some();
+        let described = is_recorded.then(|| (message::describe(&packet), message::label(&packet)));
         let number = self.network.send(from, to, packet);
 
-        if let Some(content) = content {
+        if let Some((content, label)) = described {
             self.record_movement(
                 number,
                 from.host,
                 to,
                 Moved::Sent {
                     content,
+                    label,
                     waits: false,
                 },
             );

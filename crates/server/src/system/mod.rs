@@ -155,13 +155,15 @@ impl System for Servers {
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
-        // The lines about a crash are no events, so the crash explains an error of the output.
-        self.cluster.check_running()?;
+        Ok(self.cluster.check_running()?)
+    }
 
-        if let Some(error) = &self.cluster.output.error {
-            return Err(format!("a line of the output is no event of the spec\n{error}").into());
+    fn elapsed(&self) -> Duration {
+        let mut nanoseconds = 0;
+        for (node, at_start) in self.cluster.nodes.iter().zip(&self.start.formed.nodes) {
+            nanoseconds = nanoseconds.max(node.clock() - at_start.clock());
         }
-        Ok(())
+        Duration::from_nanos(nanoseconds.cast_unsigned())
     }
 
     fn status(&self) -> Status {
@@ -178,7 +180,18 @@ impl System for Servers {
     }
 
     fn setup_error(&self) -> Option<String> {
-        self.setup_errors.check(&self.file.allow).err()
+        if let Err(error) = self.setup_errors.check(&self.file.allow) {
+            return Some(error);
+        }
+
+        // The lines about a crash are no events, so a crash explains an error of the output.
+        if self.cluster.failure.is_some() {
+            return None;
+        }
+        let error = self.cluster.output.error.as_ref()?;
+        Some(format!(
+            "a line of the output is no event of the spec\n{error}"
+        ))
     }
 
     fn digest(&mut self) -> Option<u64> {

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use crate::python::{command, python};
 use crate::schedules::write_spec;
-use crate::{assert_contains, events, output, write_and_read};
+use crate::{Setup, assert_contains, events, output, write_and_read};
 
 #[test]
 fn files_can_be_folders_and_binary_files() {
@@ -169,6 +169,44 @@ fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
         events(&mut *system, schedule).last().unwrap(),
         "observe Returned(call = 3, result = 2)"
     );
+}
+
+/// Describes a server that prints a line of `tracing` with these fields, and then runs `rest`.
+fn traced(fields: &str, rest: &str) -> Setup {
+    let line = format!(r#"{{"level":"INFO","fields":{{{fields}}},"target":"spec"}}"#);
+    let code = format!("def read(*_): print(r'{line}', flush=True); {rest}");
+    let setup = python(1, "spec = 'Steps.tla'", &code);
+    write_spec(&setup, "Store(i, v) == x' = v", "");
+    setup
+}
+
+#[test]
+fn lines_of_tracing_are_events() {
+    let setup = traced(r#""message":"Store","v":"{\"a\": [1, 2]}""#, "");
+    let found = events(&mut *setup.start(), "call n1 read");
+    assert_contains(&found.concat(), "v = [a |-> <<1, 2>>])");
+}
+
+#[test]
+fn a_line_that_does_not_fit_the_spec_is_an_error_of_the_setup() {
+    for fields in [r#""message":"Store""#, r#""event":"Stor""#] {
+        let mut system = traced(fields, "").start();
+        events(&mut *system, "call n1 read");
+        assert_eq!(system.check(), Ok(()));
+
+        let error = system.setup_error().unwrap();
+        assert_contains(&error, "the key `log_format`");
+        assert!(!error.contains("--"), "{error}");
+    }
+}
+
+#[test]
+fn a_crash_after_an_invalid_line_is_still_a_failure() {
+    let mut system = traced(r#""event":"Stor""#, "import os; os.abort()").start();
+    events(&mut *system, "call n1 read");
+
+    assert_eq!(system.setup_error(), None);
+    assert_contains(system.check().unwrap_err().message(), "SIGABRT");
 }
 
 #[test]
