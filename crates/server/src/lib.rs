@@ -112,6 +112,7 @@ impl Target for Server {
             liveness: file.liveness(),
             unused: unused_choices(&file),
             has_generic_spec: file.spec.is_none(),
+            needs_new_threads: false,
             sometimes: None,
             required: file.require,
             left_out: file.left_out,
