@@ -1,6 +1,7 @@
 //! The simulation of a cluster: it applies choices to nodes, their disks and the network.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use super::callback::Callback;
 use super::checks::Checks;
@@ -352,7 +353,11 @@ impl<N: Node> Cluster<N> {
                     message,
                     from,
                     to,
-                    what: Moved::Sent { content, waits },
+                    what: Moved::Sent {
+                        content,
+                        label: None,
+                        waits,
+                    },
                 });
             }
         }
@@ -434,6 +439,10 @@ impl<N: Node> System for Cluster<N> {
     fn check_healed(&mut self) -> Result<(), CheckError> {
         let _environment = self.enter_environment();
         self.checks.check_healed(self)
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.clock.elapsed()
     }
 
     fn status(&self) -> Status {
