@@ -49,6 +49,7 @@ pub mod level;
 mod lexer;
 pub mod loader;
 mod operators;
+pub mod origin;
 mod parser;
 pub mod pretty;
 pub mod resolve;

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::diagnostic::floor_char_boundary;
+use crate::origin::{self, Origin, Place};
 
 /// The index of a file in its [`SourceMap`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -43,6 +44,8 @@ pub struct SourceFile {
     /// The text of the file.
     pub text: String,
     line_starts: Vec<u32>,
+    /// The original files, if this file is a translation.
+    origins: Vec<Origin>,
 }
 
 /// All files that a spec was loaded from.
@@ -54,16 +57,10 @@ pub struct SourceMap {
 impl SourceMap {
     /// Adds a file.
     pub fn add(&mut self, path: &Path, text: String) -> FileId {
-        let mut line_starts = vec![0];
-        for (newline, _) in text.match_indices('\n') {
-            line_starts.push(newline as u32 + 1);
-        }
+        let mut file = SourceFile::new(path, text);
+        file.origins = origin::read(&file);
 
-        self.files.push(SourceFile {
-            path: path.to_owned(),
-            text,
-            line_starts,
-        });
+        self.files.push(file);
         FileId(self.files.len() as u32 - 1)
     }
 
@@ -81,8 +78,36 @@ impl SourceMap {
         }
     }
 
-    /// Returns the text of a span, or an empty text if the span is not valid.
+    /// Returns the file that a report names for a span, and the bytes in that file. For a
+    /// [translated module](origin), this is the original file.
+    pub fn locate(&self, span: Span) -> Option<(&SourceFile, Span)> {
+        let file = self.file(span.file)?;
+        let Some((original, place)) = file.place_around(span) else {
+            return Some((file, span));
+        };
+
+        let start = place.original.start as u32;
+        let end = place.original.end as u32;
+        Some((original, Span { start, end, ..span }))
+    }
+
+    /// Returns the text of a span as the user wrote it, or an empty text if the span is not valid.
     pub fn text(&self, span: Span) -> &str {
+        if let Some(file) = self.file(span.file)
+            && let Some((original, place)) = file.place_around(span)
+        {
+            // A part of a translation may have another value than the original expression.
+            let padding = ['(', ')', ' ', '\r', '\n'];
+            let whole = &file.text[place.translated.clone()];
+            if whole.trim_matches(padding) == self.code(span).trim_matches(padding) {
+                return &original.text[place.original.clone()];
+            }
+        }
+        self.code(span)
+    }
+
+    /// Returns the TLA+ code of a span, or an empty text if the span is not valid.
+    pub fn code(&self, span: Span) -> &str {
         let Some(file) = self.file(span.file) else {
             return "";
         };
@@ -92,6 +117,43 @@ impl SourceMap {
 }
 
 impl SourceFile {
+    /// Creates a file that is not part of a [`SourceMap`].
+    pub fn new(path: &Path, text: String) -> SourceFile {
+        let mut line_starts = vec![0];
+        for (newline, _) in text.match_indices('\n') {
+            line_starts.push(newline as u32 + 1);
+        }
+
+        SourceFile {
+            path: path.to_owned(),
+            text,
+            line_starts,
+            origins: Vec::new(),
+        }
+    }
+
+    /// Finds the smallest translated expression that contains a span, and its original file.
+    fn place_around(&self, span: Span) -> Option<(&SourceFile, &Place)> {
+        let mut around = Vec::new();
+        for origin in &self.origins {
+            for place in &origin.places {
+                let range = &place.translated;
+                if range.start <= span.start as usize && span.end as usize <= range.end {
+                    around.push((&origin.file, place));
+                }
+            }
+        }
+        around
+            .into_iter()
+            .min_by_key(|(_, place)| place.translated.len())
+    }
+
+    /// Returns the offset of a byte of a line, if the line exists. Lines are counted from 1.
+    pub fn offset(&self, line: usize, byte: usize) -> Option<usize> {
+        let start = *self.line_starts.get(line.checked_sub(1)?)?;
+        byte.checked_add(start as usize)
+    }
+
     /// Returns whether the text is a standard module that is part of this crate.
     pub fn is_standard(&self) -> bool {
         self.path.to_string_lossy().ends_with(STANDARD_MODULE)

@@ -102,7 +102,7 @@ pub use compile::{
 };
 pub use difference::{Comparison, changes, state_changes};
 pub use eval::{EvalError, Evaluator, FailedCondition, Interrupt, Limits, SearchStats};
-pub use modelfuzz_syntax::{ast, cfg, diagnostic, hash, level, loader, pretty, source};
+pub use modelfuzz_syntax::{ast, cfg, diagnostic, hash, level, loader, origin, pretty, source};
 pub use modelfuzz_syntax::{
     is_standard, load_modules, nearest, parse_config, parse_expression, parse_module, shorten,
 };

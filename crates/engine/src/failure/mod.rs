@@ -202,7 +202,7 @@ pub(crate) fn one_line(text: &str) -> String {
 
 /// Returns the file, line and column of a part of the spec.
 pub(crate) fn place(span: Span, sources: &SourceMap) -> String {
-    let Some(file) = sources.file(span.file) else {
+    let Some((file, span)) = sources.locate(span) else {
         return "an unknown position".to_owned();
     };
 

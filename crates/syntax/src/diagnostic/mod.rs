@@ -115,9 +115,9 @@ impl Diagnostic {
                 continue;
             };
 
-            let same_line = lines
-                .iter_mut()
-                .find(|old| old.file == new.file && old.snippet.line == new.snippet.line);
+            let same_line = lines.iter_mut().find(|old| {
+                old.file == new.file && old.path == new.path && old.snippet.line == new.snippet.line
+            });
             match same_line {
                 // A long line is cut around each mark, so the two texts can differ.
                 Some(old) if old.snippet.text == new.snippet.text => old.notes.extend(new.notes),
@@ -150,7 +150,7 @@ struct MarkedLine {
 impl MarkedLine {
     /// Marks a span. Returns `None` if `sources` does not have the file of the span.
     fn new(span: Span, mark: char, note: &str, sources: &SourceMap) -> Option<MarkedLine> {
-        let file = sources.file(span.file)?;
+        let (file, span) = sources.locate(span)?;
         let (_, column) = file.position(span.start);
         let snippet = Snippet::new(file, span);
 

@@ -13,6 +13,7 @@ use crate::parser::parse_with_references;
 use crate::source::{FileId, SourceMap, Span};
 use crate::standard::{self, is_standard};
 
+mod pluscal;
 #[cfg(test)]
 mod tests;
 
@@ -117,7 +118,7 @@ pub struct LoadedModules {
 /// # Errors
 ///
 /// Reports missing and unreadable files, syntax errors, modules whose names differ from their file
-/// names, and cycles.
+/// names, cycles, and PlusCal algorithms without a translation.
 pub fn load_modules(
     loader: &dyn Loader,
     root_file: &str,
@@ -127,6 +128,10 @@ pub fn load_modules(
     loading.follow_references();
     if !loading.errors.is_empty() {
         return Err((loading.sources, loading.errors));
+    }
+
+    if let Some(error) = pluscal::untranslated(&loading.modules, &loading.sources) {
+        return Err((loading.sources, vec![error]));
     }
 
     // A module is added after all modules that it refers to, so the root module is the last.
@@ -183,6 +188,15 @@ impl<'l> Loading<'l> {
 
     fn open_root(&mut self, root_file: &str) {
         let path = Path::new(root_file);
+        if root_file.ends_with(".qnt") {
+            let error = Diagnostic::nowhere(format!("`{root_file}` is not translated to TLA+"));
+            self.errors.push(error.note(
+                "run `modelfuzz new NAME --spec=FILE.qnt`, or read the file with the crate \
+                 `modelfuzz-quint`",
+            ));
+            return;
+        }
+
         let stem = path.file_stem().unwrap_or(path.as_os_str());
         let name: Rc<str> = Rc::from(stem.to_string_lossy());
         let file = if path.extension().is_some() {

@@ -123,7 +123,7 @@ impl Spec {
             _ => {
                 // A list of conjuncts depends on its columns, so it cannot be copied if it has
                 // several lines.
-                let text = self.sources.text(expr.span);
+                let text = self.sources.code(expr.span);
                 if text.contains('\n') {
                     return None;
                 }
