@@ -1,0 +1,358 @@
+//! Checks traces in the Informal Trace Format (ITF), which Quint, Apalache and `modelfuzz check`
+//! write.
+//!
+//! A trace has whole states instead of events. Its first state must be an initial state, and each
+//! other state must be a successor of the state before.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_tla::value::{Set, Symbol, Value};
+use modelfuzz_tla::{Comparison, EvalError, Evaluator, Spec, State, state_changes};
+use serde_json::Value as Json;
+
+use crate::{AcceptedLine, InputError, Log, LogReport, Rejection, Verdict};
+
+/// The default for the number of states of the spec that are compared with one state of a trace.
+const DEFAULT_LIMIT: u64 = 10_000_000;
+
+const FORMAT_HELP: &str = "write the trace with `quint run --out-itf`, and use the same spec here";
+
+/// Checks a trace. In the report, the number of a line is the number of a state, counted from 1.
+///
+/// The verdict is unknown if none of the first `limit` successors of a state fits the trace.
+pub fn check_itf(spec: &Spec, log: Log<'_>, limit: Option<u64>) -> LogReport {
+    let mut checker = Checker {
+        spec,
+        evaluator: Evaluator::new(spec),
+        limit: limit.unwrap_or(DEFAULT_LIMIT),
+        state: None,
+        accepted: Vec::new(),
+        report: LogReport::new(log.name.clone()),
+    };
+
+    if let Err(verdict) = checker.check(log) {
+        checker.report.verdict = verdict;
+    }
+    checker.report
+}
+
+struct Checker<'s> {
+    spec: &'s Spec,
+    evaluator: Evaluator,
+    limit: u64,
+    /// The last accepted state.
+    state: Option<State>,
+    accepted: Vec<AcceptedLine>,
+    report: LogReport,
+}
+
+/// A state that the spec allows next.
+struct Candidate {
+    action: String,
+    state: State,
+    /// The number of variables that have other values in the trace.
+    distance: usize,
+}
+
+impl Checker<'_> {
+    fn check(&mut self, log: Log<'_>) -> Result<(), Verdict> {
+        let trace: Json = serde_json::from_reader(log.text)
+            .map_err(|error| self.invalid(&format!("the trace is not JSON: {error}")))?;
+        let Some(states) = trace["states"].as_array().filter(|all| !all.is_empty()) else {
+            return Err(self.invalid("the trace has no states"));
+        };
+
+        for state in states {
+            self.report.events += 1;
+            let values = read_state(state, self.spec.variables())
+                .map_err(|message| self.invalid(&message))?;
+
+            match self.nearest(&values)? {
+                Some(found) if found.distance == 0 => self.accept(found)?,
+                nearest => return Err(self.reject_step(nearest, &values)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Finds the next state of the spec that is most similar to the values of the trace.
+    fn nearest(&mut self, values: &[Value]) -> Result<Option<Candidate>, Verdict> {
+        let (spec, limit) = (self.spec, self.limit);
+        // Only a configuration can create model values.
+        let has_models = !spec.config().assignments.is_empty();
+        let differs = |(own, traced): &(&Value, &Value)| {
+            own != traced && (!has_models || as_in_trace(own) != **traced)
+        };
+
+        let mut nearest: Option<Candidate> = None;
+        let mut count = 0;
+        let mut visit = |action: &str, state: State| {
+            count += 1;
+            let distance = state.values().iter().zip(values).filter(differs).count();
+            if nearest.as_ref().is_none_or(|old| distance < old.distance) {
+                let action = action.to_owned();
+                nearest = Some(Candidate {
+                    action,
+                    state,
+                    distance,
+                });
+            }
+            distance > 0 && count <= limit
+        };
+
+        let evaluator = &mut self.evaluator;
+        let result = match &self.state {
+            Some(state) => evaluator.visit_successors(spec, state, &mut visit),
+            None => evaluator.visit_initial_states(spec, &mut |state| visit("initial", state)),
+        };
+        result.map_err(|error| self.failed(&error))?;
+
+        if count > limit {
+            let message = format!("the spec allows more than {limit} states here");
+            let help = "raise --limit, or let the spec choose from smaller sets";
+            return Err(Verdict::Unknown(self.error(&message, help)));
+        }
+        Ok(nearest)
+    }
+
+    /// Checks the invariants in a state, and continues from this state.
+    fn accept(&mut self, found: Candidate) -> Result<(), Verdict> {
+        let variables = self.spec.variables();
+        let changes = match &self.state {
+            Some(before) => state_changes(variables, before, &found.state),
+            None => Vec::new(),
+        };
+
+        for (name, invariant) in self.spec.invariants() {
+            let holds = self.evaluator.holds(self.spec, *invariant, &found.state);
+            if !holds.map_err(|error| self.failed(&error))? {
+                let reason = format!("the invariant {name} is false\n{}", changes.join("\n"));
+                let help = "the spec allows this state, so correct the spec or its invariant";
+                return Err(self.reject(&format!("invariant: {name}"), reason, help));
+            }
+        }
+
+        self.accepted.push(AcceptedLine {
+            log: self.report.log.clone(),
+            line: self.report.events,
+            text: format!("state {} ({})", self.report.events, found.action),
+            changes,
+        });
+        for variable in variables {
+            *self
+                .report
+                .compared
+                .entry(variable.to_string())
+                .or_default() += 1;
+        }
+        if self.state.is_some() {
+            *self.report.actions.entry(found.action).or_default() += 1;
+        }
+
+        self.state = Some(found.state);
+        Ok(())
+    }
+
+    fn reject_step(&self, nearest: Option<Candidate>, values: &[Value]) -> Verdict {
+        let cause = match self.state {
+            Some(_) => "conformance: no action leads to this state",
+            None => "conformance: this is not an initial state",
+        };
+        let help = "check that the trace and the spec have the same constants";
+        let Some(nearest) = nearest else {
+            return self.reject(cause, "the spec allows no state here".to_owned(), help);
+        };
+
+        let mut reason = format!("the most similar state ({}) differs:\n", nearest.action);
+        for (index, variable) in self.spec.variables().iter().enumerate() {
+            let comparison = Comparison {
+                place: variable.to_string(),
+                first: ("the spec has", as_in_trace(&nearest.state.values()[index])),
+                second: ("the trace has", values[index].clone()),
+            };
+            for difference in comparison.differences() {
+                reason += &format!("  {difference}\n");
+            }
+        }
+        self.reject(cause, reason, help)
+    }
+
+    fn reject(&self, cause: &str, reason: String, help: &str) -> Verdict {
+        let mut state = Vec::new();
+        if let Some(before) = &self.state {
+            for (name, value) in self.spec.variables().iter().zip(before.values()) {
+                state.push((name.to_string(), value.to_string()));
+            }
+        }
+
+        let text = format!("state {}", self.report.events);
+        Verdict::Rejected(Box::new(Rejection {
+            log: self.report.log.clone(),
+            line: self.report.events,
+            event: text.clone(),
+            text,
+            cause: cause.to_owned(),
+            reason,
+            state,
+            possible: Vec::new(),
+            accepted: self.accepted.clone(),
+            help: help.to_owned(),
+            history: None,
+        }))
+    }
+
+    fn failed(&self, error: &EvalError) -> Verdict {
+        let message = error.to_diagnostic().render(self.spec.sources());
+        let message = message.trim_start_matches("error: ").trim_end();
+        let help =
+            "correct the spec; to check a trace, modelfuzz must list the values of each choice";
+        Verdict::Invalid(self.error(message, help))
+    }
+
+    fn invalid(&self, message: &str) -> Verdict {
+        Verdict::Invalid(self.error(message, FORMAT_HELP))
+    }
+
+    fn error(&self, message: &str, help: &str) -> InputError {
+        InputError {
+            line: Some(self.report.events).filter(|state| *state > 0),
+            ..InputError::new(&self.report.log, message, help)
+        }
+    }
+}
+
+/// Returns the values of a state, in the order of the variables.
+fn read_state(state: &Json, variables: &[Symbol]) -> Result<Vec<Value>, String> {
+    let fields = state.as_object().ok_or("the state is not a JSON object")?;
+
+    let mut found = BTreeMap::new();
+    for (name, json) in fields {
+        // `quint run --mbt` adds the action and its choices.
+        if name == "#meta" || name.starts_with("mbt::") {
+            continue;
+        }
+
+        let index = find_variable(name, variables)
+            .ok_or_else(|| format!("the spec has no variable `{name}`"))?;
+        if found.insert(index, read_value(json)?).is_some() {
+            return Err(format!(
+                "the state has two values for `{}`",
+                variables[index]
+            ));
+        }
+    }
+
+    for (index, variable) in variables.iter().enumerate() {
+        if !found.contains_key(&index) {
+            return Err(format!("the state has no value for `{variable}`"));
+        }
+    }
+    Ok(found.into_values().collect())
+}
+
+/// Finds a variable. The name `main::A::x` in a trace of Quint is `A_x` or `x` in the spec.
+fn find_variable(name: &str, variables: &[Symbol]) -> Option<usize> {
+    let parts: Vec<&str> = name.split("::").collect();
+    for first in 0..parts.len() {
+        // The translation appends `_` to a name that is taken.
+        for suffix in ["", "_"] {
+            let name = parts[first..].join("_") + suffix;
+            if let Some(index) = variables.iter().position(|known| known.as_str() == name) {
+                return Some(index);
+            }
+        }
+    }
+    None
+}
+
+fn read_value(json: &Json) -> Result<Value, String> {
+    let fields = match json {
+        Json::Bool(value) => return Ok(Value::Bool(*value)),
+        Json::Number(number) => return read_integer(&number.to_string()),
+        Json::String(text) => return Ok(Value::string(text)),
+        Json::Array(items) => return Ok(Value::seq(read_values(items)?)),
+        Json::Null => return Err("unsupported value null".to_owned()),
+        Json::Object(fields) => fields,
+    };
+
+    let mut record = Vec::new();
+    for (name, field) in fields {
+        if !name.starts_with('#') {
+            record.push((Symbol::new(name), read_value(field)?));
+            continue;
+        }
+
+        return match (name.as_str(), field, fields.len()) {
+            ("#bigint", Json::String(digits), 1) => read_integer(digits),
+            ("#tup", Json::Array(items), 1) => Ok(Value::seq(read_values(items)?)),
+            ("#set", Json::Array(items), 1) => Ok(Value::set(read_values(items)?)),
+            ("#map", Json::Array(pairs), 1) => read_map(pairs),
+            _ => Err(format!("unsupported value {json}")),
+        };
+    }
+    Ok(Value::record(record))
+}
+
+fn read_values(items: &[Json]) -> Result<Vec<Value>, String> {
+    items.iter().map(read_value).collect()
+}
+
+fn read_integer(digits: &str) -> Result<Value, String> {
+    match digits.parse() {
+        Ok(number) => Ok(Value::Int(number)),
+        Err(_) => Err(format!(
+            "expected an integer with at most 64 bits, found {digits}"
+        )),
+    }
+}
+
+fn read_map(pairs: &[Json]) -> Result<Value, String> {
+    let mut entries = BTreeMap::new();
+    for pair in pairs {
+        let Some([key, value]) = pair.as_array().map(Vec::as_slice) else {
+            return Err(format!("expected a key and a value, found {pair}"));
+        };
+        if entries
+            .insert(read_value(key)?, read_value(value)?)
+            .is_some()
+        {
+            return Err(format!("a map has the key {key} twice"));
+        }
+    }
+    Ok(function(entries))
+}
+
+fn function(entries: BTreeMap<Value, Value>) -> Value {
+    let (keys, values) = entries.into_iter().unzip();
+    Value::function(Set::from_sorted(keys), values)
+}
+
+/// Replaces model values by strings, because ITF does not distinguish them.
+fn as_in_trace(value: &Value) -> Value {
+    // The JSON parser rejects such deep values, so no trace has them.
+    const MAX_DEPTH: u32 = 128;
+    let all = |items: &[Value]| items.iter().map(as_in_trace).collect();
+
+    match value {
+        _ if value.depth() > MAX_DEPTH => value.clone(),
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) => value.clone(),
+        Value::Model(name) => Value::Str(name.clone()),
+        Value::Seq(items) => Value::seq(all(items.as_slice())),
+        Value::Set(_) | Value::Lazy(_) => match value.as_set() {
+            Ok(set) => Value::set(all(set.as_slice())),
+            Err(_) => value.clone(),
+        },
+        Value::Record(record) => {
+            let fields = record
+                .fields()
+                .map(|(name, field)| (name.clone(), as_in_trace(field)));
+            Value::record(fields.collect())
+        }
+        Value::Function(map) => {
+            let entries = map
+                .entries()
+                .map(|(key, item)| (as_in_trace(key), as_in_trace(item)));
+            function(entries.collect())
+        }
+    }
+}
