@@ -1,0 +1,237 @@
+//! Translates expressions, and the names that they bind.
+//!
+//! The code for an expression is always an atom or has parentheses. So neither precedence nor
+//! indentation can change its meaning.
+
+use crate::ir::{Definition, Expr, ExprKind, Id, Named, Qualifier};
+use crate::scope::ScopeId;
+use crate::sources::mark;
+use crate::translator::{Assigns, Translator};
+use crate::{Error, Result, builtin, names};
+
+/// The translator for the body of one declaration.
+pub struct Body<'t, 'p> {
+    translator: &'t mut Translator<'p>,
+    scope: ScopeId,
+    pub assigns: Assigns,
+    /// The parameters and local definitions, with their names in Quint and in TLA+.
+    locals: Vec<(String, String)>,
+}
+
+impl<'t, 'p> Body<'t, 'p> {
+    pub fn new(translator: &'t mut Translator<'p>, scope: ScopeId, assigns: Assigns) -> Self {
+        Body {
+            translator,
+            scope,
+            assigns,
+            locals: Vec::new(),
+        }
+    }
+
+    /// Translates a definition to `name(parameters) == body`.
+    pub fn definition(&mut self, name: &str, body: &Expr) -> Result<String> {
+        let (params, code) = match &body.kind {
+            ExprKind::Lambda { params, expr } => self.lambda(params, expr)?,
+            _ => match self.translator.compiled.program.arity(body.id) {
+                0 => (Vec::new(), self.expression(body)?),
+                arity => self.operator(body, arity)?,
+            },
+        };
+
+        // Some reports point at the name of a definition.
+        let head = with_arguments(name, &params);
+        Ok(mark(body.id, &format!("{head} ==\n    {code}")))
+    }
+
+    /// Translates an expression, and marks the code with its origin.
+    pub fn expression(&mut self, expr: &Expr) -> Result<String> {
+        let id = expr.id;
+        let code = match &expr.kind {
+            ExprKind::Bool { value } => value.to_string().to_uppercase(),
+            ExprKind::Int { value } => self.integer(id, value)?,
+            ExprKind::Str { value } => self.string(id, value)?,
+            ExprKind::Name { name } => self.call(id, name, &[])?,
+            ExprKind::App { opcode, args } => self.call(id, opcode, args)?,
+            ExprKind::Let { opdef, expr } if opdef.qualifier == Qualifier::Nondet => {
+                self.nondet(opdef, expr)?
+            }
+            ExprKind::Let { opdef, expr } => self.local_definition(opdef, expr)?,
+            ExprKind::Lambda { .. } => return Err(self.unsupported(id, "an operator as a value")),
+        };
+        Ok(mark(id, &code))
+    }
+
+    /// Translates the arguments of a call, which may be operators.
+    pub fn arguments(&mut self, args: &[Expr]) -> Result<Vec<String>> {
+        let mut codes = Vec::new();
+        for arg in args {
+            let arity = match &arg.kind {
+                ExprKind::Lambda { params, .. } => params.len(),
+                _ => self.translator.compiled.program.arity(arg.id),
+            };
+
+            if arity == 0 {
+                codes.push(self.expression(arg)?);
+            } else {
+                let (params, code) = self.operator(arg, arity)?;
+                codes.push(format!("LAMBDA {} : {code}", params.join(", ")));
+            }
+        }
+        Ok(codes)
+    }
+
+    /// Returns the parameters and the body for a lambda, or for the name of an operator.
+    pub fn operator(&mut self, operator: &Expr, arity: usize) -> Result<(Vec<String>, String)> {
+        let name = match &operator.kind {
+            ExprKind::Lambda { params, expr } => return self.lambda(params, expr),
+            ExprKind::Name { name } => name,
+            _ => return Err(self.unsupported(operator.id, "an operator as a value")),
+        };
+
+        // Quint gives the number 0 to no expression, and its names contain no blanks.
+        let mut params = Vec::new();
+        let mut args = Vec::new();
+        for index in 0..arity {
+            let name = format!("argument {index}");
+            params.push(Named {
+                id: 0,
+                name: name.clone(),
+            });
+            args.push(Expr {
+                id: 0,
+                kind: ExprKind::Name { name },
+            });
+        }
+
+        let opcode = name.clone();
+        let call = Expr {
+            id: operator.id,
+            kind: ExprKind::App { opcode, args },
+        };
+        self.lambda(&params, &call)
+    }
+
+    fn lambda(&mut self, params: &[Named], body: &Expr) -> Result<(Vec<String>, String)> {
+        let outer = self.locals.len();
+        let params = self.bind_all(params);
+        let code = self.expression(body)?;
+
+        self.locals.truncate(outer);
+        Ok((params, code))
+    }
+
+    /// Adds parameters to the scope, and returns their declarations.
+    pub fn bind_all(&mut self, params: &[Named]) -> Vec<String> {
+        let mut declarations = Vec::new();
+        for param in params {
+            let name = self.unused_name(&param.name);
+            declarations.push(parameter(
+                &name,
+                self.translator.compiled.program.arity(param.id),
+            ));
+            self.locals.push((param.name.clone(), name));
+        }
+        declarations
+    }
+
+    fn unused_name(&self, name: &str) -> String {
+        names::unused(name, |name| {
+            self.translator.global_names.contains(name)
+                || self.locals.iter().any(|(_, local)| local == name)
+        })
+    }
+
+    /// Runs `translate` with a new name in TLA+, to which no name in Quint refers.
+    pub fn with_new_name(
+        &mut self,
+        name: &str,
+        translate: impl FnOnce(&mut Self, &str) -> Result<String>,
+    ) -> Result<String> {
+        let name = self.unused_name(name);
+        self.locals.push((String::new(), name.clone()));
+        let code = translate(self, &name)?;
+
+        self.locals.pop();
+        Ok(code)
+    }
+
+    /// Translates an expression in which the Quint name `local` stands for `name`.
+    fn with_local(&mut self, local: &str, name: &str, expr: &Expr) -> Result<String> {
+        self.locals.push((local.to_owned(), name.to_owned()));
+        let code = self.expression(expr)?;
+
+        self.locals.pop();
+        Ok(code)
+    }
+
+    fn local_definition(&mut self, local: &Definition, rest: &Expr) -> Result<String> {
+        self.with_new_name(&local.name, |body, name| {
+            let definition = body.definition(name, &local.expr)?;
+            let rest = body.with_local(&local.name, name, rest)?;
+            Ok(format!("(LET {definition}\n    IN {rest})"))
+        })
+    }
+
+    /// Translates `nondet x = oneOf(set)` to a quantifier.
+    fn nondet(&mut self, choice: &Definition, rest: &Expr) -> Result<String> {
+        let set = match &choice.expr.kind {
+            ExprKind::App { opcode, args } if opcode == "oneOf" && args.len() == 1 => &args[0],
+            // Without `oneOf`, there is no choice. Other operators with a choice are unsupported.
+            _ => return self.local_definition(choice, rest),
+        };
+
+        self.with_new_name(&choice.name, |body, name| {
+            let set = body.expression(set)?;
+            let rest = body.with_local(&choice.name, name, rest)?;
+            Ok(format!("(\\E {name} \\in {set} :\n    {rest})"))
+        })
+    }
+
+    fn call(&mut self, id: Id, name: &str, args: &[Expr]) -> Result<String> {
+        let defined = match self.locals.iter().rfind(|(local, _)| local == name) {
+            Some((_, local)) => Some(local.clone()),
+            None => self.translator.global(self.scope, name, self.assigns, id)?,
+        };
+
+        match defined {
+            Some(name) => Ok(with_arguments(&name, &self.arguments(args)?)),
+            None => builtin::call(self, id, name, args),
+        }
+    }
+
+    fn integer(&self, id: Id, value: &serde_json::Number) -> Result<String> {
+        match value.as_i64() {
+            Some(value) if value < 0 => Ok(format!("({value})")),
+            Some(value) => Ok(value.to_string()),
+            None => Err(self.unsupported(id, "an integer with more than 64 bits")),
+        }
+    }
+
+    fn string(&self, id: Id, value: &str) -> Result<String> {
+        let literal = names::quote(value);
+        if literal.contains(char::is_control) {
+            return Err(self.unsupported(id, "a control character in a string"));
+        }
+        Ok(literal)
+    }
+
+    /// Creates the error for a construct that has no exact translation.
+    pub fn unsupported(&self, id: Id, construct: &str) -> Error {
+        let message = format!("modelfuzz does not support {construct}");
+        let help = "rewrite this expression; docs/quint.md lists the differences from Quint";
+        self.translator.compiled.sources.error(id, &message, help)
+    }
+}
+
+/// Returns `name(a, b)`, or only the name if there are no arguments.
+pub fn with_arguments(name: &str, args: &[String]) -> String {
+    if args.is_empty() {
+        return name.to_owned();
+    }
+    format!("{name}({})", args.join(", "))
+}
+
+/// Returns the declaration of a parameter, such as `f(_, _)`.
+pub fn parameter(name: &str, arity: usize) -> String {
+    with_arguments(name, &vec!["_".to_owned(); arity])
+}

@@ -1,0 +1,40 @@
+//! Reads specs in [Quint](https://quint-lang.org).
+//!
+//! ```no_run
+//! let files = modelfuzz_quint::read_spec("lock.qnt".as_ref(), None)?;
+//! assert_eq!(files.root, "lock.tla");
+//! # Ok::<(), modelfuzz_adapter::TargetError>(())
+//! ```
+//!
+//! The program `quint` parses the spec and checks its types. This crate translates the result to a
+//! TLA+ module, which ends with the Quint files. So reports show the lines that the user wrote.
+
+mod builtin;
+mod compiler;
+mod expression;
+mod ir;
+mod names;
+mod scope;
+mod sources;
+mod spec;
+mod translator;
+
+use std::fmt;
+
+pub use spec::{QuintSpec, read_api, read_spec};
+
+/// The reason why a Quint spec cannot be translated, with advice for the user.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Error(String);
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // The caller prints this prefix, but the messages of compilers already have it.
+        let message = self.0.strip_prefix("error: ").unwrap_or(&self.0);
+        f.write_str(message.trim_end())
+    }
+}
+
+impl std::error::Error for Error {}
+
+type Result<T> = std::result::Result<T, Error>;
