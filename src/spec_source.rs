@@ -3,17 +3,19 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use modelfuzz_runner::{CommandError, folder, name, regular};
+use modelfuzz_quint::QuintSpec;
+use modelfuzz_runner::{CommandError, Console, folder, name, regular};
 use modelfuzz_tla::cfg::embedded_config;
 use modelfuzz_tla::inputs::Inputs;
-use modelfuzz_tla::loader::{Directories, Snapshot};
-use modelfuzz_tla::{LoadError, Spec};
+use modelfuzz_tla::loader::{Directories, Loader, Snapshot};
+use modelfuzz_tla::{LoadError, Spec, load_modules};
 
 /// The files of a spec, read once and loaded by each worker.
 pub struct SpecSource {
-    pub loader: Snapshot<Directories>,
+    pub loader: Box<dyn Loader + Sync>,
     pub root: String,
     pub config: String,
+    warning: Option<String>,
 }
 
 impl SpecSource {
@@ -23,7 +25,7 @@ impl SpecSource {
     ///
     /// # Errors
     ///
-    /// Fails if a file or a folder does not exist.
+    /// Fails if a file or a folder does not exist, or if a Quint spec cannot be translated.
     pub fn new(
         spec: &Path,
         config: Option<&Path>,
@@ -33,11 +35,24 @@ impl SpecSource {
             check_default_config(spec)?;
         }
 
-        let config = config.map_or_else(|| default_config(spec), Path::to_owned);
-        for path in [spec, &config] {
-            regular(path)?;
-        }
+        regular(spec)?;
         check_libraries(libraries)?;
+
+        if let Some(quint) = read_quint(spec, config, libraries)? {
+            return Ok(SpecSource {
+                root: quint.root.clone(),
+                config: quint.config.clone(),
+                warning: quint.warning.clone(),
+                loader: Box::new(quint),
+            });
+        }
+
+        // The translator of PlusCal also writes `SPEC.cfg`, so a missing translation matters more.
+        if config.is_none() && !default_config(spec).exists() {
+            check_modules(spec, libraries)?;
+        }
+        let config = config.map_or_else(|| default_config(spec), Path::to_owned);
+        regular(&config)?;
 
         let mut folders = vec![folder(spec), folder(&config)];
         folders.dedup();
@@ -52,10 +67,19 @@ impl SpecSource {
 
         folders.extend_from_slice(libraries);
         Ok(SpecSource {
-            loader: Snapshot::new(Directories::new(folders)),
+            loader: Box::new(Snapshot::new(Directories::new(folders))),
             root: name(spec),
             config,
+            warning: None,
         })
+    }
+
+    /// Prints a warning if a Quint spec has no invariant.
+    pub fn warn(&self, console: &mut Console<'_>) -> Result<(), CommandError> {
+        if let Some(warning) = &self.warning {
+            writeln!(console.err, "warning: {warning}")?;
+        }
+        Ok(())
     }
 
     /// Loads the spec.
@@ -73,8 +97,31 @@ impl SpecSource {
     ///
     /// See [`SpecSource::load`].
     pub fn load_with_inputs(&self, inputs: Inputs) -> Result<Spec, LoadError> {
-        Spec::load_with_inputs(&self.loader, &self.root, &self.config, inputs)
+        Spec::load_with_inputs(&*self.loader, &self.root, &self.config, inputs)
     }
+}
+
+/// Translates a spec if it uses Quint.
+pub fn read_quint(
+    spec: &Path,
+    config: Option<&Path>,
+    libraries: &[PathBuf],
+) -> Result<Option<QuintSpec>, CommandError> {
+    QuintSpec::read(spec, config, libraries).map_err(|error| CommandError::usage(error.to_string()))
+}
+
+/// Fails if the modules of a spec cannot be loaded.
+fn check_modules(spec: &Path, libraries: &[PathBuf]) -> Result<(), CommandError> {
+    let loader = Directories::new([&[folder(spec)], libraries].concat());
+    let Err((sources, diagnostics)) = load_modules(&loader, &name(spec)) else {
+        return Ok(());
+    };
+
+    let error = LoadError {
+        sources,
+        diagnostics,
+    };
+    Err(CommandError::Usage(error.render()))
 }
 
 /// Creates the inputs of a spec from the values of `--env` and `--allow-read`.

@@ -34,7 +34,7 @@ const SIMULATED_DEPTH: usize = 100;
 /// Arguments of `check`.
 #[derive(Args, Clone, Debug)]
 pub struct CheckArgs {
-    /// File of the root module
+    /// File of the root module, in TLA+ or Quint
     #[arg(value_name = "SPEC.tla")]
     spec: PathBuf,
     /// Configuration [default: SPEC.cfg]
@@ -135,6 +135,7 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
 
     spec.check_behaviour()
         .map_err(|error| CommandError::Usage(error.render(spec.sources())))?;
+    source.warn(console)?;
     warn(&spec, console)?;
     check_liveness(args, &spec, console)?;
 

@@ -31,7 +31,7 @@ const MAX_TIES: usize = 3;
 Exit codes: 0 each event has an action and the validator accepts all logs, 1 some lines are not \
 explained, 2 wrong arguments or input.")]
 pub struct MapArgs {
-    /// File of the root module of the spec
+    /// File of the root module of the spec, in TLA+ or Quint
     #[arg(value_name = "SPEC.tla")]
     spec: PathBuf,
     #[command(flatten)]
@@ -58,7 +58,7 @@ pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
     let input = &args.input;
     let source = input.source(&args.spec)?;
     let files = SpecFiles {
-        loader: &source.loader,
+        loader: &*source.loader,
         root: &source.root,
         config: &source.config,
     };
@@ -244,11 +244,18 @@ fn validate_command(args: &MapArgs, out: &Path) -> String {
         .config
         .clone()
         .unwrap_or_else(|| default_config(&args.spec));
-    let mut options = vec![format!("--config={}", config.display())];
+
+    // A Quint spec needs no configuration.
+    let mut options = Vec::new();
+    let mut folders = vec![folder(out)];
+    if config.exists() {
+        options.push(format!("--config={}", config.display()));
+        folders.push(folder(&config));
+    }
 
     // `validate` finds modules beside the new module, beside the configuration, and in a library.
     let spec_folder = folder(&args.spec);
-    if spec_folder != folder(out) && spec_folder != folder(&config) {
+    if !folders.contains(&spec_folder) {
         options.push(format!("--library={}", spec_folder.display()));
     }
     for library in &input.library {

@@ -50,7 +50,7 @@ pub struct NewArgs {
     /// Name of the target, such as `lock_service`
     #[arg(value_parser = parse_name)]
     name: String,
-    /// TLA+ spec of the system. For an existing target, adds or updates its spec
+    /// Spec of the system, in TLA+ or Quint. For an existing target, adds or updates its spec
     #[arg(long, value_name = "FILE.tla")]
     spec: Option<PathBuf>,
     /// Configuration for TLC [default: FILE.cfg, if it exists]

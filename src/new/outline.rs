@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use modelfuzz_adapter::Options;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::values::node_value;
+use modelfuzz_quint::QuintSpec;
 use modelfuzz_runner::{CommandError, folder, name, not_there, regular};
 use modelfuzz_tla::ast::Module;
 use modelfuzz_tla::cfg::{Config, embedded_config, parse_config};
@@ -23,7 +24,9 @@ use super::actions::{Action, Events};
 use super::constants::config_text;
 use super::mapping;
 use super::names::distinct_names;
-use crate::spec_source::{SpecSource, check_default_config, check_libraries, default_config};
+use crate::spec_source::{
+    SpecSource, check_default_config, check_libraries, default_config, read_quint,
+};
 use draft::Draft;
 pub use nodes::Nodes;
 use nodes::{DEFAULT_NODES, node_name};
@@ -68,6 +71,8 @@ pub struct Outline {
     pub has_crash: bool,
     /// The path and the text of the user's configuration, if the configuration has its own file.
     pub source_config: Option<(PathBuf, String)>,
+    /// The path and the text of each Quint file from which a module was translated.
+    pub quint_files: Vec<(PathBuf, String)>,
     /// The hash of the next-state relation, from which the operators of events were made.
     pub next_hash: u64,
     /// Further notes for the user, without the prefix `note: `.
@@ -91,6 +96,10 @@ impl Outline {
             check_default_config(spec)?;
         }
 
+        if let Some(quint) = read_quint(spec, config, libraries)? {
+            return Outline::from_quint(quint).map_err(CommandError::usage);
+        }
+
         let path = config.map_or_else(|| default_config(spec), Path::to_owned);
         if config.is_none() && !path.exists() {
             check_libraries(libraries)?;
@@ -107,11 +116,24 @@ impl Outline {
 
         let config = Some((&*path.to_string_lossy(), &*text));
         let mut outline =
-            Outline::read(&source.loader, &source.root, config).map_err(CommandError::usage)?;
+            Outline::read(&*source.loader, &source.root, config).map_err(CommandError::usage)?;
 
         if path != spec {
             outline.source_config = Some((path, text.to_string()));
         }
+        Ok(outline)
+    }
+
+    fn from_quint(quint: QuintSpec) -> Result<Outline, String> {
+        let config = quint.load(&quint.config).and_then(Result::ok);
+        let (path, text) = config.expect("a translation has a configuration");
+
+        let config = Some((&*path.to_string_lossy(), &*text));
+        let mut outline = Outline::read(&quint, &quint.root, config)?;
+
+        outline.quint_files = quint.sources;
+        outline.source_config = quint.own_config;
+        outline.notes.extend(quint.warning);
         Ok(outline)
     }
 
@@ -204,6 +226,7 @@ impl Outline {
             config: format!("\\* The configuration for {node_count} node{plural}.\n{constants}"),
             guessed,
             source_config: None,
+            quint_files: Vec::new(),
             next_hash: 0,
             notes: nodes.note.iter().cloned().chain(events.notes).collect(),
         }

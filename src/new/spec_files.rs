@@ -27,6 +27,8 @@ pub struct SpecFolder<'a> {
     paths: Vec<Option<String>>,
     /// The relative path and the text of the user's configuration, if it is part of the project.
     config: Option<(String, &'a str)>,
+    /// The relative path and the text of each Quint file.
+    quint_files: Vec<(String, &'a str)>,
 }
 
 impl<'a> SpecFolder<'a> {
@@ -44,14 +46,22 @@ impl<'a> SpecFolder<'a> {
         let mut paths = Vec::new();
         for file in &outline.files {
             // The name of the file must be the name of the module, which a link can change.
+            // The path of a translation is only a description, so the folder gets a copy.
             let module = real(&file.path);
             paths.push(include_path(&module).filter(|_| module.ends_with(&file.name)));
+        }
+
+        // Files outside of the project count too, because an outdated translation must not run.
+        let mut quint_files = Vec::new();
+        for (path, text) in &outline.quint_files {
+            quint_files.push((relative(&folder, &real(path)), &**text));
         }
 
         let config = outline.source_config.as_ref();
         SpecFolder {
             outline,
             paths,
+            quint_files,
             config: config.and_then(|(path, text)| Some((include_path(&real(path))?, &**text))),
         }
     }
@@ -126,6 +136,13 @@ impl<'a> SpecFolder<'a> {
                 "\n    let config = include_str!(\"{path}\");\n    \
                  modelfuzz::generated::check_config(config, {:#018x})?;",
                 stable64(text.replace('\r', "").as_bytes())
+            );
+        }
+        for (path, text) in &self.quint_files {
+            checks += &format!(
+                "\n    let quint = include_str!({path:?});\n    \
+                 modelfuzz::generated::check_quint(quint, {:#018x})?;",
+                stable64(text.as_bytes())
             );
         }
 

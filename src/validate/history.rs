@@ -104,7 +104,8 @@ pub(super) fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 /// Returns the spec in a file, or the shipped spec with this name.
 fn find_spec(spec: &Path, config: Option<&Path>) -> Result<ApiSpec, CommandError> {
     if spec.extension().is_some() {
-        return ApiSpec::read(spec, config).map_err(|error| CommandError::usage(error.to_string()));
+        return modelfuzz_quint::read_api(spec, config)
+            .map_err(|error| CommandError::usage(error.to_string()));
     }
 
     let name = spec.to_string_lossy();

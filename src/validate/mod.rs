@@ -1,6 +1,7 @@
 //! `modelfuzz validate`: checks the logs of running systems against a spec.
 
 mod history;
+mod itf;
 pub mod logs;
 mod output;
 #[cfg(test)]
@@ -17,7 +18,7 @@ use clap::{Args, ValueEnum, value_parser};
 use modelfuzz_engine::history::shipped;
 use modelfuzz_report::create;
 use modelfuzz_runner::{CommandError, Console, Progress, creatable};
-use modelfuzz_tla::{LoadError, load_modules};
+use modelfuzz_tla::{LoadError, Spec, load_modules};
 use modelfuzz_validate::{LogReport, Validator};
 
 use crate::Ended;
@@ -30,7 +31,7 @@ use output::Results;
 /// Arguments of `validate`.
 #[derive(Args, Clone, Debug)]
 pub struct ValidateArgs {
-    /// File of the root module: the spec, a mapping module, a trace spec or an API spec
+    /// Root module in TLA+ or Quint: the spec, a mapping module, a trace spec or an API spec
     #[arg(value_name = "SPEC.tla")]
     spec: PathBuf,
     #[command(flatten)]
@@ -89,9 +90,14 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     }
 
     let source = args.input.source(&args.spec)?;
+    source.warn(console)?;
+
     let text = own_text(&source)?;
     if reads_log(&text) {
         return trace_spec::run(args, &source, &text, console);
+    }
+    if args.input.logs.iter().any(|log| itf::is_trace(log)) {
+        return itf::run(args, &source, console);
     }
 
     check_paths(&args.input.logs)?;
@@ -101,13 +107,7 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
         &log_format,
         args.limit,
     )?;
-    for property in &validator.spec().config().properties {
-        writeln!(
-            console.err,
-            "note: PROPERTY {} is not checked against logs",
-            property.name
-        )?;
-    }
+    note_properties(validator.spec(), console)?;
 
     let mut results = Results::new(args);
     if args.input.logs.len() == 1 || args.input.order.is_some() {
@@ -131,6 +131,17 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 
     results.finish(|reports| validator.missing_actions(reports), console)?;
     Ok(results.exit().into())
+}
+
+fn note_properties(spec: &Spec, console: &mut Console<'_>) -> Result<(), CommandError> {
+    for property in &spec.config().properties {
+        writeln!(
+            console.err,
+            "note: PROPERTY {} is not checked against logs",
+            property.name
+        )?;
+    }
+    Ok(())
 }
 
 pub fn invalid_spec(error: LoadError) -> CommandError {
@@ -239,16 +250,17 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 /// Returns the text of a spec and of the modules that it uses, without comments and without
 /// standard modules.
 fn own_text(source: &SpecSource) -> Result<String, CommandError> {
-    let loaded = load_modules(&source.loader, &source.root).map_err(|(sources, diagnostics)| {
-        invalid_spec(LoadError {
-            sources,
-            diagnostics,
-        })
-    })?;
+    let loaded =
+        load_modules(&*source.loader, &source.root).map_err(|(sources, diagnostics)| {
+            invalid_spec(LoadError {
+                sources,
+                diagnostics,
+            })
+        })?;
 
     let mut text = String::new();
     for module in loaded.modules.iter().filter(|module| !module.standard) {
-        text += &without_comments(loaded.sources.text(module.span));
+        text += &without_comments(loaded.sources.code(module.span));
     }
     Ok(text)
 }

@@ -20,7 +20,7 @@ pub(super) fn run(
     text: &str,
     console: &mut Console<'_>,
 ) -> Ended {
-    check_options(args, &source.root)?;
+    check_options(args, &format!("{} reads the log itself", source.root))?;
     let inputs = inputs(&args.env, &args.allow_read)?;
     let log_variable = log_variable(text, inputs.variables().unwrap_or_default())?;
     if args.input.logs.is_empty() {
@@ -64,8 +64,8 @@ pub(super) fn run(
     Ok(results.exit().into())
 }
 
-/// Rejects the options that have no effect with a trace spec.
-fn check_options(args: &ValidateArgs, spec: &str) -> Result<(), CommandError> {
+/// Rejects the options for events. `reason` says why they have no effect.
+pub(super) fn check_options(args: &ValidateArgs, reason: &str) -> Result<(), CommandError> {
     let options = [
         ("--log-format", args.input.log_format.is_some()),
         ("--ignore", !args.input.ignore.is_empty()),
@@ -76,7 +76,7 @@ fn check_options(args: &ValidateArgs, spec: &str) -> Result<(), CommandError> {
     for (option, is_given) in options {
         if is_given {
             return Err(CommandError::usage(format!(
-                "'{option}' has no effect, because {spec} reads the log itself"
+                "'{option}' has no effect, because {reason}"
             )));
         }
     }

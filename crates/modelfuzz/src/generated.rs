@@ -2,7 +2,7 @@
 //!
 //! A target reads the modules of a spec from their place, so it sees each change of an action. But
 //! the mapping module repeats the next-state relation, and `Fuzz.cfg` repeats the user's
-//! configuration.
+//! configuration. For a spec in Quint, the target has a translation of the whole spec.
 
 use modelfuzz_adapter::{SpecFiles, TargetError};
 use modelfuzz_tla::Spec;
@@ -31,11 +31,29 @@ pub fn check_next(files: &SpecFiles, hash: u64) -> Result<(), TargetError> {
 ///
 /// Fails if the hash differs.
 pub fn check_config(text: &str, hash: u64) -> Result<(), TargetError> {
-    // git may change the ends of lines.
-    if stable64(text.replace('\r', "").as_bytes()) != hash {
+    if hash_text(text) != hash {
         return Err(outdated("configuration"));
     }
     Ok(())
+}
+
+/// Checks that the text of a Quint file still has this hash.
+///
+/// # Errors
+///
+/// Fails if the hash differs.
+pub fn check_quint(text: &str, hash: u64) -> Result<(), TargetError> {
+    if hash_text(text) != hash {
+        let message = "the Quint spec has changed, so its translation in the target is outdated\n\
+                       help: run `modelfuzz new NAME --spec=FILE.qnt` again";
+        return Err(TargetError::Other(message.to_owned()));
+    }
+    Ok(())
+}
+
+fn hash_text(text: &str) -> u64 {
+    // git may change the ends of lines.
+    stable64(text.replace('\r', "").as_bytes())
 }
 
 fn outdated(part: &str) -> TargetError {

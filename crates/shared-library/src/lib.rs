@@ -28,7 +28,7 @@ use modelfuzz_adapter::cluster::foreign::{ForeignCode, Library};
 use modelfuzz_adapter::observation::declared;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{
-    Description, Options, Owner, Profile, SpecFiles, Target, TargetError, TargetOption,
+    ApiSpec, Description, Options, Owner, Profile, SpecFiles, Target, TargetError, TargetOption,
 };
 
 /// The target `shared_library`.
@@ -95,9 +95,17 @@ impl Target for SharedLibrary {
 
         // The path of a spec starts at the folder of the library.
         let folder = required_file(options, LIBRARY)?.with_file_name("");
+        let mut api = declaration.api(&folder)?;
+        if let Some(api) = &mut api
+            && let ApiSpec::Shipped(name) = &api.spec
+            && name.ends_with(".qnt")
+        {
+            api.spec = modelfuzz_quint::read_api(&folder.join(name), None)?;
+        }
+
         Ok(Profile {
             operations: declaration.operations(),
-            api: declaration.api(&folder)?,
+            api,
             observe: Some(declared),
             ignored_events: vec!["DropMessage", "DuplicateMessage"],
             unused: unused(options)?,
@@ -114,7 +122,7 @@ impl Target for SharedLibrary {
             config => Some(Path::new(config)),
         };
 
-        SpecFiles::read(spec, config)
+        modelfuzz_quint::read_spec(spec, config)
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {

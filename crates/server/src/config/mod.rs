@@ -388,8 +388,9 @@ impl ClusterFile {
     pub(crate) fn api(&self) -> Result<Option<Api>, String> {
         let spec = match &self.api {
             None => return Ok(None),
-            Some(path) if path.ends_with(".tla") => {
-                ApiSpec::read(&self.folder.join(path), None).map_err(|error| error.to_string())?
+            Some(path) if path.ends_with(".tla") || path.ends_with(".qnt") => {
+                modelfuzz_quint::read_api(&self.folder.join(path), None)
+                    .map_err(|error| error.to_string())?
             }
             Some(name) => ApiSpec::shipped(name),
         };
@@ -469,7 +470,7 @@ impl ClusterFile {
         };
 
         let config = self.config.as_ref().map(|config| self.folder.join(config));
-        SpecFiles::read(&self.folder.join(spec), config.as_deref())
+        modelfuzz_quint::read_spec(&self.folder.join(spec), config.as_deref())
             .map(Some)
             .map_err(|error| error.to_string())
     }

@@ -1,0 +1,216 @@
+//! Tests that the commands take Quint files, and report their names and lines.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
+
+use crate::{Folder, expect, has_quint};
+
+const LOCK: &str = r#"module lock {
+  import nodes.* from "./lib/nodes"
+  var holders: Set[str]
+
+  action init = holders' = Set()
+  action acquire(node) = all { holders.size() == 0, holders' = holders.union(Set(node)) }
+  action release(node) = all { /* é */ holders.contains(node), holders' = Set() }
+  action step = {
+    nondet node = NODES.oneOf()
+    any { acquire(node), release(node) }
+  }
+
+  invariant exclusive = holders.size() <= 1
+}"#;
+
+const NODES: &str = r#"module nodes { pure val NODES = Set("n1", "n2", "n3") }"#;
+
+const COUNTER: &str = "module counter {
+  var count: int
+  var result: int
+  action init = all { count' = 0, result' = 0 }
+  action increment = all { count' = count + 1, result' = count + 1 }
+}";
+
+fn with_lock(spec: &str) -> Folder {
+    Folder::with(&[("lock.qnt", spec), ("lib/nodes.qnt", NODES)])
+}
+
+#[test]
+fn check_needs_no_configuration() {
+    if !has_quint() {
+        return;
+    }
+
+    let folder = with_lock(&LOCK.replace("== 0", "<= 1"));
+    let output = folder.expect("check lock.qnt", 1, &["exclusive is violated", "(acquire"]);
+    assert!(!output.contains("warning"), "{output}");
+}
+
+#[test]
+fn a_type_error_has_the_message_of_quint() {
+    if !has_quint() {
+        return;
+    }
+
+    let folder = with_lock(&LOCK.replace("== 0", "== true"));
+    folder.expect(
+        "check lock.qnt",
+        2,
+        &["`quint typecheck` failed", "lock.qnt:6"],
+    );
+}
+
+#[test]
+fn a_proposed_mapping_reports_the_lines_of_the_quint_file() {
+    if !has_quint() {
+        return;
+    }
+
+    let folder = with_lock(&LOCK.replace('\n', "\r\n"));
+    let line = |event, who| format!("{{\"event\": \"{event}\", \"who\": \"{who}\"}}\n");
+    let pair = |first, second| line("locked", first) + &line("unlocked", second);
+    folder.write("good.log", &(pair("n1", "n1") + &pair("n2", "n2")));
+    folder.write("bad.log", &pair("n1", "n2"));
+
+    folder.expect(
+        "map lock.qnt good.log --out=Logs.tla",
+        0,
+        &["validate Logs.tla LOG"],
+    );
+    folder.expect(
+        "validate Logs.tla bad.log",
+        1,
+        &["holders.contains(node)", "lock.qnt:7:40"],
+    );
+}
+
+#[test]
+fn a_history_is_checked_against_an_api_spec() {
+    if !has_quint() {
+        return;
+    }
+
+    let call = "{:process 0, :type :invoke, :f :increment}\n\
+                {:process 0, :type :ok, :f :increment, :value 1}\n";
+    let folder = Folder::with(&[
+        ("counter.qnt", COUNTER),
+        ("once.edn", call),
+        ("twice.edn", &call.repeat(2)),
+    ]);
+
+    let parts = ["once.edn: accepted", "twice.edn: rejected"];
+    folder.expect(
+        "validate counter.qnt --history once.edn twice.edn",
+        1,
+        &parts,
+    );
+}
+
+#[test]
+fn a_target_keeps_the_translation_and_watches_all_quint_files() {
+    if !has_quint() {
+        return;
+    }
+
+    let folder = with_lock(LOCK);
+    folder.write(
+        "Cargo.toml",
+        "[package]\nname = \"a\"\nedition = \"2024\"\n",
+    );
+    folder.write("src/lib.rs", "");
+    folder.expect(
+        "new lock --spec=lock.qnt",
+        0,
+        &["acquire(node), release(node)"],
+    );
+
+    let module = folder.read("tests/lock/spec/mod.rs");
+    assert_eq!(module.matches("check_quint").count(), 2, "{module}");
+    assert!(module.contains(r#"include_str!("../../../lib/nodes.qnt")"#));
+
+    let translation = folder.read("tests/lock/spec/lock.tla");
+    assert!(!translation.contains(folder.path("").to_str().unwrap()));
+
+    // The generated files work without Quint.
+    folder.write("bad.log", r#"{"event": "release", "node": "n1"}"#);
+    let mut command = folder.command("validate tests/lock/spec/lockEvents.tla bad.log");
+    command.arg("--config=tests/lock/spec/Fuzz.cfg");
+    expect(command.env("PATH", ""), 1, &["lock.qnt:7:40"]);
+}
+
+#[test]
+#[cfg(all(
+    feature = "built-in-targets",
+    target_os = "linux",
+    target_arch = "x86_64"
+))]
+fn a_cluster_file_names_quint_files() {
+    for key in ["spec", "api"] {
+        let cluster = format!(
+            "command = ['true']\nprotocol = 'redis'\n{key} = 'lock.qnt'\n\
+             [operations]\nacquire = 'INCR a'\n"
+        );
+        let folder = with_lock(LOCK);
+        folder.write("cluster.toml", &cluster);
+
+        let mut command = folder.command("run server --cluster=cluster.toml -runs=1");
+        expect(
+            command.env("PATH", ""),
+            2,
+            &["could not start the program `quint`"],
+        );
+    }
+}
+
+#[test]
+fn a_missing_compiler_is_an_error_with_the_tested_version() {
+    let mut setup = include_str!("../../.ci/setup").split_whitespace();
+    let package = setup.find(|word| word.starts_with("@informalsystems/quint@"));
+
+    let folder = with_lock(LOCK);
+    let mut command = folder.command("check lock.qnt");
+    expect(
+        command.env("PATH", ""),
+        2,
+        &["npm install", package.unwrap()],
+    );
+}
+
+#[test]
+fn the_name_of_a_quint_file_is_neither_an_option_nor_a_command() {
+    let name = "--out=$(id).qnt";
+    let script = "#!/bin/sh\nprintf '[%s]' \"$@\" >&2\nexit 1\n";
+    let folder = Folder::with(&[(name, LOCK), ("bin/quint", script)]);
+    fs::set_permissions(folder.path("bin/quint"), fs::Permissions::from_mode(0o755)).unwrap();
+
+    let mut command = folder.command(&format!("check -- {name}"));
+    expect(
+        command.env("PATH", folder.path("bin")),
+        2,
+        &["[parse][/", "/--out=$(id).qnt]"],
+    );
+}
+
+#[test]
+fn a_link_does_not_turn_another_file_into_a_quint_spec() {
+    let folder = Folder::with(&[("secret", "hunter2")]);
+    symlink("secret", folder.path("m.qnt")).unwrap();
+
+    let output = folder.expect("check m.qnt", 2, &["symbolic link"]);
+    assert!(!output.contains("hunter2"));
+}
+
+#[test]
+fn untranslated_pluscal_is_an_error_with_the_command_that_translates_it() {
+    let module = "---- MODULE P ----\n(* --fair algorithm p { { skip } } *)\n====";
+    let folder = Folder::with(&[("P.tla", module), ("Own.cfg", "INIT Init NEXT Next")]);
+    for command in [
+        "check P.tla",
+        "check P.tla --config=Own.cfg",
+        "new p --spec=P.tla",
+    ] {
+        folder.expect(command, 2, &["P.tla:2:4", "pcal.trans P.tla"]);
+    }
+
+    let translation = "VARIABLE pc\nInit == pc = 0\nNext == pc' = pc\n====";
+    folder.write("P.tla", &module.replace("====", translation));
+    folder.expect("check P.tla --config=Own.cfg", 0, &[]);
+}
