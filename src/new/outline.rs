@@ -71,8 +71,8 @@ pub struct Outline {
     pub has_crash: bool,
     /// The path and the text of the user's configuration, if the configuration has its own file.
     pub source_config: Option<(PathBuf, String)>,
-    /// The path and the text of each Quint file from which a module was translated.
-    pub quint_files: Vec<(PathBuf, String)>,
+    /// The Quint files from which a module was translated.
+    pub quint_files: Vec<PathBuf>,
     /// The hash of the next-state relation, from which the operators of events were made.
     pub next_hash: u64,
     /// Further notes for the user, without the prefix `note: `.

@@ -27,8 +27,8 @@ pub struct SpecFolder<'a> {
     paths: Vec<Option<String>>,
     /// The relative path and the text of the user's configuration, if it is part of the project.
     config: Option<(String, &'a str)>,
-    /// The relative path and the text of each Quint file.
-    quint_files: Vec<(String, &'a str)>,
+    /// The relative paths of the Quint files.
+    quint_files: Vec<String>,
 }
 
 impl<'a> SpecFolder<'a> {
@@ -53,8 +53,8 @@ impl<'a> SpecFolder<'a> {
 
         // Files outside of the project count too, because an outdated translation must not run.
         let mut quint_files = Vec::new();
-        for (path, text) in &outline.quint_files {
-            quint_files.push((relative(&folder, &real(path)), &**text));
+        for path in &outline.quint_files {
+            quint_files.push(relative(&folder, &real(path)));
         }
 
         let config = outline.source_config.as_ref();
@@ -138,11 +138,10 @@ impl<'a> SpecFolder<'a> {
                 stable64(text.replace('\r', "").as_bytes())
             );
         }
-        for (path, text) in &self.quint_files {
+        for path in &self.quint_files {
             checks += &format!(
                 "\n    let quint = include_str!({path:?});\n    \
-                 modelfuzz::generated::check_quint(quint, {:#018x})?;",
-                stable64(text.as_bytes())
+                 modelfuzz::generated::check_quint(&files, quint)?;"
             );
         }
 

@@ -27,6 +27,8 @@ const COUNTER: &str = "module counter {
   var result: int
   action init = all { count' = 0, result' = 0 }
   action increment = all { count' = count + 1, result' = count + 1 }
+  action reset = all { count' = 0, result' = result }
+  action step = any { increment, reset }
 }";
 
 fn with_lock(spec: &str) -> Folder {
@@ -90,15 +92,16 @@ fn a_history_is_checked_against_an_api_spec() {
 
     let call = "{:process 0, :type :invoke, :f :increment}\n\
                 {:process 0, :type :ok, :f :increment, :value 1}\n";
+    let reset = call.replace("increment", "reset");
     let folder = Folder::with(&[
         ("counter.qnt", COUNTER),
-        ("once.edn", call),
+        ("reset.edn", &[call, &reset, call].concat()),
         ("twice.edn", &call.repeat(2)),
     ]);
 
-    let parts = ["once.edn: accepted", "twice.edn: rejected"];
+    let parts = ["reset.edn: accepted", "twice.edn: rejected"];
     folder.expect(
-        "validate counter.qnt --history once.edn twice.edn",
+        "validate counter.qnt --history reset.edn twice.edn",
         1,
         &parts,
     );
@@ -143,21 +146,30 @@ fn a_target_keeps_the_translation_and_watches_all_quint_files() {
     target_arch = "x86_64"
 ))]
 fn a_cluster_file_names_quint_files() {
-    for key in ["spec", "api"] {
-        let cluster = format!(
-            "command = ['true']\nprotocol = 'redis'\n{key} = 'lock.qnt'\n\
-             [operations]\nacquire = 'INCR a'\n"
-        );
-        let folder = with_lock(LOCK);
-        folder.write("cluster.toml", &cluster);
-
-        let mut command = folder.command("run server --cluster=cluster.toml -runs=1");
-        expect(
-            command.env("PATH", ""),
-            2,
-            &["could not start the program `quint`"],
-        );
+    if std::process::Command::new("redis-server")
+        .arg("--version")
+        .output()
+        .is_err()
+    {
+        return modelfuzz_testkit::skip("redis-server is missing");
     }
+    if !has_quint() {
+        return;
+    }
+
+    // This server loses its counter in a crash.
+    let cluster = "
+        command = ['redis-server', '--port', '{port}', '--save', '', '--jemalloc-bg-thread', 'no']
+        nodes = 1
+        protocol = 'redis'
+        api = 'counter.qnt'
+        operations.increment = 'INCR a'";
+    let folder = Folder::with(&[("cluster.toml", cluster), ("counter.qnt", COUNTER)]);
+    let run = "run server --cluster=cluster.toml -seed=1 -runs=1000";
+    folder.expect(run, 77, &["result' = count + 1", "counter.qnt:5:"]);
+
+    folder.write("cluster.toml", &cluster.replace("api", "spec"));
+    folder.expect(&run.replace("1000", "0"), 0, &["no invariant is checked"]);
 }
 
 #[test]

@@ -37,13 +37,15 @@ pub fn check_config(text: &str, hash: u64) -> Result<(), TargetError> {
     Ok(())
 }
 
-/// Checks that the text of a Quint file still has this hash.
+/// Checks that the spec has a translation of this text of a Quint file.
 ///
 /// # Errors
 ///
-/// Fails if the hash differs.
-pub fn check_quint(text: &str, hash: u64) -> Result<(), TargetError> {
-    if hash_text(text) != hash {
+/// Fails if no module contains the hash of the text.
+pub fn check_quint(files: &SpecFiles, text: &str) -> Result<(), TargetError> {
+    // The translation itself has the hash, because `new` does not replace an edited translation.
+    let hash = format!("{:#018x}", hash_text(text));
+    if !files.files.iter().any(|(_, module)| module.contains(&hash)) {
         let message = "the Quint spec has changed, so its translation in the target is outdated\n\
                        help: run `modelfuzz new NAME --spec=FILE.qnt` again";
         return Err(TargetError::Other(message.to_owned()));

@@ -82,6 +82,10 @@ pub fn call(body: &mut Body, id: Id, name: &str, args: &[Expr]) -> Result<String
             binder(body, name, set, operator)
         }
         ("matchVariant", [variant, cases @ ..]) => match_variant(body, variant, cases),
+        // `new` and API specs recognise only this form.
+        ("assign", [variable, value]) if is_same_name(variable, value) => {
+            Ok(format!("(UNCHANGED {})", body.expression(variable)?))
+        }
         ("Rec", _) => record(body, args),
         ("field", [record, field]) => Ok(body.expression(record)? + &selector(body, field)?),
         ("with", [record, field, value]) => {
@@ -99,6 +103,13 @@ pub fn call(body: &mut Body, id: Id, name: &str, args: &[Expr]) -> Result<String
                 .or_else(|| formula(name, &args, body.assigns))
                 .ok_or_else(|| body.unsupported(id, &format!("this use of `{name}`")))
         }
+    }
+}
+
+fn is_same_name(left: &Expr, right: &Expr) -> bool {
+    match (&left.kind, &right.kind) {
+        (ExprKind::Name { name: left }, ExprKind::Name { name: right }) => left == right,
+        _ => false,
     }
 }
 

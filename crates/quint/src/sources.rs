@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::loader::{Directories, Loader};
 use modelfuzz_tla::origin::{self, Origin, Place};
 use modelfuzz_tla::source::{SourceFile, SourceMap, Span};
@@ -68,18 +69,15 @@ impl Sources {
         Ok(Sources { locations, files })
     }
 
-    /// Returns the absolute path and the text of each file.
-    pub fn texts(&self) -> Vec<(PathBuf, String)> {
-        let paths = self.locations.source_index.values().cloned();
-        let texts = self.files.values().map(|file| file.text.clone());
-        paths.zip(texts).collect()
+    /// Returns the absolute path of each file.
+    pub fn paths(&self) -> Vec<PathBuf> {
+        self.locations.source_index.values().cloned().collect()
     }
 
     /// Returns whether all files still have the same text.
     pub fn are_current(&self) -> bool {
-        self.texts()
-            .into_iter()
-            .all(|(path, text)| read(&path) == Ok(text))
+        let mut files = self.paths().into_iter().zip(self.files.values());
+        files.all(|(path, file)| read(&path).is_ok_and(|text| text == file.text))
     }
 
     /// Returns whether a declaration is in the file that the user has named.
@@ -110,7 +108,7 @@ impl Sources {
             origins.insert(number, Origin { file, places });
         }
 
-        let (module, expressions) = remove_marks(marked);
+        let (mut module, expressions) = remove_marks(marked);
         for (id, translated) in expressions {
             if let Some((number, original)) = self.range(id) {
                 let origin = origins.get_mut(&number).expect("each file has an origin");
@@ -119,6 +117,12 @@ impl Sources {
                     original,
                 });
             }
+        }
+
+        // `modelfuzz::generated::check_quint` looks for these hashes.
+        for file in self.files.values() {
+            let hash = stable64(file.text.as_bytes());
+            module += &format!("\\* The hash of a Quint file: {hash:#018x}\n");
         }
         origin::append(&module, &origins.into_values().collect::<Vec<_>>())
     }

@@ -27,8 +27,8 @@ pub struct QuintSpec {
     pub root: String,
     /// The file name of the configuration, which includes Quint's defaults.
     pub config: String,
-    /// The absolute path and the text of each Quint file.
-    pub sources: Vec<(PathBuf, String)>,
+    /// The absolute path of each Quint file.
+    pub sources: Vec<PathBuf>,
     /// The path and the text of the user's configuration, if there is one.
     pub own_config: Option<(PathBuf, String)>,
     /// A warning with advice, if the spec has no invariant.
@@ -113,7 +113,7 @@ impl QuintSpec {
         Ok(QuintSpec {
             root: module.clone(),
             config: config.clone(),
-            sources: compiled.sources.texts(),
+            sources: compiled.sources.paths(),
             own_config,
             warning: (!translation.has_invariant).then_some(warning),
             files: vec![
