@@ -111,6 +111,7 @@ impl Target for Server {
             ignored_events: vec!["Crash", "Restart"],
             liveness: file.liveness(),
             unused: unused_choices(&file),
+            needs_new_threads: false,
             has_generic_spec: file.spec.is_none(),
             sometimes: None,
             required: file.require,
