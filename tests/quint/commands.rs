@@ -159,7 +159,8 @@ fn a_cluster_file_names_quint_files() {
 
     // This server loses its counter in a crash.
     let cluster = "
-        command = ['redis-server', '--port', '{port}', '--save', '', '--jemalloc-bg-thread', 'no']
+        command = ['redis-server', '--port', '{port}', '--save', '', '--logfile', 'log',
+                   '--jemalloc-bg-thread', 'no']
         nodes = 1
         protocol = 'redis'
         api = 'counter.qnt'
