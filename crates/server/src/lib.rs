@@ -111,7 +111,6 @@ impl Target for Server {
             ignored_events: vec!["Crash", "Restart"],
             liveness: file.liveness(),
             unused: unused_choices(&file),
-            needs_new_threads: false,
             has_generic_spec: file.spec.is_none(),
             needs_new_threads: false,
             sometimes: None,
