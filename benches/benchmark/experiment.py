@@ -9,8 +9,10 @@ the tools of `.ci/setup experiment`.
 """
 
 import argparse
+import functools
 import json
 import os
+import shutil
 import statistics
 import subprocess
 import sys
@@ -89,7 +91,7 @@ def run(args: argparse.Namespace) -> bool:
         raise Error("invalid value for --trials or --scale: expected at least 2, and more than 0")
     check_packages()
 
-    series = Series(build(), args)
+    series = Series(args)
     targets = [MICRO, ETCD, *([REDIS] if os.getenv("REDIS_RAFT_DIR") else [])]
 
     results = {subject: series.of_contenders(subject) for subject in targets + INJECTED}
@@ -118,7 +120,8 @@ def check_packages() -> None:
         ) from None
 
 
-def build() -> Path:
+@functools.cache
+def build(has_redis: bool) -> Path:
     """Builds the program of the trials, with code coverage in the systems alone."""
     environment = {
         **os.environ,
@@ -129,15 +132,18 @@ def build() -> Path:
         "ETCD_RAFT_VERSION": "3.6.0",
     }
     command = ["cargo", "build", "--release", "--locked", "--package=modelfuzz-experiment"]
+    if has_redis:
+        command.append("--features=redis_raft")
     project.run([*command, f"--target-dir={FOLDER}"], env=environment)
-    return FOLDER / "release/experiment"
+
+    copy = FOLDER / ("with_redis" if has_redis else "with_etcd")
+    return shutil.copy(FOLDER / "release/experiment", copy)
 
 
 class Series:
     """Runs trials. The rows of a table take turns, so a change of the load affects them alike."""
 
-    def __init__(self, binary: Path, args: argparse.Namespace):
-        self.binary = binary
+    def __init__(self, args: argparse.Namespace):
         self.args = args
         self.stored = {}
         if args.results and args.results.exists():
@@ -163,16 +169,17 @@ class Series:
 
         if key not in self.stored:
             print(key, file=sys.stderr)
-            self.stored[key] = asdict(parse(self.output(line, seed), subject, limit))
+            self.stored[key] = asdict(parse(self.output(subject, line, seed), subject, limit))
             if self.args.results:
                 with self.args.results.open("a") as file:
                     print(json.dumps([key, self.stored[key]]), file=file)
         return Trial(**self.stored[key])
 
-    def output(self, line: str, seed: int) -> str:
+    def output(self, subject: Subject, line: str, seed: int) -> str:
         # These are the flags of `modelfuzz run`.
         flags = ["-verbosity=0", "-len_control=0", "-entropic=0", "-mutate_depth=1"]
-        command = [self.binary, f"-seed={seed}", "-max_len=4096", "-use_cmp=0", *flags]
+        binary = build(subject == REDIS)
+        command = [binary, f"-seed={seed}", "-max_len=4096", "-use_cmp=0", *flags]
         return project.run(
             command, cwd=FOLDER, env={**os.environ, "TRIAL": line}, stderr=subprocess.STDOUT
         )

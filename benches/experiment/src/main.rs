@@ -113,7 +113,9 @@ fn start() -> (RefCell<Trial>, bool) {
 fn target_named(name: &str) -> &'static dyn Target {
     match name {
         "micro_raft" => Box::leak(Box::new(micro_raft_target::simulation())),
+        #[cfg(not(feature = "redis_raft"))]
         "etcd_raft" => Box::leak(Box::new(etcd_raft_target::simulation())),
+        #[cfg(feature = "redis_raft")]
         "redis_raft" => Box::leak(Box::new(redis_raft_target::simulation())),
         _ => panic!("no such target: {name}"),
     }
