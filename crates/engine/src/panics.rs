@@ -53,6 +53,9 @@ thread_local! {
     static THREAD_RECORD: Record = const { Record::new() };
 
     static IS_EXECUTING: Cell<bool> = const { Cell::new(false) };
+
+    /// Whether this thread has recorded a panic. Reading the flag is faster than locking the record.
+    static HAS_PANICKED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// The data that the hook and a runner exchange.
@@ -134,7 +137,21 @@ pub(crate) fn set_choice(index: usize) {
 
 /// Returns the first panic of the system since the last call, even if the system has caught it.
 pub(crate) fn take() -> Option<Failure> {
+    HAS_PANICKED.set(false);
     with_record(|record| lock(&record.first_panic).take())
+}
+
+/// Returns a panic of this thread that the system has caught, as tokio does for each task.
+pub(crate) fn caught() -> Option<Failure> {
+    if !HAS_PANICKED.get() {
+        return None;
+    }
+
+    let panic = with_record(|record| lock(&record.first_panic).clone())?;
+    Some(Failure {
+        choice: None,
+        ..panic
+    })
 }
 
 fn set_hook() {
@@ -168,6 +185,7 @@ fn hook(info: &PanicHookInfo<'_>) {
 }
 
 fn record(info: &PanicHookInfo<'_>) {
+    HAS_PANICKED.set(true);
     with_record(|record| {
         lock(&record.first_panic).get_or_insert_with(|| Failure {
             choice: Some(record.choice.load(Ordering::Relaxed)),

@@ -195,7 +195,12 @@ impl<'a> Runner<'a> {
 
         if let Some(panic) = panic {
             self.replace_system()?;
-            return Ok(Some(panic));
+
+            // If the system has caught the panic, the execution knows when the panic happened.
+            return Ok(Some(match outcome {
+                Ok(Err(failure)) if failure.class == panic.class => failure,
+                _ => panic,
+            }));
         }
 
         match outcome {

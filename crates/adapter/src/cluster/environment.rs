@@ -16,6 +16,7 @@ const SEQUENCES: usize = 67;
 thread_local! {
     static CLOCK: Cell<Option<Clock>> = const { Cell::new(None) };
     static HAS_READ_CLOCK: Cell<bool> = const { Cell::new(false) };
+    static SEED: Cell<u8> = const { Cell::new(0) };
     static DRAWS: [Cell<u32>; SEQUENCES] = const { [const { Cell::new(0) }; SEQUENCES] };
     static UNSUPPORTED: Cell<Option<&'static str>> = const { Cell::new(None) };
     static IGNORES_PANICS: Cell<bool> = const { Cell::new(false) };
@@ -63,6 +64,7 @@ pub fn is_simulated() -> bool {
 pub(super) fn reset() {
     HAS_READ_CLOCK.set(false);
     UNSUPPORTED.set(None);
+    SEED.set(0);
     DRAWS.with(|draws| {
         for count in draws {
             count.set(0);
@@ -92,6 +94,11 @@ pub(super) fn has_read_clock() -> bool {
     HAS_READ_CLOCK.get()
 }
 
+/// Selects other random bytes for the rest of this execution.
+pub fn set_seed(seed: u8) {
+    SEED.set(seed);
+}
+
 /// Returns the source for a request of `length` random bytes.
 ///
 /// Each length has its own sequence. So a library that draws its seed only once in a process does
@@ -99,7 +106,7 @@ pub(super) fn has_read_clock() -> bool {
 pub fn random_source(length: usize) -> Rng {
     let sequence = length % SEQUENCES;
     let count = DRAWS.with(|draws| draws[sequence].replace(draws[sequence].get() + 1));
-    Rng::new((sequence as u64) << 32 | u64::from(count))
+    Rng::new(u64::from(SEED.get()) << 40 | (sequence as u64) << 32 | u64::from(count))
 }
 
 /// Records that a node does something that the cluster cannot simulate, such as "starts a thread".

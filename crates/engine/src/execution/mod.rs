@@ -13,6 +13,7 @@ use crate::failure::{Failure, wrong};
 use crate::history::{CallCheck, Explanation, History};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::Oracles;
+use crate::panics;
 use crate::totals::check_required;
 use checkpoint::Checkpoint;
 use modelfuzz_adapter::assertion::{self, recording};
@@ -477,6 +478,10 @@ impl Execution {
         }
         // The next choice reuses the memory.
         self.trace = trace;
+
+        if let Some(panic) = panics::caught() {
+            return Err(panic);
+        }
 
         // The system's own check may evaluate assertions, too.
         let checked = self.system.check();

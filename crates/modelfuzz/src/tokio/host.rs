@@ -7,8 +7,8 @@ use modelfuzz_adapter::cluster::callback;
 use tokio::sync::Notify;
 
 use super::channel::Mailboxes;
+use super::decisions;
 use super::disk::Cache;
-use super::order;
 use crate::{Event, NodeId, Options};
 
 /// The machine on which a node runs. Each task can have a clone.
@@ -89,7 +89,7 @@ impl Host {
     pub(super) async fn take_turn(&self) {
         tokio::task::coop::consume_budget().await;
 
-        if order::must_yield() {
+        if decisions::must_yield() {
             self.state().has_yielded = true;
             self.0.after_yield.notified().await;
         }

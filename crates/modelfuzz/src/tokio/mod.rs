@@ -46,11 +46,11 @@
 //! A crash drops all tasks of a node. A panic in any task is a failure.
 
 mod channel;
+mod decisions;
 mod describe;
 mod disk;
 mod host;
 mod node;
-mod order;
 mod runtime;
 mod seed;
 mod simulation;

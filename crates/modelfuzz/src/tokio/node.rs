@@ -14,9 +14,10 @@ use super::channel::Envelope;
 use super::disk::{Cache, Contents};
 use super::runtime::Stop;
 use super::sockets::{self, Packet, Sockets};
-use super::{Error, Host, Refused, Runtime, order};
+use super::{Error, Host, Refused, Runtime, decisions};
 use crate::{
-    AdapterError, Boot, CheckError, Context, Node, NodeId, Options, Request, Timer, Unsynced, Value,
+    AdapterError, Boot, CheckError, Context, Node, NodeId, Options, Request, TargetError,
+    TargetOption, Timer, Unsynced, Value,
 };
 
 /// The number of polls after which time passes, so that a task can wait in a loop with `yield_now`.
@@ -28,6 +29,22 @@ const BUSY_TIME: Duration = Duration::from_millis(1);
 /// The longest wait for a timer. After a jump of days, each `interval` of the other nodes would
 /// make up for millions of ticks.
 const MAX_WAIT: Duration = Duration::from_secs(16);
+
+/// The number of evaluations in which a condition may fail to return.
+const MAX_STUCK_CONDITIONS: usize = 1000;
+
+pub(super) const STUCK_CONDITION: &str = "a condition of `after_healing` does not return\n\
+    help: a condition cannot wait for timers, for the network, or for a lock whose owner waits for \
+    them; use an operation instead";
+
+/// The option with which a schedule selects the random numbers of the nodes.
+pub(super) const RANDOM: TargetOption = TargetOption::varying(
+    "random",
+    &[
+        "0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14", "15",
+    ],
+    "the seed of `HashMap`, `rand` and `select!` in the nodes",
+);
 
 type Task<T> = Pin<Box<dyn Future<Output = Result<T, Error>>>>;
 
@@ -49,16 +66,21 @@ pub(super) struct Functions {
 pub(super) struct Settings {
     functions: Rc<Functions>,
     options: Arc<Options>,
+    seed: u8,
     restarts: Vec<Cell<u64>>,
 }
 
 impl Settings {
-    pub fn new(functions: &Rc<Functions>, options: &Options) -> Settings {
-        Settings {
+    pub fn new(functions: &Rc<Functions>, options: &Options) -> Result<Settings, TargetError> {
+        let seed = options.extra_or(RANDOM.name, "0");
+        let invalid = |_| TargetError::invalid_value(RANDOM.name, seed, "a number from 0 to 15");
+
+        Ok(Settings {
+            seed: seed.parse().map_err(invalid)?,
             functions: Rc::clone(functions),
             options: Arc::new(options.clone()),
             restarts: vec![Cell::new(0); options.nodes.into()],
-        }
+        })
     }
 }
 
@@ -81,6 +103,8 @@ pub(super) struct AsyncNode {
     until_yield: Cell<usize>,
     /// Whether the schedule has stopped the node while tasks were ready.
     pub is_interrupted: bool,
+    /// The number of evaluations in which a condition has not returned.
+    pub stuck_conditions: Cell<usize>,
 }
 
 impl AsyncNode {
@@ -119,9 +143,17 @@ impl AsyncNode {
             cx.emit(event);
         }
 
-        let interrupt = order::take_interrupt(cx);
+        // This is more often a mistake in the test than a bug.
+        if self.stuck_conditions.get() > MAX_STUCK_CONDITIONS {
+            cx.report_setup_error(STUCK_CONDITION);
+        }
+
+        self.sockets
+            .borrow_mut()
+            .begin_input(decisions::take_splits(cx));
+        let interrupt = decisions::take_interrupt(cx);
         let polls = interrupt.unwrap_or(MAX_POLLS);
-        let stop = order::with_yield(cx, &self.until_yield, || self.run_tasks(polls));
+        let stop = decisions::with_yield(cx, &self.until_yield, || self.run_tasks(polls));
 
         self.is_interrupted = stop == Stop::Busy && interrupt.is_some();
         self.pass_on_effects(cx);
@@ -185,6 +217,7 @@ impl Node for AsyncNode {
         };
         settings.restarts[id.index()].set(restarts);
 
+        environment::set_seed(settings.seed);
         let runtime = Runtime::starting_at(cx.now());
         if let Err(error) = &runtime {
             cx.report_setup_error(format!("could not create the runtime of {id}: {error}"));
@@ -201,6 +234,7 @@ impl Node for AsyncNode {
             timer: None,
             until_yield: Cell::new(0),
             is_interrupted: false,
+            stuck_conditions: Cell::new(0),
         };
 
         let start = (node.functions.start)(node.host.clone());

@@ -4,13 +4,15 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::pin::pin;
 use std::rc::Rc;
-use std::task::{self, Poll, Waker};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{self, Poll, Wake, Waker};
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::{Options, Profile, TargetError};
 
-use super::node::{AsyncNode, Functions, Handle, Handler, Settings};
-use super::{Host, order};
+use super::node::{AsyncNode, Functions, Handle, Handler, RANDOM, STUCK_CONDITION, Settings};
+use super::{Host, decisions};
 use crate::simulation::Nodes;
 use crate::simulation::rust::RustNodes;
 use crate::{Cluster, Operation, Request, Simulation, Value, Verdict};
@@ -47,9 +49,8 @@ impl AsyncNodes {
         let functions = Rc::new(functions);
         let shared = Rc::clone(&functions);
 
-        let mut nodes =
-            RustNodes::new(Box::new(move |options| Ok(Settings::new(&shared, options))));
-        nodes.faults.decisions = order::DECISIONS;
+        let mut nodes = RustNodes::new(Box::new(move |options| Settings::new(&shared, options)));
+        nodes.faults.decisions = decisions::DECISIONS;
 
         // Other checks do not see a node until then. So they could pass without checking anything.
         let name = "the function of each node returns";
@@ -88,7 +89,9 @@ impl<T: 'static> Simulation<Tokio<T>> {
         });
 
         let faults = nodes.nodes.faults.table();
-        Simulation::of(name, Rc::new(nodes)).with_faults(faults)
+        Simulation::of(name, Rc::new(nodes))
+            .with_faults(faults)
+            .options([RANDOM])
     }
 }
 
@@ -170,8 +173,11 @@ impl<T: 'static> AsyncSimulation<T> for Simulation<Tokio<T>> {
     ) -> Self {
         let checks = &mut self.nodes_mut::<AsyncNodes>().nodes.checks;
         checks.add_after_healing(name, move |cluster| {
-            let verdict = evaluate(cluster, async { condition(&values(cluster)).await })?;
-            verdict.violation().map_or(Ok(()), Err)
+            let verdict = evaluate(cluster, async { condition(&values(cluster)).await });
+            verdict
+                .ok_or(STUCK_CONDITION)?
+                .violation()
+                .map_or(Ok(()), Err)
         });
         self
     }
@@ -205,27 +211,41 @@ fn have_started(cluster: &Cluster<AsyncNode>) -> Result<(), String> {
     Ok(())
 }
 
-/// Polls a condition, and runs the tasks of all nodes whenever the condition waits.
-fn evaluate<V>(
-    cluster: &Cluster<AsyncNode>,
-    condition: impl Future<Output = V>,
-) -> Result<V, String> {
+/// Polls a condition, and runs the tasks of all nodes whenever the condition waits. Returns `None`
+/// if no task wakes the condition.
+fn evaluate<V>(cluster: &Cluster<AsyncNode>, condition: impl Future<Output = V>) -> Option<V> {
     let mut condition = pin!(condition);
-    let mut cx = task::Context::from_waker(Waker::noop());
+    let woken = Arc::new(Woken::default());
+    let waker = Waker::from(Arc::clone(&woken));
+    let mut cx = task::Context::from_waker(&waker);
 
     let runtime = cluster.running().find_map(|node| node.runtime.as_ref());
     let runtime = runtime.expect("a healed cluster has a running node");
 
     for _ in 0..MAX_QUERIES {
         if let Poll::Ready(verdict) = runtime.enter(|| condition.as_mut().poll(&mut cx)) {
-            return Ok(verdict);
+            return Some(verdict);
         }
+
         for node in cluster.running() {
             node.answer_queries();
         }
+        if !woken.0.swap(false, Ordering::Relaxed) {
+            break;
+        }
     }
 
-    Err("the condition does not return\n\
-         help: a condition cannot wait for timers or for the network; use an operation instead"
-        .to_owned())
+    for node in cluster.running() {
+        node.stuck_conditions.update(|count| count + 1);
+    }
+    None
+}
+
+#[derive(Default)]
+struct Woken(AtomicBool);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, Ordering::Relaxed);
+    }
 }

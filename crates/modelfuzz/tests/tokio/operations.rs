@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use modelfuzz::tokio::{AsyncSimulation, Error, Host, Refused, Tokio};
 use modelfuzz::{ApiSpec, Operation, Range, Simulation};
 use tokio::sync::{Mutex, mpsc, oneshot};
+use tokio::time::sleep;
 
-use crate::{N2, search, setup_error};
+use crate::{N2, pair, search, setup_error};
 
 /// Returns a store on one node. `finish` runs after each write.
 fn store(
@@ -104,4 +106,19 @@ fn a_condition_can_ask_a_task() {
 
     search(&simulation(100), 50).unwrap();
     modelfuzz::test(&simulation(1)).expect_failure("few restarts");
+}
+
+#[test]
+fn a_condition_that_waits_for_a_timer_is_an_error_of_the_setup() {
+    let simulation = pair(async |host| {
+        loop {
+            host.channel().send(N2, ()).await;
+            sleep(Duration::from_millis(10)).await;
+        }
+    })
+    .after_healing("waits", async |_| {
+        sleep(Duration::from_secs(1)).await;
+        true
+    });
+    assert!(setup_error(&simulation).contains("cannot wait for timers"));
 }

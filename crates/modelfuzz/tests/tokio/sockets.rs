@@ -165,3 +165,32 @@ fn other_sockets_are_errors_of_the_setup() {
     });
     assert!(setup_error(&multicast).contains("multicast"));
 }
+
+#[test]
+fn a_read_can_return_a_part_of_a_write() {
+    let simulation = pair(async |host| -> io::Result<()> {
+        if host.id() == N1 {
+            return TcpStream::connect(address(N2, 7))
+                .await?
+                .write_all(b"abcd")
+                .await;
+        }
+
+        let (mut stream, _) = TcpListener::bind("0.0.0.0:7").await?.accept().await?;
+        assert!(stream.read(&mut [0; 4]).await? != 2, "a part");
+        Ok(())
+    });
+    modelfuzz::test(&simulation).expect_failure("a part");
+}
+
+#[test]
+fn an_endless_writer_is_an_error_of_the_setup() {
+    let simulation = pair(async |_| -> io::Result<()> {
+        let _listener = TcpListener::bind("0.0.0.0:7").await?;
+        let mut stream = TcpStream::connect("127.0.0.1:7").await?;
+        loop {
+            stream.write_all(&[0; 1024]).await?;
+        }
+    });
+    assert!(setup_error(&simulation).contains("until its buffer is full"));
+}

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use modelfuzz::Simulation;
-use modelfuzz::tokio::Host;
+use modelfuzz::tokio::{Host, Tokio};
+use modelfuzz::{Kind, Simulation};
 use tokio::time::{Instant, sleep};
 
 use crate::{N1, N2, pair, replay, say, search, setup_error};
@@ -164,4 +164,21 @@ fn a_function_that_fails_or_never_returns_does_not_pass() {
 fn a_blocking_task_is_an_error_of_the_setup() {
     let simulation = pair(async |_| tokio::task::spawn_blocking(|| {}).await);
     assert!(setup_error(&simulation).contains("starts a thread"));
+}
+
+#[test]
+fn the_search_varies_the_first_random_numbers() {
+    let first = pair(async |_| assert!(rand::random::<bool>(), "heads"));
+    let second = pair(async |_| assert!(!rand::random::<bool>(), "tails"));
+
+    modelfuzz::test(&first.nodes(1).leave_out(&[Kind::Crash])).expect_failure("heads");
+    modelfuzz::test(&second.nodes(1).leave_out(&[Kind::Crash])).expect_failure("tails");
+}
+
+#[test]
+fn a_panic_of_a_task_ends_the_execution() {
+    let simulation = Simulation::<Tokio<()>>::tokio("early", async |_| panic!("no configuration"));
+
+    let error = search(&simulation, 5).unwrap_err().to_string();
+    assert!(error.contains("when the system started"), "{error}");
 }

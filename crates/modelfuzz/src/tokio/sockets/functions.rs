@@ -123,7 +123,7 @@ replace! {
         with_sockets(|sockets| {
             let Some(&id) = sockets.descriptors.get(&descriptor) else {
                 if action == libc::EPOLL_CTL_ADD {
-                    environment::report_unsupported("waits for a pipe, a process or a real socket");
+                    environment::report_unsupported("waits for a pipe, a process or a copied socket");
                 }
                 return None;
             };

@@ -16,7 +16,7 @@ pub use address::{address, node_at};
 pub(crate) use functions::open_socket;
 pub(super) use functions::{enter, write_events};
 
-use super::{describe, order};
+use super::{decisions, describe};
 use crate::{NodeId, Value};
 use tcp::{Segment, Stream};
 use udp::Datagram;
@@ -106,6 +106,10 @@ pub(super) struct Sockets {
     changed: BTreeSet<SocketId>,
     /// The socket whose task lets the other tasks run first.
     yielded: Option<SocketId>,
+    /// The number of the next writes that arrive in two parts.
+    splits: usize,
+    /// The memory of all writes to connections since the last input, in bytes.
+    written: usize,
     pub outbox: Vec<(NodeId, Packet)>,
 }
 
@@ -122,8 +126,15 @@ impl Sockets {
             next_port: FIRST_FREE_PORT + (restarts % 128) as u16 * 256,
             changed: BTreeSet::new(),
             yielded: None,
+            splits: 0,
+            written: 0,
             outbox: Vec::new(),
         }
+    }
+
+    pub fn begin_input(&mut self, new_splits: usize) {
+        self.splits += new_splits;
+        self.written = 0;
     }
 
     pub fn receive(&mut self, from: NodeId, packet: Packet) {
@@ -141,7 +152,7 @@ impl Sockets {
 
     /// Lets all other tasks run first, if the schedule has decided so.
     fn take_turn(&mut self, id: SocketId) -> Result<(), Errno> {
-        if self.get(id).token.is_some() && order::must_yield() {
+        if self.get(id).token.is_some() && decisions::must_yield() {
             self.yielded = Some(id);
             return Err(libc::EAGAIN);
         }

@@ -7,8 +7,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ffi::c_int;
 use std::net::SocketAddr;
 
+use modelfuzz_adapter::cluster::environment;
+
 use super::{Errno, Kind, Packet, SocketId, Sockets, describe};
 use crate::{NodeId, Value};
+
+/// The number of bytes that a node may write for one input. Buffers never fill up, so a loop that
+/// waits for a full buffer would use all memory.
+const MAX_WRITTEN: usize = 8 << 20;
 
 /// The client of a connection, the number of its restarts, and its socket.
 type ConnectionId = (NodeId, u64, SocketId);
@@ -223,7 +229,7 @@ impl Sockets {
         Err(libc::EINPROGRESS)
     }
 
-    pub(super) fn write_stream(&mut self, id: SocketId, bytes: Vec<u8>) -> Result<(), Errno> {
+    pub(super) fn write_stream(&mut self, id: SocketId, mut bytes: Vec<u8>) -> Result<(), Errno> {
         let stream = self.stream(id)?;
         if stream.is_broken || stream.is_write_closed {
             return Err(stream.error.take().unwrap_or(libc::EPIPE));
@@ -232,6 +238,17 @@ impl Sockets {
             return Err(libc::EAGAIN);
         }
 
+        self.written += bytes.len() + size_of::<Segment>();
+        if self.written > MAX_WRITTEN {
+            environment::report_unsupported("writes to a connection until its buffer is full");
+            return Err(libc::EAGAIN);
+        }
+
+        if self.splits > 0 && bytes.len() > 1 {
+            self.splits -= 1;
+            let first_half = bytes.drain(..bytes.len() / 2).collect();
+            self.send_segment(id, Content::Data(first_half));
+        }
         if !bytes.is_empty() {
             self.send_segment(id, Content::Data(bytes));
         }

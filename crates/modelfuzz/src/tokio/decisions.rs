@@ -1,8 +1,9 @@
-//! The two decisions with which a schedule changes the order of tasks.
+//! The decisions with which a schedule changes the order of tasks, and divides the data of TCP.
 //!
 //! ```text
 //! decide n1 2 yield        the second use of the network waits until all other tasks wait
 //! decide n1 3 interrupt    n1 stops after two polls, so another input or a crash can come first
+//! decide n1 2 split        the next two writes to TCP connections arrive in two parts each
 //! ```
 //!
 //! tokio offers no way to sort its queue of tasks.
@@ -13,8 +14,9 @@ use crate::{Context, Node};
 
 const YIELD: &str = "yield";
 const INTERRUPT: &str = "interrupt";
+const SPLIT: &str = "split";
 
-pub(super) const DECISIONS: &[&str] = &[YIELD, INTERRUPT];
+pub(super) const DECISIONS: &[&str] = &[YIELD, INTERRUPT, SPLIT];
 
 thread_local! {
     /// The number of uses of the network until a task yields, or 0.
@@ -24,6 +26,11 @@ thread_local! {
 /// Takes the decision `interrupt`. Returns the number of polls after which the node stops.
 pub(super) fn take_interrupt<N: Node>(cx: &mut Context<'_, N>) -> Option<usize> {
     take_count(cx, INTERRUPT).checked_sub(1)
+}
+
+/// Takes the decision `split`. Returns the number of writes.
+pub(super) fn take_splits<N: Node>(cx: &mut Context<'_, N>) -> usize {
+    take_count(cx, SPLIT)
 }
 
 /// Runs the tasks of a node with the decision `yield`. `until_yield` keeps the count for the next
