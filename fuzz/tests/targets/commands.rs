@@ -64,8 +64,6 @@ fn check_target_accepts_good_targets() {
 #[test]
 fn check_target_finds_all_kinds_of_nondeterminism() {
     for (bug, check) in [
-        ("random-map", "same system"),
-        ("clock", "same system"),
         ("address", "other process"),
         ("nondeterminism", "same system"),
     ] {
@@ -81,6 +79,14 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
         output.prints("event ");
         output.prints("second execution: ");
         output.prints("spec state ");
+    }
+}
+
+#[test]
+fn maps_and_clocks_are_deterministic_also_in_another_process() {
+    for source in ["random-map", "clock"] {
+        let arguments = format!("check-target --runs=5 --inject={source}");
+        Folder::new().canary(&arguments, SUCCESS);
     }
 }
 

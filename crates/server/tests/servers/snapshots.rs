@@ -16,7 +16,10 @@ const PREFIX: &str = "call n1 write\ncall n1 write\ntick n1\ncrash n2 keep\nrest
 fn a_snapshot_keeps_connections_files_and_output() {
     let setup = register("spec = 'Steps.tla'");
     write_spec(&setup, "Start(i, v) == x' = v\nPut(i, v) == x' = v", "");
-    check_snapshots(&mut *setup.start(), &kinds(&["disk", "late"]), 0..12);
+    check_snapshots(&mut *setup.start(), &kinds(&["late"]), 0..12);
+
+    // After an error of its disk, the server prints a line that is no event of a spec.
+    check_snapshots(&mut *register("").start(), &kinds(&["disk", "late"]), 0..12);
 }
 
 #[test]
