@@ -84,9 +84,12 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
 
 #[test]
 fn maps_and_clocks_are_deterministic_also_in_another_process() {
-    for source in ["random-map", "clock"] {
+    // Ticks advance the clock, but the target declares them as unused.
+    for (source, code) in [("random-map", SUCCESS), ("clock", FAILURE)] {
         let arguments = format!("check-target --runs=5 --inject={source}");
-        Folder::new().canary(&arguments, SUCCESS);
+        let output = Folder::new().canary(&arguments, code);
+        output.prints("ok      same system");
+        output.prints("ok      other process");
     }
 }
 
