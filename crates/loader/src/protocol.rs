@@ -30,6 +30,9 @@ pub const START: i64 = 1_700_000_000 * SECOND;
 /// The processor time after which a server that does not wait has a hang, in seconds.
 pub const HANG_SECONDS: u32 = 20;
 
+/// The time in which other threads and nodes can end the loop of such a server, in nanoseconds.
+pub const GRACE: i64 = 2 * SECOND;
+
 /// The path of a device for the results of assertions. The controller gets all written bytes.
 pub const ASSERTIONS: &str = "/dev/assertions";
 
@@ -75,6 +78,8 @@ pub struct Launch {
     pub is_client: bool,
     /// Whether each system call adds a line to the output.
     pub traces: bool,
+    /// The texts of [`Report::Unsupported`] that the loader does not send.
+    pub allowed: Vec<String>,
     /// The seed of all random numbers.
     pub seed: u64,
     /// If this is a number, the server stops with [`Report::Paused`] before it depends on data that
@@ -150,6 +155,8 @@ pub enum Command {
     CountPoints { counts: bool },
     /// Lets paused threads run, and cancels [`Command::PauseThread`].
     EndPauses,
+    /// Kills one of the children that [`Report::Waits`] has counted. The oldest has the index 0.
+    Kill { index: u16 },
 
     /// Copies the process. The frame carries the two sockets of the copy. The server does not run,
     /// and the answer is [`Report::Copied`]. The copy prepares for [`Command::Rewind`] if its used
@@ -160,6 +167,9 @@ pub enum Command {
     Rewind,
     /// Asks for [`Report::Disk`]. The server does not run.
     SendDisk,
+    /// Selects the process for the next two commands. The oldest process has the index 0. The answer
+    /// is [`Report::Selected`].
+    Select { index: usize },
     /// Asks for [`Report::Image`]. The server does not run.
     SendImage,
     /// Asks for [`Report::Memory`] with the pages in this range. The server does not run.
@@ -210,28 +220,33 @@ pub enum Report {
     DiskFailed,
     /// The program of the launch cannot be loaded.
     CannotStart { message: String },
-    /// The server has tried something that the loader does not simulate.
-    Unsupported { what: String },
-    /// The server reads or maps the real file with this path. A program is a file that the first
+    /// The server has tried something that the loader does not simulate. This report ends its
+    /// frame, so that the controller can fill in the stack. An empty frame lets the server continue.
+    Unsupported { what: String, stack: Vec<String> },
+    /// A main process has exited with code 0, and other processes take its place.
+    MovesToBackground,
+    /// [`Command::Kill`] has ended this process. Zeros separate the words of its title.
+    Killed { pid: u32, title: Vec<u8> },
+    /// A thread has made no call for [`HANG_SECONDS`]. It waits for [`GRACE`], and then the server
+    /// ends.
+    Overdue,
+    /// The server reads or maps the real file with this path. A program is a file that a main
     /// process executes.
     Uses { path: Vec<u8>, is_program: bool },
 
     /// All threads wait, at most until a time. `digest` is a hash of all system calls so far. Only a
-    /// [client](Launch::is_client) can have unread input.
+    /// [client](Launch::is_client) can have unread input. `children` counts the processes that are
+    /// not main processes.
     Waits {
         now: i64,
         until: Option<i64>,
         digest: u64,
-        has_children: bool,
+        children: u16,
         has_unread_input: bool,
     },
     /// The server has stopped because of [`Launch::pause_before`]. It has made these `looks` at the
-    /// disk. If `earlier_call` is a number, the process cannot be copied here, but it could before
-    /// that call.
-    Paused {
-        looks: Vec<Look>,
-        earlier_call: Option<u64>,
-    },
+    /// disk.
+    Paused { looks: Vec<Look> },
     /// The server has ended. The loader still answers commands such as [`Command::SendDisk`].
     Ended { now: i64, ending: Ending },
     /// The server has not started, because it needs this part. Its process ends.
@@ -244,7 +259,9 @@ pub enum Report {
     Rewound { is_done: bool },
     /// The state of the disk.
     Disk { disk: Box<Disk> },
-    /// The threads and mappings of the process that has run last.
+    /// The id of the selected process, if the index exists.
+    Selected { pid: Option<u32> },
+    /// The threads and mappings of the process that was selected or has run last.
     Image { image: Box<Image> },
     /// Pages by their address. The other pages contain only zeros or cannot be read.
     Memory { pages: BTreeMap<u64, Vec<u8>> },
@@ -354,6 +371,7 @@ encode_struct!(Launch {
     first_connection,
     is_client,
     traces,
+    allowed,
     seed,
     pause_before
 });
@@ -401,6 +419,8 @@ encode_enum!(Command {
     31 => SendMemory { start, end },
     32 => RunTo { address },
     33 => Quit {},
+    50 => Kill { index },
+    51 => Select { index },
 });
 
 encode_enum!(Report {
@@ -413,9 +433,9 @@ encode_enum!(Report {
     6 => Datagram { from, to, bytes },
     7 => Prints { bytes },
     8 => Observes { text },
-    9 => Unsupported { what },
-    10 => Waits { now, until, digest, has_children, has_unread_input },
-    11 => Paused { looks, earlier_call },
+    9 => Unsupported { what, stack },
+    10 => Waits { now, until, digest, children, has_unread_input },
+    11 => Paused { looks },
     12 => Ended { now, ending },
     13 => Copied { pid },
     14 => Disk { disk },
@@ -430,6 +450,10 @@ encode_enum!(Report {
     31 => Image { image },
     32 => Memory { pages },
     33 => Continued { has_arrived },
+    50 => MovesToBackground {},
+    51 => Killed { pid, title },
+    52 => Overdue {},
+    53 => Selected { pid },
 });
 
 encode_enum!(Ending {
@@ -454,8 +478,8 @@ mod tests {
                     to: "[::1]:7001".parse().unwrap(),
                     bytes,
                 },
-                Report::Unsupported { what },
-                Report::Waits { now, until, digest: 7, has_children: true, has_unread_input: false },
+                Report::Unsupported { what, stack: Vec::new() },
+                Report::Waits { now, until, digest: 7, children: 1, has_unread_input: false },
             ];
 
             let frame = encode_frame(&reports);

@@ -8,12 +8,6 @@ use crate::protocol::{SECOND, START};
 /// The time at which the machine of the first node was booted.
 const FIRST_BOOT: i64 = START - 1000 * SECOND;
 
-/// The number of reads in one run after which each read moves the clock.
-const FREE_READS: u32 = 100_000;
-
-/// The time that such a read takes, in nanoseconds.
-const READ_DURATION: i64 = 1000;
-
 /// The clocks of a node.
 #[derive(Debug)]
 pub(super) struct Clock {
@@ -25,8 +19,6 @@ pub(super) struct Clock {
     pub wall_offset: i64,
     /// The time at which the monotonic clock was 0.
     boot: i64,
-    /// The number of reads since all threads last waited.
-    pub reads: u32,
 }
 
 impl Clock {
@@ -37,13 +29,11 @@ impl Clock {
             wall_offset,
             // Java seeds its random numbers with the monotonic clock, so the nodes must differ.
             boot: FIRST_BOOT - i64::from(node) * SECOND,
-            reads: 0,
         }
     }
 
-    /// Returns the number of further reads that do not move the clock.
-    pub(super) fn free_reads(&self) -> u32 {
-        FREE_READS.saturating_sub(self.reads)
+    pub(super) fn monotonic(&self) -> i64 {
+        self.now - self.boot
     }
 
     pub(super) fn wall(&self) -> i64 {
@@ -83,17 +73,7 @@ pub(super) fn from_timespec(
 
 impl Node {
     /// Returns the time of a clock of Linux, in nanoseconds.
-    pub(super) fn read_clock(&mut self, clock: u32) -> i64 {
-        // Without this, a loop that reads the clock until some time has passed would never end.
-        self.clock.reads += 1;
-        if self.clock.reads > FREE_READS {
-            self.advance_clock(self.clock.now + READ_DURATION);
-            self.scheduler.yields = true;
-
-            // The loop may wait for a paused thread, as the JVM does. If the loop also sleeps, each
-            // of its rounds would take all free reads again.
-            self.release_paused_threads();
-        }
+    pub(super) fn read_clock(&self, clock: u32) -> i64 {
         self.clock.now + self.clock.offset(clock)
     }
 

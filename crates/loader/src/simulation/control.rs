@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 
 use super::Node;
 use super::machine::cpu;
-use super::machine::heap;
 use super::machine::kernel::{self, Sockets};
 use super::machine::preload::Preloaded;
 use super::thread::Wait;
@@ -18,8 +17,11 @@ use crate::protocol::{
 const FIRST_READ: usize = 2048;
 
 /// The maximum number of bytes that a server can print in one run. A server that prints in an
-/// endless loop must get a hang, and must not fill the heap before that.
+/// endless loop must not fill the heap.
 const MAX_OUTPUT: usize = 64 << 20;
+
+/// The distance between the ids of processes before and after a restart.
+const IDS_PER_RESTART: u32 = 10_000;
 
 /// The state of the connection.
 #[derive(Debug, Default)]
@@ -44,8 +46,7 @@ pub(super) struct Control {
 
 impl Control {
     pub(super) fn report(&mut self, report: Report) {
-        let is_repeated = matches!(report, Report::Unsupported { .. } | Report::DiskFailed)
-            && self.reports.contains(&report);
+        let is_repeated = report == Report::DiskFailed && self.reports.contains(&report);
         if !is_repeated {
             self.reports.push(report);
         }
@@ -134,7 +135,7 @@ impl Control {
         let sockets = self.sockets.take();
         let sockets = sockets.expect("sockets come with the command");
 
-        let Some(pid) = heap::copy_process() else {
+        let Some(pid) = kernel::fork() else {
             sockets.replace_control();
             return true;
         };
@@ -152,8 +153,10 @@ impl Node {
             return self.wait_before_pause(until);
         }
 
-        // A paused thread may be in the middle of a change, or hold a lock that the probe needs.
-        if !self.has_paused_thread() {
+        // A paused or busy thread may be in the middle of a change, or hold a lock that the probe
+        // needs.
+        let polling = &self.scheduler.polling;
+        if !self.has_paused_thread() && (!polling.is_busy() || polling.is_at_empty_poll) {
             self.run_probe();
         }
 
@@ -170,7 +173,7 @@ impl Node {
             now: self.clock.now + self.clock.lag,
             until: until.map(|time| time + self.clock.lag),
             digest: self.digest,
-            has_children: self.has_running_children(),
+            children: self.children().count() as u16,
             has_unread_input: self.has_unread_bytes(STANDARD_INPUT),
         });
     }
@@ -204,6 +207,11 @@ impl Node {
                     let disk = Box::new(self.disk.clone());
                     self.control.send(Report::Disk { disk });
                 }
+                &[Command::Select { index }] => {
+                    let pid = self.living().nth(index).map(|(pid, _)| pid);
+                    self.switch_process(pid.unwrap_or(self.running));
+                    self.control.send(Report::Selected { pid });
+                }
                 [Command::SendImage] => {
                     let image = Box::new(self.image());
                     self.control.send(Report::Image { image });
@@ -234,7 +242,6 @@ impl Node {
     }
 
     fn copy(&mut self, max_saved: Option<u64>) {
-        self.freeze_children();
         self.prepare_fork();
         if !self.control.fork() {
             return;
@@ -258,6 +265,10 @@ impl Node {
                 self.random.mix(seed);
                 self.disk = *disk;
                 self.network.next_connection = first_connection;
+
+                // A file on the disk may have the id of an earlier process. A server refuses to
+                // start if another process has this id now.
+                self.last_id += IDS_PER_RESTART * (first_connection >> 32) as u32;
             }
             Command::Time { now } => self.advance_clock(now - self.clock.lag),
             Command::RunTimers { until } => self.control.timers_until = until - self.clock.lag,
@@ -288,6 +299,7 @@ impl Node {
                 self.disk_faults = Default::default();
                 self.recompute_timeouts(|wait| wait == Wait::Disk);
             }
+            Command::Kill { index } => self.kill_child(index),
             Command::Late { count } => self.scheduler.late_runs = count,
             Command::PauseThread { point, duration } => self.thread_pauses.plan(point, duration),
             Command::CountPoints { counts } => self.thread_pauses.ignores_points = !counts,
@@ -301,6 +313,7 @@ impl Node {
             | Command::Preload { .. }
             | Command::Rewind
             | Command::SendDisk
+            | Command::Select { .. }
             | Command::SendImage
             | Command::SendMemory { .. }
             | Command::RunTo { .. }

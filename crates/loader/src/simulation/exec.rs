@@ -20,6 +20,9 @@ pub(super) const STACK_SIZE: u64 = 8 << 20;
 /// The maximum length of a chain of scripts and their interpreters.
 const MAX_INTERPRETERS: usize = 5;
 
+/// The maximum length of the name of a process, in bytes.
+const MAX_NAME: usize = 15;
+
 /// The features that every x86_64 processor has, as `cpuid` reports them in edx.
 const HARDWARE_FEATURES: u64 = 0x078b_fbff;
 
@@ -108,6 +111,8 @@ impl Node {
         // From here on, the old program cannot continue.
         self.clear_process();
         self.process_mut().program = self.path_of(&program.file)?;
+        let name = path.rsplit(|&byte| byte == b'/').next().unwrap_or(path);
+        self.process_mut().name = name[..name.len().min(MAX_NAME)].to_vec();
         self.process_mut().command_line = arguments
             .iter()
             .flat_map(|text| text.iter().copied().chain([0]))
@@ -119,7 +124,7 @@ impl Node {
         {
             self.control
                 .print(b"error: the segments of the program cannot be mapped\n");
-            self.end_process(Ending::Signal { signal: SIGSEGV });
+            return Err(self.end_process(Ending::Signal { signal: SIGSEGV }));
         }
         Ok(())
     }
@@ -135,7 +140,7 @@ impl Node {
             // The dynamic linker, which has no arguments, counts as a library.
             if let Place::Outside(entry) = &file
                 && let Source::Real(real) = &entry.source
-                && self.running == self.first_process
+                && self.process().is_main
                 && !arguments.is_empty()
             {
                 self.control.report_file(real, true);
@@ -167,14 +172,13 @@ impl Node {
         let (pid, id) = (self.running, self.thread().id);
         self.remove_threads(|thread| thread.process == pid && thread.id != id);
         self.close_descriptors_on_exec();
-        self.save_all_mappings();
+        self.release_memory();
+        self.loaded = None;
 
         let process = self.process_mut();
-        process.memory.unmap(0..u64::MAX);
+        process.has_executed = true;
         process.heap = TOP..TOP;
-        process.patch_areas.clear();
         process.probe = None;
-        process.loaded = None;
         process.signals.reset_handlers();
 
         let thread = self.thread_mut();
@@ -183,6 +187,7 @@ impl Node {
         thread.extended = Extended::new();
         thread.signals.stack = 0..0;
         thread.clear_at_exit = 0;
+        thread.robust_list = 0;
     }
 
     fn load(
@@ -312,6 +317,8 @@ impl Node {
             .chain(texts.iter().map(|(_, text)| text));
         let size: u64 = all.map(|text| text.len() as u64 + 1).sum();
         let start = self.process().stack.end - 8 - size;
+        self.process_mut().strings = start..start + size;
+
         let mut strings = Vec::new();
         let mut add = |text: &[u8]| {
             let address = start + strings.len() as u64;

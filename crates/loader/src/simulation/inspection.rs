@@ -8,7 +8,7 @@ use core::ops::Range;
 use super::Node;
 use super::linux::*;
 use super::machine::cpu::{self, TICKS_PER_SECOND};
-use super::machine::memory::{Backing, Region};
+use super::machine::memory::{Backing, Region, is_zero};
 use super::machine::plain::Plain;
 use super::outside::Source;
 use super::paths::Place;
@@ -35,9 +35,9 @@ const FLOAT_REGISTERS_SIZE: usize = 512;
 impl Node {
     /// Describes the running process.
     pub(super) fn image(&mut self) -> Image {
-        let loaded = self.process().loaded;
+        let loaded = self.loaded;
         self.unload_thread();
-        self.process_mut().loaded = loaded;
+        self.loaded = loaded;
 
         let (before, after) = self
             .threads
@@ -74,7 +74,7 @@ impl Node {
             let Range { start, end } = region.range;
             let file = self.mapped_file(&region.backing);
 
-            // An access after the end of a real file would end the loader with SIGBUS.
+            // On Linux, an access after the end of a file raises SIGBUS.
             let readable_end = match &file {
                 _ if region.protection & (PROT_READ | PROT_WRITE) == 0 => start,
                 Some((_, size)) => {
@@ -107,7 +107,7 @@ impl Node {
                 (Place::Outside(entry), origin)
             }
             &Backing::Disk { inode, .. } => (Place::Disk(inode), Origin::Disk { inode }),
-            Backing::Anonymous | Backing::SharedAnonymous => return None,
+            Backing::Anonymous | Backing::SharedAnonymous { .. } | Backing::Stubs => return None,
         };
 
         let path = self.path_of(&place).unwrap_or_default();
@@ -124,7 +124,7 @@ impl Node {
                     .memory()
                     .bytes(address, PAGE)
                     .expect("the page is readable");
-                if page.as_chunks().0.iter().any(|word| *word != [0; 16]) {
+                if !is_zero(page) {
                     pages.insert(address, page.to_vec());
                 }
             }
@@ -169,7 +169,8 @@ impl Node {
         }
         self.control
             .print(b"modelfuzz: the server has a hang, so it gets SIGQUIT\n");
-        self.kill(0, SIGQUIT).expect("the process exists");
+        self.kill(self.running.cast_signed(), SIGQUIT)
+            .expect("the process exists");
         self.scheduler.is_inspected = true;
 
         cpu::take_ticks();
@@ -191,7 +192,7 @@ impl Node {
         }
     }
 
-    /// Returns whether the current thread belongs to this real process and meets a condition.
+    /// Returns whether the current thread belongs to the running process and meets a condition.
     fn current_thread_is(&self, condition: impl Fn(&Thread) -> bool) -> bool {
         let thread = self.threads.get(self.scheduler.current);
         thread.is_some_and(|thread| thread.process == self.running && condition(thread))

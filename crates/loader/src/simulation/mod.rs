@@ -19,8 +19,10 @@ mod outside;
 mod patch;
 mod paths;
 mod pause;
+mod polling;
 mod probe;
 mod process;
+mod process_files;
 mod rewind;
 mod scheduler;
 mod spin;
@@ -34,10 +36,12 @@ use alloc::vec::Vec;
 
 use calls::locks::Lock;
 use calls::sockets::Network;
+use calls::system_v::SystemV;
 use clock::Clock;
 use control::Control;
 use disk_faults::DiskFaults;
 use linux::{EINVAL, Errno};
+use machine::kernel::Descriptor;
 use machine::memory::Memory;
 use machine::preload::Preloaded;
 use machine::{cpu, filter};
@@ -93,6 +97,8 @@ struct Node {
     calls: u64,
     /// Whether each system call adds a line to the output.
     traces: bool,
+    /// The limits that the cluster file allows, or that the node has reported.
+    known_limits: Vec<String>,
     /// The state of a server that is still on the way to its point of restart.
     pause: Option<Pause>,
     checkpoint: Option<Checkpoint>,
@@ -101,20 +107,26 @@ struct Node {
     disk_faults: DiskFaults,
     /// The files that have ever had a shared mapping.
     mapped_files: BTreeSet<InodeId>,
+    /// The files of which some bytes have had several shared mappings.
+    files_mapped_twice: BTreeSet<InodeId>,
     locks: Vec<Lock>,
     outside: Outside,
+    /// The real files that the real process has open, by their real path.
+    real_files: BTreeMap<Vec<u8>, Descriptor>,
     preloaded: Preloaded,
     files: OpenFiles,
     network: Network,
     probes: Vec<String>,
 
+    memory: Memory,
+    system_v: SystemV,
     processes: BTreeMap<Pid, Process>,
-    /// The process of the server itself. The node ends with this process.
-    first_process: Pid,
-    /// The process that executes the loader now.
+    /// The process whose address space is current.
     running: Pid,
     /// The threads of all processes, in the order in which they get their turn.
     threads: Vec<Thread>,
+    /// The thread whose extended registers are in the processor.
+    loaded: Option<Pid>,
     /// The last id of a process or thread.
     last_id: Pid,
     scheduler: Scheduler,
@@ -130,7 +142,6 @@ fn main() -> ! {
     let mut preloaded = Preloaded::default();
     let launch = control.wait_for_launch(&mut preloaded);
 
-    // The processes of a node share only the heap, so the node must not be on the stack.
     let mut node = alloc::boxed::Box::new(Node::new(&launch, control, preloaded));
     node.start(*launch);
     node.run()
@@ -139,30 +150,38 @@ fn main() -> ! {
 impl Node {
     fn new(launch: &Launch, control: Control, preloaded: Preloaded) -> Node {
         let pid = 1000 * (Pid::from(launch.node) + 1) + 100;
+        let clock = Clock::new(launch.node, launch.now, launch.wall_offset);
+        let first = Process::first(pid, clock.monotonic());
+
         Node {
             index: launch.node,
             hosts: launch.hosts.clone(),
             control,
-            clock: Clock::new(launch.node, launch.now, launch.wall_offset),
+            clock,
             random: Random::new(launch.seed),
             digest: 0,
             calls: 0,
             traces: launch.traces,
+            known_limits: launch.allowed.clone(),
             pause: launch.pause_before.map(Pause::new),
             checkpoint: None,
             disk: Disk::default(),
             disk_faults: DiskFaults::default(),
             mapped_files: BTreeSet::new(),
+            files_mapped_twice: BTreeSet::new(),
             locks: Vec::new(),
             outside: Outside::new(launch.mounts.clone()),
+            real_files: BTreeMap::new(),
             preloaded,
             files: OpenFiles::default(),
             network: Network::new(launch.node, launch.first_connection),
             probes: launch.probes.clone(),
-            processes: BTreeMap::from([(pid, Process::default())]),
-            first_process: pid,
+            memory: Memory::default(),
+            system_v: SystemV::default(),
+            processes: BTreeMap::from([(pid, first)]),
             running: pid,
             threads: alloc::vec![Thread::new(pid, pid)],
+            loaded: None,
             last_id: pid,
             scheduler: Scheduler::default(),
             thread_pauses: ThreadPauses::default(),
@@ -188,11 +207,11 @@ impl Node {
     }
 
     fn memory(&self) -> &Memory {
-        &self.process().memory
+        &self.memory
     }
 
     fn memory_mut(&mut self) -> &mut Memory {
-        &mut self.process_mut().memory
+        &mut self.memory
     }
 
     /// Adds a number to the digest.
@@ -217,8 +236,12 @@ impl Node {
 
     /// Reports something that the loader does not simulate. Returns the error for the server.
     fn unsupported(&mut self, what: impl Into<String>, error: Errno) -> Stop {
-        self.control
-            .report(Report::Unsupported { what: what.into() });
+        let what = what.into();
+        if !self.known_limits.contains(&what) {
+            self.known_limits.push(what.clone());
+            let stack = Vec::new();
+            self.hand_over(Report::Unsupported { what, stack });
+        }
         Stop::Error(error)
     }
 }

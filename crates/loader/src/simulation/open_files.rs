@@ -14,6 +14,7 @@ use super::calls::files::File;
 use super::calls::sockets::Socket;
 use super::linux::*;
 use super::outside::Device;
+use super::thread::Thread;
 use super::{Node, Outcome, Stop, require};
 use crate::protocol::{STANDARD_INPUT, STANDARD_OUTPUT};
 
@@ -33,6 +34,8 @@ pub(super) struct OpenFile {
     pub read_change: u64,
     /// The number of the last change that may have made the file writable.
     pub write_change: u64,
+    /// The number of the last change of any kind.
+    any_change: u64,
     /// The number of descriptors, calls and listeners that hold the file.
     references: u32,
 }
@@ -66,6 +69,8 @@ impl OpenFile {
 pub(super) struct OpenFiles {
     files: Vec<Option<OpenFile>>,
     changes: u64,
+    /// The number of the last change that may concern any thread.
+    general_change: u64,
     /// The time at which the next timer expires.
     pub next_timer: Option<i64>,
 }
@@ -78,6 +83,7 @@ impl OpenFiles {
             flags,
             read_change: 0,
             write_change: 0,
+            any_change: 0,
             references: 1,
         };
 
@@ -111,12 +117,18 @@ impl OpenFiles {
 
     /// Lets all threads that wait for a change try their call again.
     pub(super) fn announce_change(&mut self) {
+        self.general_change = self.next_change();
+    }
+
+    /// Counts a change, and returns its number.
+    pub(super) fn next_change(&mut self) -> u64 {
         self.changes += 1;
+        self.changes
     }
 
     /// Announces that a file may have one of these events of `poll` now.
     pub(super) fn notify(&mut self, id: FileId, events: u32) {
-        self.announce_change();
+        self[id].any_change = self.next_change();
         if events & EPOLLIN != 0 {
             self[id].read_change = self.changes;
         }
@@ -175,6 +187,26 @@ impl Node {
     pub(super) fn hold_file_of_call(&mut self, id: FileId) {
         if self.thread().call.file.is_none() {
             self.thread_mut().call.file = Some(self.files.hold(id));
+        }
+    }
+
+    /// Returns whether a change after the change `seen` concerns the process of a thread. A needless
+    /// attempt of a call would cost a switch between processes.
+    pub(super) fn has_change_for(&self, thread: &Thread, seen: u64) -> bool {
+        let process = &self.processes[&thread.process];
+        if self.files.general_change.max(process.last_change) > seen {
+            return true;
+        }
+
+        let has_changed = |id: FileId| {
+            self.files[id].any_change > seen || self.last_change(id, EPOLLIN | EPOLLOUT) > seen
+        };
+        match thread.call.file {
+            Some(id) => has_changed(id),
+            None => process
+                .descriptors
+                .values()
+                .any(|descriptor| has_changed(descriptor.file)),
         }
     }
 

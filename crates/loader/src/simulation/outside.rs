@@ -1,19 +1,19 @@
 //! The files outside of the disk of a node. A server can only read them.
 //!
-//! Most of these files are real. Files that describe the machine, its user or its other processes
+//! Most of these files are real. Files that describe the machine or its user
 //! have a fixed text or do not exist.
 
 use alloc::borrow::ToOwned;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::rc::Rc;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write;
 
 use super::linux::*;
 use super::machine::kernel::{self, Descriptor};
-use super::machine::memory::Backing;
+use super::open_files::FileId;
 use super::paths::join;
 use super::{Node, Outcome};
 use crate::protocol::{ASSERTIONS, SECOND, START, address_of};
@@ -49,18 +49,6 @@ const TEXTS: &[(&str, &str)] = &[
     (
         "/proc/net/if_inet6",
         "00000000000000000000000000000001 01 80 10 80       lo\n",
-    ),
-    ("/proc/self/io", ""),
-    ("/proc/self/smaps", ""),
-    (
-        "/proc/self/stat",
-        "1 (server) R 0 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 100 67108864 4096 \
-         18446744073709551615 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0\n",
-    ),
-    ("/proc/self/statm", "16384 4096 1024 256 0 2048 0\n"),
-    (
-        "/proc/stat",
-        "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 1699999000\n",
     ),
     ("/proc/sys/net/core/somaxconn", "4096\n"),
     ("/proc/sys/vm/overcommit_memory", "1\n"),
@@ -101,10 +89,14 @@ pub(super) enum Source {
     Text(Vec<u8>),
     Link(Vec<u8>),
     Device(Device),
-    /// A folder that lists no entries, except for `/proc/self/fd`.
+    /// A folder that lists only the [files of processes](super::process_files).
     Folder,
-    /// A descriptor of the process that has no path, such as a pipe.
-    Descriptor(i32),
+    /// An open file that has no path, such as a pipe. `readlink` returns the text.
+    Descriptor {
+        id: FileId,
+        kind: u32,
+        text: String,
+    },
 }
 
 /// A character device.
@@ -218,7 +210,7 @@ impl Node {
             .any(|folder| below(path, folder.as_bytes()).is_some());
         let may_be_fixed = is_hidden || path.starts_with(b"/etc/") || path == b"/var/tmp";
         let source = match str::from_utf8(path) {
-            Ok(path) if may_be_fixed => self.fixed_source(path),
+            Ok(path) if may_be_fixed => self.process_file(path).or_else(|| self.fixed_source(path)),
             _ => None,
         };
 
@@ -233,7 +225,7 @@ impl Node {
             Source::Text(text) => (S_IFREG | 0o444, text.len()),
             Source::Link(target) => (S_IFLNK | 0o777, target.len()),
             Source::Device(_) => (S_IFCHR | 0o666, 0),
-            Source::Descriptor(_) => (S_IFIFO | 0o600, 0),
+            Source::Descriptor { kind, .. } => (kind | 0o600, 0),
             Source::Folder | Source::Real(_) => (S_IFDIR | 0o555, 0),
         };
         let number = path.iter().fold(0_u32, |hash, &byte| {
@@ -259,20 +251,6 @@ impl Node {
             return Some(Source::Link(target.as_bytes().to_vec()));
         }
 
-        if let Some(fd) = path.strip_prefix("/proc/self/fd/") {
-            let fd = fd.parse().ok()?;
-            return match self.place_of(fd).ok()?.map(|place| self.path_of(&place)) {
-                Some(Ok(path)) => Some(Source::Link(path)),
-                _ => Some(Source::Descriptor(fd)),
-            };
-        }
-        if path
-            .strip_prefix("/proc/")
-            .is_some_and(|pid| pid.parse() == Ok(self.running))
-        {
-            return Some(Source::Link(b"self".to_vec()));
-        }
-
         match path {
             "/dev/null" => Some(Source::Device(Device::Null)),
             "/dev/zero" => Some(Source::Device(Device::Zero)),
@@ -282,10 +260,13 @@ impl Node {
                 text(format!("{}\n", self.host_name()))
             }
             "/etc/hosts" => text(self.hosts_file()),
-            "/proc/self/cmdline" => Some(Source::Text(self.process().command_line.clone())),
-            "/proc/self/exe" => Some(Source::Link(self.process().program.clone())),
-            "/proc/self/maps" => text(self.maps_file()),
-            "/dev" | "/proc/self/fd" => Some(Source::Folder),
+            "/proc/stat" => {
+                let boot = (self.clock.wall() - self.clock.monotonic()) / SECOND;
+                text(format!(
+                    "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime {boot}\n"
+                ))
+            }
+            "/dev" => Some(Source::Folder),
             _ => {
                 let is_parent =
                     |(name, _): &(&str, _)| below(name.as_bytes(), path.as_bytes()).is_some();
@@ -307,29 +288,6 @@ impl Node {
         text
     }
 
-    /// Returns the text of `/proc/self/maps`, in which glibc looks for the stack.
-    fn maps_file(&self) -> String {
-        let mut text = String::new();
-        for region in self.memory().regions(0..u64::MAX) {
-            let _ = write!(text, "{:x}-{:x} ", region.range.start, region.range.end);
-            for (right, letter) in [(PROT_READ, 'r'), (PROT_WRITE, 'w'), (PROT_EXEC, 'x')] {
-                text.push(if region.protection & right != 0 {
-                    letter
-                } else {
-                    '-'
-                });
-            }
-
-            let name = match &region.backing {
-                Backing::Real { path } => String::from_utf8_lossy(path),
-                _ if region.range.contains(&(self.process().stack.end - 1)) => "[stack]".into(),
-                _ => "".into(),
-            };
-            let _ = writeln!(text, "p {:08x} 00:00 0 {name}", region.offset);
-        }
-        text
-    }
-
     /// Returns the entries of a folder with their names, sorted by name.
     pub(super) fn list_outside(&mut self, folder: &Entry) -> Outcome<Vec<(Vec<u8>, Rc<Entry>)>> {
         let mut names = match &folder.source {
@@ -339,13 +297,10 @@ impl Node {
                 descriptor.close();
                 names?
             }
-            _ if folder.path == b"/proc/self/fd" => self
-                .process()
-                .descriptors
-                .keys()
-                .map(|fd| fd.to_string().into())
-                .collect(),
-            _ => Vec::new(),
+            _ => {
+                let names = self.list_process_files(&String::from_utf8_lossy(&folder.path));
+                names.into_iter().map(String::into_bytes).collect()
+            }
         };
         names.retain(|name| name != b"." && name != b"..");
         names.sort_unstable();
@@ -361,12 +316,12 @@ impl Node {
 
     /// Returns a real descriptor, which stays valid until the next call of this function.
     pub(super) fn open_real(&mut self, path: &[u8]) -> Outcome<Descriptor> {
-        if let Some(descriptor) = self.process().real_files.get(path) {
+        if let Some(descriptor) = self.real_files.get(path) {
             return Ok(*descriptor);
         }
         self.control.report_file(path, false);
 
-        let open = &mut self.process_mut().real_files;
+        let open = &mut self.real_files;
         if open.len() == MAX_OPEN {
             for descriptor in core::mem::take(open).into_values() {
                 descriptor.close();

@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 
 use super::linux::*;
 use super::machine::cpu::{self, General};
-use super::machine::memory::Backing;
+use super::machine::memory::{Backing, Region};
 use super::{Node, Outcome, require};
 use crate::disk::PAGE;
 
@@ -120,31 +120,39 @@ impl Node {
         };
 
         let address = self.allocate_stub(site)?;
-        self.memory_mut().overwrite(address, &stub)?;
+        self.memory_mut().overwrite_for_all(address, &stub)?;
 
         let distance = address.wrapping_sub(site + 5) as u32;
         let jump = [&[0xe9][..], &distance.to_le_bytes()].concat();
-        self.memory_mut().overwrite(site, &jump)?;
+        self.memory_mut().overwrite_for_all(site, &jump)?;
         Ok(operand)
     }
 
-    /// Returns the address of a new stub that a jump at `site` can reach.
+    /// Returns the address of a new stub that a jump at `site` can reach. All processes that share
+    /// the code at `site` also have the stub.
     fn allocate_stub(&mut self, site: u64) -> Outcome {
-        for area in &mut self.process_mut().patch_areas {
-            if area.start.abs_diff(site) < REACH && area.start + STUB_SIZE <= area.end {
-                area.start += STUB_SIZE;
-                return Ok(area.start - STUB_SIZE);
+        let users = self.memory.region(site).ok_or(EFAULT)?.users;
+
+        let near = self
+            .memory
+            .regions(site.saturating_sub(REACH)..site + REACH);
+        for area in
+            near.filter(|area| area.backing == Backing::Stubs && area.users & users == users)
+        {
+            // No stub begins with a zero.
+            let mut stubs =
+                (area.range.start..=area.range.end - STUB_SIZE).step_by(STUB_SIZE as usize);
+            if let Some(free) = stubs.find(|&stub| self.memory.get(stub) == Ok(0_u8)) {
+                return Ok(free);
             }
         }
 
-        let area = self.memory().find_free(2 * PAGE, site / PAGE * PAGE)?;
-        require(site - area.start < REACH, ENOMEM)?;
-        self.map_anonymous(area.clone(), PROT_READ | PROT_EXEC)?;
+        let range = self.memory.find_free(2 * PAGE, site / PAGE * PAGE)?;
+        require(site - range.start < REACH, ENOMEM)?;
 
-        self.process_mut()
-            .patch_areas
-            .push(area.start + STUB_SIZE..area.end);
-        Ok(area.start)
+        let area = Region::new(range.clone(), PROT_READ | PROT_EXEC, Backing::Stubs, 0);
+        self.memory.replace(Region { users, ..area }, None)?;
+        Ok(range.start)
     }
 }
 

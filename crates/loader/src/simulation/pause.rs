@@ -19,10 +19,6 @@ const MAX_SLEEP: i64 = 20 * MILLISECOND;
 pub(super) struct Pause {
     /// The number of the call before which the server pauses at the latest.
     last_call: u64,
-    /// The number of the last call before which the node could have been copied.
-    safe_call: u64,
-    /// The number of the last call at which the server had no children.
-    lonely_call: u64,
     looks: Vec<Look>,
     slept: i64,
 }
@@ -31,8 +27,6 @@ impl Pause {
     pub(super) fn new(last_call: u64) -> Pause {
         Pause {
             last_call,
-            safe_call: 0,
-            lonely_call: 0,
             looks: Vec::new(),
             slept: 0,
         }
@@ -40,30 +34,11 @@ impl Pause {
 }
 
 impl Node {
-    /// Updates the state before an attempt of a system call. Asks for the pause if it is due.
-    pub(super) fn check_pause(&mut self) -> Outcome<()> {
-        if self.pause.is_none() {
-            return Ok(());
-        }
-
-        let has_children = self.has_running_children();
-        let is_first_process = self.running == self.first_process;
-        let pause = self.pause.as_mut().expect("the server has not paused");
-
-        // A copy has no children. This is only harmless if they wait while the server works.
-        if !has_children {
-            pause.lonely_call = self.calls;
-        }
-        pause.safe_call = if is_first_process {
-            self.calls
-        } else {
-            pause.lonely_call
-        };
-
-        if self.calls >= pause.last_call {
-            Err(Stop::Pause)
-        } else {
-            Ok(())
+    /// Asks for the pause if it is due before this attempt of a system call.
+    pub(super) fn check_pause(&self) -> Outcome<()> {
+        match &self.pause {
+            Some(pause) if self.calls >= pause.last_call => Err(Stop::Pause),
+            _ => Ok(()),
         }
     }
 
@@ -81,7 +56,7 @@ impl Node {
         let inode = self.disk.find(name);
         if let Some(pause) = &mut self.pause {
             pause.looks.push(Look::Name {
-                call: pause.safe_call,
+                call: self.calls,
                 name: name.clone(),
                 inode,
             });
@@ -96,7 +71,7 @@ impl Node {
                 return Err(Stop::Pause);
             }
             pause.looks.push(Look::Content {
-                call: pause.safe_call,
+                call: self.calls,
                 inode,
             });
         }
@@ -105,7 +80,6 @@ impl Node {
 
     /// Lets a short sleep pass, or pauses because all threads wait.
     pub(super) fn wait_before_pause(&mut self, until: Option<i64>) {
-        let has_children = self.has_running_children();
         let pause = self.pause.as_mut().expect("the server has not paused");
 
         if let Some(until) = until {
@@ -115,21 +89,12 @@ impl Node {
             }
         }
 
-        // The server may wait for its children.
-        pause.safe_call = if has_children {
-            pause.lonely_call
-        } else {
-            self.calls
-        };
         self.pause_now();
     }
 
     /// Pauses until the controller has sent the disk.
     pub(super) fn pause_now(&mut self) {
         let pause = self.pause.take().expect("a server pauses once");
-        self.hand_over(Report::Paused {
-            looks: pause.looks,
-            earlier_call: (pause.safe_call < self.calls).then_some(pause.safe_call),
-        });
+        self.hand_over(Report::Paused { looks: pause.looks });
     }
 }

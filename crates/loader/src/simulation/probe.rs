@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use super::linux::*;
+use super::open_files::{Descriptor, Object};
 use super::paths::Place;
 use super::process::Pid;
 use super::thread::Thread;
@@ -55,14 +56,30 @@ impl Node {
         Ok(())
     }
 
+    /// Returns the process in which the probe runs. A start script loads the library, too. So the
+    /// oldest process with a listening socket counts as the server, or else the only process.
+    fn probed_process(&self) -> Option<Pid> {
+        let is_listener = |descriptor: &Descriptor| matches!(&self.files[descriptor.file].object, Object::Socket(socket) if socket.is_listener());
+
+        let mut candidates = self.living().filter(|(_, process)| process.probe.is_some());
+        let (pid, _) = candidates.find(|(_, process)| {
+            self.processes.len() == 1 || process.descriptors.values().any(is_listener)
+        })?;
+        Some(pid)
+    }
+
     /// Runs the function on a thread of its own, while all threads of the server wait.
     pub(super) fn run_probe(&mut self) {
-        let Some(Probe {
-            function, buffer, ..
-        }) = self.process().probe
-        else {
+        let Some(pid) = self.probed_process() else {
             return;
         };
+        self.switch_process(pid);
+        let probe = self
+            .process()
+            .probe
+            .as_ref()
+            .expect("the process has a probe");
+        let (function, buffer) = (probe.function, probe.buffer);
 
         let return_address = self.process().vdso + vdso::PROBE_RETURN;
         if self.memory_mut().put(buffer - 8, return_address).is_err() {
@@ -72,10 +89,12 @@ impl Node {
 
         // The function borrows the thread-local variables of the first thread.
         self.unload_thread();
+        let first = self.threads.iter().find(|thread| thread.process == pid);
+        let first = first.expect("a process has a thread");
         let mut thread = Thread::new(PROBE_THREAD, self.running);
         thread
             .extended
-            .set_thread_pointer(self.threads[0].extended.thread_pointer());
+            .set_thread_pointer(first.extended.thread_pointer());
         thread.signals.blocked = u64::MAX;
         let registers = &mut thread.registers.general;
         (registers.rip, registers.rsp) = (function, buffer - 8);
@@ -93,7 +112,7 @@ impl Node {
             }
         }
 
-        self.process_mut().loaded = None;
+        self.loaded = None;
         self.scheduler = before;
     }
 
@@ -110,9 +129,11 @@ impl Node {
             return Err(ENOSYS.into());
         }
 
-        let process = self.process_mut();
-        let probe = process.probe.as_mut().expect("the probe runs");
-        let text = process
+        let process = self.processes.get_mut(&self.running);
+        let probe = process
+            .and_then(|process| process.probe.as_mut())
+            .expect("the probe runs");
+        let text = self
             .memory
             .bytes(probe.buffer, length.min(MAX_TEXT))?
             .to_vec();

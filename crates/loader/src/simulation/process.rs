@@ -7,8 +7,7 @@ use core::ops::Range;
 use super::calls::alarms::Alarm;
 use super::calls::signals::ProcessSignals;
 use super::linux::Limit;
-use super::machine::kernel::Descriptor;
-use super::machine::memory::Memory;
+use super::machine::memory::Space;
 use super::open_files::Descriptors;
 use super::paths::Place;
 use super::probe::Probe;
@@ -18,26 +17,46 @@ use crate::protocol::Ending;
 /// The simulated id of a process or thread.
 pub(super) type Pid = u32;
 
-/// A process of the node. Each running process is also a real process.
+/// The parent of all processes whose parent is not a part of the node.
+pub(super) const INIT: Pid = 1;
+
+/// A process of the node.
 #[derive(Clone)]
 pub(super) struct Process {
-    /// The parent, or 1 if the node has no parent for this process.
     pub parent: Pid,
-    pub state: State,
+    pub group: Pid,
+    pub session: Pid,
+    /// Whether the node ends with this process. This is the first process, or a process that the
+    /// first process has left in the background.
+    pub is_main: bool,
+    /// The ending of a process whose parent has not waited for it yet.
+    pub ending: Option<Ending>,
+    /// The time of its start on the monotonic clock, in nanoseconds.
+    pub started: i64,
+    /// Whether the process has called `execve` since its start.
+    pub has_executed: bool,
+    /// The signal that the process gets when its parent ends, or 0.
+    pub orphan_signal: u32,
+    /// The number of the last change that concerns this process, but none of its files.
+    pub last_change: u64,
+
     /// The path of the program, without symbolic links.
     pub program: Vec<u8>,
-    /// The arguments, each with a zero at its end.
+    /// The name that `ps` shows.
+    pub name: Vec<u8>,
+    /// The arguments at the start, each with a zero at its end.
     pub command_line: Vec<u8>,
+    /// The addresses of the arguments and the environment. Servers write their title there.
+    pub strings: Range<u64>,
     /// The kinds and values of the facts that the program got at its start.
     pub auxiliary_vector: Vec<(u32, u64)>,
 
-    pub memory: Memory,
+    /// The address space. The child of `vfork` uses the address space of its parent.
+    pub space: Space,
     /// The memory of `brk`.
     pub heap: Range<u64>,
     /// The stack of the first thread.
     pub stack: Range<u64>,
-    /// The free addresses for the code of [patches](super::patch).
-    pub patch_areas: Vec<Range<u64>>,
     /// The address of the [vDSO](super::vdso).
     pub vdso: u64,
     pub probe: Option<Probe>,
@@ -49,41 +68,30 @@ pub(super) struct Process {
     pub limits: BTreeMap<u32, Limit>,
     pub signals: ProcessSignals,
     pub alarm: Option<Alarm>,
-
-    /// The real files that the real process has open, by their real path.
-    pub real_files: BTreeMap<Vec<u8>, Descriptor>,
-    /// The thread whose extended registers are in the processor.
-    pub loaded: Option<Pid>,
 }
 
-/// The stage in the life of a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum State {
-    Running,
-    /// A child that was waiting when the node was copied. Its real process no longer exists, so it
-    /// is an error if the child has work again.
-    Frozen {
-        /// The number of the last change before the copy.
-        since: u64,
-        /// The earliest timeout of its threads.
-        until: Option<i64>,
-    },
-    /// The process has ended, and its parent has not waited for it yet.
-    Ended(Ending),
-}
-
-impl Default for Process {
-    fn default() -> Process {
+impl Process {
+    /// Returns the first process of a node, which has no program yet.
+    pub(super) fn first(pid: Pid, started: i64) -> Process {
         Process {
-            parent: 1,
-            state: State::Running,
+            parent: INIT,
+            // A shell outside of the node leads the group, so the process can start a session.
+            group: pid - 1,
+            session: pid - 1,
+            is_main: true,
+            ending: None,
+            started,
+            has_executed: false,
+            orphan_signal: 0,
+            last_change: 0,
             program: Vec::new(),
+            name: Vec::new(),
             command_line: Vec::new(),
+            strings: 0..0,
             auxiliary_vector: Vec::new(),
-            memory: Memory::default(),
+            space: Space::default(),
             heap: 0..0,
             stack: 0..0,
-            patch_areas: Vec::new(),
             vdso: 0,
             probe: None,
             descriptors: Descriptors::default(),
@@ -92,8 +100,6 @@ impl Default for Process {
             limits: BTreeMap::new(),
             signals: ProcessSignals::default(),
             alarm: None,
-            real_files: BTreeMap::new(),
-            loaded: None,
         }
     }
 }

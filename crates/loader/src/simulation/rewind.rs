@@ -21,8 +21,7 @@ use super::machine::checkpoint::{self, Backup, PageMap};
 use super::machine::cpu::Extended;
 use super::machine::heap;
 use super::machine::kernel::Descriptor;
-use super::machine::memory::{Backing, Memory, Region};
-use super::process::Process;
+use super::machine::memory::{Backing, Changes, Memory, intersection, is_zero};
 use crate::disk::PAGE;
 
 /// The maximum size of all mappings of a process with a checkpoint, in bytes. The search for used
@@ -32,14 +31,11 @@ const MAX_MAPPED: u64 = 32 << 30;
 /// The maximum size of a new part of a heap whose pages a rewind keeps, in bytes.
 const MAX_KEPT: u64 = 64 << 20;
 
-static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
-
-/// The state of the first process to which a rewind returns.
+/// The state of the server to which a rewind returns.
 pub(super) struct Checkpoint {
+    /// The regions of all processes, as one address space.
     memory: Memory,
-    /// The writable addresses of `memory`.
-    writable: Vec<Range<u64>>,
-    /// The pages that differ from a new mapping, in the order of their addresses.
+    /// The pages that are not zero, in the order of their addresses.
     pages: Vec<SavedPage>,
     real_files: BTreeMap<Vec<u8>, Descriptor>,
     page_map: PageMap,
@@ -63,16 +59,17 @@ fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<
 
     let mut pages = Vec::new();
     for region in memory.regions(0..u64::MAX) {
-        // Only patches change the code of a program, and `Memory` records the old bytes.
-        if region.is_real_file() && !region.is_writable() {
-            continue;
+        // Only patches change the code of a program, and `Changes` has the old bytes.
+        if !region.is_real_file() {
+            page_map.visit(region.range.clone(), |address, state| {
+                if state.has_content() {
+                    pages.push(address);
+                }
+            })?;
+        } else if region.is_writable() {
+            pages.extend(region.range.clone().step_by(PAGE as usize));
         }
 
-        page_map.visit(region.range.clone(), |address, state| {
-            if state.has_content() {
-                pages.push(address);
-            }
-        })?;
         if pages.len() as u64 * PAGE + heap::used() > max_saved {
             return Err(ENOMEM);
         }
@@ -80,22 +77,29 @@ fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<
     Ok(pages)
 }
 
+/// Lists the parts of a range that lie between some sorted ranges.
+fn gaps(whole: Range<u64>, ranges: impl IntoIterator<Item = Range<u64>>) -> Vec<Range<u64>> {
+    let mut gaps = Vec::new();
+    let mut start = whole.start;
+    for range in ranges {
+        gaps.push(start..range.start);
+        start = range.end;
+    }
+
+    gaps.push(start..whole.end);
+    gaps.retain(|gap| !gap.is_empty());
+    gaps
+}
+
 impl Checkpoint {
-    fn new(process: &Process, page_map: PageMap) -> Checkpoint {
-        let mut writable: Vec<Range<u64>> = Vec::new();
-        let regions = process.memory.regions(0..u64::MAX);
-        for region in regions.filter(|region| region.is_writable()) {
-            match writable.last_mut() {
-                Some(last) if last.end == region.range.start => last.end = region.range.end,
-                _ => writable.push(region.range.clone()),
-            }
-        }
+    fn new(node: &Node, page_map: PageMap) -> Checkpoint {
+        let mut memory = node.memory.clone();
+        memory.merge_spaces();
 
         Checkpoint {
-            memory: process.memory.clone(),
-            writable,
+            memory,
             pages: Vec::new(),
-            real_files: process.real_files.clone(),
+            real_files: node.real_files.clone(),
             page_map,
             written: Vec::new(),
         }
@@ -107,14 +111,13 @@ impl Checkpoint {
         let mut backup = Backup::new()?;
 
         for address in pages {
-            let region = self.memory.region(address).expect("the page is mapped");
-            self.memory.with_page(address, |bytes| {
-                if region.is_real_file() || bytes != ZEROS {
+            self.memory.with_pages(address, PAGE, |bytes| {
+                if !is_zero(bytes) {
                     let bytes = backup.add(bytes)?;
                     self.pages.push(SavedPage { address, bytes });
                 }
                 Ok(())
-            })?;
+            })??;
         }
 
         self.memory.reserved = self.reserved();
@@ -138,11 +141,11 @@ impl Checkpoint {
     }
 
     /// Adds the pages that the process has written to since its last `fork` to `written`.
-    fn find_written_pages(&mut self) -> Result<(), Errno> {
-        for range in &self.writable {
-            self.page_map.visit(range.clone(), |address, state| {
+    fn find_written_pages(&mut self, changes: &Changes) -> Result<(), Errno> {
+        for part in changes.kept().filter(|part| part.is_writable) {
+            self.page_map.visit(part.range.clone(), |address, state| {
                 if state.may_be_written() {
-                    self.written.push(address);
+                    self.written.push(part.origin_of(address));
                 }
             })?;
         }
@@ -152,41 +155,44 @@ impl Checkpoint {
         Ok(())
     }
 
-    /// Gives `memory` the mappings of the checkpoint. Fails if a mapping of a real file has changed.
+    /// Gives `memory` the mappings of the checkpoint. Fails if the code of a program is gone.
     fn restore_mappings(&self, memory: &mut Memory) -> Result<(), Errno> {
-        let changes = memory.take_changes();
+        let changes = core::mem::take(&mut memory.changes);
         memory.reserved.clear();
+        memory.merge_spaces();
 
-        for range in changes.ranges() {
-            if self.reserve_again(memory, &range)? {
-                continue;
-            }
-            memory.unmap(range.clone());
-
-            for region in self.memory.regions(range.clone()) {
-                if region.is_real_file() {
-                    return Err(ENOSYS);
-                }
-
-                let part = region.range.start.max(range.start)..region.range.end.min(range.end);
-                let pages = self.pages_in(&part);
-                memory.map(
-                    Region {
-                        range: part,
-                        ..region.clone()
-                    },
-                    None,
-                )?;
-                for page in pages {
-                    memory.overwrite(page.address, page.bytes)?;
+        let kept = changes.kept().map(|part| part.range.clone());
+        for changed in gaps(0..u64::MAX, kept) {
+            let regions = memory.regions(changed.clone());
+            let parts = regions.map(|region| intersection(&region.range, &changed));
+            for part in parts.collect::<Vec<_>>() {
+                if !self.reserve_again(memory, &part)? {
+                    memory.unmap(part);
                 }
             }
         }
 
+        memory.undo_moves(&changes);
+        self.map_missing_regions(memory)?;
+
         for (address, bytes) in changes.patches.iter().rev() {
-            let region = self.memory.region(*address);
-            if region.is_some_and(Region::is_real_file) {
-                memory.overwrite(*address, bytes)?;
+            memory.overwrite(*address, bytes)?;
+        }
+        Ok(())
+    }
+
+    fn map_missing_regions(&self, memory: &mut Memory) -> Result<(), Errno> {
+        for missing in gaps(0..u64::MAX, memory.own_ranges(&(0..u64::MAX))) {
+            for region in self.memory.regions(missing.clone()) {
+                if region.is_real_file() && !region.is_writable() {
+                    return Err(ENOSYS);
+                }
+
+                let part = intersection(&region.range, &missing);
+                memory.replace(region.part(part.clone()), None)?;
+                for page in self.pages_in(&part) {
+                    memory.overwrite(page.address, page.bytes)?;
+                }
             }
         }
         Ok(())
@@ -227,7 +233,6 @@ impl Checkpoint {
             }
 
             let mut saved = self.pages_in(&region.range).iter().peekable();
-            let mut from_file = Vec::new();
             let bytes = memory.bytes_mut(start, end - start)?;
             for &address in written {
                 while saved.next_if(|page| page.address < address).is_some() {}
@@ -235,13 +240,8 @@ impl Checkpoint {
                 let target = &mut bytes[(address - start) as usize..][..PAGE as usize];
                 match saved.next_if(|page| page.address == address) {
                     Some(page) => target.copy_from_slice(page.bytes),
-                    None if region.is_real_file() => from_file.push(address),
                     None => target.fill(0),
                 }
-            }
-
-            for address in from_file {
-                memory.discard(address..address + PAGE)?;
             }
         }
         Ok(())
@@ -276,13 +276,12 @@ impl Node {
 
     #[expect(unsafe_code, reason = "the function returns again after each rewind")]
     fn try_checkpoint(&mut self, max_saved: u64) -> Result<bool, Errno> {
-        let checkpoint = Checkpoint::new(self.process(), PageMap::open()?);
+        let checkpoint = Checkpoint::new(self, PageMap::open()?);
         let checkpoint = self.checkpoint.insert(checkpoint);
         let backup = checkpoint.save_pages(max_saved)?;
 
-        let reserved = checkpoint.memory.reserved.clone();
-        self.memory_mut().reserved = reserved;
-        self.memory_mut().take_changes();
+        self.memory.reserved = checkpoint.memory.reserved.clone();
+        self.memory.changes = Changes::since(&self.memory);
 
         // The processor still has these registers of the last thread.
         let mut extended = Extended::new();
@@ -303,9 +302,8 @@ impl Node {
 
     /// Records the written pages before a `fork`, which shares them with the new process.
     pub(super) fn prepare_fork(&mut self) {
-        if self.running == self.first_process
-            && let Some(checkpoint) = &mut self.checkpoint
-            && checkpoint.find_written_pages().is_err()
+        if let Some(checkpoint) = &mut self.checkpoint
+            && checkpoint.find_written_pages(&self.memory.changes).is_err()
         {
             self.forget_checkpoint();
         }
@@ -314,7 +312,7 @@ impl Node {
     /// Continues at the checkpoint. If this function returns, the server must not run again.
     #[expect(unsafe_code, reason = "the function replaces the state of the loader")]
     pub(super) fn rewind(&mut self) {
-        if self.running == self.first_process && self.restore_server().is_ok() {
+        if self.restore_server().is_ok() {
             // SAFETY: `restore_server` has restored the mappings.
             unsafe { checkpoint::restore_loader() };
         }
@@ -322,11 +320,14 @@ impl Node {
 
     fn restore_server(&mut self) -> Result<(), Errno> {
         let mut checkpoint = self.checkpoint.take().ok_or(ENOSYS)?;
-        checkpoint.find_written_pages()?;
+        checkpoint.find_written_pages(&self.memory.changes)?;
 
-        let process = self.process_mut();
-        checkpoint.restore_files(&process.real_files)?;
-        checkpoint.restore_mappings(&mut process.memory)?;
-        checkpoint.restore_written_pages(&mut process.memory)
+        checkpoint.restore_files(&self.real_files)?;
+        checkpoint.restore_mappings(&mut self.memory)?;
+        checkpoint.restore_written_pages(&mut self.memory)?;
+        for region in checkpoint.memory.regions(0..u64::MAX) {
+            self.memory.set_guard(&region.range, region.is_guarded);
+        }
+        Ok(())
     }
 }

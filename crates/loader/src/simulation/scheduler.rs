@@ -4,10 +4,10 @@
 use super::calls::signals::Info;
 use super::linux::*;
 use super::machine::cpu::{self, Fault, TICKS_PER_SECOND, Trap};
-use super::machine::heap;
+use super::polling::Polling;
 use super::process::Pid;
 use super::thread::{Thread, Wait};
-use super::{Node, Stop};
+use super::{Node, Stop, spin};
 use crate::protocol::{Ending, HANG_SECONDS, MILLISECOND};
 
 /// The longest sleep that passes without the controller. Runtimes sleep this briefly while they
@@ -23,11 +23,11 @@ const MAX_PANIC_TIME: i64 = 10 * MILLISECOND;
 /// The number of system calls after which a thread that never waits lets the others run.
 const CALLS_PER_TURN: u32 = 10_000;
 
-/// The number of times in one run that threads may yield or poll in vain. After that, they sleep
-/// instead, because they probably wait for the network.
-const MAX_IDLE_ROUNDS: u32 = 10_000;
+/// The same number for a [busy](super::polling) node.
+const CALLS_PER_BUSY_TURN: u32 = 100;
 
-/// The number of such rounds after which a thread probably waits for a late thread.
+/// The number of times in one run that threads may yield or poll in vain. After that, they probably
+/// wait for a late thread.
 const MAX_LATE_ROUNDS: u32 = 1000;
 
 /// The state of the scheduler. A run lasts until all threads wait.
@@ -41,9 +41,7 @@ pub(super) struct Scheduler {
     pub progress: u64,
     /// The number of runs in which only one thread may run.
     pub late_runs: u8,
-    /// The process that `fork` has created, and that has no real process yet. The child
-    /// writes its id to the address, unless the address is 0.
-    pub new_child: Option<(Pid, u64)>,
+    pub polling: Polling,
     /// Whether the server runs after its hang, for an [inspection](super::inspection). The timer
     /// and breakpoints then end a step.
     pub is_inspected: bool,
@@ -59,15 +57,13 @@ pub(super) struct Scheduler {
 
 impl Node {
     /// Runs the server until it ends.
-    #[expect(unsafe_code, reason = "the loop creates the processes of children")]
     pub(super) fn run(&mut self) -> ! {
         loop {
             self.select_thread();
             self.step();
 
-            if let Some((child, address)) = self.scheduler.new_child.take() {
-                // SAFETY: this function owns no value on the heap, and never returns to its caller.
-                unsafe { self.create_real_process(child, address) };
+            if let Some(delay) = self.scheduler.polling.end_long_run() {
+                self.end_busy_run(delay);
             }
 
             self.scheduler.ticks += cpu::take_ticks();
@@ -81,50 +77,54 @@ impl Node {
         }
     }
 
-    /// Makes a thread of this real process the current thread. Other processes or the controller
-    /// may have their turn first.
+    /// Makes the next thread the current thread. The controller may have its turn first.
     fn select_thread(&mut self) {
-        if core::mem::take(&mut self.scheduler.yields) {
-            self.scheduler.current += 1;
+        let yields = core::mem::take(&mut self.scheduler.yields);
+        self.scheduler.current += usize::from(yields);
+
+        // A switch to another process is slow, so a process keeps the turn until it waits or polls.
+        let keeps_turn = self.processes.len() > 1 && !yields && !self.scheduler.polling.is_busy();
+        if keeps_turn && let Some(index) = self.next_thread(Some(self.running)) {
+            self.scheduler.current = index;
+            return;
         }
 
         loop {
-            let count = self.threads.len();
-            let mut circle = (0..count).map(|step| (self.scheduler.current + step) % count);
-            let next = circle.find(|&index| self.may_run(&self.threads[index]));
-
-            let process = match next {
-                Some(index) => {
-                    self.scheduler.current = index;
-                    self.thread().process
-                }
-                None => self.first_process,
-            };
-            if process != self.running {
-                self.switch_process(process);
-            } else if next.is_some() {
-                return;
-            } else {
-                self.idle();
+            if let Some(index) = self.next_thread(None) {
+                return self.switch_thread(index);
             }
+            self.idle();
         }
     }
 
-    #[expect(unsafe_code, reason = "another process works on the node")]
-    fn switch_process(&mut self, to: Pid) {
-        let own = self.running;
-        self.save_all_mappings();
-        self.running = to;
-        // SAFETY: the mutable borrow excludes all other references into the node.
-        unsafe { heap::switch_process(self, own, to) };
-        self.load_all_mappings();
+    /// Returns the index of the next thread in the circle that may run.
+    fn next_thread(&self, only_in: Option<Pid>) -> Option<usize> {
+        let count = self.threads.len();
+        let first = self.scheduler.current % count;
+
+        (first..count).chain(0..first).find(|&index| {
+            let thread = &self.threads[index];
+            only_in.is_none_or(|pid| pid == thread.process) && self.may_run(thread)
+        })
+    }
+
+    /// Makes the thread with an index the current thread.
+    pub(super) fn switch_thread(&mut self, index: usize) {
+        self.scheduler.current = index;
+        self.switch_process(self.thread().process);
     }
 
     /// Runs the current thread until it needs the loader, or for one instruction.
     #[expect(unsafe_code, reason = "the server changes its memory")]
     pub(super) fn run_server(&mut self, single_step: bool) -> Trap {
-        // SAFETY: the mutable borrow of the node excludes all borrows of the memory of the server.
-        unsafe { cpu::run(&mut self.thread_mut().registers, single_step) }
+        loop {
+            // SAFETY: the mutable borrow of the node excludes all borrows of its memory.
+            match unsafe { cpu::run(&mut self.thread_mut().registers, single_step) } {
+                Trap::Fault(fault)
+                    if fault.signal == SIGSEGV && self.memory.allow_write(fault.address) => {}
+                trap => return trap,
+            }
+        }
     }
 
     fn may_run(&self, thread: &Thread) -> bool {
@@ -140,9 +140,12 @@ impl Node {
         };
 
         let has_happened = match wait {
-            Wait::Change { seen } => seen != self.files.changes(),
+            Wait::Change { seen } => {
+                seen != self.files.changes()
+                    && (self.processes.len() == 1 || self.has_change_for(thread, seen))
+            }
             Wait::Spin { seen, .. } => seen != self.scheduler.progress,
-            Wait::Futex { .. } => thread.call.is_woken,
+            Wait::Futex { .. } | Wait::Vfork { .. } => thread.call.is_woken,
             Wait::Sleep | Wait::Disk | Wait::Overdue | Wait::Paused { .. } => false,
         };
         has_happened
@@ -190,6 +193,24 @@ impl Node {
             return;
         }
 
+        self.scheduler.polling.end_run();
+        self.end_run(until);
+    }
+
+    /// Lets some nanoseconds pass, although threads can still run.
+    fn end_busy_run(&mut self, delay: i64) {
+        // The threads may poll for a paused thread, as the JVM does.
+        self.release_paused_threads();
+        self.scheduler.late_runs = 0;
+        self.scheduler.yields = true;
+
+        let times = self.threads.iter().filter_map(|thread| thread.waiting?.1);
+        let times = times.chain(self.files.next_timer);
+        self.end_run(times.chain([self.clock.now + delay]).min());
+    }
+
+    /// Waits for the controller, at most until a time.
+    fn end_run(&mut self, until: Option<i64>) {
         let scheduler = &mut self.scheduler;
         scheduler.late_runs = scheduler.late_runs.saturating_sub(1);
         scheduler.only = None;
@@ -197,10 +218,8 @@ impl Node {
         scheduler.panic_time = 0;
         scheduler.idle_rounds = 0;
         scheduler.ticks = 0;
-        self.clock.reads = 0;
         self.thread_pauses.steps = 0;
 
-        self.check_children();
         self.wait_for_controller(until);
     }
 
@@ -209,10 +228,10 @@ impl Node {
     /// Go handles SIGURG, and sleeps for exactly one millisecond several times before the report.
     /// This time must pass at once, because the schedule may end or crash the node.
     fn is_go_panicking(&self) -> bool {
-        let is_napping = |thread: &Thread| {
+        self.threads.iter().any(|thread| {
             thread.waiting == Some((Wait::Sleep, Some(thread.call.start + MILLISECOND)))
-        };
-        self.threads.iter().any(is_napping) && self.process().signals.has_handler(SIGURG)
+                && self.processes[&thread.process].signals.has_handler(SIGURG)
+        })
     }
 
     /// Lets the current thread run until it needs the loader, and handles the reason.
@@ -232,28 +251,26 @@ impl Node {
             _ => {}
         }
 
-        // The thread was paused before `fork`. Its memory must not change before `run` copies it.
-        if self.scheduler.new_child.is_some() {
-            return;
-        }
-
         if !was_spinning && !has_passed_point && self.pauses_after_call() {
             return;
         }
 
         self.scheduler.only = Some(self.thread().id);
-        if self.thread().signals.may_have_signal {
-            self.deliver_signals();
+        if self.thread().signals.may_have_signal && self.deliver_signals().is_err() {
+            return;
         }
 
         self.load_thread();
         let (trap, reads) = self.with_clocks(|node| node.run_thread(was_spinning));
         self.scheduler.calls_in_turn += reads;
+        self.scheduler.polling.count_calls(reads + 1);
         let Some(trap) = trap else {
             return;
         };
         self.scheduler.progress += 1;
-        self.thread_mut().spins_since = None;
+
+        // The loop may hold a lock where it stops. This call then wakes a thread that needs the lock.
+        self.scheduler.yields |= self.thread_mut().spin.take().is_some();
 
         match trap {
             Trap::Call | Trap::PatchedCall => {
@@ -273,10 +290,15 @@ impl Node {
     /// the thread spins.
     fn run_thread(&mut self, was_spinning: bool) -> Option<Trap> {
         let start = cpu::ticks();
-        let mut examines = was_spinning;
+        let mut interruptions = 0;
+        let mut max_loop = if was_spinning {
+            self.length_of_last_loop()
+        } else {
+            0
+        };
         loop {
-            let trap = if examines {
-                self.examine_loop()?
+            let trap = if max_loop > 0 {
+                self.examine_loop(max_loop)?
             } else {
                 self.run_server(false)
             };
@@ -286,13 +308,15 @@ impl Node {
                 | Trap::Fault(Fault {
                     signal: SIGTRAP, ..
                 }) if self.scheduler.is_inspected => return None,
-                Trap::Step => examines = false,
+                Trap::Step => max_loop = 0,
                 Trap::Timer if cpu::ticks() - start > HANG_SECONDS * TICKS_PER_SECOND => {
                     self.suspend_overdue_thread();
                     return None;
                 }
-                // Single steps are slow, and most threads without calls only compute.
-                Trap::Timer => examines = (cpu::ticks() - start) % 10 == 2,
+                Trap::Timer => {
+                    interruptions += 1;
+                    max_loop = spin::max_loop(interruptions);
+                }
                 _ => return Some(trap),
             }
         }
@@ -301,24 +325,28 @@ impl Node {
     /// Puts the extended registers of the current thread into the processor.
     pub(super) fn load_thread(&mut self) {
         let id = Some(self.thread().id);
-        if self.process().loaded != id {
+        if self.loaded != id {
             self.unload_thread();
             self.thread().extended.load();
-            self.process_mut().loaded = id;
+            self.loaded = id;
             self.scheduler.calls_in_turn = 0;
         }
 
+        let limit = if self.scheduler.polling.is_busy() {
+            CALLS_PER_BUSY_TURN
+        } else {
+            CALLS_PER_TURN
+        };
         self.scheduler.calls_in_turn += 1;
-        if self.scheduler.calls_in_turn > CALLS_PER_TURN && self.scheduler.late_runs == 0 {
+        if self.scheduler.calls_in_turn > limit && self.scheduler.late_runs == 0 {
             self.scheduler.calls_in_turn = 0;
             self.scheduler.yields = true;
         }
     }
 
-    /// Updates the extended registers of all threads of this process, so that they can be read and
-    /// changed.
+    /// Updates the extended registers of all threads, so that they can be read and changed.
     pub(super) fn unload_thread(&mut self) {
-        let loaded = self.process_mut().loaded.take();
+        let loaded = self.loaded.take();
         if let Some(thread) = self
             .threads
             .iter_mut()
@@ -328,21 +356,16 @@ impl Node {
         }
     }
 
-    /// Lets other threads run after a call that has found nothing to do. Returns a wait if threads
-    /// have done this too often.
-    pub(super) fn yield_thread(&mut self) -> Result<(), Stop> {
-        let end = self.thread().call.start + MILLISECOND;
+    /// Lets other threads run after a call that has found nothing to do.
+    pub(super) fn yield_thread(&mut self) {
         let scheduler = &mut self.scheduler;
         scheduler.idle_rounds += 1;
         if scheduler.idle_rounds > MAX_LATE_ROUNDS {
             scheduler.late_runs = 0;
         }
-        if scheduler.idle_rounds > MAX_IDLE_ROUNDS && self.clock.now < end {
-            return Err(Stop::Wait(Wait::Sleep, Some(end)));
-        }
 
+        scheduler.polling.count_empty_poll();
         scheduler.yields = true;
-        Ok(())
     }
 
     /// Returns a wait for the next change of any descriptor, lock or process.
@@ -377,12 +400,13 @@ impl Node {
             }
             _ => {
                 self.mix(rip);
-                self.force_signal(Info::from(fault));
+                // The step ends here, whether or not the process survives.
+                let _ = self.force_signal(Info::from(fault));
             }
         }
     }
 
-    /// Removes the threads for which `ends` returns true.
+    /// Removes the threads of the running process for which `ends` returns true.
     pub(super) fn remove_threads(&mut self, ends: impl Fn(&Thread) -> bool) {
         for index in (0..self.threads.len()).rev() {
             if !ends(&self.threads[index]) {
@@ -390,6 +414,7 @@ impl Node {
             }
 
             let thread = self.threads.remove(index);
+            self.release_robust_futexes(&thread);
             if let Some(file) = thread.call.file {
                 self.release_file(file);
             }

@@ -10,78 +10,96 @@ use alloc::vec::Vec;
 use super::Node;
 use super::linux::ENOSYS;
 use super::machine::cpu::{self, Registers, TICKS_PER_SECOND, Trap};
-use super::thread::Wait;
-use crate::protocol::{Ending, HANG_SECONDS, SECOND};
+use super::thread::{Thread, Wait};
+use crate::protocol::{Ending, GRACE, HANG_SECONDS, Report, SECOND};
+
+/// The number of instructions in a short loop, such as a spin lock.
+const SHORT_LOOP: usize = 64;
 
 /// The maximum number of instructions in a loop.
-const MAX_LOOP: usize = 64;
+const LONG_LOOP: usize = 50_000;
 
 /// The number of equal rounds that make a loop endless. A counter in memory changes the flags
 /// within fewer rounds.
 const ROUNDS: usize = 8;
 
-/// The time for which other threads may run before an overdue thread has a hang, in nanoseconds.
-const GRACE: i64 = 2 * SECOND;
+/// An endless loop in which a thread waits.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Spin {
+    /// The time since which the thread is in the loop.
+    since: i64,
+    /// The lowest address of an instruction.
+    place: u64,
+    /// The number of instructions.
+    length: usize,
+}
 
-/// The instruction with which a loop says that it waits for another thread.
-const PAUSE: &[u8] = &[0xf3, 0x90];
+/// Returns the length of the loops to look for after some interruptions without a call, or 0.
+///
+/// Single steps are slow, and most threads without calls only compute.
+pub(super) fn max_loop(interruptions: usize) -> usize {
+    if interruptions >= 8 && interruptions.is_power_of_two() {
+        LONG_LOOP.min(256 * interruptions)
+    } else if interruptions % 10 == 2 {
+        SHORT_LOOP
+    } else {
+        0
+    }
+}
 
 impl Node {
+    /// Returns the length of the loops to look for when a spinning thread gets its next turn.
+    pub(super) fn length_of_last_loop(&self) -> usize {
+        let spin = self.thread().spin.expect("the thread was spinning");
+        spin.length.max(SHORT_LOOP)
+    }
+
     /// Executes single instructions of the current thread. Returns `None` if the thread spins and
     /// now waits, and otherwise the last trap.
-    pub(super) fn examine_loop(&mut self) -> Option<Trap> {
-        let round = match self.find_loop() {
+    pub(super) fn examine_loop(&mut self, max_length: usize) -> Option<Trap> {
+        let round = match self.find_loop(max_length) {
             Ok(round) => round,
             Err(trap) => return Some(trap),
         };
 
-        let is_pause =
-            |registers: &Registers| self.memory().bytes(registers.general.rip, 2) == Ok(PAUSE);
-        let has_pause = round.iter().any(is_pause);
-
         // A thread that has left an earlier loop may have released a lock.
         let place = round.iter().map(|registers| registers.general.rip).min();
         let place = place.expect("a loop has an instruction");
-        if self
-            .thread()
-            .spins_since
-            .is_none_or(|(_, earlier)| earlier != place)
-        {
+        if self.thread().spin.is_none_or(|spin| spin.place != place) {
             self.scheduler.progress += 1;
-            self.thread_mut().spins_since = Some((self.clock.now, place));
+            self.thread_mut().spin = Some(Spin {
+                since: self.clock.now,
+                place,
+                length: round.len(),
+            });
         }
 
         let seen = self.scheduler.progress;
-        self.thread_mut().waiting = Some((Wait::Spin { seen, has_pause }, None));
+        self.thread_mut().waiting = Some((Wait::Spin { seen }, None));
         None
     }
 
     /// Handles spinning threads when no other thread can run. `until` is the time of the next
     /// timer. Returns true if the clock has moved.
     ///
-    /// A loop without `pause` is more likely a bug than a lock. The node must leave such a loop
-    /// without help from the network, or else it has a hang.
+    /// A loop is a hang only if no other thread can end it, and no signal comes in time.
     pub(super) fn pass_time_for_spinning_threads(&mut self, until: Option<i64>) -> bool {
-        for (index, thread) in self.threads.iter().enumerate() {
-            if let (Some((Wait::Overdue, _)), Some(until)) = (thread.waiting, until) {
-                self.scheduler.late_runs = 0;
-                self.advance_clock(until);
-                return true;
-            }
+        let waits_for_file =
+            |thread: &Thread| matches!(thread.waiting, Some((Wait::Change { .. }, _)));
 
-            let (Some((Wait::Spin { has_pause, .. }, _)), Some((since, _))) =
-                (thread.waiting, thread.spins_since)
-            else {
+        for (index, thread) in self.threads.iter().enumerate() {
+            let (Some((Wait::Spin { .. }, _)), Some(spin)) = (thread.waiting, thread.spin) else {
                 continue;
             };
 
-            let limit = since + i64::from(HANG_SECONDS) * SECOND;
-            if has_pause && self.threads.len() > 1 && self.clock.now < limit {
+            // A loop with one instruction reads no memory.
+            if spin.length > 1 && (until.is_some() || self.threads.iter().any(waits_for_file)) {
                 continue;
             }
 
+            let limit = spin.since + i64::from(HANG_SECONDS) * SECOND;
             let Some(until) = until.filter(|&time| time < limit) else {
-                self.scheduler.current = index;
+                self.switch_thread(index);
                 self.end(Ending::Hang);
             };
             self.scheduler.late_runs = 0;
@@ -91,7 +109,7 @@ impl Node {
         false
     }
 
-    /// Lets the other threads run after the current thread has made no call for too long.
+    /// Lets the other threads and nodes run after the current thread has made no call for too long.
     ///
     /// The thread may wait for another thread in a loop whose registers do not repeat. That would
     /// be a limit of the loader, and not a bug of the server.
@@ -101,6 +119,7 @@ impl Node {
         }
 
         cpu::take_ticks();
+        self.control.report(Report::Overdue);
         self.thread_mut().waiting = Some((Wait::Overdue, Some(self.clock.now + GRACE)));
     }
 
@@ -112,7 +131,10 @@ impl Node {
 
         while cpu::ticks() < TICKS_PER_SECOND {
             if self.run_server(false) != Trap::Timer {
-                let what = "a thread that loops without a system call until another thread runs";
+                // No cluster file can allow this limit.
+                self.known_limits.clear();
+                let what =
+                    "a thread that counts in a loop without system calls until another thread runs";
                 self.unsupported(what, ENOSYS);
                 break;
             }
@@ -122,7 +144,7 @@ impl Node {
 
     /// Returns the registers before each instruction of an endless loop, and stops at the smallest of
     /// them. Returns the last trap if there is no such loop.
-    fn find_loop(&mut self) -> Result<Vec<Registers>, Trap> {
+    fn find_loop(&mut self, max_length: usize) -> Result<Vec<Registers>, Trap> {
         let mut round = Vec::new();
         loop {
             round.push(self.thread().registers);
@@ -131,7 +153,7 @@ impl Node {
             if self.thread().registers == round[0] {
                 break;
             }
-            if round.len() == MAX_LOOP {
+            if round.len() == max_length {
                 return Err(Trap::Step);
             }
         }

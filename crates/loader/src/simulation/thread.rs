@@ -2,12 +2,14 @@
 
 use alloc::boxed::Box;
 
+use super::calls::futexes::Futex;
 use super::calls::signals::ThreadSignals;
 use super::machine::cpu::{Extended, Registers};
 use super::open_files::FileId;
 use super::process::Pid;
+use super::spin::Spin;
 
-/// A thread of the server. All threads of a process take turns on one real thread.
+/// A thread of the server. All threads of a node take turns on one real thread.
 #[derive(Clone)]
 pub(super) struct Thread {
     pub id: Pid,
@@ -22,8 +24,10 @@ pub(super) struct Thread {
     pub signals: ThreadSignals,
     /// The futex that tells the C library about the end of the thread, or 0.
     pub clear_at_exit: u64,
-    /// The time since which the thread spins, and the address of the loop.
-    pub spins_since: Option<(i64, u64)>,
+    /// The list of the robust mutexes that the thread holds, or 0.
+    pub robust_list: u64,
+    /// The loop that the thread was in since its last call.
+    pub spin: Option<Spin>,
 }
 
 impl Thread {
@@ -37,7 +41,8 @@ impl Thread {
             call: Call::default(),
             signals: ThreadSignals::default(),
             clear_at_exit: 0,
-            spins_since: None,
+            robust_list: 0,
+            spin: None,
         }
     }
 }
@@ -49,10 +54,12 @@ pub(super) struct Call {
     pub start: i64,
     /// Whether an earlier attempt had to wait.
     pub has_waited: bool,
-    /// Whether another thread has woken the futex.
+    /// Whether another thread has woken the futex, or has ended `vfork`.
     pub is_woken: bool,
     /// The number of bytes that earlier attempts have transferred.
     pub done: u64,
+    /// The child for which `vfork` waits.
+    pub child: Option<Pid>,
     /// The file for which the call waits. It stays open if another thread closes the descriptor.
     pub file: Option<FileId>,
     /// The operand of the instruction `cmp` that a [patch](super::patch) has overwritten.
@@ -69,9 +76,11 @@ pub(super) enum Wait {
     /// Any change of a descriptor, a lock or a process after the change with this number.
     Change { seen: u64 },
     /// A futex. The thread with the lowest `order` has waited longest.
-    Futex { address: u64, bits: u32, order: u64 },
+    Futex { futex: Futex, bits: u32, order: u64 },
+    /// The child of `vfork` still uses the memory.
+    Vfork { child: Pid },
     /// The thread [spins](super::spin) until another thread makes progress.
-    Spin { seen: u64, has_pause: bool },
+    Spin { seen: u64 },
     /// The thread has made no call for too long. The other threads run before it counts as a hang.
     Overdue,
     /// The schedule has [paused](super::thread_pause) the thread, before or after its call.
@@ -81,6 +90,9 @@ pub(super) enum Wait {
 impl Wait {
     /// Returns whether a signal ends the wait.
     pub(super) fn is_interruptible(self) -> bool {
-        !matches!(self, Wait::Disk | Wait::Overdue | Wait::Paused { .. })
+        !matches!(
+            self,
+            Wait::Disk | Wait::Vfork { .. } | Wait::Overdue | Wait::Paused { .. }
+        )
     }
 }

@@ -92,12 +92,9 @@ impl Node {
     }
 
     /// Returns the number of points that are left, if the points of the current thread count.
-    ///
-    /// Children never pause, because a node with a child cannot be copied.
     fn counted_points(&self) -> Option<u32> {
         self.thread_pauses.points_left.filter(|_| {
             !self.thread_pauses.ignores_points
-                && self.running == self.first_process
                 && !self.scheduler.is_inspected
                 && !self.is_in_probe()
         })

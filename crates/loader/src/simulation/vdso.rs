@@ -66,14 +66,12 @@ impl Node {
             seconds.store(time.seconds, Relaxed);
             nanoseconds.store(time.nanoseconds, Relaxed);
         }
-        let allowed = self.clock.free_reads().min(MAX_READS);
-        let allowed = allowed.min(self.points_before_pause());
+        let allowed = MAX_READS.min(self.points_before_pause());
         CLOCKS.reads_left.store(allowed.into(), Relaxed);
 
         let result = run(self);
 
         let reads = allowed.saturating_sub(CLOCKS.reads_left.swap(0, Relaxed) as u32);
-        self.clock.reads += reads;
         self.pass_points(reads);
         (result, reads)
     }

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
-use modelfuzz_loader::protocol::{Command, Ending, MILLISECOND, Report};
+use modelfuzz_loader::protocol::{Command, Ending, GRACE, MILLISECOND, Report};
 
 use super::Cluster;
 use crate::cluster::faults::Crash;
@@ -51,6 +51,16 @@ impl Cluster {
             return self.keep_failed(id, Some(ending));
         }
         self.stop(id, Crash::Keep);
+    }
+
+    /// Lets the cluster work while a thread is overdue. The thread has a hang only if no message of
+    /// another node ends its loop.
+    pub(crate) fn await_overdue_thread(&mut self, trace: &mut Trace) {
+        if self.has_overdue_thread {
+            self.network.heal();
+            self.operate(2 * GRACE, trace);
+            self.has_overdue_thread = false;
+        }
     }
 
     /// Lets a server that has begun to report a crash run alone for a moment, so that the cause
@@ -172,16 +182,16 @@ impl Cluster {
         Ok(commands)
     }
 
-    fn dump_node(&mut self, id: NodeId, path: &Path) -> io::Result<Option<Vec<String>>> {
+    fn dump_node(&mut self, id: NodeId, path: &Path) -> io::Result<Vec<Vec<String>>> {
         let disk = self.disk(id)?;
         debug::write_folders(&disk, path)?;
 
         match (&mut self.processes.0[id.index()], &self.failed) {
-            (Some(process), _) => debug::write_core(process, None, path).map(Some),
+            (Some(process), _) => debug::write_cores(process, None, path),
             (None, Some(failed)) if failed.id == id => {
-                debug::write_core(&mut failed.process.borrow_mut(), failed.ending, path).map(Some)
+                debug::write_cores(&mut failed.process.borrow_mut(), failed.ending, path)
             }
-            (None, _) => Ok(None),
+            (None, _) => Ok(Vec::new()),
         }
     }
 }

@@ -50,6 +50,8 @@ pub(crate) struct Faults {
     planned_crash: Option<Crash>,
     /// Whether a thread may be paused, now or at a later point.
     has_pause: bool,
+    /// Whether the schedule has killed a process of the node.
+    pub has_lost_process: bool,
     /// Commands for the next run of the process.
     commands: Vec<Command>,
 }
@@ -170,6 +172,11 @@ impl Faults {
     pub(crate) fn explain(&self, ending: Ending) -> Option<Crash> {
         if ending == Ending::Crash {
             return Some(self.planned_crash.expect("only a planned crash happens"));
+        }
+
+        // A start script ends with its server, and a server may give up without its helper.
+        if self.has_lost_process && matches!(ending, Ending::Exit { .. }) {
+            return Some(Crash::Keep);
         }
 
         let time = self.time_since_disk_error(ending)?;

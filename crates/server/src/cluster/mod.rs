@@ -54,8 +54,10 @@ pub(crate) struct Node {
     next_timer: Option<i64>,
     /// The answers that the process has not received yet.
     answers: Vec<Command>,
-    /// Whether the server has running children, which a copy would not have.
-    has_children: bool,
+    /// The number of processes that the fault `kill` can select.
+    pub children: u16,
+    /// Whether the node has accepted clients since its last start.
+    has_served: bool,
     /// The time since which the client program has input that it does not read.
     unread_since: Option<i64>,
     /// The disk of a node that is down. A running process has its disk in its memory.
@@ -93,6 +95,8 @@ pub(crate) struct Cluster {
     pub failure: Option<String>,
     /// The process of this server, which a dump needs.
     failed: Option<Failed>,
+    /// Whether a thread has made no call for a long time, and its verdict is open.
+    has_overdue_thread: bool,
     /// A hash of all system calls of the processes.
     pub hash: u64,
     /// The number of times that a process ran. It estimates the cost of an execution.
@@ -120,6 +124,7 @@ impl Cluster {
             setup_errors,
             failure: None,
             failed: None,
+            has_overdue_thread: false,
             hash: 0,
             runs: 0,
             movements: None,
@@ -160,11 +165,6 @@ impl Cluster {
             *process = original.as_mut().map(Process::copy).transpose()?;
         }
         Ok(copy)
-    }
-
-    /// Returns whether a copy of the cluster behaves like the cluster.
-    pub(crate) fn can_copy(&self) -> bool {
-        !self.nodes.iter().any(|node| node.has_children)
     }
 
     /// Lets later copies reuse the processes of earlier copies. This cluster must never run again.
@@ -263,6 +263,7 @@ impl Cluster {
     fn handle(&mut self, id: NodeId, reports: Vec<Report>, trace: &mut Trace) {
         // The last report has the time of the error.
         let has_disk_error = reports.contains(&Report::DiskFailed);
+        let mut has_exited = false;
 
         for report in reports {
             let node = &mut self.nodes[id.index()];
@@ -271,6 +272,8 @@ impl Cluster {
                     node.listens.insert(port);
                     self.network.listen(id, port);
                     self.update_client_address(id);
+                    self.nodes[id.index()].has_served |=
+                        id.0 < self.size && self.accepts_clients(id);
                 }
                 Report::StopsListening { port } => {
                     node.listens.remove(&port);
@@ -293,18 +296,24 @@ impl Cluster {
                 Report::Asserts { bytes } => self.handle_assertions(id, &bytes, trace),
                 Report::DiskFailed => {}
                 Report::CannotStart { message } => self.setup_errors.add_error(message),
-                Report::Unsupported { what } => self.setup_errors.add_unsupported(what),
+                Report::Unsupported { what, stack } => {
+                    self.setup_errors
+                        .add_limit(self.output.describe_limit(id, what, &stack));
+                }
+                Report::MovesToBackground => has_exited = true,
+                Report::Killed { pid, title } => self.output.note_kill(id, pid, &title),
+                Report::Overdue => self.has_overdue_thread = true,
 
                 Report::Waits {
                     now,
                     until,
                     digest,
-                    has_children,
+                    children,
                     has_unread_input,
                 } => {
                     node.finish_run(now, has_disk_error);
                     node.next_timer = until;
-                    node.has_children = has_children;
+                    node.children = children;
                     node.unread_since = has_unread_input.then(|| node.unread_since.unwrap_or(now));
                     self.add_to_hash((id.0, digest));
                 }
@@ -314,6 +323,7 @@ impl Cluster {
                 }
                 Report::Paused { .. }
                 | Report::Uses { .. }
+                | Report::Selected { .. }
                 | Report::Image { .. }
                 | Report::Memory { .. }
                 | Report::Continued { .. }
@@ -327,6 +337,11 @@ impl Cluster {
                         .lose_control(id, &io::Error::other("its process sends a wrong report"));
                 }
             }
+        }
+
+        // A helper such as `epmd` can outlive its server. That is no move to the background.
+        if has_exited && self.nodes[id.index()].has_served && !self.accepts_clients(id) {
+            self.handle_ending(id, Ending::Exit { code: 0 }, trace);
         }
 
         if self.output.has_crash_report(id) && self.is_up(id) {
@@ -381,6 +396,12 @@ impl Cluster {
         self.processes.0[id.index()] = None;
     }
 
+    /// Kills a process of a running node. `index` must be less than the number of its children.
+    pub(crate) fn kill(&mut self, id: NodeId, index: u16, trace: &mut Trace) {
+        self.nodes[id.index()].faults.has_lost_process = true;
+        self.run(id, [Command::Kill { index }], trace);
+    }
+
     /// Crashes a running node.
     pub(crate) fn crash(&mut self, id: NodeId, crash: Crash, trace: &mut Trace) {
         // A loss of power also takes the packets that the node has sent.
@@ -417,7 +438,8 @@ impl Cluster {
 
         node.disk = Some(Rc::new(disk));
         node.next_timer = None;
-        node.has_children = false;
+        node.children = 0;
+        node.has_served = false;
         node.answers.clear();
         node.listens.clear();
         node.faults.end_process();

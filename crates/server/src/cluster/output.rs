@@ -12,6 +12,7 @@ use regex_lite::Regex;
 
 use crate::cluster::message::{MessageStage, Splitter};
 use crate::cluster::network::End;
+use crate::cluster::setup_errors::Limit;
 use crate::debug::{Stack, crash_report, exit_cause};
 use crate::workload::protocol::Protocol;
 
@@ -21,7 +22,10 @@ const LINES_BEFORE_CAUSE: usize = 4;
 /// The number of lines that a report shows if it has no cause.
 const LAST_LINES: usize = 20;
 
-/// The maximum number of lines in a paragraph of a report. Go prints two lines for each function.
+/// The number of lines that a report shows if each system call is a line.
+const LAST_CALLS: usize = 100;
+
+/// The maximum number of lines around the cause in a report. Go prints two lines for each function.
 const MAX_SHOWN_LINES: usize = 32;
 
 /// The maximum length of a line in bytes. Longer lines are split.
@@ -41,6 +45,8 @@ pub(crate) struct Output {
     splitter: Option<Splitter>,
     /// Whether the cluster file says which lines are events.
     pub has_log_format: bool,
+    /// Whether the output has a line for each system call.
+    pub has_calls: bool,
     /// The pattern for a line after which a server may exit.
     pub may_exit: Option<Rc<Regex>>,
     /// The pattern for the uncaught exceptions that are no failures.
@@ -98,6 +104,7 @@ impl Output {
             reader: reader.map(Rc::new),
             splitter: messages.map(Splitter::new),
             has_log_format: false,
+            has_calls: false,
             may_exit: None,
             may_throw: None,
             texts: BTreeMap::new(),
@@ -231,19 +238,43 @@ impl Output {
         String::from_utf8_lossy(text.map_or(&[], |text| &text.bytes[text.process_start..]))
     }
 
+    fn name(&self, id: NodeId) -> String {
+        if id.0 < self.servers {
+            id.to_string()
+        } else {
+            "the client program".to_owned()
+        }
+    }
+
+    /// Describes a limit that a node has just reached.
+    pub(crate) fn describe_limit(&self, id: NodeId, what: String, stack: &[String]) -> Limit {
+        Limit {
+            node: self.name(id),
+            what,
+            details: self.last_lines(id) + &self.quote("stack", id, stack),
+        }
+    }
+
+    /// Tells the reader of the output which process the fault `kill` has selected.
+    pub(crate) fn note_kill(&mut self, id: NodeId, pid: u32, title: &[u8]) {
+        if let Some(recorded) = &mut self.recorded {
+            let title = String::from_utf8_lossy(title).replace('\0', " ");
+            let line = format!(
+                "modelfuzz: the schedule kills the process {pid}: {}",
+                title.trim_end()
+            );
+            recorded.push((id, line.into_bytes()));
+        }
+    }
+
     /// Returns a paragraph for the end of a message, or nothing if there are no lines.
     fn quote(&self, title: &str, id: NodeId, lines: &[impl AsRef<str>]) -> String {
         let mut text = String::new();
         if !lines.is_empty() {
-            let name = if id.0 < self.servers {
-                id.to_string()
-            } else {
-                "the client program".to_owned()
-            };
-            text = format!("\nthe {title} of {name}:");
+            text = format!("\nthe {title} of {}:", self.name(id));
         }
 
-        for line in lines.iter().take(MAX_SHOWN_LINES) {
+        for line in lines {
             text.push_str("\n  ");
             text.push_str(line.as_ref());
         }
@@ -276,11 +307,12 @@ impl Output {
         let bytes = self.texts.get(&id).map_or(&[][..], |text| &text.bytes);
         let text = String::from_utf8_lossy(bytes);
         let lines = filled_lines(&text);
-        self.quote(
-            "output",
-            id,
-            &lines[lines.len().saturating_sub(LAST_LINES)..],
-        )
+        let count = if self.has_calls {
+            LAST_CALLS
+        } else {
+            LAST_LINES
+        };
+        self.quote("output", id, &lines[lines.len().saturating_sub(count)..])
     }
 
     /// Describes the crash that a server has reported. The first line is the same for equal causes,
@@ -302,11 +334,12 @@ impl Output {
     }
 
     fn quote_around(&self, id: NodeId, lines: &[&str], cause: usize) -> String {
-        self.quote(
-            "output",
-            id,
-            &lines[cause.saturating_sub(LINES_BEFORE_CAUSE)..],
-        )
+        if self.has_calls {
+            return self.last_lines(id);
+        }
+
+        let lines = &lines[cause.saturating_sub(LINES_BEFORE_CAUSE)..];
+        self.quote("output", id, &lines[..lines.len().min(MAX_SHOWN_LINES)])
     }
 
     /// Describes a program that ended by itself. The first line is the same for equal causes.

@@ -1,32 +1,21 @@
 //! Setup errors: reasons why the executions say nothing about the servers.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::rc::Rc;
 
 use crate::process::used_files::UsedFiles;
 
-const GENERAL_ADVICE: &str =
-    "If the server works although the call fails, add the text to `allow` in the cluster file";
-
-/// The advice for limits that `allow` does not remove, by a part of their text.
-const ADVICE: [(&str, &str); 3] = [
-    (
-        "memory that several processes share",
-        "A server must do its work in one process, with any number of threads. Servers with \
-         several processes, such as PostgreSQL, are not supported",
-    ),
-    (
-        "erl_child_setup",
-        "Erlang can start programs only until the cluster has formed. Avoid later calls of \
-         `os:cmd` and `open_port`, and turn off `os_mon`",
-    ),
-    (
-        "a server that moves to the background",
-        "Let the server stay in the foreground. A start script must end with `exec`",
-    ),
-];
+/// Something that a program has tried and that the loader does not simulate.
+#[derive(Debug)]
+pub(crate) struct Limit {
+    /// The name of the node.
+    pub node: String,
+    /// The text for the key `allow`.
+    pub what: String,
+    /// The stack and the last output, as paragraphs for the end of a message.
+    pub details: String,
+}
 
 /// The setup errors of a run. All copies of the cluster share one value, so no error is lost with
 /// its copy.
@@ -38,14 +27,16 @@ pub(crate) struct SetupErrors {
 
 #[derive(Debug, Default)]
 struct Lists {
-    unsupported: BTreeSet<String>,
+    limits: Vec<Limit>,
     first_error: Option<String>,
 }
 
 impl SetupErrors {
-    /// Records something that a server has tried and that the loader does not simulate.
-    pub(crate) fn add_unsupported(&self, what: String) {
-        self.lists.borrow_mut().unsupported.insert(what);
+    pub(crate) fn add_limit(&self, limit: Limit) {
+        let limits = &mut self.lists.borrow_mut().limits;
+        if limits.iter().all(|known| known.what != limit.what) {
+            limits.push(limit);
+        }
     }
 
     /// Records a message for the user.
@@ -63,29 +54,34 @@ impl SetupErrors {
         self.add_error(describe_lost_control(error));
     }
 
-    /// Returns a message for the user if there is an error that is not `allowed`.
-    pub(crate) fn check(&self, allowed: &[String]) -> Result<(), String> {
+    /// Returns a message for the user if there is an error. `failure` describes what has gone wrong
+    /// with the servers, if anything.
+    pub(crate) fn check(&self, failure: Option<&str>) -> Result<(), String> {
         self.used_files.check()?;
         let lists = self.lists.borrow();
 
-        // An unsupported call is the likely cause of any other error, so it is reported first.
-        let mut calls = Vec::new();
-        for call in &lists.unsupported {
-            if !allowed.contains(call) {
-                calls.push(format!("{call:?}"));
-            }
-        }
-        if !calls.is_empty() {
-            let calls = calls.join(", ");
-            let specific = ADVICE.iter().find(|(limit, _)| calls.contains(limit));
-            return Err(format!(
-                "a server does something that modelfuzz does not control: {calls}\n\
-                 help: this is a limit of modelfuzz, not a bug of the server. {}",
-                specific.map_or(GENERAL_ADVICE, |(_, advice)| advice)
-            ));
-        }
+        // A limit is the likely cause of any other error, so it is reported first.
+        let Some(Limit { node, details, .. }) = lists.limits.first() else {
+            return lists.first_error.clone().map_or(Ok(()), Err);
+        };
+        let texts = lists.limits.iter().map(|limit| format!("{:?}", limit.what));
+        let texts = texts.collect::<Vec<_>>().join(", ");
 
-        lists.first_error.clone().map_or(Ok(()), Err)
+        // The server has continued as it would with `allow`.
+        let advice = match failure.or(lists.first_error.as_deref()) {
+            Some(failure) => format!(
+                "Turn off the feature of the server that the stack shows\n\
+                 note: after the limit, {failure}"
+            ),
+            None => format!(
+                "The call has failed, and the server has continued. If the server does not need \
+                 the call, add `allow = [{texts}]` to the cluster file"
+            ),
+        };
+        Err(format!(
+            "{node} does something that modelfuzz does not control: {texts}{details}\n\
+             help: this is a limit of modelfuzz, not a bug of the server. {advice}"
+        ))
     }
 }
 

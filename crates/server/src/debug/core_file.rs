@@ -40,12 +40,37 @@ const MAX_READ_ONLY: u64 = 16 << 20;
 /// The number of bytes that the loader sends at once.
 const BLOCK_SIZE: u64 = 1 << 20;
 
-/// Writes the core file `PATH.core` of a node whose folder was written to `path`. Returns the
-/// command for gdb.
-pub(crate) fn write_core(
+/// Writes the core files of a node whose folder was written to `path`. Returns the commands for gdb.
+///
+/// `PATH.core` has the process that has ended the node, or else the oldest process. Each other
+/// process gets the file `PATH.PID.core`.
+pub(crate) fn write_cores(
     process: &mut Process,
     ending: Option<Ending>,
     path: &Path,
+) -> io::Result<Vec<Vec<String>>> {
+    if ending.is_none() {
+        process.select(0)?;
+    }
+    let first = process.image()?.pid;
+    let mut commands = vec![write_core(process, ending, path, "core")?];
+
+    for index in 0.. {
+        match process.select(index)? {
+            Some(pid) if pid == first => {}
+            Some(pid) => commands.push(write_core(process, None, path, &format!("{pid}.core"))?),
+            None => break,
+        }
+    }
+    Ok(commands)
+}
+
+/// Writes the core file of the selected process. Returns the command for gdb.
+fn write_core(
+    process: &mut Process,
+    ending: Option<Ending>,
+    path: &Path,
+    extension: &str,
 ) -> io::Result<Vec<String>> {
     let image = process.image()?;
     let signal = match ending {
@@ -65,7 +90,7 @@ pub(crate) fn write_core(
     ));
     offset = (offset + notes.len() as u64).next_multiple_of(PAGE);
 
-    let core = path.with_extension("core");
+    let core = path.with_extension(extension);
     let file = OpenOptions::new()
         .write(true)
         .create_new(true)

@@ -15,7 +15,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-pub(crate) use core_file::write_core;
+pub(crate) use core_file::write_cores;
 pub(crate) use folders::write_folders;
 pub(crate) use stack::Stack;
 

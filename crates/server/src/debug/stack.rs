@@ -1,4 +1,4 @@
-//! The stack of a server that was killed by a signal or has a hang.
+//! The stack of a server that was killed by a signal or has a hang, or that has reached a limit.
 
 use modelfuzz_loader::protocol::{Command, Ending, Report};
 
@@ -24,6 +24,15 @@ pub(crate) struct Stack {
 }
 
 impl Stack {
+    /// Returns the stack of a process that has stopped in a system call.
+    pub(crate) fn of_call(process: &mut Process) -> Stack {
+        let frames = Unwinder::new(process).frames(MAX_FRAMES);
+        Stack {
+            lines: lines(&frames.unwrap_or_default()),
+            failed_function: None,
+        }
+    }
+
     /// Returns the stack of a process that has reported its end.
     ///
     /// Errors only make the stack shorter. The next command to the process reports them.

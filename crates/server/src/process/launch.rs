@@ -69,6 +69,7 @@ pub(crate) fn describe(
         first_connection: 1,
         is_client: id.0 == nodes,
         traces: file.trace,
+        allowed: file.allow.clone(),
         seed: id.0.into(),
         pause_before: None,
     })

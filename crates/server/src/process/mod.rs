@@ -28,6 +28,7 @@ use modelfuzz_loader::protocol::{
     Command, FRAME_HEADER, HANG_SECONDS, Launch, Report, decode_frame, encode_frame,
 };
 
+use crate::debug::Stack;
 use crate::process::used_files::UsedFiles;
 
 /// The real time after which modelfuzz gives up on a process. The loader itself reports a hang of
@@ -188,7 +189,13 @@ impl Process {
     /// Sends commands and returns the answer.
     pub(crate) fn run(&mut self, commands: &[Command]) -> io::Result<Vec<Report>> {
         let sent = self.commands.write_all(&encode_frame(commands));
-        self.answer(sent)
+        let mut reports = self.answer(sent)?;
+
+        if let Some(Report::Unsupported { stack, .. }) = reports.last_mut() {
+            *stack = Stack::of_call(self).lines;
+            reports.extend(self.run(&[])?);
+        }
+        Ok(reports)
     }
 
     /// Returns the answer to a frame. `sent` is the result of sending the frame.
@@ -314,6 +321,15 @@ impl Process {
         match self.run(&[Command::SendDisk])?.pop() {
             Some(Report::Disk { disk }) => Ok(*disk),
             _ => Err(io::Error::other("its process did not send the disk")),
+        }
+    }
+
+    /// Selects a process of the node for [`Process::image`] and [`Process::memory`]. The oldest
+    /// process has the index 0. Returns its id, if the index exists.
+    pub(crate) fn select(&mut self, index: usize) -> io::Result<Option<u32>> {
+        match self.run(&[Command::Select { index }])?.pop() {
+            Some(Report::Selected { pid }) => Ok(pid),
+            _ => Err(io::Error::other("its process did not list its children")),
         }
     }
 

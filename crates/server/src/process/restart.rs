@@ -49,8 +49,8 @@ enum Point {
         reports: Vec<Report>,
         looks: Vec<Look>,
     },
-    /// The server must pause before this earlier call.
-    Earlier(u64),
+    /// The server has ended. It may not do that with the disk of an execution.
+    Ended,
 }
 
 impl Restarts {
@@ -70,7 +70,7 @@ impl Restarts {
     pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> {
         let processes = self.points.values().filter_map(|point| match point {
             Point::Paused { process, .. } => Some(process),
-            Point::Earlier(_) => None,
+            Point::Ended => None,
         });
         processes.flat_map(Process::pids).chain(self.loader.pids())
     }
@@ -96,7 +96,7 @@ impl Restarts {
             }
 
             let earlier = match self.points.get_mut(&key).expect("the point was just added") {
-                Point::Earlier(call) => *call,
+                Point::Ended => 0,
                 Point::Paused {
                     process,
                     reports,
@@ -125,21 +125,12 @@ impl Restarts {
         process.reuse_copies(MAX_SAVED);
         self.loader.used_files.look_for_changes();
         Ok(match reports.pop() {
-            Some(Report::Paused {
-                looks,
-                earlier_call: None,
-                ..
-            }) => Point::Paused {
+            Some(Report::Paused { looks }) => Point::Paused {
                 process,
                 reports,
                 looks,
             },
-            Some(Report::Paused {
-                earlier_call: Some(call),
-                ..
-            }) => Point::Earlier(call),
-            // The server has ended. It may not do that with the disk of the execution.
-            _ => Point::Earlier(0),
+            _ => Point::Ended,
         })
     }
 }

@@ -34,6 +34,9 @@ const PAUSE_WRITE_PERCENT: u8 = 85;
 /// The percentage of pauses during which the node crashes.
 const PAUSE_CRASH_PERCENT: u8 = 40;
 
+/// The maximum number of processes of a node.
+const MAX_PROCESSES: usize = 128;
+
 pub(super) fn crash_at(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
     let node = fault.node;
 
@@ -96,6 +99,15 @@ pub(super) fn pause(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
         choices.push(write(node, 1));
     }
     choices
+}
+
+pub(super) fn kill(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
+    let kill = with_number(fault, rng.within(1, MAX_PROCESSES));
+    if rng.percent(WRITE_PERCENT) {
+        vec![write(fault.node, 1), kill]
+    } else {
+        vec![kill]
+    }
 }
 
 fn with_number(fault: Fault, number: usize) -> Choice {

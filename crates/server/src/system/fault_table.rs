@@ -13,6 +13,7 @@
 //! client n1 requests    delay the requests to n1 until `heal`; also `replies` or `break`
 //! pause n1 40           stop the thread of n1 that passes the 40th next point, such as a system call
 //! cut n1->n2            cut the link from n1 to n2 until `heal`; the other direction still works
+//! kill n1 2             kill the second oldest process of n1 that is not a main process
 //! ```
 //!
 //! `heal` also cancels each `crash-at`, `slow` and `pause`.
@@ -127,6 +128,14 @@ const ROWS: &[Row] = &[
         },
         Servers::cut_link,
     ),
+    (
+        FaultKind {
+            number: Number::Position,
+            draw: fault_draws::kill,
+            ..FaultKind::new("kill")
+        },
+        Servers::kill_process,
+    ),
 ];
 
 /// Returns the declarations of all faults.
@@ -239,6 +248,16 @@ impl Servers {
         self.faults(id)
             .pause_thread(fault.number.unsigned_abs(), duration);
         Some(on_node(fault, id))
+    }
+
+    fn kill_process(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let children = |id: NodeId| self.cluster.nodes[id.index()].children;
+        let id = self.pick_node(fault.node, |id| children(id) > 0)?;
+        let index = (fault.number.unsigned_abs() - 1) % children(id);
+
+        self.cluster.kill(id, index, trace);
+        let number = index.cast_signed() + 1;
+        Some(on_node(Fault { number, ..fault }, id))
     }
 
     fn cut_link(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {

@@ -42,6 +42,7 @@ pub(crate) fn form(
             await_listener(cluster, id, trace)?;
         }
     }
+    cluster.await_overdue_thread(trace);
     cluster.check_running()
 }
 

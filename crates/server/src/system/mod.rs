@@ -71,12 +71,12 @@ impl Servers {
         // A setup error is the likely cause of any other error, so it is reported first.
         let setup_errors = SetupErrors::default();
         let start = start::start(&file, nodes, reader, &setup_errors);
-        setup_errors.check(&file.allow)?;
+        setup_errors.check(start.as_ref().err().map(String::as_str))?;
         let mut start = start?;
 
         let mut cluster = start.formed.copy().map_err(describe_lost_control)?;
         let warnings = check_requests(&file, &mut cluster);
-        setup_errors.check(&file.allow)?;
+        setup_errors.check(warnings.as_ref().err().map(String::as_str))?;
         for warning in warnings?.into_iter().chain(file.unchecked_warning()) {
             warn_once(warning);
         }
@@ -150,6 +150,7 @@ impl System for Servers {
 
         self.cluster.serve_clients(trace);
         self.cluster.ask_status(trace);
+        self.cluster.await_overdue_thread(trace);
         self.cluster.check_client_program();
         Applied::Done(done)
     }
@@ -180,7 +181,7 @@ impl System for Servers {
     }
 
     fn setup_error(&self) -> Option<String> {
-        if let Err(error) = self.setup_errors.check(&self.file.allow) {
+        if let Err(error) = self.setup_errors.check(self.cluster.failure.as_deref()) {
             return Some(error);
         }
 
@@ -199,9 +200,7 @@ impl System for Servers {
     }
 
     fn save_snapshot(&mut self) -> bool {
-        if self.cluster.runs < MIN_RUNS_PER_NODE * self.cluster.nodes.len()
-            || !self.cluster.can_copy()
-        {
+        if self.cluster.runs < MIN_RUNS_PER_NODE * self.cluster.nodes.len() {
             return false;
         }
 
@@ -275,7 +274,7 @@ impl Processes for Servers {
     fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
         // gdb would read the symbols of another program.
         self.setup_errors.used_files.look_for_changes();
-        self.setup_errors.check(&self.file.allow)?;
+        self.setup_errors.check(self.cluster.failure.as_deref())?;
 
         Ok(self.cluster.dump(folder)?)
     }

@@ -90,6 +90,7 @@ pub(crate) fn start(
     output.may_exit = file.may_exit()?.map(Rc::new);
     output.recorded = Some(Vec::new());
     output.may_throw = file.may_throw()?.map(Rc::new);
+    output.has_calls = file.trace;
     output.has_log_format = file.log_format.is_some();
     let clients = Clients::new(
         file.plans.clone(),
@@ -146,6 +147,7 @@ fn run_setup(
     let id = NodeId(launch.node);
     launch.seed += 1 << 32;
     let mut output = Output::new(id.0 + 1, None, None);
+    output.has_calls = launch.traces;
     let (mut process, mut reports) = loader.start(launch).map_err(describe_lost_control)?;
 
     loop {
@@ -154,14 +156,17 @@ fn run_setup(
             match report {
                 Report::Prints { bytes } => output.print(id, &bytes, &mut Trace::new()),
                 Report::CannotStart { message } => return Err(message),
-                Report::Unsupported { what } => setup_errors.add_unsupported(what),
+                Report::Unsupported { what, stack } => {
+                    setup_errors.add_limit(output.describe_limit(id, what, &stack));
+                }
                 Report::Connects { connection, .. } => {
                     commands.push(Command::Refused { connection })
                 }
                 Report::Waits {
                     until: Some(now), ..
                 } if now < START + TIMEOUT => commands.push(Command::Time { now }),
-                Report::Ended {
+                Report::MovesToBackground
+                | Report::Ended {
                     ending: Ending::Exit { code: 0 },
                     ..
                 } => {

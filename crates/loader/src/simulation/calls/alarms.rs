@@ -7,7 +7,6 @@ use crate::protocol::SECOND;
 use crate::simulation::clock::{from_timespec, to_timespec};
 use crate::simulation::linux::*;
 use crate::simulation::machine::cpu::Fault;
-use crate::simulation::process::State;
 use crate::simulation::{Node, Outcome, require};
 
 /// A timer that runs.
@@ -73,10 +72,6 @@ impl Node {
         let mut due = Vec::new();
         let mut times = Vec::new();
         for (&pid, process) in &mut self.processes {
-            if process.state != State::Running {
-                continue;
-            }
-
             if let Some(Alarm { next, interval }) = process.alarm.take_if(|own| own.next <= now) {
                 due.push(pid);
                 process.alarm = (interval > 0).then(|| Alarm {

@@ -96,7 +96,7 @@ impl Node {
             _ => return Err(EINVAL.into()),
         }
 
-        self.files.announce_change();
+        self.files.notify(id, EPOLLIN);
         Ok(0)
     }
 
@@ -108,7 +108,7 @@ impl Node {
     }
 
     /// Returns the number of the last change that may have caused one of the events.
-    fn last_change(&self, id: FileId, events: u32) -> u64 {
+    pub(in crate::simulation) fn last_change(&self, id: FileId, events: u32) -> u64 {
         let file = &self.files[id];
         match &file.object {
             Object::Epoll(epoll) => {

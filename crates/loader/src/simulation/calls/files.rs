@@ -77,8 +77,9 @@ impl Node {
                         Source::Device(device) => {
                             return self.add_file(Object::Device(device), flags);
                         }
-                        Source::Descriptor(fd) => {
-                            return self.duplicate(fd, 0, flags & O_CLOEXEC != 0);
+                        Source::Descriptor { id, .. } => {
+                            self.files.hold(id);
+                            return self.add_descriptor(id, 0, flags & O_CLOEXEC != 0);
                         }
                         _ => {}
                     }

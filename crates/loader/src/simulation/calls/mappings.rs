@@ -1,19 +1,16 @@
 //! Maps memory and files.
 //!
-//! All real memory is private, so that a copy of the process shares nothing with the original. A
-//! mapped file of the disk is a copy of its bytes. If the mapping is shared, the loader *saves* its
-//! changes to the file before the file is used, and *loads* each change of the file into it.
+//! All real memory is private, so that a copy of the node shares nothing with the original.
 
 use alloc::vec;
-use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::disk::{Change, InodeId, PAGE};
+use crate::disk::PAGE;
 use crate::simulation::linux::*;
 use crate::simulation::machine::memory::{Backing, Region, TOP};
 use crate::simulation::machine::preload::{Pages, Preloaded};
 use crate::simulation::open_files::Object;
-use crate::simulation::outside::{Device, Source};
+use crate::simulation::outside::{Device, Entry, Source};
 use crate::simulation::paths::Place;
 use crate::simulation::{Node, Outcome, require, require_flags};
 
@@ -27,13 +24,6 @@ fn pages(address: u64, length: u64) -> Outcome<Range<u64>> {
     require(address.is_multiple_of(PAGE), EINVAL)?;
     require(address <= MAX_LENGTH && length <= MAX_LENGTH, ENOMEM)?;
     Ok(address..address + length.next_multiple_of(PAGE))
-}
-
-impl Region {
-    /// Returns the offsets in the file that the region shows.
-    fn file_range(&self) -> Range<u64> {
-        self.offset..self.offset + (self.range.end - self.range.start)
-    }
 }
 
 impl Node {
@@ -53,12 +43,7 @@ impl Node {
         range: Range<u64>,
         protection: u32,
     ) -> Outcome<()> {
-        let region = Region {
-            range,
-            protection,
-            backing: Backing::Anonymous,
-            offset: 0,
-        };
+        let region = Region::new(range, protection, Backing::Anonymous, 0);
         Ok(self.memory_mut().map(region, None)?)
     }
 
@@ -72,63 +57,59 @@ impl Node {
     ) -> Outcome<()> {
         let inode = match place {
             Place::Disk(inode) => *inode,
-            Place::Outside(entry) => {
-                let Source::Real(path) = &entry.source else {
-                    return Err(ENODEV.into());
-                };
-                let file = self.open_real(path)?;
-                let backing = Backing::Real {
-                    path: entry.path.as_slice().into(),
-                };
-                let region = Region {
-                    range,
-                    protection,
-                    backing,
-                    offset,
-                };
-                return Ok(match self.preloaded_pages(path, &region) {
-                    Some(pages) => self.memory_mut().map_pages(region, pages),
-                    None => self.memory_mut().map(region, Some(file)),
-                }?);
-            }
+            Place::Outside(entry) => return self.map_real_file(range, protection, entry, offset),
         };
 
         self.look_at(inode)?;
         self.save_mappings(inode);
+
+        let backing = Backing::Disk { inode, is_shared };
+        let region = Region::new(range.clone(), PROT_READ | PROT_WRITE, backing, offset);
         if is_shared {
-            self.mapped_files.insert(inode);
+            self.note_shared_mapping(inode, &region);
         }
 
-        let region = Region {
-            range: range.clone(),
-            protection,
-            backing: Backing::Disk { inode, is_shared },
-            offset,
-        };
-        let process = self
-            .processes
-            .get_mut(&self.running)
-            .expect("the running process exists");
-        process.memory.map(
-            Region {
-                protection: PROT_READ | PROT_WRITE,
-                ..region.clone()
-            },
-            None,
-        )?;
+        self.memory.map(region.clone(), None)?;
         for (start, bytes) in self.disk.content(inode).parts(region.file_range()) {
-            process
-                .memory
-                .write(range.start + (start - offset), bytes)?;
+            self.memory.write(range.start + (start - offset), bytes)?;
         }
-        Ok(process.memory.protect(range, protection)?)
+        Ok(self.memory.protect(range, protection)?)
+    }
+
+    fn map_real_file(
+        &mut self,
+        range: Range<u64>,
+        protection: u32,
+        entry: &Entry,
+        offset: u64,
+    ) -> Outcome<()> {
+        let Source::Real(path) = &entry.source else {
+            return Err(ENODEV.into());
+        };
+        let file = self.open_real(path)?;
+        let backing = Backing::Real {
+            path: entry.path.as_slice().into(),
+        };
+
+        let region = Region::new(range.clone(), protection, backing, offset);
+        if let Some(pages) = self.preloaded_pages(path, &region) {
+            return Ok(self.memory.map_pages(region, pages)?);
+        }
+        self.memory.map(region.clone(), Some(file))?;
+
+        // The loader copies whole regions, and an access after the end of the file would end it.
+        let end = range.start + entry.size.saturating_sub(offset).next_multiple_of(PAGE);
+        if end < range.end {
+            self.memory.map(region.part(end..range.end), None)?;
+        }
+        Ok(())
     }
 
     /// Returns the preloaded pages for a mapping of a real file. If a starting server lacks them,
     /// the controller preloads them and starts the server again.
     fn preloaded_pages(&mut self, path: &[u8], region: &Region) -> Option<Pages> {
-        // A rewind would not move the pages back, and the first process needs them most.
-        if self.checkpoint.is_some() || self.running != self.first_process {
+        // A rewind would not move the pages back.
+        if self.checkpoint.is_some() {
             return None;
         }
 
@@ -155,6 +136,7 @@ impl Node {
             None
         };
         require(length > 0 && flags & MAP_TYPE != 0, EINVAL)?;
+        require(flags & MAP_HUGETLB == 0, ENOMEM)?;
 
         let is_shared = flags & MAP_SHARED != 0;
         let protection = protection & ALL_RIGHTS;
@@ -173,41 +155,38 @@ impl Node {
                     .filter(|place| !self.is_folder(place))
                     .ok_or(ENODEV)?;
 
-                // Some compilers write code through one mapping, and run it through another. The
-                // second mapping would lag behind. After this error, they use a single mapping.
-                let is_on_disk = matches!(place, Place::Disk(_));
-                require(
-                    !(is_shared && is_on_disk && protection & PROT_EXEC != 0),
-                    EPERM,
-                )?;
+                if let (Place::Disk(inode), true) = (&place, is_shared) {
+                    // Some compilers write code through one mapping, and run it through another. The
+                    // second mapping would lag behind. After this error, they use a single mapping.
+                    require(protection & PROT_EXEC == 0, EPERM)?;
+                    return self.map_shared_file(range, address != 0, protection, *inode, offset);
+                }
 
-                self.map_file(range.clone(), protection, &place, offset, is_shared)?;
+                self.map_file(range.clone(), protection, &place, offset, false)?;
                 if offset == 0 {
                     self.find_probe(&place, range.start)?;
                 }
             }
             _ => {
                 let backing = if is_shared {
-                    Backing::SharedAnonymous
+                    Backing::SharedAnonymous { number: self.calls }
                 } else {
                     Backing::Anonymous
                 };
-                self.memory_mut().map(
-                    Region {
-                        range: range.clone(),
-                        protection,
-                        backing,
-                        offset: 0,
-                    },
-                    None,
-                )?;
+                self.memory
+                    .map(Region::new(range.clone(), protection, backing, 0), None)?;
             }
         }
         Ok(range.start)
     }
 
     /// Selects the addresses of a new mapping.
-    fn place_mapping(&self, address: u64, length: u64, flags: u32) -> Outcome<Range<u64>> {
+    pub(super) fn place_mapping(
+        &self,
+        address: u64,
+        length: u64,
+        flags: u32,
+    ) -> Outcome<Range<u64>> {
         if flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) != 0 {
             let range = pages(address, length)?;
             require(
@@ -228,10 +207,7 @@ impl Node {
 
     pub(super) fn munmap(&mut self, address: u64, length: u64) -> Outcome {
         require(length > 0, EINVAL)?;
-        let range = pages(address, length)?;
-
-        self.save_mappings_in(&range);
-        self.memory_mut().unmap(range);
+        self.unmap(pages(address, length)?);
         Ok(0)
     }
 
@@ -255,8 +231,7 @@ impl Node {
         let region = self.memory().region(address).ok_or(EFAULT)?.clone();
 
         if new.end <= old.end {
-            self.save_mappings_in(&old);
-            self.memory_mut().unmap(new.end..old.end);
+            self.unmap(new.end..old.end);
             return Ok(address);
         }
 
@@ -362,118 +337,5 @@ impl Node {
 
         self.process_mut().heap.end = end;
         end
-    }
-
-    /// Lists the files that have a shared mapping in a range of addresses.
-    fn shared_files(&self, range: &Range<u64>) -> Vec<InodeId> {
-        let mut inodes = Vec::new();
-        for region in self.memory().regions(range.clone()) {
-            if let Backing::Disk {
-                inode,
-                is_shared: true,
-            } = region.backing
-                && !inodes.contains(&inode)
-            {
-                inodes.push(inode);
-            }
-        }
-        inodes
-    }
-
-    fn shared_mappings(&self, inode: InodeId) -> Vec<Region> {
-        if !self.mapped_files.contains(&inode) {
-            return Vec::new();
-        }
-
-        let backing = Backing::Disk {
-            inode,
-            is_shared: true,
-        };
-        self.memory()
-            .regions(0..u64::MAX)
-            .filter(|region| region.backing == backing)
-            .cloned()
-            .collect()
-    }
-
-    fn save_mappings_in(&mut self, range: &Range<u64>) {
-        for inode in self.shared_files(range) {
-            self.save_mappings(inode);
-        }
-    }
-
-    pub(in crate::simulation) fn save_all_mappings(&mut self) {
-        self.save_mappings_in(&(0..u64::MAX));
-    }
-
-    pub(in crate::simulation) fn load_all_mappings(&mut self) {
-        for inode in self.shared_files(&(0..u64::MAX)) {
-            self.load_mappings(inode, 0..self.disk.content(inode).size());
-        }
-    }
-
-    /// Writes the changes in the shared mappings of a file to the file.
-    pub(super) fn save_mappings(&mut self, inode: InodeId) {
-        // All changes are collected first, because each change is loaded into all mappings.
-        let mut changes = Vec::new();
-        for region in self.shared_mappings(inode) {
-            if region.protection & PROT_WRITE != 0 {
-                changes.extend(self.changes_in(&region, inode));
-            }
-        }
-
-        for (offset, bytes) in changes {
-            let range = offset..offset + bytes.len() as u64;
-            self.update_disk_time();
-            self.disk.change(Change::Write {
-                inode,
-                offset,
-                bytes,
-            });
-            self.load_mappings(inode, range);
-        }
-    }
-
-    /// Lists the bytes in which a mapping differs from its file, with one range for each page.
-    fn changes_in(&self, region: &Region, inode: InodeId) -> Vec<(u64, Vec<u8>)> {
-        let content = self.disk.content(inode);
-        let end = region.file_range().end.min(content.size());
-
-        let mut changes = Vec::new();
-        for offset in (region.offset..end).step_by(PAGE as usize) {
-            let old = content.read(offset, PAGE);
-            let address = region.range.start + (offset - region.offset);
-            let new = self
-                .memory()
-                .bytes(address, old.len() as u64)
-                .expect("the page is writable");
-            if new == old {
-                continue;
-            }
-
-            let differs = |index: &usize| old[*index] != new[*index];
-            let first = (0..old.len()).find(differs).expect("the pages differ");
-            let last = (0..old.len()).rfind(differs).expect("the pages differ");
-            changes.push((offset + first as u64, new[first..=last].to_vec()));
-        }
-        changes
-    }
-
-    /// Copies a range of a file to its shared mappings. Bytes after the end of the file are zero.
-    pub(super) fn load_mappings(&mut self, inode: InodeId, range: Range<u64>) {
-        for region in self.shared_mappings(inode) {
-            let start = range.start.max(region.offset);
-            let end = range.end.min(region.file_range().end);
-            if start >= end {
-                continue;
-            }
-
-            let mut bytes = self.disk.content(inode).read(start, end - start);
-            bytes.resize((end - start) as usize, 0);
-            let address = region.range.start + (start - region.offset);
-            self.memory_mut()
-                .overwrite(address, &bytes)
-                .expect("the region is mapped");
-        }
     }
 }

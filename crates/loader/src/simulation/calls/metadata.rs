@@ -100,7 +100,12 @@ impl Node {
         };
 
         match place {
-            Place::Outside(entry) => status.modified = entry.modified,
+            Place::Outside(entry) => {
+                status.modified = entry.modified;
+                if let Source::Descriptor { id, .. } = entry.source {
+                    (status.device, status.number) = (3, id.0 as u64 + 1);
+                }
+            }
             Place::Disk(id) => {
                 // Servers ask whether a folder exists, and do not depend on the time of its change.
                 if !self.is_folder(place) {

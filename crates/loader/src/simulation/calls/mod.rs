@@ -5,16 +5,20 @@ pub(super) mod channels;
 mod descriptors;
 pub(super) mod epoll;
 pub(super) mod files;
+pub(super) mod futexes;
+mod groups;
 pub(super) mod locks;
 mod mappings;
 mod metadata;
 mod names;
 mod poll;
 mod processes;
+mod shared_mappings;
 mod signal_files;
 pub(super) mod signals;
 pub(super) mod sockets;
 mod system;
+pub(super) mod system_v;
 mod table;
 mod threads;
 mod time;
@@ -23,7 +27,7 @@ mod transfer;
 use super::linux::*;
 use super::patch::{self, SYSCALL_SIZE};
 use super::thread::Call;
-use super::{Node, Outcome, Stop};
+use super::{Node, Stop};
 
 /// The calls that the kernel repeats after a handler with `SA_RESTART`, as signal(7) lists them.
 const RESTARTABLE: [u64; 17] = [
@@ -165,18 +169,7 @@ impl Node {
         };
         self.control.print(line.as_bytes());
     }
-
-    /// Reports a call that the loader does not know.
-    fn unknown_call(&mut self, number: u64) -> Outcome {
-        Err(match number {
-            SYS_SHMGET | SYS_SEMGET => self.unsupported(SHARED_MEMORY, ENOSYS),
-            _ => self.unsupported(call_name(number), ENOSYS),
-        })
-    }
 }
-
-/// The limit that a server with several cooperating processes reaches.
-const SHARED_MEMORY: &str = "memory that several processes share";
 
 impl super::thread::Thread {
     /// Sets the registers as the kernel does after a call.

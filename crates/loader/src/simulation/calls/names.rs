@@ -7,6 +7,7 @@ use crate::disk::{Change, InodeId, Kind, Name};
 use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::Object;
+use crate::simulation::outside::Source;
 use crate::simulation::paths::{Lookup, Place};
 use crate::simulation::{Node, Outcome, require, require_flags};
 
@@ -158,7 +159,13 @@ impl Node {
     pub(super) fn readlinkat(&mut self, fd: i32, path: u64, buffer: u64, capacity: i32) -> Outcome {
         require(capacity > 0, EINVAL)?;
         let place = self.find_at(fd, path, AT_SYMLINK_NOFOLLOW)?;
-        let target = self.link_target(&place).ok_or(EINVAL)?;
+        let target = if let Place::Outside(entry) = &place
+            && let Source::Descriptor { text, .. } = &entry.source
+        {
+            text.clone().into_bytes()
+        } else {
+            self.link_target(&place).ok_or(EINVAL)?
+        };
         self.scatter(&[Buffer::new(buffer, capacity as u64)], &target)
     }
 

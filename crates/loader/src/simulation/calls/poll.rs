@@ -78,11 +78,10 @@ impl Node {
         }
 
         // A loop that polls without a timeout must let other threads run.
-        if self.thread().call.has_waited {
-            Ok(())
-        } else {
-            self.yield_thread()
+        if !self.thread().call.has_waited {
+            self.yield_thread();
         }
+        Ok(())
     }
 
     pub(super) fn ppoll(&mut self, list: u64, count: u64, timeout: Timeout, mask: u64) -> Outcome {

@@ -1,53 +1,61 @@
 //! Creates children, ends processes and waits for them.
-//!
-//! Children run like the threads of their parent, so shell scripts and background saves work. But a
-//! copy of a node has only the first process. Its children are *frozen*: they keep their
-//! descriptors, and it is an error if they have work again.
 
 use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::SHARED_MEMORY;
+use super::groups::Selection;
 use super::signals::Info;
-use crate::protocol::Ending;
+use crate::protocol::{Ending, Report};
 use crate::simulation::linux::*;
-use crate::simulation::machine::heap;
-use crate::simulation::machine::memory::Backing;
-use crate::simulation::open_files::Object;
-use crate::simulation::process::{Pid, Process, State};
-use crate::simulation::{Node, Outcome, require};
-
-/// The maximum number of processes of a node.
-const MAX_PROCESSES: usize = 64;
+use crate::simulation::machine::memory::{MAX_SPACES, Space};
+use crate::simulation::process::{INIT, Pid, Process};
+use crate::simulation::thread::Wait;
+use crate::simulation::{Node, Outcome, Stop, require};
 
 impl Node {
-    /// Adds a copy of the running process. The real process follows after the call.
-    ///
-    /// The child of `vfork` also gets its own memory, and its parent does not wait for it.
-    pub(super) fn add_child(&mut self, id: Pid, flags: u32, child_id: u64) -> Outcome<()> {
-        let is_vfork = flags & CLONE_VFORK != 0;
-        let has_shared_memory = self
-            .memory()
-            .regions(0..u64::MAX)
-            .any(|region| region.backing == Backing::SharedAnonymous);
-        if !is_vfork && (flags & CLONE_VM != 0 || has_shared_memory) {
-            return Err(self.unsupported(SHARED_MEMORY, ENOMEM));
+    /// Lists the processes that have not ended, the oldest first.
+    pub(in crate::simulation) fn living(&self) -> impl Iterator<Item = (Pid, &Process)> {
+        let processes = self.processes.iter().map(|(&pid, process)| (pid, process));
+        processes.filter(|(_, process)| process.ending.is_none())
+    }
+
+    /// Makes a process the running process.
+    pub(in crate::simulation) fn switch_process(&mut self, pid: Pid) {
+        if pid != self.running {
+            self.running = pid;
+            self.memory.switch_to(self.process().space);
+            self.save_separate_mappings();
         }
-        if self
-            .processes
-            .values()
-            .filter(|process| process.state == State::Running)
-            .count()
-            == MAX_PROCESSES
-        {
-            return Err(self.unsupported("more than 64 processes", EAGAIN));
+    }
+
+    /// Calls a function while another process is the running process.
+    pub(in crate::simulation) fn as_process<T>(
+        &mut self,
+        pid: Pid,
+        function: impl FnOnce(&mut Node) -> T,
+    ) -> T {
+        let own = self.running;
+        self.switch_process(pid);
+        let result = function(self);
+        self.switch_process(own);
+        result
+    }
+
+    /// Adds a copy of the running process.
+    pub(super) fn add_child(&mut self, id: Pid, flags: u32) -> Outcome<()> {
+        if self.living().count() == MAX_SPACES.into() {
+            return Err(self.unsupported(format!("more than {MAX_SPACES} processes"), EAGAIN));
+        }
+        if flags & (CLONE_FILES | CLONE_PARENT) != 0 {
+            return Err(self.unsupported("clone with CLONE_FILES or CLONE_PARENT", EINVAL));
         }
 
-        self.save_all_mappings();
         let mut child = Process {
             parent: self.running,
-            probe: None,
+            is_main: false,
+            started: self.clock.monotonic(),
+            has_executed: false,
+            orphan_signal: 0,
             alarm: None,
             ..self.process().clone()
         };
@@ -56,109 +64,131 @@ impl Node {
             self.files.hold(descriptor.file);
         }
 
+        if flags & CLONE_VM == 0 {
+            child.space = self.free_space();
+            self.memory.fork(child.space);
+        }
         self.processes.insert(id, child);
-        self.scheduler.new_child = Some((
-            id,
-            if flags & CLONE_CHILD_SETTID != 0 {
-                child_id
-            } else {
-                0
-            },
-        ));
         Ok(())
     }
 
-    /// Creates the real process of a new child. The child writes its id to `address`.
-    ///
-    /// # Safety
-    ///
-    /// No active function may later use or free a value on the heap, except through the node.
-    #[expect(unsafe_code, reason = "both processes continue with the same heap")]
-    pub(in crate::simulation) unsafe fn create_real_process(&mut self, id: Pid, address: u64) {
-        // Before the pause, a child runs first, so that it waits when its parent pauses.
-        if self.pause.is_some() {
-            self.scheduler.current = self.threads.len() - 1;
-            self.scheduler.yields = false;
+    fn free_space(&self) -> Space {
+        let is_free = |space: &Space| self.living().all(|(_, process)| process.space != *space);
+        let free = (0..MAX_SPACES).map(Space).find(is_free);
+        free.expect("there is an address space for each process")
+    }
+
+    /// Gives the running process an empty address space. A parent in `vfork` then continues.
+    pub(in crate::simulation) fn release_memory(&mut self) {
+        let (pid, space) = (self.running, self.process().space);
+        for thread in &mut self.threads {
+            if thread.waiting == Some((Wait::Vfork { child: pid }, None)) {
+                thread.call.is_woken = true;
+            }
         }
 
-        self.prepare_fork();
-        let own = self.running;
-        // SAFETY: this function owns no value on the heap. The caller is responsible for the others.
-        if unsafe { heap::fork(self, own, id, own == self.first_process) } {
-            // The kernel ignores a wrong address, too.
-            let _ = self.answer(address, id);
-            self.load_all_mappings();
+        let users = self.living().filter(|(_, process)| process.space == space);
+        if users.count() > 1 {
+            self.process_mut().space = self.free_space();
+            self.memory.switch_to(self.process().space);
+        } else {
+            self.unmap(0..u64::MAX);
         }
     }
 
     pub(super) fn exit_group(&mut self, code: u8) -> Outcome {
-        self.end_process(Ending::Exit { code })
+        Err(self.end_process(Ending::Exit { code }))
     }
 
-    /// Ends the running process. The whole node ends with its first process, or if a child crashes.
-    pub(in crate::simulation) fn end_process(&mut self, ending: Ending) -> ! {
-        let (pid, first) = (self.running, self.first_process);
-        if pid == first {
-            if ending == (Ending::Exit { code: 0 }) && self.has_running_children() {
-                self.unsupported("a server that moves to the background", ENOSYS);
-            }
-            self.end(ending);
-        }
-
+    /// Ends the running process with its threads, and perhaps the whole node.
+    pub(in crate::simulation) fn end_process(&mut self, ending: Ending) -> Stop {
         // The parent may ignore the crash of a child, such as a background save.
-        if let Ending::Signal {
-            signal: SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGABRT,
-        } = ending
-        {
+        let is_crash = matches!(
+            ending,
+            Ending::Signal {
+                signal: SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGABRT
+            }
+        );
+        let is_main = self.process().is_main;
+        let may_detach = ending == (Ending::Exit { code: 0 }) && self.living().count() > 1;
+        if is_crash || (is_main && !may_detach) {
             self.end(ending);
         }
 
-        self.save_all_mappings();
         self.remove_process(ending);
-        self.running = first;
-        heap::exit_to(self, first)
+        if is_main {
+            for process in self.processes.values_mut() {
+                process.is_main = process.parent == INIT;
+            }
+            self.control.report(Report::MovesToBackground);
+        }
+        Stop::NoReturn
     }
 
-    /// Removes the running child from the simulation, and tells its parent.
+    /// Removes the running process from the simulation, and tells its parent and its children.
     fn remove_process(&mut self, ending: Ending) {
-        let pid = self.running;
+        let (pid, parent) = (self.running, self.process().parent);
         self.remove_threads(|thread| thread.process == pid);
         self.close_where(|_, _| true);
+        self.undo_semaphore_operations();
+        self.release_memory();
 
-        let parent = self.process().parent;
-        *self.process_mut() = Process {
-            parent,
-            state: State::Ended(ending),
-            ..Process::default()
-        };
-        for process in self
-            .processes
-            .values_mut()
-            .filter(|process| process.parent == pid)
-        {
-            process.parent = 1;
-        }
+        let process = self.process_mut();
+        process.ending = Some(ending);
+        process.alarm = None;
+        self.leave_children();
 
-        if self
-            .processes
-            .get(&parent)
-            .is_none_or(|parent| parent.signals.ignores_children())
-        {
+        if parent == INIT || self.processes[&parent].signals.ignores_children() {
             self.processes.remove(&pid);
         }
         self.send_to_process(parent, Info::of_child(pid, ending));
-        self.files.announce_change();
+
+        let next = if parent == INIT {
+            self.threads[0].process
+        } else {
+            parent
+        };
+        self.switch_process(next);
     }
 
-    /// Ends a frozen child, as a signal would.
-    pub(super) fn kill_frozen(&mut self, pid: Pid, signal: u32) {
-        let own = core::mem::replace(&mut self.running, pid);
-        self.remove_process(Ending::Signal { signal });
-        self.running = own;
+    /// Makes the children of the running process orphans.
+    fn leave_children(&mut self) {
+        let pid = self.running;
+        self.processes
+            .retain(|_, process| process.parent != pid || process.ending.is_none());
+
+        let mut signals = Vec::new();
+        for (&child, process) in &mut self.processes {
+            if process.parent == pid {
+                process.parent = INIT;
+                signals.push((child, process.orphan_signal));
+            }
+        }
+        for (child, signal) in signals {
+            self.kill(child.cast_signed(), signal)
+                .expect("the child exists");
+        }
+    }
+
+    /// Lists the processes that the fault `kill` can select, the oldest first.
+    pub(in crate::simulation) fn children(&self) -> impl Iterator<Item = Pid> {
+        let children = self.living().filter(|(_, process)| !process.is_main);
+        children.map(|(pid, _)| pid)
+    }
+
+    /// Kills the process with this index in [`Node::children`].
+    pub(in crate::simulation) fn kill_child(&mut self, index: u16) {
+        let pid = self.children().nth(index.into());
+        let pid = pid.expect("the controller knows the number of children");
+
+        let title = self.title(pid);
+        self.control.report(Report::Killed { pid, title });
+        self.switch_process(pid);
+        self.remove_process(Ending::Signal { signal: SIGKILL });
     }
 
     pub(super) fn wait4(&mut self, pid: i32, status: u64, options: u32, usage: u64) -> Outcome {
-        let Some((pid, ending)) = self.wait_for_child(pid, options)? else {
+        let Some((pid, ending)) = self.wait_for_child(self.select(pid), options)? else {
             return Ok(0);
         };
 
@@ -173,22 +203,32 @@ impl Node {
     }
 
     pub(super) fn waitid(&mut self, kind: u32, pid: i32, result: u64, options: u32) -> Outcome {
-        require(matches!(kind, P_ALL | P_PID | P_PGID), EINVAL)?;
-        let child = self.wait_for_child(if kind == P_PID { pid } else { -1 }, options)?;
+        let wanted = match kind {
+            P_ALL => Selection::All,
+            P_PID if pid > 0 => self.select(pid),
+            P_PGID if pid >= 0 => self.select(-pid),
+            _ => return Err(EINVAL.into()),
+        };
+
+        let child = self.wait_for_child(wanted, options)?;
         let info = child.map_or(Info::default(), |(pid, ending)| Info::of_child(pid, ending));
         self.answer(result, info.to_signal_info())
     }
 
-    /// Returns a child that has ended. Any child counts if `wanted` is not positive.
-    fn wait_for_child(&mut self, wanted: i32, options: u32) -> Outcome<Option<(Pid, Ending)>> {
+    /// Returns a child that has ended.
+    fn wait_for_child(
+        &mut self,
+        wanted: Selection,
+        options: u32,
+    ) -> Outcome<Option<(Pid, Ending)>> {
         let mut has_child = false;
         for (&pid, process) in &self.processes {
-            if process.parent != self.running || (wanted > 0 && pid != wanted as Pid) {
+            if process.parent != self.running || !wanted.contains(pid, process) {
                 continue;
             }
 
             has_child = true;
-            if let State::Ended(ending) = process.state {
+            if let Some(ending) = process.ending {
                 if options & WNOWAIT == 0 {
                     self.processes.remove(&pid);
                 }
@@ -200,78 +240,7 @@ impl Node {
         if options & WNOHANG == 0 {
             return Err(self.wait_for_change(None));
         }
-        self.yield_thread()?;
+        self.yield_thread();
         Ok(None)
-    }
-
-    pub(in crate::simulation) fn has_running_children(&self) -> bool {
-        self.threads
-            .iter()
-            .any(|thread| thread.process != self.first_process)
-    }
-
-    /// Ends the real processes of all children before the node is copied.
-    pub(in crate::simulation) fn freeze_children(&mut self) {
-        let first = self.first_process;
-        for (&pid, process) in &mut self.processes {
-            if pid == first || process.state != State::Running {
-                continue;
-            }
-
-            let threads = self.threads.iter().filter(|thread| thread.process == pid);
-            let times =
-                threads.filter_map(|thread| thread.waiting.map_or(Some(0), |(_, until)| until));
-            process.state = State::Frozen {
-                since: self.files.changes(),
-                until: times.chain(process.alarm.map(|alarm| alarm.next)).min(),
-            };
-        }
-
-        self.remove_threads(|thread| thread.process != first);
-        heap::set_shared(false);
-    }
-
-    /// Reports frozen children that would run now. The first process calls this when all threads
-    /// wait.
-    pub(in crate::simulation) fn check_children(&mut self) {
-        if !self.has_running_children() {
-            heap::set_shared(false);
-        }
-
-        let programs: Vec<Vec<u8>> = self
-            .processes
-            .values()
-            .filter(|process| self.is_needed(process))
-            .map(|process| process.program.clone())
-            .collect();
-        for program in programs {
-            let program = String::from_utf8_lossy(&program);
-            self.unsupported(
-                format!("a child process that keeps running: {program}"),
-                ENOSYS,
-            );
-        }
-    }
-
-    /// Returns whether a process is frozen, but has a timer or waits for something that can come.
-    fn is_needed(&self, process: &Process) -> bool {
-        let State::Frozen { since, until } = process.state else {
-            return false;
-        };
-
-        let mut files = process
-            .descriptors
-            .values()
-            .map(|descriptor| descriptor.file);
-        until.is_some()
-            || files.any(|id| {
-                // Children often inherit descriptors that only their parent reads.
-                let file = &self.files[id];
-                let mut own = self.process().descriptors.values();
-                let is_listener =
-                    matches!(&file.object, Object::Socket(socket) if socket.is_listener());
-                (is_listener || file.read_change > since)
-                    && !own.any(|descriptor| descriptor.file == id)
-            })
     }
 }

@@ -6,6 +6,7 @@ use super::signals::UNBLOCKABLE;
 use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::{FileId, Object};
+use crate::simulation::process::Pid;
 use crate::simulation::{Node, Outcome, require, require_flags};
 
 const RECORD_SIZE: usize = size_of::<SignalRecord>();
@@ -52,16 +53,19 @@ impl Node {
         Ok(bytes)
     }
 
-    /// Wakes the threads that may wait for a new signal.
-    pub(super) fn announce_signal(&mut self, signal: u32) {
+    /// Wakes the threads of a process that may wait for a new signal or for the end of a child.
+    pub(super) fn announce_signal(&mut self, pid: Pid, signal: u32) {
+        let process = self.processes.get_mut(&pid).expect("the process exists");
+        process.last_change = self.files.next_change();
+
         let mut readers = Vec::new();
-        for (id, file) in self.files.iter() {
-            if matches!(file.object, Object::Signals(set) if set >> (signal - 1) & 1 != 0) {
-                readers.push(id);
+        for descriptor in process.descriptors.values() {
+            let object = &self.files[descriptor.file].object;
+            if matches!(object, Object::Signals(set) if set >> (signal - 1) & 1 != 0) {
+                readers.push(descriptor.file);
             }
         }
 
-        self.files.announce_change();
         for id in readers {
             self.files.notify(id, EPOLLIN);
         }

@@ -4,16 +4,18 @@
 //! A signal that is already pending is not queued a second time.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 use core::ops::Range;
 
+use super::groups::Selection;
 use crate::protocol::Ending;
 use crate::simulation::linux::*;
 use crate::simulation::machine::cpu::{Fault, General, SignalContext, VECTOR_SIZE};
-use crate::simulation::process::{Pid, State};
+use crate::simulation::process::Pid;
 use crate::simulation::thread::Wait;
 use crate::simulation::{Node, Outcome, Stop, USER, require};
 
-const SIGNALS: u32 = 64;
+pub(super) const SIGNALS: u32 = 64;
 pub(super) const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
 
 /// The signals that do not end a process by default. Stopping a process is not simulated.
@@ -214,31 +216,29 @@ impl Node {
             return;
         };
 
-        match process.state {
-            State::Running => {
-                process.signals.pending.entry(signal).or_insert(info);
-                self.update_signals(pid);
-                self.announce_signal(signal);
-            }
-            State::Frozen { .. } if !process.signals.ignores(signal) => {
-                self.kill_frozen(pid, signal)
-            }
-            State::Frozen { .. } | State::Ended(_) => {}
+        if process.ending.is_none() {
+            process.signals.pending.entry(signal).or_insert(info);
+            self.update_signals(pid);
+            self.announce_signal(pid, signal);
         }
     }
 
-    /// Sends a signal to a process of the node. All processes of the node are one group.
     pub(in crate::simulation) fn kill(&mut self, pid: i32, signal: u32) -> Outcome {
+        let selection = self.select(pid);
+        let mut receivers = Vec::new();
+        for (&pid, process) in &self.processes {
+            let is_spared = selection == Selection::All && pid == self.running;
+            if selection.contains(pid, process) && !is_spared {
+                receivers.push(pid);
+            }
+        }
+        require(!receivers.is_empty(), ESRCH)?;
         require(signal <= SIGNALS, EINVAL)?;
-        let pid = if pid == 0 {
-            self.running
-        } else {
-            pid.unsigned_abs()
-        };
-        require(self.processes.contains_key(&pid), ESRCH)?;
 
         if signal != 0 {
-            self.send_to_process(pid, Info::sent_by(self.running, signal, SI_USER));
+            for pid in receivers {
+                self.send_to_process(pid, Info::sent_by(self.running, signal, SI_USER));
+            }
         }
         Ok(0)
     }
@@ -258,7 +258,7 @@ impl Node {
                 .pending
                 .insert(signal, Info::sent_by(self.running, signal, SI_TKILL));
             self.update_signals(pid);
-            self.announce_signal(signal);
+            self.announce_signal(pid, signal);
         }
         Ok(0)
     }
@@ -378,18 +378,20 @@ impl Node {
         signal.is_some_and(|signal| self.process().signals.action(signal).flags & SA_RESTART != 0)
     }
 
-    /// Lets the current thread continue in the handlers of its pending signals.
-    pub(in crate::simulation) fn deliver_signals(&mut self) {
+    /// Lets the current thread continue in the handlers of its pending signals. Fails if the
+    /// process ends.
+    pub(in crate::simulation) fn deliver_signals(&mut self) -> Outcome<()> {
         while let Some(info) = self.take_signal(!self.thread().signals.blocked) {
-            self.force_signal(info);
+            self.force_signal(info)?;
         }
         self.thread_mut().signals.may_have_signal = false;
         self.finish_signal_mask();
+        Ok(())
     }
 
     /// Lets the current thread continue in the handler of a signal. Without a handler that can run,
-    /// the process ends.
-    pub(in crate::simulation) fn force_signal(&mut self, info: Info) {
+    /// the process ends and the function fails.
+    pub(in crate::simulation) fn force_signal(&mut self, info: Info) -> Outcome<()> {
         let signal = info.fault.signal;
         let action = self.process().signals.action(signal);
         self.mix(signal.into());
@@ -399,10 +401,10 @@ impl Node {
             if self.is_in_probe() {
                 self.unsupported("a probe that crashes", EFAULT);
             }
-            self.end_process(Ending::Signal { signal });
+            return Err(self.end_process(Ending::Signal { signal }));
         }
         if self.enter_handler(info, action).is_err() {
-            self.end_process(Ending::Signal { signal: SIGSEGV });
+            return Err(self.end_process(Ending::Signal { signal: SIGSEGV }));
         }
 
         let own = if action.flags & SA_NODEFER == 0 {
@@ -414,6 +416,7 @@ impl Node {
         if action.flags & SA_RESETHAND != 0 {
             self.process_mut().signals.actions.remove(&signal);
         }
+        Ok(())
     }
 
     /// Writes `struct rt_sigframe` to the stack, and sets the registers for the handler.
@@ -476,7 +479,7 @@ impl Node {
 
     pub(super) fn rt_sigreturn(&mut self) -> Outcome {
         if self.leave_handler().is_err() {
-            self.end_process(Ending::Signal { signal: SIGSEGV });
+            return Err(self.end_process(Ending::Signal { signal: SIGSEGV }));
         }
         Err(Stop::NoReturn)
     }

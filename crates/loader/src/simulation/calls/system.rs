@@ -1,5 +1,6 @@
 //! Describes the simulated machine: one processor, 8 GiB of memory, and one user.
 
+use super::signals::SIGNALS;
 use crate::simulation::exec::STACK_SIZE;
 use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
@@ -97,10 +98,13 @@ impl Node {
         match option {
             PR_GET_NAME => self.answer(argument, padded::<16>(b"server")),
             PR_GET_DUMPABLE => Ok(1),
-            PR_SET_NAME | PR_SET_PDEATHSIG | PR_SET_DUMPABLE | PR_SET_TIMERSLACK
-            | PR_SET_THP_DISABLE | PR_GET_THP_DISABLE | PR_SET_NO_NEW_PRIVS | PR_SET_KEEPCAPS => {
+            PR_SET_PDEATHSIG => {
+                require(argument <= SIGNALS.into(), EINVAL)?;
+                self.process_mut().orphan_signal = argument as u32;
                 Ok(0)
             }
+            PR_SET_NAME | PR_SET_DUMPABLE | PR_SET_TIMERSLACK | PR_SET_THP_DISABLE
+            | PR_GET_THP_DISABLE | PR_SET_NO_NEW_PRIVS | PR_SET_KEEPCAPS => Ok(0),
             // An older kernel gives the same answer.
             _ => Err(EINVAL.into()),
         }

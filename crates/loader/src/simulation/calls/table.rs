@@ -164,19 +164,34 @@ impl Node {
             SYS_GETTID => Ok(self.thread().id.into()),
             SYS_SET_TID_ADDRESS => self.set_tid_address(a),
             SYS_ARCH_PRCTL => self.arch_prctl(a as u32, b),
-            SYS_SET_ROBUST_LIST | SYS_MEMBARRIER => Ok(0),
+            SYS_SET_ROBUST_LIST => self.set_robust_list(a),
+            SYS_MEMBARRIER => Ok(0),
             SYS_PROBE_RETURNS => self.finish_probe(a),
 
             // Processes
-            SYS_FORK | SYS_VFORK => self.clone_task(SIGCHLD, 0, 0, 0, 0),
+            SYS_FORK => self.clone_task(SIGCHLD, 0, 0, 0, 0),
+            SYS_VFORK => self.clone_task(CLONE_VM | CLONE_VFORK | SIGCHLD, 0, 0, 0, 0),
             SYS_EXECVE => self.execve(a, b, c),
             SYS_EXIT_GROUP => self.exit_group(a as u8),
             SYS_WAIT4 => self.wait4(fd, b, c as u32, d),
             SYS_WAITID => self.waitid(a as u32, b as i32, c, d as u32),
-            SYS_GETPID | SYS_SETSID => Ok(self.running.into()),
+            SYS_GETPID => Ok(self.running.into()),
             SYS_GETPPID => Ok(self.process().parent.into()),
-            SYS_GETPGRP | SYS_GETPGID | SYS_GETSID => Ok(self.first_process.into()),
-            SYS_SETPGID => Ok(0),
+            SYS_GETPGRP => Ok(self.process().group.into()),
+            SYS_GETPGID => Ok(self.find_process(a as u32)?.group.into()),
+            SYS_GETSID => Ok(self.find_process(a as u32)?.session.into()),
+            SYS_SETPGID => self.setpgid(a as u32, b as u32),
+            SYS_SETSID => self.setsid(),
+
+            // Shared memory and semaphores of System V
+            SYS_SHMGET => self.shmget(a as u32, b, c as u32),
+            SYS_SHMAT => self.shmat(a as u32, b, c as u32),
+            SYS_SHMDT => self.shmdt(a),
+            SYS_SHMCTL => self.shmctl(a as u32, b as u32, c),
+            SYS_SEMGET => self.semget(a as u32, (b as u32).into(), c as u32),
+            SYS_SEMOP => self.semtimedop(a as u32, b, c, 0),
+            SYS_SEMTIMEDOP => self.semtimedop(a as u32, b, c, d),
+            SYS_SEMCTL => self.semctl(a as u32, b as u32, c as u32, d),
 
             // Signals
             SYS_RT_SIGACTION => self.rt_sigaction(a as u32, b, c),
@@ -224,7 +239,7 @@ impl Node {
             // Go copies the bytes itself after this error.
             SYS_SPLICE => Err(EINVAL.into()),
 
-            _ => self.unknown_call(number),
+            _ => Err(self.unsupported(call_name(number), ENOSYS)),
         }
     }
 }

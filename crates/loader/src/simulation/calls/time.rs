@@ -47,7 +47,7 @@ impl Node {
 
         if until <= self.clock.now {
             if !self.thread().call.has_waited {
-                self.yield_thread()?;
+                self.yield_thread();
             }
             return Ok(0);
         }

@@ -54,6 +54,7 @@ pub(crate) const CLOCK_REALTIME_ALARM: u32 = 8;
 pub(crate) const CLOCK_TAI: u32 = 11;
 
 pub(crate) const CLONE_VM: u32 = 0x100;
+pub(crate) const CLONE_FILES: u32 = 0x400;
 pub(crate) const CLONE_VFORK: u32 = 0x4000;
 pub(crate) const CLONE_PARENT: u32 = 0x8000;
 pub(crate) const CLONE_THREAD: u32 = 0x1_0000;
@@ -134,6 +135,8 @@ pub(crate) const FUTEX_REQUEUE: u32 = 3;
 pub(crate) const FUTEX_CMP_REQUEUE: u32 = 4;
 pub(crate) const FUTEX_WAIT_BITSET: u32 = 9;
 pub(crate) const FUTEX_WAKE_BITSET: u32 = 10;
+pub(crate) const FUTEX_OWNER_DIED: u32 = 1 << 30;
+pub(crate) const FUTEX_WAITERS: u32 = 1 << 31;
 pub(crate) const FUTEX_PRIVATE_FLAG: u32 = 0x80;
 pub(crate) const FUTEX_CLOCK_REALTIME: u32 = 0x100;
 
@@ -167,6 +170,7 @@ pub(crate) const MAP_32BIT: u32 = 64;
 pub(crate) const MAP_GROWSDOWN: u32 = 0x100;
 pub(crate) const MAP_NORESERVE: u32 = 0x4000;
 pub(crate) const MAP_STACK: u32 = 0x20000;
+pub(crate) const MAP_HUGETLB: u32 = 0x4_0000;
 pub(crate) const MAP_FIXED_NOREPLACE: u32 = 0x10_0000;
 
 pub(crate) const MREMAP_MAYMOVE: u32 = 1;

@@ -6,6 +6,7 @@ mod elf_structures;
 mod interfaces;
 mod socket_structures;
 mod structures;
+mod system_v;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +16,7 @@ pub(super) use elf_structures::*;
 pub(super) use interfaces::*;
 pub(super) use socket_structures::*;
 pub(super) use structures::*;
+pub(super) use system_v::*;
 
 /// The error of a system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +61,7 @@ pub(super) const ENAMETOOLONG: Errno = Errno(36);
 pub(super) const ENOSYS: Errno = Errno(38);
 pub(super) const ENOTEMPTY: Errno = Errno(39);
 pub(super) const ELOOP: Errno = Errno(40);
+pub(super) const EIDRM: Errno = Errno(43);
 pub(super) const ENOTSOCK: Errno = Errno(88);
 pub(super) const EDESTADDRREQ: Errno = Errno(89);
 pub(super) const EMSGSIZE: Errno = Errno(90);

@@ -93,3 +93,13 @@ fn the_structures_of_elf_have_the_layout_of_the_format() {
     });
     assert_layout!(Symbol, libc::Elf64_Sym, { section: st_shndx, value: st_value });
 }
+
+#[test]
+fn the_structures_of_system_v_have_the_layout_of_linux() {
+    assert_layout!(Permissions, libc::ipc_perm, { owners: uid, mode: mode });
+    assert_layout!(SegmentStatus, libc::shmid_ds, {
+        size: shm_segsz, creator: shm_cpid, attached: shm_nattch,
+    });
+    assert_layout!(SemaphoreStatus, libc::semid_ds, { count: sem_nsems });
+    assert_layout!(SemaphoreOperation, libc::sembuf, { change: sem_op, flags: sem_flg });
+}

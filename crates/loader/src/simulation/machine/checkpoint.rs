@@ -136,7 +136,7 @@ unsafe extern "C" fn save_memory(stack: u64) {
     }
 }
 
-/// Lets [`Backup::save_loader`] return again. All children of this process end.
+/// Lets [`Backup::save_loader`] return again.
 ///
 /// # Safety
 ///
@@ -145,7 +145,6 @@ unsafe extern "C" fn save_memory(stack: u64) {
 pub(crate) unsafe fn restore_loader() -> ! {
     let stack = SAVED_STACK.load(Relaxed);
     assert!(stack != 0, "the loader was saved");
-    heap::set_shared(false);
 
     let (heap, heap_size) = (SAVED_HEAP.load(Relaxed), SAVED_HEAP_SIZE.load(Relaxed));
     // SAFETY: no active function continues, so nothing uses the old heap or the old stack.

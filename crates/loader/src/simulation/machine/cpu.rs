@@ -411,11 +411,6 @@ pub(crate) fn prepare() {
         restorer: return_from_signal as *const () as u64,
         ..SignalAction::default()
     };
-    // With this handler, the kernel removes the real processes of children that have ended.
-    let ignore = SignalAction {
-        handler: SIG_IGN,
-        ..SignalAction::default()
-    };
 
     // SAFETY: the kernel only reads the structures, and only handlers use the stack.
     unsafe {
@@ -423,7 +418,6 @@ pub(crate) fn prepare() {
         for signal in [SIGSYS, SIGPROF, SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP] {
             call(SYS_RT_SIGACTION, [signal.into(), address(&action), 0, 8]).expect("it is valid");
         }
-        call(SYS_RT_SIGACTION, [SIGCHLD.into(), address(&ignore), 0, 8]).expect("it is valid");
         call(
             SYS_RT_SIGPROCMASK,
             [SIG_SETMASK.into(), address(&0_u64), 0, 8],

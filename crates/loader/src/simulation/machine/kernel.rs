@@ -71,22 +71,14 @@ pub(super) fn follow_parent() {
 
 /// Copies this process. Returns the real id of the copy, and `None` in the copy.
 ///
-/// A sibling has the same parent as this process.
-///
-/// # Safety
-///
-/// If the heap is shared, the copy must wait for its turn before it uses the heap.
-pub(super) unsafe fn fork(is_sibling: bool) -> Option<i32> {
-    let (flags, get_parent) = if is_sibling {
-        (CLONE_PARENT | SIGCHLD, SYS_GETPPID)
-    } else {
-        (SIGCHLD, SYS_GETPID)
-    };
+/// The copy has the same parent as this process.
+pub(crate) fn fork() -> Option<i32> {
     // SAFETY: the call takes no pointers.
-    let parent = unsafe { call(get_parent, []) };
+    let parent = unsafe { call(SYS_GETPPID, []) };
 
-    // SAFETY: the process has one thread. The caller is responsible for a shared heap.
-    let pid = unsafe { call(SYS_CLONE, [flags.into()]) }.expect("the kernel copies the process");
+    // SAFETY: the process has one thread, and all its memory is private.
+    let pid = unsafe { call(SYS_CLONE, [(CLONE_PARENT | SIGCHLD).into()]) }
+        .expect("the kernel copies the process");
     if pid != 0 {
         return Some(pid as i32);
     }
@@ -174,8 +166,8 @@ impl Sockets {
     }
 }
 
-/// A real descriptor. It stays open until [`Descriptor::close`], because each process of a node
-/// has its own copy.
+/// A real descriptor. It stays open until [`Descriptor::close`], because a checkpoint has a
+/// copy of the value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Descriptor(pub(super) u64);
 

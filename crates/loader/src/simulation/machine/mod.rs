@@ -29,5 +29,8 @@ pub(super) const BACKUP: Range<u64> = 0x5021_0000_0000..0x5021_1000_0000;
 /// The addresses of the [preloaded](preload) parts of files.
 pub(super) const PRELOADED: Range<u64> = 0x5022_0000_0000..0x5022_8000_0000;
 
+/// The addresses of the regions that have made room for another process of the node.
+pub(super) const PARKING: Range<u64> = 0x5040_0000_0000..0x5140_0000_0000;
+
 /// The first address that the kernel may use for the stack of the loader.
 pub(super) const KERNEL_AREA: u64 = 0x6800_0000_0000;

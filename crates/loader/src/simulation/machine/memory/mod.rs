@@ -1,0 +1,434 @@
+//! The memory of all processes of a node.
+//!
+//! The loader selects all addresses itself, so they are equal on all machines. This file has the
+//! list of regions. Most functions see only the regions of the current [address space](spaces).
+
+mod access;
+mod changes;
+mod spaces;
+
+use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::ops::Range;
+use core::ptr;
+
+pub(crate) use changes::Changes;
+use spaces::Users;
+pub(crate) use spaces::{MAX_SPACES, Space};
+
+use super::kernel::{Descriptor, call};
+use super::preload::Pages;
+use super::{BACKUP, HEAP, KERNEL_AREA, LOADER, PARKING, PRELOADED};
+use crate::disk::InodeId;
+use crate::simulation::linux::*;
+
+/// The address below which new mappings are placed. `brk` uses the addresses above it.
+pub(crate) const TOP: u64 = 0x5010_0000_0000;
+
+/// The lowest address that Linux lets a process map.
+const BOTTOM: u64 = 0x1_0000;
+
+/// The addresses at which AddressSanitizer keeps one byte for each eight bytes of a program.
+const SANITIZER_SHADOW: Range<u64> = 0x0200_8fff_7000..0x1000_7fff_8000;
+
+/// The origin of the bytes in a [`Region`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Backing {
+    Anonymous,
+    /// Memory that a process shares with its children. Each call of `mmap` gets another number.
+    SharedAnonymous {
+        number: u64,
+    },
+    /// The code to which [patched](crate::simulation::patch) system calls jump.
+    Stubs,
+    /// A real file, with the path that the server knows.
+    Real {
+        path: Rc<[u8]>,
+    },
+    /// A copy of a file of the node. The loader keeps a shared copy equal to the file.
+    Disk {
+        inode: InodeId,
+        is_shared: bool,
+    },
+}
+
+/// Pages with the same properties.
+#[derive(Clone, Debug)]
+pub(crate) struct Region {
+    /// The real addresses.
+    pub range: Range<u64>,
+    pub protection: u32,
+    pub backing: Backing,
+    /// The position of the first byte in the file.
+    pub offset: u64,
+    /// The address at which the users see the region. A parked region is somewhere else.
+    pub home: u64,
+    /// The address spaces that have the region.
+    pub users: Users,
+    /// Whether the real pages are read-only, although the server may write to them.
+    pub is_guarded: bool,
+}
+
+impl Region {
+    /// Describes a region for [`Memory::map`].
+    pub(crate) fn new(range: Range<u64>, protection: u32, backing: Backing, offset: u64) -> Region {
+        Region {
+            home: range.start,
+            range,
+            protection,
+            backing,
+            offset,
+            users: 0,
+            is_guarded: false,
+        }
+    }
+
+    /// Returns the part of the region that has these real addresses.
+    pub(crate) fn part(&self, range: Range<u64>) -> Region {
+        let distance = range.start - self.range.start;
+        Region {
+            range,
+            offset: self.offset + distance,
+            home: self.home + distance,
+            ..self.clone()
+        }
+    }
+
+    pub(crate) fn length(&self) -> u64 {
+        self.range.end - self.range.start
+    }
+
+    pub(crate) fn home_range(&self) -> Range<u64> {
+        self.home..self.home + self.length()
+    }
+
+    /// Returns whether the users of the region see each other's writes.
+    pub(crate) fn is_shared(&self) -> bool {
+        matches!(
+            self.backing,
+            Backing::SharedAnonymous { .. }
+                | Backing::Disk {
+                    is_shared: true,
+                    ..
+                }
+        )
+    }
+
+    fn real_protection(&self) -> u32 {
+        if self.is_guarded {
+            self.protection & !PROT_WRITE | PROT_READ
+        } else {
+            self.protection
+        }
+    }
+
+    pub(crate) fn is_writable(&self) -> bool {
+        self.protection & PROT_WRITE != 0
+    }
+
+    pub(crate) fn is_real_file(&self) -> bool {
+        matches!(self.backing, Backing::Real { .. })
+    }
+}
+
+/// The mappings of the real process.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Memory {
+    /// The regions by their first real address.
+    regions: BTreeMap<u64, Region>,
+    /// The address space whose regions are all at home.
+    current: Space,
+    pub changes: Changes,
+    /// The ranges that were inaccessible and had only zeros at the checkpoint.
+    pub reserved: Vec<Range<u64>>,
+}
+
+fn overlap(one: &Range<u64>, other: &Range<u64>) -> bool {
+    one.start < other.end && other.start < one.end
+}
+
+pub(crate) fn intersection(one: &Range<u64>, other: &Range<u64>) -> Range<u64> {
+    one.start.max(other.start)..one.end.min(other.end)
+}
+
+/// Returns whether the server may use these addresses.
+fn is_allowed(range: &Range<u64>) -> bool {
+    BOTTOM <= range.start
+        && range.end <= KERNEL_AREA
+        && !overlap(range, &LOADER)
+        && !overlap(range, &HEAP)
+        && !overlap(range, &BACKUP)
+        && !overlap(range, &PRELOADED)
+        && !overlap(range, &PARKING)
+}
+
+/// Returns whether a region may have these real addresses.
+fn may_have_region(range: &Range<u64>) -> bool {
+    is_allowed(range) || (PARKING.start <= range.start && range.end <= PARKING.end)
+}
+
+impl Memory {
+    /// Lists the regions of all address spaces that overlap a real range, the lowest first.
+    pub(crate) fn all_regions(&self, range: Range<u64>) -> impl Iterator<Item = &Region> {
+        let first = self
+            .any_region(range.start)
+            .map_or(range.start, |region| region.range.start);
+        self.regions
+            .range(first..range.end.max(first))
+            .map(|(_, region)| region)
+    }
+
+    fn any_region(&self, address: u64) -> Option<&Region> {
+        let (_, region) = self.regions.range(..=address).next_back()?;
+        region.range.contains(&address).then_some(region)
+    }
+
+    /// Lists the regions that overlap a range, the lowest first.
+    pub(crate) fn regions(&self, range: Range<u64>) -> impl Iterator<Item = &Region> {
+        self.all_regions(range)
+            .filter(|region| region.is_in(self.current))
+    }
+
+    pub(crate) fn region(&self, address: u64) -> Option<&Region> {
+        self.any_region(address)
+            .filter(|region| region.is_in(self.current))
+    }
+
+    pub(crate) fn is_free(&self, range: &Range<u64>) -> bool {
+        is_allowed(range) && self.regions(range.clone()).next().is_none()
+    }
+
+    pub(crate) fn is_reserved(&self, range: &Range<u64>) -> bool {
+        let contains = |own: &Range<u64>| own.start <= range.start && range.end <= own.end;
+        self.reserved.iter().any(contains)
+    }
+
+    /// Returns the highest range with this length that ends at or below `top`, and that is free in
+    /// all address spaces.
+    pub(crate) fn find_free(&self, length: u64, mut top: u64) -> Result<Range<u64>, Errno> {
+        loop {
+            let range = self
+                .find_gap(length, top)
+                .filter(is_allowed)
+                .ok_or(ENOMEM)?;
+
+            let mut parked = self.all_regions(PARKING);
+            match parked.find(|region| overlap(&region.home_range(), &range)) {
+                Some(region) => top = region.home,
+                None => return Ok(range),
+            }
+        }
+    }
+
+    /// Returns the highest real range without regions that ends at or below `top`.
+    fn find_gap(&self, length: u64, top: u64) -> Option<Range<u64>> {
+        let mut end = top;
+        for (_, region) in self.regions.range(..top).rev() {
+            if region.range.end.saturating_add(length) <= end {
+                break;
+            }
+            end = region.range.start;
+        }
+        Some(end.checked_sub(length)?..end)
+    }
+
+    /// Maps a region and replaces the old regions there. Without a file, the bytes are zero.
+    pub(crate) fn map(&mut self, region: Region, file: Option<Descriptor>) -> Result<(), Errno> {
+        if !is_allowed(&region.range) {
+            return Err(ENOMEM);
+        }
+
+        self.leave_to_others(&region.range);
+        self.park_others(&region.range);
+        let users = self.current.bit();
+        self.replace(Region { users, ..region }, file)
+    }
+
+    /// Maps a region at its real addresses, and removes all regions there.
+    pub(crate) fn replace(
+        &mut self,
+        region: Region,
+        file: Option<Descriptor>,
+    ) -> Result<(), Errno> {
+        assert!(
+            may_have_region(&region.range),
+            "the loader keeps its memory"
+        );
+
+        let Range { start, end } = region.range;
+        // `MAP_STACK` prevents huge pages. A rewind would restore all bytes of a huge page. The
+        // kernel can also replace its cleared parts by a shared page, which does not look written.
+        let mut flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE | MAP_STACK;
+
+        // The shadow has terabytes, but its used part is smaller than the other memory of the
+        // server. The kernel does not count a stack for the limit of writable memory.
+        if region.range == SANITIZER_SHADOW {
+            flags |= MAP_GROWSDOWN;
+        }
+
+        let (flags, fd, offset) = match file {
+            Some(file) => (flags, file.0, region.offset),
+            None => (flags | MAP_ANONYMOUS, u64::MAX, 0),
+        };
+        let arguments = [
+            start,
+            end - start,
+            region.real_protection().into(),
+            flags.into(),
+            fd,
+            offset,
+        ];
+        if file.is_none()
+            && self.is_reserved(&region.range)
+            && self.changes.is_in_place(&region.range)
+        {
+            // A rewind may have left pages of zeros here, which save page faults.
+            // SAFETY: the range is allowed, and its new region follows.
+            unsafe { protect(&region.range, region.real_protection()) }?;
+        } else {
+            // SAFETY: the loader has nothing at these addresses.
+            unsafe { call(SYS_MMAP, arguments) }?;
+        }
+
+        self.changes.add(&region.range);
+        self.take(start..end);
+        self.insert(region);
+        Ok(())
+    }
+
+    /// Works like [`Memory::map`], but the region gets these pages.
+    pub(crate) fn map_pages(&mut self, region: Region, pages: Pages) -> Result<(), Errno> {
+        self.map(region.clone(), None)?;
+        // SAFETY: the range belongs to the server now.
+        unsafe { pages.move_to(&region.range) }?;
+        // SAFETY: the range belongs to the server, and its region has this protection.
+        unsafe { protect(&region.range, region.protection) }
+    }
+
+    pub(crate) fn unmap(&mut self, range: Range<u64>) {
+        self.leave_to_others(&range);
+
+        for part in self.own_ranges(&range) {
+            self.changes.add(&part);
+            self.take(part.clone());
+            // SAFETY: the range belongs to the server.
+            unsafe { call(SYS_MUNMAP, [part.start, part.end - part.start]) }
+                .expect("the region is mapped");
+        }
+    }
+
+    /// Lists the mapped parts of a range. Neighbouring regions are one part.
+    pub(crate) fn own_ranges(&self, range: &Range<u64>) -> Vec<Range<u64>> {
+        let mut parts: Vec<Range<u64>> = Vec::new();
+        for region in self.regions(range.clone()) {
+            let part = intersection(&region.range, range);
+            match parts.last_mut() {
+                Some(last) if last.end == part.start => last.end = part.end,
+                _ if part.is_empty() => {}
+                _ => parts.push(part),
+            }
+        }
+        parts
+    }
+
+    pub(crate) fn protect(&mut self, range: Range<u64>, protection: u32) -> Result<(), Errno> {
+        self.begin_change(&range)?;
+        // SAFETY: all pages have regions, and the loop updates them.
+        unsafe { protect(&range, protection) }?;
+
+        for region in self.take(range) {
+            self.insert(Region {
+                protection,
+                ..region
+            });
+        }
+        Ok(())
+    }
+
+    /// Returns the pages of a range to their first content.
+    pub(crate) fn discard(&mut self, range: Range<u64>) -> Result<(), Errno> {
+        self.begin_change(&range)?;
+
+        let length = range.end - range.start;
+        // SAFETY: the pages belong to the server.
+        unsafe { call(SYS_MADVISE, [range.start, length, MADV_DONTNEED.into()]) }?;
+        Ok(())
+    }
+
+    /// Prepares and records a change of mapped pages. Fails if a page is not mapped.
+    fn begin_change(&mut self, range: &Range<u64>) -> Result<(), Errno> {
+        let length = range.end - range.start;
+        self.check(self.current.bit(), range.start, length, PROT_NONE)
+            .map_err(|_| ENOMEM)?;
+
+        self.prepare_change(range.clone());
+        self.changes.add(range);
+        Ok(())
+    }
+
+    /// Removes a real range from the list of regions, and returns the removed parts.
+    fn take(&mut self, range: Range<u64>) -> Vec<Region> {
+        self.split(range.start);
+        self.split(range.end);
+
+        let taken: Vec<Region> = self.all_regions(range).cloned().collect();
+        for region in &taken {
+            self.regions.remove(&region.range.start);
+        }
+        taken
+    }
+
+    /// Makes an address the border between two regions.
+    fn split(&mut self, address: u64) {
+        if let Some((_, region)) = self.regions.range_mut(..address).next_back()
+            && address < region.range.end
+        {
+            let upper = region.part(address..region.range.end);
+            region.range.end = address;
+            self.regions.insert(address, upper);
+        }
+    }
+
+    fn insert(&mut self, region: Region) {
+        // Allocators grow their memory in many small steps, which must not fill the list.
+        if let Some((_, lower)) = self.regions.range_mut(..region.range.start).next_back()
+            && lower.range.end == region.range.start
+            && lower.home_range().end == region.home
+            && (lower.users, lower.is_guarded) == (region.users, region.is_guarded)
+            && lower.protection == region.protection
+            && lower.backing == Backing::Anonymous
+            && region.backing == Backing::Anonymous
+        {
+            lower.range.end = region.range.end;
+        } else {
+            self.regions.insert(region.range.start, region);
+        }
+    }
+}
+
+/// Returns whether a page has only zeros.
+pub(crate) fn is_zero(page: &[u8]) -> bool {
+    page.as_chunks().0.iter().all(|word| *word == [0; 16])
+}
+
+fn pointer(address: u64) -> *mut u8 {
+    ptr::with_exposed_provenance_mut(address as usize)
+}
+
+/// Changes the protection of real pages.
+///
+/// # Safety
+///
+/// The pages must belong to the server. The caller must record the new protection in the regions,
+/// or restore the old protection. A borrow of the pages must keep its rights.
+unsafe fn protect(range: &Range<u64>, protection: u32) -> Result<(), Errno> {
+    // SAFETY: the caller is responsible for the pages.
+    unsafe {
+        call(
+            SYS_MPROTECT,
+            [range.start, range.end - range.start, protection.into()],
+        )
+    }?;
+    Ok(())
+}

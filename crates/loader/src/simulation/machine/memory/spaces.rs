@@ -1,0 +1,293 @@
+//! Gives each process of a node its own address space, although all of them are one real process.
+//!
+//! ```text
+//!                    code     heap           shared memory    parking
+//! after `fork`       A, B     A, B guarded   A, B
+//! A writes           A, B     A              A, B             the heap of B
+//! B runs             A, B     B              A, B             the heap of A
+//! ```
+//!
+//! Each region has a set of users. `fork` adds a user, and *guards* the writable private regions:
+//! their real pages become read-only. The first write then gives the other users a copy. Two regions
+//! now have the same *home*, so one of them is *parked* at another real address. Before a process
+//! runs, its parked regions return home. `mremap` moves their pages without a copy.
+//!
+//! New mappings get addresses that are free in all processes. So different programs rarely have
+//! regions with the same home.
+
+use alloc::vec::Vec;
+use core::ops::Range;
+use core::ptr;
+
+use super::{Changes, Memory, Region, intersection, is_zero, may_have_region, pointer, protect};
+use crate::disk::PAGE;
+use crate::simulation::linux::*;
+use crate::simulation::machine::PARKING;
+use crate::simulation::machine::kernel::call;
+
+/// The maximum size of the copy after one write, in bytes. With smaller copies, each switch between
+/// processes would move more regions.
+const COPY_SIZE: u64 = 512 << 10;
+
+/// The maximum size of a region that is parked as a whole if only a part is in the way, in bytes.
+const MAX_WHOLE: u64 = 1 << 30;
+
+/// The first address for parked regions. A rewind needs the addresses below it.
+const FIRST_PARKED: u64 = PARKING.start.midpoint(PARKING.end);
+
+/// A set of address spaces, with one bit for each.
+pub(super) type Users = u128;
+
+pub(crate) const MAX_SPACES: u8 = Users::BITS as u8;
+
+/// The number of an address space.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Space(pub u8);
+
+impl Space {
+    pub(super) fn bit(self) -> Users {
+        1 << self.0
+    }
+}
+
+impl Region {
+    pub(crate) fn is_in(&self, space: Space) -> bool {
+        self.users & space.bit() != 0
+    }
+
+    pub(crate) fn has_one_user(&self) -> bool {
+        self.users.is_power_of_two()
+    }
+}
+
+impl Memory {
+    /// Makes an address space the current address space.
+    pub(crate) fn switch_to(&mut self, space: Space) {
+        if self.current != space {
+            self.current = space;
+            self.bring_home();
+        }
+    }
+
+    /// Turns an empty address space into a copy of the current address space.
+    pub(crate) fn fork(&mut self, child: Space) {
+        let mut writable = Vec::new();
+        for region in self.regions.values_mut() {
+            if region.is_in(self.current) {
+                region.users |= child.bit();
+                if region.is_writable() && !region.is_shared() && !region.is_guarded {
+                    writable.push(region.range.clone());
+                }
+            }
+        }
+
+        for range in writable {
+            self.set_guard(&range, true);
+        }
+    }
+
+    /// Adds a shared region of other address spaces to the current address space.
+    pub(crate) fn join(&mut self, region: &Region) {
+        assert!(region.is_shared() && self.is_free(&region.home_range()));
+
+        let own = self.regions.get_mut(&region.range.start);
+        own.expect("the region exists").users |= self.current.bit();
+        self.bring_home();
+    }
+
+    /// Prepares a write that has failed at an address. Returns false if no guard was the reason.
+    pub(crate) fn allow_write(&mut self, address: u64) -> bool {
+        let is_guarded = self.region(address).is_some_and(|region| region.is_guarded);
+        if is_guarded {
+            self.prepare_change(address..address + 1);
+        }
+        is_guarded
+    }
+
+    /// Makes the current address space the only user of its private regions in a range, and removes
+    /// their guards.
+    pub(super) fn prepare_change(&mut self, range: Range<u64>) {
+        let copied = range.start / COPY_SIZE * COPY_SIZE..range.end.next_multiple_of(COPY_SIZE);
+
+        let private = self.regions(range).filter(|region| !region.is_shared());
+        for mut region in private.cloned().collect::<Vec<_>>() {
+            if !region.has_one_user() {
+                region = region.part(intersection(&region.range, &copied));
+                self.copy_for_others(&region);
+            }
+            self.set_guard(&region.range, false);
+        }
+    }
+
+    /// Gives the other users of a region a parked copy.
+    fn copy_for_others(&mut self, region: &Region) {
+        let range = self.find_parking(region.length());
+        let mut copy = Region {
+            range: range.clone(),
+            users: region.users & !self.current.bit(),
+            ..region.clone()
+        };
+        copy.is_guarded &= !copy.has_one_user();
+
+        let writable = Region::new(
+            range.clone(),
+            PROT_READ | PROT_WRITE,
+            copy.backing.clone(),
+            0,
+        );
+        self.replace(writable, None)
+            .expect("the kernel has memory for a child process");
+
+        let fill = |bytes: &[u8]| {
+            let targets = range.clone().step_by(PAGE as usize);
+            for (target, page) in targets.zip(bytes.chunks(PAGE as usize)) {
+                if !is_zero(page) {
+                    // SAFETY: the target is new and writable.
+                    unsafe { ptr::copy_nonoverlapping(page.as_ptr(), pointer(target), page.len()) };
+                }
+            }
+        };
+        self.with_pages(region.range.start, region.length(), fill)
+            .expect("the region is mapped");
+
+        if copy.real_protection() != PROT_READ | PROT_WRITE {
+            // SAFETY: the next statement records the protection.
+            unsafe { protect(&range, copy.real_protection()) }.expect("the copy is mapped");
+        }
+        self.regions.insert(range.start, copy);
+        self.isolate(&region.range).users = self.current.bit();
+    }
+
+    /// Adds or removes the guard of the writable regions in a range.
+    pub(crate) fn set_guard(&mut self, range: &Range<u64>, is_guarded: bool) {
+        for part in self.parts(range, |region| region.is_guarded != is_guarded) {
+            let region = self.isolate(&part);
+            region.is_guarded = is_guarded;
+            // SAFETY: the region has the new protection, and `&mut self` excludes all borrows.
+            unsafe { protect(&part, region.real_protection()) }.expect("the region is mapped");
+        }
+    }
+
+    /// Removes the current address space from the regions in a range that have further users.
+    pub(super) fn leave_to_others(&mut self, range: &Range<u64>) {
+        let own = self.current;
+        for part in self.parts(range, |region| region.is_in(own) && !region.has_one_user()) {
+            self.isolate(&part).users &= !own.bit();
+        }
+    }
+
+    /// Parks the regions of other address spaces that overlap a range.
+    pub(super) fn park_others(&mut self, range: &Range<u64>) {
+        for mut part in self.parts(range, |region| !region.is_in(self.current)) {
+            let region = self.any_region(part.start).expect("the part has a region");
+            if region.length() <= MAX_WHOLE {
+                part = region.range.clone();
+            }
+
+            let parking = self.find_parking(part.end - part.start);
+            self.move_range(&part, parking.start);
+        }
+    }
+
+    /// Moves the parked regions of the current address space to their home.
+    fn bring_home(&mut self) {
+        let parked = self.regions(PARKING);
+        let moves = parked.map(|region| (region.range.clone(), region.home_range()));
+        for (range, home) in moves.collect::<Vec<_>>() {
+            self.park_others(&home);
+            self.move_range(&range, home.start);
+        }
+    }
+
+    fn find_parking(&self, length: u64) -> Range<u64> {
+        self.find_gap(length, PARKING.end)
+            .filter(|range| range.start >= FIRST_PARKED)
+            .expect("two programs of a node map the same terabytes, as sanitizers do")
+    }
+
+    /// Makes all regions one address space, in which each region is at its real address. No process
+    /// can run afterwards.
+    pub(crate) fn merge_spaces(&mut self) {
+        self.current = Space::default();
+        for region in self.regions.values_mut() {
+            region.users = self.current.bit();
+        }
+    }
+
+    /// Returns the kept parts to the real addresses that they had at the checkpoint.
+    pub(crate) fn undo_moves(&mut self, changes: &Changes) {
+        // A part may be at the origin of another part, so all parts leave first.
+        let mut moves = Vec::new();
+        let mut free = PARKING.start;
+        for part in changes.kept() {
+            if part.origin != part.range.start {
+                let end = free + (part.range.end - part.range.start);
+                self.move_range(&part.range, free);
+                moves.push((free..end, part.origin));
+                free = end;
+            }
+        }
+
+        for (range, origin) in moves {
+            self.move_range(&range, origin);
+        }
+    }
+
+    /// Moves mapped pages to another real address, and replaces the regions there.
+    fn move_range(&mut self, range: &Range<u64>, to: u64) {
+        let target = to..to + (range.end - range.start);
+        assert!(may_have_region(&target), "the loader keeps its memory");
+        self.take(target);
+        self.changes.add_move(range, to);
+
+        for mut region in self.take(range.clone()) {
+            let (start, length) = (to + (region.range.start - range.start), region.length());
+            // SAFETY: both ranges are for regions, and `&mut self` excludes all borrows.
+            unsafe { move_pages(region.range.start, start, length) };
+
+            region.range = start..start + length;
+            self.regions.insert(start, region);
+        }
+    }
+
+    /// Lists the parts of a real range that belong to the selected regions.
+    fn parts(&self, range: &Range<u64>, selects: impl Fn(&Region) -> bool) -> Vec<Range<u64>> {
+        let regions = self
+            .all_regions(range.clone())
+            .filter(|region| selects(region));
+        let parts = regions.map(|region| intersection(&region.range, range));
+        parts.filter(|part| !part.is_empty()).collect()
+    }
+
+    /// Turns a part of a region into a region of its own.
+    fn isolate(&mut self, part: &Range<u64>) -> &mut Region {
+        self.split(part.start);
+        self.split(part.end);
+        self.regions
+            .get_mut(&part.start)
+            .expect("the part has a region")
+    }
+}
+
+/// Moves real pages.
+///
+/// # Safety
+///
+/// The loader must have nothing in both ranges, and no borrow of them may exist.
+unsafe fn move_pages(from: u64, to: u64, length: u64) {
+    let flags = (MREMAP_MAYMOVE | MREMAP_FIXED).into();
+    // SAFETY: the caller is responsible for the ranges.
+    let result = unsafe { call(SYS_MREMAP, [from, length, length, flags, to]) };
+
+    // Before Linux 6.17, one call moves only pages that the kernel counts as one mapping.
+    if result == Err(EFAULT) && length > PAGE {
+        let half = length / 2 / PAGE * PAGE;
+        // SAFETY: the halves are parts of the ranges.
+        unsafe {
+            move_pages(from, to, half);
+            move_pages(from + half, to + half, length - half);
+        }
+    } else {
+        result.expect("the kernel moves the memory of a process");
+    }
+}
