@@ -42,7 +42,7 @@ pub const BROKEN: u8 = 15;
 /// The number with which a node names its end of a TCP connection.
 pub type Connection = u64;
 
-/// The connections that are the standard input and output of a [client](Launch::is_client).
+/// The connections that are the standard input and output of a [client](Role::Client).
 pub const STANDARD_INPUT: Connection = 1 << 61;
 pub const STANDARD_OUTPUT: Connection = STANDARD_INPUT + 1;
 
@@ -71,8 +71,7 @@ pub struct Launch {
     pub wall_offset: i64,
     /// The number of the first connection that the server opens.
     pub first_connection: Connection,
-    /// Whether the program talks to the controller on its standard input and output.
-    pub is_client: bool,
+    pub role: Role,
     /// Whether each system call adds a line to the output.
     pub traces: bool,
     /// The seed of all random numbers.
@@ -80,6 +79,17 @@ pub struct Launch {
     /// If this is a number, the server stops with [`Report::Paused`] before it depends on data that
     /// can change, and at the latest before the system call with this number.
     pub pause_before: Option<u64>,
+}
+
+/// The task of a program, which determines its standard input and output.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// The input stays open, and never has any bytes.
+    Server,
+    /// The input is at its end.
+    Setup,
+    /// The program talks to the controller on its input and output.
+    Client,
 }
 
 /// A message to the loader.
@@ -208,6 +218,8 @@ pub enum Report {
     Observes { text: Vec<u8> },
     /// The server has received an error of its disk.
     DiskFailed,
+    /// The server has asked for an optional feature of Linux, and has received `ENOSYS`.
+    Lacks { feature: String },
     /// The program of the launch cannot be loaded.
     CannotStart { message: String },
     /// The server has tried something that the loader does not simulate.
@@ -217,7 +229,7 @@ pub enum Report {
     Uses { path: Vec<u8>, is_program: bool },
 
     /// All threads wait, at most until a time. `digest` is a hash of all system calls so far. Only a
-    /// [client](Launch::is_client) can have unread input.
+    /// [client](Role::Client) can have unread input.
     Waits {
         now: i64,
         until: Option<i64>,
@@ -352,7 +364,7 @@ encode_struct!(Launch {
     now,
     wall_offset,
     first_connection,
-    is_client,
+    role,
     traces,
     seed,
     pause_before
@@ -369,6 +381,12 @@ encode_struct!(Port {
     is_udp,
     address,
     is_dual_stack
+});
+
+encode_enum!(Role {
+    0 => Server {},
+    1 => Setup {},
+    2 => Client {},
 });
 
 encode_enum!(Command {
@@ -426,6 +444,7 @@ encode_enum!(Report {
     19 => Needs { part },
     20 => Preloaded {},
     21 => Asserts { bytes },
+    28 => Lacks { feature },
     30 => Uses { path, is_program },
     31 => Image { image },
     32 => Memory { pages },

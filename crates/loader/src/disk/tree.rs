@@ -45,6 +45,7 @@ pub enum Kind {
         target: Vec<u8>,
     },
     Socket,
+    Pipe,
 }
 
 impl Kind {
@@ -251,6 +252,7 @@ encode_enum!(Kind {
     1 => Folder { parent, entries },
     2 => Link { target },
     3 => Socket {},
+    4 => Pipe {},
 });
 
 encode_enum!(Change {

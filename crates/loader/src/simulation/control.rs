@@ -44,8 +44,10 @@ pub(super) struct Control {
 
 impl Control {
     pub(super) fn report(&mut self, report: Report) {
-        let is_repeated = matches!(report, Report::Unsupported { .. } | Report::DiskFailed)
-            && self.reports.contains(&report);
+        let is_repeated = matches!(
+            report,
+            Report::Unsupported { .. } | Report::Lacks { .. } | Report::DiskFailed
+        ) && self.reports.contains(&report);
         if !is_repeated {
             self.reports.push(report);
         }

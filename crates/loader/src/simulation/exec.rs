@@ -33,7 +33,7 @@ impl Node {
     /// Loads the server. If this fails, the controller learns the reason.
     pub(super) fn start(&mut self, launch: Launch) {
         self.disk = launch.disk;
-        self.open_standard_streams(launch.is_client);
+        self.open_standard_streams(launch.role);
 
         let to_bytes = |texts: Vec<String>| {
             texts

@@ -8,14 +8,15 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::{Index, IndexMut};
 
-use super::calls::channels::{Event, Pipe, Timer};
+use super::calls::channels::{Event, Timer};
 use super::calls::epoll::Epoll;
 use super::calls::files::File;
+use super::calls::pipes::{PipeEnd, Pipes};
 use super::calls::sockets::Socket;
 use super::linux::*;
 use super::outside::Device;
 use super::{Node, Outcome, Stop, require};
-use crate::protocol::{STANDARD_INPUT, STANDARD_OUTPUT};
+use crate::protocol::{Role, STANDARD_INPUT, STANDARD_OUTPUT};
 
 /// The number of descriptors that a process can have.
 pub(super) const MAX_DESCRIPTORS: i32 = 16_384;
@@ -23,6 +24,13 @@ pub(super) const MAX_DESCRIPTORS: i32 = 16_384;
 /// The index of an open file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct FileId(pub usize);
+
+impl FileId {
+    /// Returns the number of the inode that the server sees for a file without a path.
+    pub(super) fn inode(self) -> u64 {
+        self.0 as u64 + 1
+    }
+}
 
 /// An open file.
 pub(super) struct OpenFile {
@@ -42,7 +50,7 @@ pub(super) enum Object {
     /// A file, folder or link with a path.
     File(File),
     Device(Device),
-    Pipe(Pipe),
+    Pipe(PipeEnd),
     Event(Event),
     Timer(Timer),
     /// The set of signals of a `signalfd`.
@@ -66,6 +74,7 @@ impl OpenFile {
 pub(super) struct OpenFiles {
     files: Vec<Option<OpenFile>>,
     changes: u64,
+    pub pipes: Pipes,
     /// The time at which the next timer expires.
     pub next_timer: Option<i64>,
 }
@@ -246,12 +255,16 @@ impl Node {
         }
     }
 
-    pub(super) fn open_standard_streams(&mut self, is_client: bool) {
-        let [input, output] = if is_client {
-            [STANDARD_INPUT, STANDARD_OUTPUT].map(|connection| self.add_stream(connection))
-        } else {
-            [(Device::Null, O_RDONLY), (Device::Output, O_WRONLY)]
-                .map(|(device, flags)| self.files.add(Object::Device(device), flags))
+    pub(super) fn open_standard_streams(&mut self, role: Role) {
+        let input = match role {
+            // Some servers stop at the end of their input, so the writing end stays open.
+            Role::Server => self.add_pipe(0)[0],
+            Role::Setup => self.files.add(Object::Device(Device::Null), O_RDONLY),
+            Role::Client => self.add_stream(STANDARD_INPUT),
+        };
+        let output = match role {
+            Role::Server | Role::Setup => self.files.add(Object::Device(Device::Output), O_WRONLY),
+            Role::Client => self.add_stream(STANDARD_OUTPUT),
         };
         let errors = self.files.add(Object::Device(Device::Output), O_WRONLY);
 

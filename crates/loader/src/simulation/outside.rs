@@ -281,6 +281,7 @@ impl Node {
             "/etc/hostname" | "/proc/sys/kernel/hostname" => {
                 text(format!("{}\n", self.host_name()))
             }
+            _ if path.starts_with("/proc/net/") => text(self.socket_table(path)?),
             "/etc/hosts" => text(self.hosts_file()),
             "/proc/self/cmdline" => Some(Source::Text(self.process().command_line.clone())),
             "/proc/self/exe" => Some(Source::Link(self.process().program.clone())),

@@ -202,6 +202,7 @@ impl Node {
                     Kind::Folder { .. } => S_IFDIR,
                     Kind::Link { .. } => S_IFLNK,
                     Kind::Socket => S_IFSOCK,
+                    Kind::Pipe => S_IFIFO,
                 };
                 kind | inode.mode
             }

@@ -6,6 +6,7 @@ mod clients;
 mod failure;
 pub(crate) mod faults;
 mod message;
+pub(crate) mod missing_features;
 mod network;
 pub(crate) mod output;
 pub(crate) mod setup_errors;
@@ -25,6 +26,7 @@ use modelfuzz_loader::protocol::{Command, Ending, Launch, MILLISECOND, Port, Rep
 
 use antithesis::SdkOutput;
 use failure::Failed;
+use missing_features::MissingFeatures;
 
 use crate::cluster::faults::{Crash, Faults};
 use crate::cluster::network::Network;
@@ -101,6 +103,7 @@ pub(crate) struct Cluster {
     pub movements: Option<Vec<Movement>>,
     pub output: Output,
     sdk_output: SdkOutput,
+    pub missing_features: MissingFeatures,
 }
 
 impl Cluster {
@@ -125,6 +128,7 @@ impl Cluster {
             movements: None,
             output,
             sdk_output: SdkOutput::default(),
+            missing_features: MissingFeatures::default(),
         }
     }
 
@@ -263,6 +267,8 @@ impl Cluster {
     fn handle(&mut self, id: NodeId, reports: Vec<Report>, trace: &mut Trace) {
         // The last report has the time of the error.
         let has_disk_error = reports.contains(&Report::DiskFailed);
+        let had_failure = self.failure.is_some();
+        let mut lacks_new_feature = false;
 
         for report in reports {
             let node = &mut self.nodes[id.index()];
@@ -291,6 +297,9 @@ impl Cluster {
                 Report::Prints { bytes } => self.output.print(id, &bytes, trace),
                 Report::Observes { text } => self.output.observe(id, &text, trace),
                 Report::Asserts { bytes } => self.handle_assertions(id, &bytes, trace),
+                Report::Lacks { feature } => {
+                    lacks_new_feature |= self.missing_features.add(feature)
+                }
                 Report::DiskFailed => {}
                 Report::CannotStart { message } => self.setup_errors.add_error(message),
                 Report::Unsupported { what } => self.setup_errors.add_unsupported(what),
@@ -332,6 +341,15 @@ impl Cluster {
         if self.output.has_crash_report(id) && self.is_up(id) {
             let ending = self.await_end_of_report(id);
             self.fail_with_report(id, ending);
+        }
+
+        // No server has shown yet that it works without the feature.
+        if lacks_new_feature
+            && !had_failure
+            && let Some(failure) = &self.failure
+        {
+            let advice = self.missing_features.advice();
+            self.setup_errors.add_error(format!("{failure}{advice}"));
         }
     }
 

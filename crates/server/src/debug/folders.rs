@@ -66,7 +66,7 @@ fn write_inode(disk: &Disk, id: InodeId, path: &Path) -> io::Result<()> {
             file.set_len(content.size())?;
         }
         Kind::Link { target } => symlink(as_path(target), path)?,
-        Kind::Socket => {}
+        Kind::Socket | Kind::Pipe => {}
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_loader::disk::Disk;
-use modelfuzz_loader::protocol::{Launch, START};
+use modelfuzz_loader::protocol::{Launch, Role, START};
 
 use crate::config::{ClusterFile, here};
 use crate::process::{environment, path_search};
@@ -67,7 +67,11 @@ pub(crate) fn describe(
         now: START,
         wall_offset: file.start_date() - START + CLOCK_SKEW * i64::from(id.0),
         first_connection: 1,
-        is_client: id.0 == nodes,
+        role: if id.0 == nodes {
+            Role::Client
+        } else {
+            Role::Server
+        },
         traces: file.trace,
         seed: id.0.into(),
         pause_before: None,

@@ -7,10 +7,11 @@ use modelfuzz_adapter::assertion;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::disk::Disk;
-use modelfuzz_loader::protocol::{Command, Ending, Launch, Report, SECOND, START};
+use modelfuzz_loader::protocol::{Command, Ending, Launch, Report, Role, SECOND, START};
 use modelfuzz_validate::EventReader;
 
 use crate::cluster::Cluster;
+use crate::cluster::missing_features::MissingFeatures;
 use crate::cluster::output::Output;
 use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
 use crate::config::ClusterFile;
@@ -69,6 +70,7 @@ pub(crate) fn start(
             let setup = Launch {
                 disk,
                 probes: Vec::new(),
+                role: Role::Setup,
                 ..launch::describe(file, nodes, id, &file.setup)?
             };
             disk = run_setup(&loader, setup, setup_errors)?;
@@ -102,7 +104,8 @@ pub(crate) fn start(
     formed
         .start(&loader, first, &mut events)
         .map_err(describe_lost_control)?;
-    form(&mut formed, file, setup_errors, &mut events)?;
+    form(&mut formed, file, setup_errors, &mut events)
+        .map_err(|error| error + &formed.missing_features.advice())?;
 
     // The formation is not a part of an execution. Without a spec, its events only measure
     // coverage, and they are the same in each execution. But an SDK reports each result of an
@@ -146,6 +149,7 @@ fn run_setup(
     let id = NodeId(launch.node);
     launch.seed += 1 << 32;
     let mut output = Output::new(id.0 + 1, None, None);
+    let mut missing_features = MissingFeatures::default();
     let (mut process, mut reports) = loader.start(launch).map_err(describe_lost_control)?;
 
     loop {
@@ -153,6 +157,7 @@ fn run_setup(
         for report in reports {
             match report {
                 Report::Prints { bytes } => output.print(id, &bytes, &mut Trace::new()),
+                Report::Lacks { feature } => _ = missing_features.add(feature),
                 Report::CannotStart { message } => return Err(message),
                 Report::Unsupported { what } => setup_errors.add_unsupported(what),
                 Report::Connects { connection, .. } => {
@@ -171,7 +176,8 @@ fn run_setup(
                 }
                 Report::Ended { ending, .. } => {
                     let stack = Stack::of(&mut process, ending);
-                    return Err(output.describe_ending("the command `setup`", id, ending, &stack));
+                    let error = output.describe_ending("the command `setup`", id, ending, &stack);
+                    return Err(error + &missing_features.advice());
                 }
                 _ => {}
             }

@@ -1,7 +1,6 @@
 // Calls that read and write the data of files, pipes and sockets.
 
 #include "differential.h"
-#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/uio.h>
 
@@ -182,10 +181,6 @@ void do_sendfile(void) {
 void do_count_unread(void) {
     int fd = pick_fd(REGULAR | PIPE | SOCKET, 0);
     if (fd < 0)
-        return;
-
-    // Difference: Linux keeps the bytes of a pipe whose reading end is closed.
-    if (kind_of(fd) == PIPE && ready_events(fd) & POLLERR)
         return;
 
     int count;

@@ -57,9 +57,12 @@ enum kind {
     UDP = 1 << 9,
     UNIX_STREAM = 1 << 10,
     UNIX_DATAGRAM = 1 << 11,
+    UNIX_SEQPACKET = 1 << 12,
 
     STREAM_SOCKET = TCP | UNIX_STREAM,
-    SOCKET = STREAM_SOCKET | UDP | UNIX_DATAGRAM,
+    UNIX_CONNECTION = UNIX_STREAM | UNIX_SEQPACKET,
+    CONNECTION = TCP | UNIX_CONNECTION,
+    SOCKET = CONNECTION | UDP | UNIX_DATAGRAM,
     POLLABLE = SOCKET | PIPE | EVENTFD | TIMERFD,
     ANY = POLLABLE | REGULAR | FOLDER | PATH_ONLY | EPOLL,
 };
@@ -128,7 +131,7 @@ void do_socket_name(void), do_socket_option(void);
 
 // passing.c
 
-void do_send_fd(void), do_receive_fd(void);
+void do_send_fd(void), do_receive_fd(void), do_credentials(void);
 
 // polling.c
 
@@ -136,4 +139,4 @@ void forget_watches(void);
 int ready_events(int fd);
 bool has_input(int fd), accepts_output(int fd);
 void do_pipe(void), do_eventfd(void), do_timerfd(void), do_poll(void), do_select(void);
-void do_fill_pipe(void), do_epoll_control(void), do_epoll_wait(void);
+void do_named_pipe(void), do_fill_pipe(void), do_epoll_control(void), do_epoll_wait(void);

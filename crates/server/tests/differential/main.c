@@ -87,7 +87,13 @@ static const struct action polling[] = {
 
 static const struct action passing[] = {
     {do_socketpair, 1}, {do_pipe, 2}, {do_create, 1}, {do_send_fd, 8}, {do_receive_fd, 8},
-    {do_write, 5},      {do_read, 4}, {do_close, 3},  {do_poll, 3},    {0},
+    {do_write, 5},      {do_read, 4}, {do_close, 3},  {do_poll, 3},    {do_credentials, 1},
+    {0},
+};
+
+static const struct action named_pipes[] = {
+    {do_named_pipe, 6}, {do_close, 5}, {do_write, 4},        {do_read, 4}, {do_poll, 4},
+    {do_fstat, 1},      {do_flags, 1}, {do_count_unread, 1}, {0},
 };
 
 static const struct action mixed[] = {
@@ -113,10 +119,11 @@ static const struct topic {
     {"locks", do_create, locks, 0},
     {"TCP", do_connection, sockets, TCP},
     {"UDP", do_connection, sockets, UDP},
-    {"Unix sockets", do_connection, sockets, UNIX_STREAM | UNIX_DATAGRAM},
+    {"Unix sockets", do_connection, sockets, UNIX_CONNECTION | UNIX_DATAGRAM},
     {"polling", do_pipe, polling, SOCKET},
     {"polling with TCP", do_connection, polling, TCP},
-    {"passing descriptors", do_connection, passing, UNIX_STREAM},
+    {"passing descriptors", do_connection, passing, UNIX_CONNECTION},
+    {"named pipes", do_named_pipe, named_pipes, 0},
     {"mixed", do_create, mixed, SOCKET},
 };
 

@@ -1,4 +1,4 @@
-// Calls that pass a descriptor through a Unix socket.
+// Calls that pass a descriptor or credentials through a Unix socket.
 
 #include "differential.h"
 
@@ -10,9 +10,9 @@ union control {
 
 // Sends a file or an end of a pipe. A socket could hold itself, and Linux frees such a cycle later.
 void do_send_fd(void) {
-    int fd = prefer_fd(UNIX_STREAM, 0, accepts_output);
+    int fd = prefer_fd(UNIX_CONNECTION, 0, accepts_output);
     int passed = find_fd(REGULAR | PIPE);
-    if (fd < 0 || passed < 0)
+    if (fd < 0 || passed < 0 || !may_send(fd))
         return;
 
     union control control = {.header = {CMSG_LEN(sizeof passed), SOL_SOCKET, SCM_RIGHTS}};
@@ -25,7 +25,7 @@ void do_send_fd(void) {
 }
 
 void do_receive_fd(void) {
-    int fd = prefer_fd(UNIX_STREAM, 0, has_input);
+    int fd = prefer_fd(UNIX_CONNECTION, 0, has_input);
     if (fd < 0)
         return;
 
@@ -54,4 +54,28 @@ void do_receive_fd(void) {
     struct stat status;
     must(CALL(fstat, received, &status), "get the status of a received descriptor");
     set_kind(received, S_ISFIFO(status.st_mode) ? PIPE : REGULAR);
+}
+
+// Receives credentials on a new pair of sockets, with a buffer that may be too short.
+void do_credentials(void) {
+    int type = ONE_OF(SOCK_STREAM, SOCK_DGRAM, SOCK_SEQPACKET), ends[2], on = 1;
+    must(CALL(socketpair, AF_UNIX, type, 0, ends), "create two sockets");
+    must(CALL(setsockopt, ends[0], SOL_SOCKET, SO_PASSCRED, &on, sizeof on), "set an option");
+    must(CALL(write, ends[1], "a", 1), "send a byte");
+
+    struct {
+        struct cmsghdr header;
+        struct ucred sender;
+    } control = {0};
+    char data;
+    int space = 4 * below(sizeof control / 4 + 1);
+    struct iovec part = {&data, 1};
+    struct msghdr message = {NULL, 0, &part, 1, &control, space, 0};
+    report(CALL(recvmsg, ends[0], &message, 0), "recvmsg(type %d, space=%d)", type, space);
+    printf(" flags=%#x control=%zu length=%zu type=%d is_own=%d", message.msg_flags,
+           message.msg_controllen, control.header.cmsg_len, control.header.cmsg_type,
+           control.sender.pid == getpid());
+
+    close(ends[0]);
+    close(ends[1]);
 }

@@ -54,6 +54,21 @@ void do_pipe(void) {
     }
 }
 
+// Opens, creates or removes a named pipe.
+void do_named_pipe(void) {
+    if (one_in(12)) {
+        report(CALL(unlink, "pipe"), "unlink(pipe)");
+        return;
+    }
+
+    int flags = ONE_OF(O_RDONLY, O_RDONLY, O_WRONLY, O_WRONLY | O_TRUNC, O_RDWR) | O_NONBLOCK;
+    long fd = CALL(open, "pipe", flags);
+    if (report(fd, "open(pipe, %#o)", flags))
+        set_kind(fd, PIPE);
+    else
+        report(CALL(mknod, "pipe", S_IFIFO | 0666), "mknod(pipe)");
+}
+
 void do_eventfd(void) {
     int value = below(3);
     int flags = EFD_NONBLOCK | sometimes(2, EFD_CLOEXEC) | sometimes(3, EFD_SEMAPHORE);

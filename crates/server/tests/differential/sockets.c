@@ -27,26 +27,30 @@ void use_sockets(enum kind kinds) {
 bool may_send(int fd) {
     if (kind_of(fd) == TCP)
         return ++tcp_sends[fd] <= 10;
-    return kind_of(fd) != UNIX_DATAGRAM || ++unix_sends <= 10;
+    return !(kind_of(fd) & (UNIX_DATAGRAM | UNIX_SEQPACKET)) || ++unix_sends <= 10;
 }
 
 static enum kind draw_kind(void) {
     enum kind kind;
     do
-        kind = ONE_OF(TCP, UDP, UNIX_STREAM, UNIX_STREAM, UNIX_DATAGRAM);
+        kind = ONE_OF(TCP, UDP, UNIX_STREAM, UNIX_STREAM, UNIX_DATAGRAM, UNIX_SEQPACKET);
     while (!(kind & socket_kinds));
     return kind;
 }
 
 static int family_of(enum kind kind) {
-    return kind & (UNIX_STREAM | UNIX_DATAGRAM) ? AF_UNIX : ip_family;
+    return kind & (UNIX_CONNECTION | UNIX_DATAGRAM) ? AF_UNIX : ip_family;
 }
 
 static int type_of(enum kind kind) {
+    if (kind == UNIX_SEQPACKET)
+        return SOCK_SEQPACKET | SOCK_NONBLOCK;
     return (kind & STREAM_SOCKET ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK;
 }
 
 static const char *name_of(enum kind kind) {
+    if (kind == UNIX_SEQPACKET)
+        return "Unix seqpacket";
     if (family_of(kind) == AF_UNIX)
         return kind == UNIX_STREAM ? "Unix stream" : "Unix datagram";
     if (ip_family == AF_INET6)
@@ -56,7 +60,7 @@ static const char *name_of(enum kind kind) {
 
 // Returns whether a stream socket neither listens nor has had a connection.
 static bool is_new(int fd) {
-    return kind_of(fd) & STREAM_SOCKET && (ready_events(fd) & (POLLHUP | POLLRDHUP)) == POLLHUP;
+    return kind_of(fd) & CONNECTION && (ready_events(fd) & (POLLHUP | POLLRDHUP)) == POLLHUP;
 }
 
 // Difference: Linux can use a TCP socket again after its connection has ended.
@@ -116,7 +120,7 @@ void do_socket(void) {
 }
 
 void do_socketpair(void) {
-    enum kind kind = one_in(4) ? UNIX_DATAGRAM : UNIX_STREAM;
+    enum kind kind = ONE_OF(UNIX_STREAM, UNIX_STREAM, UNIX_DATAGRAM, UNIX_SEQPACKET);
     int ends[2];
 
     long result = CALL(socketpair, AF_UNIX, type_of(kind), 0, ends);
@@ -133,11 +137,11 @@ void do_bind(void) {
         return;
 
     // Difference: Linux gives a late name also to the datagrams that the socket has sent before.
-    if (kind_of(fd) == UNIX_DATAGRAM)
+    if (kind_of(fd) == UNIX_DATAGRAM || (kind_of(fd) == UNIX_SEQPACKET && !is_new(fd)))
         return;
 
     // Before Linux 5.14, a second name created a file although the call failed.
-    if (kind_of(fd) == UNIX_STREAM && own_address(fd).size > sizeof(sa_family_t))
+    if (kind_of(fd) & UNIX_CONNECTION && own_address(fd).size > sizeof(sa_family_t))
         return;
 
     int index = below(ADDRESS_COUNT);
@@ -162,7 +166,7 @@ static void listen_on(int fd) {
 }
 
 void do_listen(void) {
-    int fd = pick_fd(STREAM_SOCKET, ANY);
+    int fd = pick_fd(CONNECTION, ANY);
     if (fd >= 0 && !has_ended(fd))
         listen_on(fd);
 }
@@ -230,7 +234,7 @@ static bool is_listening(int fd) {
 }
 
 void do_accept(void) {
-    int fd = prefer_fd(STREAM_SOCKET, ANY, is_listening);
+    int fd = prefer_fd(CONNECTION, ANY, is_listening);
     if (fd >= 0)
         accept_on(fd);
 }
@@ -242,7 +246,7 @@ void do_connection(void) {
 
     int server = new_socket(kind);
     bool is_bound = kind == UDP || bind_to(server, index);
-    if (is_bound && kind & STREAM_SOCKET)
+    if (is_bound && kind & CONNECTION)
         listen_on(server);
 
     int client = new_socket(kind);
@@ -250,7 +254,7 @@ void do_connection(void) {
         bind_to_any_port(client);
     connect_to(client, index, kind == TCP && one_in(3));
 
-    if (is_bound && kind & STREAM_SOCKET)
+    if (is_bound && kind & CONNECTION)
         accept_on(server);
 }
 
@@ -295,7 +299,7 @@ void do_receive(void) {
     // Difference: with MSG_WAITALL, a Unix socket of Linux can lose the error of a reset.
     if (kind_of(fd) != UNIX_STREAM)
         flags |= sometimes(10, MSG_WAITALL);
-    if (kind_of(fd) & (UDP | UNIX_DATAGRAM))
+    if (kind_of(fd) & (UDP | UNIX_DATAGRAM | UNIX_SEQPACKET))
         flags |= sometimes(5, MSG_TRUNC);
 
     struct address from = {.size = sizeof from.local};

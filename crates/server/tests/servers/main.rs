@@ -15,6 +15,7 @@ mod escapes;
 mod fault_table;
 mod leftovers;
 mod limits;
+mod missing_features;
 mod mistakes;
 mod network;
 mod pauses;
@@ -25,6 +26,7 @@ mod rewinds;
 mod runtimes;
 mod schedules;
 mod snapshots;
+mod sockets_and_pipes;
 mod workloads;
 
 use std::fs;

@@ -1,27 +1,11 @@
-//! Pipes, and the descriptors of `eventfd` and `timerfd`.
+//! The descriptors of `eventfd` and `timerfd`.
 
-use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::simulation::clock::{from_timespec, to_timespec};
 use crate::simulation::linux::*;
 use crate::simulation::open_files::{FileId, Object};
-use crate::simulation::{Node, Outcome, Stop, require, require_flags};
-
-/// The capacity of a pipe, in bytes.
-pub(super) const PIPE_SIZE: usize = 1 << 16;
-
-/// The maximum size of a write that a pipe never splits, in bytes.
-const ATOMIC_WRITE: usize = 4096;
-
-/// One end of a pipe.
-#[derive(Default)]
-pub(in crate::simulation) struct Pipe {
-    /// The bytes that this end can read.
-    bytes: VecDeque<u8>,
-    /// The other end, unless it is closed.
-    other: Option<FileId>,
-}
+use crate::simulation::{Node, Outcome, require, require_flags};
 
 /// The counter of `eventfd`.
 pub(in crate::simulation) struct Event {
@@ -40,117 +24,12 @@ pub(in crate::simulation) struct Timer {
     count: u64,
 }
 
-/// Removes or copies at most `length` bytes from the start of a queue.
-pub(super) fn take_bytes(queue: &mut VecDeque<u8>, length: u64, removes: bool) -> Vec<u8> {
-    let length = queue.len().min(length as usize);
-    let bytes = queue.make_contiguous()[..length].to_vec();
-    if removes {
-        queue.drain(..length);
-    }
-    bytes
-}
-
 impl Node {
-    fn pipe(&mut self, id: FileId) -> &mut Pipe {
-        match &mut self.files[id].object {
-            Object::Pipe(pipe) => pipe,
-            _ => panic!("the caller has checked the kind of the file"),
-        }
-    }
-
-    pub(super) fn pipe2(&mut self, result: u64, flags: u32) -> Outcome {
-        require_flags(flags, O_CLOEXEC | O_NONBLOCK)?;
-        let ends = [O_RDONLY, O_WRONLY].map(|mode| {
-            self.files
-                .add(Object::Pipe(Pipe::default()), mode | flags & O_NONBLOCK)
-        });
-        self.pipe(ends[0]).other = Some(ends[1]);
-        self.pipe(ends[1]).other = Some(ends[0]);
-
-        self.add_pair(ends, flags, result)
-    }
-
-    /// Gives two new files their descriptors, and writes the numbers to `result`.
-    pub(super) fn add_pair(&mut self, files: [FileId; 2], flags: u32, result: u64) -> Outcome {
-        let [first, second] =
-            files.map(|file| self.add_descriptor(file, 0, flags & O_CLOEXEC != 0));
-        self.memory_mut()
-            .put(result, [first? as i32, second? as i32])?;
-        Ok(0)
-    }
-
-    pub(super) fn read_pipe(&mut self, id: FileId, length: u64) -> Outcome<Vec<u8>> {
-        let pipe = self.pipe(id);
-        if pipe.bytes.is_empty() && pipe.other.is_some() && length > 0 {
-            return Err(self.wait_for_file(id, None));
-        }
-
-        let was_full = pipe.bytes.len() + ATOMIC_WRITE > PIPE_SIZE;
-        let bytes = take_bytes(&mut pipe.bytes, length, true);
-        if let Some(writer) = pipe.other.filter(|_| was_full) {
-            self.files.notify(writer, EPOLLOUT);
-        }
-        Ok(bytes)
-    }
-
-    pub(super) fn write_pipe(&mut self, id: FileId, bytes: &[u8]) -> Outcome {
-        if bytes.is_empty() {
-            return Ok(0);
-        }
-        let Some(reader) = self.pipe(id).other else {
-            self.raise(SIGPIPE);
-            return Err(EPIPE.into());
-        };
-
-        let rest = bytes
-            .get(self.thread().call.done as usize..)
-            .unwrap_or_default();
-        let queue = &mut self.pipe(reader).bytes;
-        let count = rest.len().min(PIPE_SIZE - queue.len());
-        if count > 0 && (count == rest.len() || bytes.len() > ATOMIC_WRITE) {
-            queue.extend(&rest[..count]);
-            self.files.notify(reader, EPOLLIN);
-            self.thread_mut().call.done += count as u64;
-        }
-
-        let done = self.thread().call.done;
-        if done >= bytes.len() as u64 {
-            return Ok(done);
-        }
-        match self.wait_for_file(id, None) {
-            Stop::Error(_) if done > 0 => Ok(done),
-            stop => Err(stop),
-        }
-    }
-
-    pub(in crate::simulation) fn close_pipe(&mut self, id: FileId) {
-        if let Some(other) = self.pipe(id).other {
-            self.pipe(other).other = None;
-            self.files.notify(other, EPOLLIN | EPOLLOUT);
-        }
-    }
-
-    /// Returns the number of unread bytes of a pipe. `id` may be either end.
-    pub(super) fn bytes_in_pipe(&self, id: FileId) -> usize {
-        match &self.files[id].object {
-            Object::Pipe(pipe) if self.files[id].is_readable() => pipe.bytes.len(),
-            Object::Pipe(pipe) => pipe.other.map_or(0, |reader| self.bytes_in_pipe(reader)),
-            _ => panic!("the caller has checked the kind of the file"),
-        }
-    }
-
-    /// Returns the events of `poll` that a pipe, event or timer has now.
+    /// Returns the events of `poll` that an event or a timer has now.
     pub(super) fn channel_events(&self, id: FileId) -> u32 {
         let flag = |is_set: bool, event: u32| if is_set { event } else { 0 };
 
         match &self.files[id].object {
-            Object::Pipe(pipe) if self.files[id].is_readable() => {
-                flag(!pipe.bytes.is_empty(), EPOLLIN) | flag(pipe.other.is_none(), EPOLLHUP)
-            }
-            Object::Pipe(pipe) => {
-                let has_room = self.bytes_in_pipe(id) + ATOMIC_WRITE <= PIPE_SIZE;
-                flag(has_room, EPOLLOUT) | flag(pipe.other.is_none(), EPOLLERR)
-            }
             Object::Event(event) => {
                 flag(event.count > 0, EPOLLIN) | flag(event.count < u64::MAX - 1, EPOLLOUT)
             }

@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::channels::PIPE_SIZE;
+use super::pipes::PIPE_SIZE;
 use crate::simulation::linux::*;
 use crate::simulation::open_files::{Descriptor, FileId, MAX_DESCRIPTORS, Object};
 use crate::simulation::outside::Device;

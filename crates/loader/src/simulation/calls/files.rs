@@ -36,6 +36,11 @@ impl Node {
     }
 
     pub(super) fn openat(&mut self, folder: i32, path: u64, mut flags: u32, mode: u32) -> Outcome {
+        // Only a named pipe lets this call wait. The pipe may have lost its name in the meantime.
+        if let Some(end) = self.thread().call.file {
+            return self.await_other_end(end, flags);
+        }
+
         if flags & O_PATH != 0 {
             flags &= O_PATH | O_CLOEXEC | O_DIRECTORY | O_NOFOLLOW;
         }
@@ -91,6 +96,11 @@ impl Node {
         flags &= !(O_CREAT | O_EXCL | O_TRUNC | O_NOCTTY);
         if flags & O_PATH == 0 {
             flags |= LARGE_FILE;
+            if let Place::Disk(inode) = place
+                && self.mode(&place) & S_IFMT == S_IFIFO
+            {
+                return self.open_named_pipe(inode, flags);
+            }
         }
         self.add_file(
             Object::File(File {
@@ -107,6 +117,7 @@ impl Node {
         let changes = flags & (O_ACCMODE | O_TRUNC) != 0;
         match self.mode(place) & S_IFMT {
             _ if flags & O_PATH != 0 => Ok(()),
+            S_IFIFO => Ok(()),
             S_IFLNK => Err(ELOOP.into()),
             S_IFSOCK => Err(ENXIO.into()),
             S_IFDIR => require(!changes && flags & O_CREAT == 0, EISDIR),
@@ -129,7 +140,7 @@ impl Node {
                 Kind::File { content } => content.size(),
                 Kind::Link { target } => target.len() as u64,
                 Kind::Folder { .. } => 4096,
-                Kind::Socket => 0,
+                Kind::Socket | Kind::Pipe => 0,
             },
         }
     }

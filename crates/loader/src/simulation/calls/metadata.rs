@@ -2,6 +2,7 @@
 //!
 //! The server owns all files of its disk and may use them whatever their mode says, as root may.
 
+use super::pipes::{PipeEnd, PipeId};
 use crate::disk::{Change, InodeId, PAGE};
 use crate::protocol::START;
 use crate::simulation::clock::{from_timespec, to_timespec};
@@ -68,13 +69,17 @@ impl Node {
         let id = self.any_file(fd)?;
         let mode = match &self.files[id].object {
             Object::File(file) => return self.stat_place(&file.place.clone(), buffer),
+            &Object::Pipe(PipeEnd {
+                pipe: PipeId::Named(inode),
+                ..
+            }) => return self.stat_place(&Place::Disk(inode), buffer),
             Object::Pipe(_) | Object::Device(Device::Output) => S_IFIFO | 0o600,
             Object::Device(_) => S_IFCHR | 0o666,
             Object::Socket(_) => S_IFSOCK | 0o777,
             Object::Event(_) | Object::Timer(_) | Object::Signals(_) | Object::Epoll(_) => 0o600,
         };
 
-        let number = id.0 as u64 + 1;
+        let number = id.inode();
         let status = Status {
             device: 3,
             number,

@@ -9,6 +9,7 @@ pub(super) mod locks;
 mod mappings;
 mod metadata;
 mod names;
+pub(super) mod pipes;
 mod poll;
 mod processes;
 mod signal_files;
@@ -24,9 +25,12 @@ use super::linux::*;
 use super::patch::{self, SYSCALL_SIZE};
 use super::thread::Call;
 use super::{Node, Outcome, Stop};
+use crate::protocol::Report;
 
 /// The calls that the kernel repeats after a handler with `SA_RESTART`, as signal(7) lists them.
-const RESTARTABLE: [u64; 17] = [
+const RESTARTABLE: [u64; 19] = [
+    SYS_OPEN,
+    SYS_OPENAT,
     SYS_READ,
     SYS_READV,
     SYS_WRITE,
@@ -164,6 +168,13 @@ impl Node {
             None => "...) is interrupted\n".into(),
         };
         self.control.print(line.as_bytes());
+    }
+
+    /// Answers like a kernel that was built without a feature.
+    fn refuse_feature(&mut self, name: &str) -> Outcome {
+        let feature = name.into();
+        self.control.report(Report::Lacks { feature });
+        Err(ENOSYS.into())
     }
 
     /// Reports a call that the loader does not know.

@@ -144,6 +144,22 @@ impl Node {
         Ok(0)
     }
 
+    pub(super) fn mknodat(&mut self, fd: i32, path: u64, mode: u32) -> Outcome {
+        let kind = match mode & S_IFMT {
+            0 | S_IFREG => Kind::file(),
+            S_IFIFO => Kind::Pipe,
+            S_IFSOCK => Kind::Socket,
+            _ => return Err(EPERM.into()),
+        };
+        let lookup = self.resolve_at(fd, path)?;
+        let name = self.new_name(&lookup, false)?;
+        self.begin_disk_write()?;
+
+        self.disk
+            .create(Some(name), kind, mode & 0o7777 & !self.process().umask);
+        Ok(0)
+    }
+
     pub(super) fn symlinkat(&mut self, target: u64, fd: i32, path: u64) -> Outcome {
         let target = self.memory().string(target)?;
         require(!target.is_empty(), ENOENT)?;

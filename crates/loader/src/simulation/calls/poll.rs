@@ -31,7 +31,7 @@ impl Node {
     pub(in crate::simulation) fn events(&self, id: FileId) -> u32 {
         let mut events = match &self.files[id].object {
             Object::File(_) | Object::Device(_) => EPOLLIN | EPOLLOUT,
-            Object::Pipe(_) => self.channel_events(id),
+            Object::Pipe(_) => self.pipe_events(id),
             Object::Event(_) | Object::Timer(_) => return self.channel_events(id),
             Object::Signals(set) => self.next_signal(*set).map_or(0, |_| EPOLLIN),
             Object::Socket(socket) => socket.events(),

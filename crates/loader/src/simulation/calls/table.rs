@@ -56,6 +56,8 @@ impl Node {
             SYS_FCHDIR => self.fchdir(fd),
             SYS_MKDIR => self.mkdirat(HERE, a, b as u32),
             SYS_MKDIRAT => self.mkdirat(fd, b, c as u32),
+            SYS_MKNOD => self.mknodat(HERE, a, b as u32),
+            SYS_MKNODAT => self.mknodat(fd, b, c as u32),
             SYS_UNLINK => self.unlinkat(HERE, a, 0),
             SYS_RMDIR => self.unlinkat(HERE, a, AT_REMOVEDIR),
             SYS_UNLINKAT => self.unlinkat(fd, b, c as u32),
@@ -219,8 +221,10 @@ impl Node {
             SYS_MEMFD_CREATE if self.memory().string(a)? == b"vmem" => Err(EPERM.into()),
             // Programs expect that a kernel may lack these calls, and then use older calls.
             SYS_CLONE3 | SYS_STATX | SYS_RSEQ | SYS_OPENAT2 | SYS_PREADV2 | SYS_PWRITEV2
-            | SYS_COPY_FILE_RANGE | SYS_MEMFD_CREATE | SYS_PIDFD_OPEN | SYS_IO_URING_SETUP
+            | SYS_COPY_FILE_RANGE | SYS_MEMFD_CREATE | SYS_PIDFD_OPEN
             | SYS_GET_MEMPOLICY | SYS_SET_MEMPOLICY | SYS_MBIND | SYS_PKEY_ALLOC => Err(ENOSYS.into()),
+            SYS_IO_URING_SETUP => self.refuse_feature("io_uring"),
+            SYS_IO_SETUP => self.refuse_feature("Linux AIO"),
             // Go copies the bytes itself after this error.
             SYS_SPLICE => Err(EINVAL.into()),
 

@@ -186,6 +186,7 @@ pub(crate) const MSG_ERRQUEUE: u32 = 0x2000;
 pub(crate) const MSG_NOSIGNAL: u32 = 0x4000;
 pub(crate) const MSG_CMSG_CLOEXEC: u32 = 0x4000_0000;
 pub(crate) const SCM_RIGHTS: u32 = 1;
+pub(crate) const SCM_CREDENTIALS: u32 = 2;
 
 pub(crate) const X_OK: u32 = 1;
 pub(crate) const W_OK: u32 = 2;
@@ -326,6 +327,7 @@ pub(crate) const SO_RCVBUF: u32 = 8;
 pub(crate) const SO_KEEPALIVE: u32 = 9;
 pub(crate) const SO_LINGER: u32 = 13;
 pub(crate) const SO_REUSEPORT: u32 = 15;
+pub(crate) const SO_PASSCRED: u32 = 16;
 pub(crate) const SO_PEERCRED: u32 = 17;
 pub(crate) const SO_RCVTIMEO: u32 = 20;
 pub(crate) const SO_ACCEPTCONN: u32 = 30;
@@ -343,6 +345,13 @@ pub(crate) const SS_ONSTACK: u32 = 1;
 pub(crate) const SS_DISABLE: u32 = 2;
 
 pub(crate) const TCP_NODELAY: u32 = 1;
+
+pub(crate) const TCP_ESTABLISHED: u32 = 1;
+pub(crate) const TCP_SYN_SENT: u32 = 2;
+pub(crate) const TCP_FIN_WAIT2: u32 = 5;
+pub(crate) const TCP_CLOSE: u32 = 7;
+pub(crate) const TCP_CLOSE_WAIT: u32 = 8;
+pub(crate) const TCP_LISTEN: u32 = 10;
 
 pub(crate) const TIMER_ABSTIME: u32 = 1;
 

@@ -2,6 +2,8 @@
 
 pub(crate) const AF_NETLINK: u32 = 16;
 pub(crate) const NETLINK_ROUTE: u32 = 0;
+pub(crate) const NETLINK_SOCK_DIAG: u32 = 4;
+pub(crate) const NLMSG_ERROR: u16 = 2;
 pub(crate) const NLMSG_DONE: u16 = 3;
 pub(crate) const NLM_F_MULTI: u16 = 2;
 pub(crate) const NLM_F_DUMP: u16 = 0x300;

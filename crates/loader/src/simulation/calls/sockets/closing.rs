@@ -141,7 +141,7 @@ impl Node {
         let socket = self.socket_ref(id);
         if socket.is_datagram() {
             self.disconnect_senders(id);
-        } else if !socket.bytes.is_empty() || socket.resets_on_close() {
+        } else if socket.has_input() || socket.resets_on_close() {
             self.abort_connection(id);
         } else {
             self.close_connection(id);

@@ -31,6 +31,7 @@ impl Node {
         }
 
         self.socket_mut(id).state = State::Listening(VecDeque::new());
+        self.socket_mut(id).peer_process = self.running;
         self.announce(id);
         Ok(0)
     }
@@ -117,7 +118,7 @@ impl Node {
     fn connect_unix(&mut self, id: FileId, name: &[u8]) -> Outcome {
         let listener = self.find_unix_socket(name)?;
         let target = self.socket_ref(listener);
-        require(!target.is_datagram(), EPROTOTYPE)?;
+        require(target.kind == self.socket_ref(id).kind, EPROTOTYPE)?;
         require(target.is_listener() && !target.is_read_closed, ECONNREFUSED)?;
 
         let socket = self.socket_ref(id);
@@ -126,6 +127,7 @@ impl Node {
 
         let other = self.enqueue(listener, target.local.clone());
         self.join_sockets(id, other);
+        self.socket_mut(id).peer_process = self.socket_ref(listener).peer_process;
         Ok(0)
     }
 
@@ -192,8 +194,11 @@ impl Node {
         let parent = self.socket_ref(listener);
         let mut socket = Socket::new(parent.family, parent.kind);
         socket.local = local;
-        if parent.family != AF_UNIX {
-            socket.options = parent.options.clone();
+        socket.options = parent.options.clone();
+        if parent.family == AF_UNIX {
+            socket
+                .options
+                .retain(|&option, _| option == (SOL_SOCKET, SO_PASSCRED));
         }
         let id = self.add_socket(socket, 0);
 
@@ -211,6 +216,7 @@ impl Node {
             let socket = self.socket_mut(id);
             (socket.state, socket.remote, socket.peer) =
                 (State::Connected, remote, Peer::Local(peer));
+            self.socket_mut(id).peer_process = self.running;
             self.files.notify(id, BOTH);
         }
     }

@@ -80,9 +80,13 @@ impl Node {
         let kind = flags & 0xf;
         require_flags(flags - kind, O_CLOEXEC | O_NONBLOCK)?;
         require(matches!(kind, SOCK_RAW | SOCK_DGRAM), ESOCKTNOSUPPORT)?;
-        require(protocol == NETLINK_ROUTE, EPROTONOSUPPORT)?;
+        require(
+            matches!(protocol, NETLINK_ROUTE | NETLINK_SOCK_DIAG),
+            EPROTONOSUPPORT,
+        )?;
 
         let id = self.add_socket(Socket::new(AF_NETLINK, SOCK_DGRAM), flags);
+        self.socket_mut(id).netlink_protocol = protocol;
         self.add_descriptor(id, 0, flags & O_CLOEXEC != 0)
     }
 
@@ -109,6 +113,15 @@ impl Node {
         } = NetlinkHeader::read_from(request).ok_or(EINVAL)?;
         let family = request.get(HEADER_SIZE).map_or(AF_UNSPEC, |&f| f.into());
 
+        // This is the answer of a kernel without the modules for diagnostics. Programs such as
+        // `ss` then read `/proc/net` without a warning.
+        if self.socket_ref(id).netlink_protocol == NETLINK_SOCK_DIAG {
+            let error = (ENOENT.as_result() as u32).to_le_bytes();
+            let message = (NLMSG_ERROR, [&error, &request[..HEADER_SIZE]].concat());
+            self.send_from_kernel(id, sequence_number, vec![message]);
+            return Ok(());
+        }
+
         // The lowest two bits of the kind say whether the request adds, removes, gets or sets.
         if flags & NLM_F_DUMP == 0 || kind % 4 != RTM_GETLINK % 4 {
             return Err(self.unsupported("a netlink request that asks for no list", EOPNOTSUPP));
@@ -127,13 +140,24 @@ impl Node {
         }
         messages.push((NLMSG_DONE, vec![0; 4]));
 
+        self.send_from_kernel(id, sequence_number, messages);
+        Ok(())
+    }
+
+    /// Gives messages to a netlink socket. Each message has a kind and a body.
+    fn send_from_kernel(
+        &mut self,
+        id: FileId,
+        sequence_number: u32,
+        messages: Vec<(u16, Vec<u8>)>,
+    ) {
         let port = self.bind_netlink(id);
         let mut answer = Vec::new();
         for (kind, body) in messages {
             let header = NetlinkHeader {
                 length: (HEADER_SIZE + body.len()) as u32,
                 kind,
-                flags: NLM_F_MULTI,
+                flags: if kind == NLMSG_ERROR { 0 } else { NLM_F_MULTI },
                 sequence_number,
                 port,
             };
@@ -144,7 +168,6 @@ impl Node {
         let kernel = Some(Address::Netlink { port: 0 });
         self.socket_mut(id).datagrams.push_back((kernel, answer));
         self.files.notify(id, EPOLLIN);
-        Ok(())
     }
 
     /// Carries out an `ioctl` of netdevice(7).

@@ -6,7 +6,7 @@ use core::net::SocketAddr;
 
 use super::{Address, Peer, State};
 use crate::protocol::{MAX_REPLY_BYTES, Report, STANDARD_OUTPUT};
-use crate::simulation::calls::channels::take_bytes;
+use crate::simulation::calls::pipes::take_bytes;
 use crate::simulation::calls::transfer::total_length;
 use crate::simulation::linux::*;
 use crate::simulation::open_files::FileId;
@@ -44,6 +44,7 @@ impl Node {
         let socket = self.socket_ref(id);
         let to = match socket.state {
             _ if address == 0 || length == 0 || socket.protocol() == IPPROTO_TCP => None,
+            _ if socket.kind == SOCK_SEQPACKET => None,
             _ if socket.is_datagram() => Some(self.read_address(id, address, length)?),
             State::Connected => return Err(EISCONN.into()),
             _ => return Err(EOPNOTSUPP.into()),
@@ -86,7 +87,7 @@ impl Node {
     fn send_to(&mut self, id: FileId, bytes: Vec<u8>, flags: u32, to: Option<Address>) -> Outcome {
         let length = bytes.len() as u64;
         let socket = self.socket_mut(id);
-        if socket.is_datagram() {
+        if socket.kind != SOCK_STREAM {
             self.send_datagram(id, bytes, to)?;
             return Ok(length);
         }
@@ -117,7 +118,10 @@ impl Node {
                 self.control.report(Report::Sends { connection, bytes });
             }
             Peer::Remote(connection) => self.control.report(Report::Sends { connection, bytes }),
-            Peer::Local(peer) => self.add_input(peer, &bytes),
+            Peer::Local(peer) => {
+                self.socket_mut(peer).last_sender = self.running;
+                self.add_input(peer, &bytes);
+            }
             // The write succeeds, and the other end answers with a reset.
             Peer::None => self.fail(id, EPIPE),
         }
@@ -167,6 +171,7 @@ impl Node {
 
         let from = self.socket_ref(id).local.clone();
         self.socket_mut(receiver).datagrams.push_back((from, bytes));
+        self.socket_mut(receiver).last_sender = self.running;
         self.files.notify(receiver, EPOLLIN);
         Ok(())
     }
@@ -174,7 +179,7 @@ impl Node {
     /// Fails unless a Unix socket accepts datagrams from `sender`.
     pub(super) fn check_receiver(&self, sender: FileId, receiver: FileId) -> Outcome<()> {
         let socket = self.socket_ref(receiver);
-        require(socket.is_datagram(), EPROTOTYPE)?;
+        require(socket.kind == self.socket_ref(sender).kind, EPROTOTYPE)?;
         require(
             socket.state == State::New || socket.peer == Peer::Local(sender),
             EPERM,
@@ -228,7 +233,12 @@ impl Node {
         let can_wait = self.can_wait(id, flags);
 
         let socket = self.socket_mut(id);
-        if socket.is_datagram() {
+        if socket.kind != SOCK_STREAM {
+            let has_connection = socket.kind == SOCK_SEQPACKET;
+            require(
+                !has_connection || socket.state == State::Connected,
+                ENOTCONN,
+            )?;
             if let Some(error) = socket.error.take() {
                 return Err(error.into());
             }
@@ -237,9 +247,13 @@ impl Node {
             } else {
                 socket.datagrams.front().cloned()
             };
+            if removes && next.is_some() {
+                socket.passed.position += 1;
+            }
+
             return match next {
                 Some((from, bytes)) => Ok(Received { bytes, from }),
-                None if socket.is_read_closed && can_wait => Ok(Received {
+                None if socket.is_read_closed && (can_wait || has_connection) => Ok(Received {
                     bytes: Vec::new(),
                     from: None,
                 }),
@@ -342,8 +356,9 @@ impl Node {
             self.receive_into(id, &buffers, flags, header.name, message + NAME_LENGTH)?;
 
         let control = Buffer::new(header.control, header.control_length);
-        let (size, loses_files) = self.receive_files(id, control, flags)?;
-        let truncations = u32::from(is_truncated) * MSG_TRUNC + u32::from(loses_files) * MSG_CTRUNC;
+        let (size, loses_control) = self.receive_control(id, control, flags)?;
+        let truncations =
+            u32::from(is_truncated) * MSG_TRUNC + u32::from(loses_control) * MSG_CTRUNC;
 
         self.answer(message + CONTROL_LENGTH, size)?;
         self.answer(message + FLAGS, truncations)?;

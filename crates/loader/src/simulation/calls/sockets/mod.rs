@@ -10,6 +10,7 @@ mod interface;
 mod messages;
 mod options;
 mod passing;
+mod tables;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -22,6 +23,7 @@ use passing::PassedFiles;
 use crate::protocol::{Connection, Port, Report};
 use crate::simulation::linux::*;
 use crate::simulation::open_files::{FileId, Object};
+use crate::simulation::process::Pid;
 use crate::simulation::{Node, Outcome, require, require_flags};
 
 /// The first port that the kernel selects itself.
@@ -60,6 +62,7 @@ impl Network {
 pub(in crate::simulation) struct Socket {
     family: u32,
     kind: u32,
+    netlink_protocol: u32,
     state: State,
     /// Whether `connect` has started a connection, and has not returned its result yet.
     is_connect_pending: bool,
@@ -68,10 +71,14 @@ pub(in crate::simulation) struct Socket {
     is_bound: bool,
     remote: Option<Address>,
     peer: Peer,
+    /// The process that has created the other end. A listener has its own process here.
+    peer_process: Pid,
+    /// The process that has last sent something to this Unix socket.
+    last_sender: Pid,
     /// The bytes that a stream has received.
     bytes: VecDeque<u8>,
     passed: PassedFiles,
-    /// The datagrams that the socket has received, with their senders.
+    /// The datagrams or the messages of `SOCK_SEQPACKET` that have arrived, with their senders.
     datagrams: VecDeque<(Option<Address>, Vec<u8>)>,
     /// Whether a read returns the end of the stream instead of waiting.
     is_read_closed: bool,
@@ -121,6 +128,15 @@ impl Socket {
         self.kind == SOCK_DGRAM
     }
 
+    fn has_input(&self) -> bool {
+        !self.bytes.is_empty() || !self.datagrams.is_empty()
+    }
+
+    fn unread_bytes(&self) -> usize {
+        let lengths = self.datagrams.iter().map(|(_, bytes)| bytes.len());
+        self.bytes.len() + lengths.sum::<usize>()
+    }
+
     pub(super) fn is_listener(&self) -> bool {
         matches!(self.state, State::Listening(_))
     }
@@ -148,10 +164,7 @@ impl Socket {
         };
 
         for (is_set, event) in [
-            (
-                !self.bytes.is_empty() || !self.datagrams.is_empty(),
-                EPOLLIN,
-            ),
+            (self.has_input(), EPOLLIN),
             (self.is_read_closed, EPOLLIN | EPOLLRDHUP),
             (self.is_read_closed && self.is_write_closed, EPOLLHUP),
             (self.error.is_some(), EPOLLERR),
@@ -166,10 +179,10 @@ impl Socket {
     /// Returns the number of bytes that the next read can return.
     pub(super) fn available_bytes(&self) -> Outcome {
         require(!self.is_listener(), EINVAL)?;
-        Ok(self
-            .datagrams
-            .front()
-            .map_or(self.bytes.len(), |(_, bytes)| bytes.len()) as u64)
+        match self.datagrams.front() {
+            Some((_, bytes)) if self.is_datagram() => Ok(bytes.len() as u64),
+            _ => Ok(self.unread_bytes() as u64),
+        }
     }
 }
 
@@ -181,6 +194,20 @@ fn overlap(one: Port, other: Port) -> bool {
     both_cover_v4
         || one.receives(other.is_udp, other.address)
         || other.receives(one.is_udp, one.address)
+}
+
+/// Checks the arguments of a new socket. Returns its kind without the flags.
+fn check_kind(family: u32, kind_and_flags: u32) -> Outcome<u32> {
+    let kind = kind_and_flags & 0xf;
+    require_flags(kind_and_flags - kind, O_CLOEXEC | O_NONBLOCK)?;
+    require(matches!(family, AF_INET | AF_INET6 | AF_UNIX), EAFNOSUPPORT)?;
+
+    match kind {
+        SOCK_STREAM | SOCK_DGRAM => Ok(kind),
+        SOCK_SEQPACKET if family == AF_UNIX => Ok(kind),
+        SOCK_RAW => Err(EPERM.into()),
+        _ => Err(ESOCKTNOSUPPORT.into()),
+    }
 }
 
 impl Node {
@@ -228,28 +255,12 @@ impl Node {
         )
     }
 
-    /// Checks the arguments of a new socket. Returns its kind without the flags.
-    fn check_kind(&mut self, family: u32, kind_and_flags: u32) -> Outcome<u32> {
-        let kind = kind_and_flags & 0xf;
-        require_flags(kind_and_flags - kind, O_CLOEXEC | O_NONBLOCK)?;
-        require(matches!(family, AF_INET | AF_INET6 | AF_UNIX), EAFNOSUPPORT)?;
-
-        match kind {
-            SOCK_STREAM | SOCK_DGRAM => Ok(kind),
-            SOCK_SEQPACKET if family == AF_UNIX => {
-                Err(self.unsupported("SOCK_SEQPACKET", ESOCKTNOSUPPORT))
-            }
-            SOCK_RAW => Err(EPERM.into()),
-            _ => Err(ESOCKTNOSUPPORT.into()),
-        }
-    }
-
     pub(super) fn socket(&mut self, family: u32, flags: u32, protocol: u32) -> Outcome {
         if family == AF_NETLINK {
             return self.netlink_socket(flags, protocol);
         }
 
-        let socket = Socket::new(family, self.check_kind(family, flags)?);
+        let socket = Socket::new(family, check_kind(family, flags)?);
         require(
             protocol == 0 || protocol == socket.protocol(),
             EPROTONOSUPPORT,
@@ -260,7 +271,7 @@ impl Node {
     }
 
     pub(super) fn socketpair(&mut self, family: u32, flags: u32, result: u64) -> Outcome {
-        let kind = self.check_kind(family, flags)?;
+        let kind = check_kind(family, flags)?;
         require(family == AF_UNIX, EOPNOTSUPP)?;
 
         let ends = [(); 2].map(|()| self.add_socket(Socket::new(family, kind), flags));

@@ -3,10 +3,11 @@
 use alloc::vec;
 
 use super::Socket;
+use super::passing::credentials;
 use crate::protocol::SECOND;
 use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
-use crate::simulation::{Node, Outcome, USER, require};
+use crate::simulation::{Node, Outcome, require};
 
 /// The size that the buffers of a socket appear to have, in bytes.
 const BUFFER_SIZE: u32 = 1 << 18;
@@ -23,7 +24,8 @@ impl Socket {
 
     pub(super) fn protocol(&self) -> u32 {
         match (self.family, self.kind) {
-            (AF_UNIX | AF_NETLINK, _) => 0,
+            (AF_UNIX, _) => 0,
+            (AF_NETLINK, _) => self.netlink_protocol,
             (_, SOCK_STREAM) => IPPROTO_TCP,
             _ => IPPROTO_UDP,
         }
@@ -81,7 +83,6 @@ impl Node {
     ) -> Outcome {
         let id = self.socket_of(fd)?;
         let size = self.memory().get::<u32>(size_address)?;
-        let pid = self.running;
 
         let socket = self.socket_mut(id);
         let number = |value: u32| value.to_le_bytes().to_vec();
@@ -94,14 +95,7 @@ impl Node {
             (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => number(BUFFER_SIZE),
             (SOL_SOCKET, SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST)
             | (IPPROTO_TCP, TCP_NODELAY) => number(socket.is_on(level, name).into()),
-            (SOL_SOCKET, SO_PEERCRED) => {
-                let peer = Credentials {
-                    pid,
-                    user: USER,
-                    group: USER,
-                };
-                peer.as_bytes().to_vec()
-            }
+            (SOL_SOCKET, SO_PEERCRED) => credentials(socket.peer_process),
             _ => match socket.options.get(&(level, name)) {
                 Some(value) => value.clone(),
                 None => vec![0; size.min(MAX_VALUE) as usize],

@@ -1,4 +1,4 @@
-//! Passes descriptors through a Unix stream socket, with control messages of the type `SCM_RIGHTS`.
+//! Passes descriptors and credentials through a Unix socket, with control messages.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -6,15 +6,17 @@ use core::ops::Range;
 
 use super::Peer;
 use crate::simulation::linux::*;
+use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::FileId;
-use crate::simulation::{Node, Outcome, require};
+use crate::simulation::process::Pid;
+use crate::simulation::{Node, Outcome, USER, require};
 
 const HEADER_SIZE: u64 = size_of::<ControlHeader>() as u64;
 
 /// The files that are on their way to a socket.
 #[derive(Default)]
 pub(super) struct PassedFiles {
-    /// The number of bytes that the socket has returned so far.
+    /// The number of bytes that the socket has returned so far. `SOCK_SEQPACKET` counts messages.
     pub position: u64,
     /// The files of each message, with the positions of its bytes in the stream.
     messages: VecDeque<(Range<u64>, Vec<FileId>)>,
@@ -29,6 +31,34 @@ impl PassedFiles {
             None => length,
         }
     }
+}
+
+/// Returns `struct ucred` for a process.
+pub(super) fn credentials(pid: Pid) -> Vec<u8> {
+    let credentials = Credentials {
+        pid,
+        user: USER,
+        group: USER,
+    };
+    credentials.as_bytes().to_vec()
+}
+
+/// Appends a control message to data that may have at most `capacity` bytes. Returns whether the
+/// whole message fits.
+fn add_control_message(data: &mut Vec<u8>, capacity: u64, kind: u32, value: &[u8]) -> bool {
+    let space = capacity - data.len() as u64;
+    let size = HEADER_SIZE + value.len() as u64;
+    if space >= HEADER_SIZE {
+        let header = ControlHeader {
+            length: size.min(space),
+            level: SOL_SOCKET,
+            kind,
+        };
+        data.extend(header.as_bytes());
+        data.extend(value);
+        data.resize(data.len().next_multiple_of(8).min(capacity as usize), 0);
+    }
+    size <= space
 }
 
 impl Node {
@@ -49,10 +79,13 @@ impl Node {
                 kind,
             } = self.memory().get(header)?;
             require((HEADER_SIZE..=length - offset).contains(&size), EINVAL)?;
+            offset += size.next_multiple_of(8);
 
-            if (level, kind) != (SOL_SOCKET, SCM_RIGHTS) {
-                return Err(self.unsupported("sending credentials", EOPNOTSUPP));
+            // A process may send only its own credentials, and the receiver gets those anyway.
+            if level != SOL_SOCKET || kind == SCM_CREDENTIALS {
+                continue;
             }
+            require(kind == SCM_RIGHTS, EINVAL)?;
             if self.socket_ref(id).is_datagram() {
                 return Err(self.unsupported("sending descriptors in a datagram", EOPNOTSUPP));
             }
@@ -60,7 +93,6 @@ impl Node {
             for index in 0..(size - HEADER_SIZE) / 4 {
                 files.push(self.any_file(self.memory().get(header + HEADER_SIZE + 4 * index)?)?);
             }
-            offset += size.next_multiple_of(8);
         }
         Ok(files)
     }
@@ -70,6 +102,8 @@ impl Node {
         let Peer::Local(peer) = self.socket_ref(id).peer else {
             return;
         };
+        let is_stream = self.socket_ref(id).kind == SOCK_STREAM;
+        let length = if is_stream { length } else { 1 };
         if files.is_empty() || length == 0 {
             return;
         }
@@ -78,7 +112,7 @@ impl Node {
             self.files.hold(file);
         }
         let socket = self.socket_mut(peer);
-        let end = socket.passed.position + socket.bytes.len() as u64;
+        let end = socket.passed.position + (socket.bytes.len() + socket.datagrams.len()) as u64;
         socket.passed.messages.push_back((end - length..end, files));
     }
 
@@ -99,18 +133,27 @@ impl Node {
         }
     }
 
-    /// Opens the files of the bytes that a socket has just returned, and writes their descriptors
-    /// to a buffer for control data. Returns the size of the data, and whether a file did not fit.
-    pub(super) fn receive_files(
+    /// Writes the control data for the bytes that a socket has just returned, and opens their
+    /// files. Returns the size of the data, and whether a part did not fit.
+    pub(super) fn receive_control(
         &mut self,
         id: FileId,
         control: Buffer,
         flags: u32,
     ) -> Outcome<(u64, bool)> {
-        let mut descriptors = Vec::new();
+        let mut data = Vec::new();
         let mut is_truncated = false;
+
+        let socket = self.socket_ref(id);
+        if socket.family == AF_UNIX && socket.is_on(SOL_SOCKET, SO_PASSCRED) {
+            let sender = credentials(socket.last_sender);
+            is_truncated =
+                !add_control_message(&mut data, control.length, SCM_CREDENTIALS, &sender);
+        }
+
+        let mut descriptors = Vec::new();
         for file in self.take_passed_files(id, self.socket_ref(id).passed.position) {
-            if HEADER_SIZE + descriptors.len() as u64 + 4 > control.length {
+            if HEADER_SIZE + (data.len() + descriptors.len()) as u64 + 4 > control.length {
                 self.release_file(file);
                 is_truncated = true;
                 continue;
@@ -121,19 +164,10 @@ impl Node {
                 Err(_) => is_truncated = true,
             }
         }
-        if descriptors.is_empty() {
-            return Ok((0, is_truncated));
+        if !descriptors.is_empty() {
+            add_control_message(&mut data, control.length, SCM_RIGHTS, &descriptors);
         }
 
-        let size = HEADER_SIZE + descriptors.len() as u64;
-        let header = ControlHeader {
-            length: size,
-            level: SOL_SOCKET,
-            kind: SCM_RIGHTS,
-        };
-        let memory = self.memory_mut();
-        memory.put(control.address, header)?;
-        memory.write(control.address + HEADER_SIZE, &descriptors)?;
-        Ok((size.next_multiple_of(8).min(control.length), is_truncated))
+        Ok((self.scatter(&[control], &data)?, is_truncated))
     }
 }
