@@ -46,7 +46,7 @@ pub(super) struct Control {
 
 impl Control {
     pub(super) fn report(&mut self, report: Report) {
-        let is_repeated = report == Report::DiskFailed && self.reports.contains(&report);
+        let is_repeated = matches!(report, Report::Lacks { .. } | Report::DiskFailed) && self.reports.contains(&report);
         if !is_repeated {
             self.reports.push(report);
         }

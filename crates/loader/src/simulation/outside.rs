@@ -259,6 +259,7 @@ impl Node {
             "/etc/hostname" | "/proc/sys/kernel/hostname" => {
                 text(format!("{}\n", self.host_name()))
             }
+            _ if path.starts_with("/proc/net/") => text(self.socket_table(path)?),
             "/etc/hosts" => text(self.hosts_file()),
             "/proc/stat" => {
                 let boot = (self.clock.wall() - self.clock.monotonic()) / SECOND;
