@@ -5,6 +5,7 @@
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::net::{IpAddr, Ipv6Addr, SocketAddr};
@@ -174,6 +175,16 @@ impl<T: Encode> Encode for Box<T> {
 
     fn decode(input: &mut &[u8]) -> Option<Self> {
         T::decode(input).map(Box::new)
+    }
+}
+
+impl<T: Encode> Encode for Rc<T> {
+    fn encode(&self, output: &mut Vec<u8>) {
+        T::encode(self, output);
+    }
+
+    fn decode(input: &mut &[u8]) -> Option<Self> {
+        T::decode(input).map(Rc::new)
     }
 }
 

@@ -14,7 +14,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use crate::disk::{Disk, Look};
+use crate::disk::{DiskPart, Look};
 use crate::encoding::{Encode, encode_enum, encode_struct};
 use crate::image::Image;
 
@@ -65,7 +65,6 @@ pub struct Launch {
     pub mounts: BTreeMap<String, String>,
     /// The preloaded libraries in which the loader looks for the function `mf_observe`.
     pub probes: Vec<String>,
-    pub disk: Disk,
     pub now: i64,
     /// The difference between the wall clock and `now`.
     pub wall_offset: i64,
@@ -88,6 +87,9 @@ pub enum Command {
     /// Reads a part of a file for the later copies of a process that has no server. The answer is
     /// [`Report::Preloaded`].
     Preload { part: FilePart },
+    /// Sends a part of the disk for the next [`Command::Start`] or [`Command::Resume`]. The answer
+    /// is [`Report::DiskReceived`].
+    ReceiveDisk { part: DiskPart },
     /// Loads the server.
     Start { launch: Box<Launch> },
     /// Continues after [`Report::Paused`] with another disk. The numbers of new connections start
@@ -95,7 +97,6 @@ pub enum Command {
     /// For the monotonic clock and the timers of the server, no time passes until `now`.
     Resume {
         now: i64,
-        disk: Box<Disk>,
         first_connection: Connection,
         seed: u64,
     },
@@ -242,8 +243,10 @@ pub enum Report {
     Copied { pid: i32 },
     /// The process is like a new copy. If `is_done` is false, the process is useless instead.
     Rewound { is_done: bool },
-    /// The state of the disk.
-    Disk { disk: Box<Disk> },
+    /// A part of the disk. The frames with the other parts follow without a command.
+    Disk { part: DiskPart },
+    /// The answer to [`Command::ReceiveDisk`].
+    DiskReceived,
     /// The threads and mappings of the process that has run last.
     Image { image: Box<Image> },
     /// Pages by their address. The other pages contain only zeros or cannot be read.
@@ -348,7 +351,6 @@ encode_struct!(Launch {
     environment,
     mounts,
     probes,
-    disk,
     now,
     wall_offset,
     first_connection,
@@ -373,7 +375,7 @@ encode_struct!(Port {
 
 encode_enum!(Command {
     0 => Start { launch },
-    1 => Resume { now, disk, first_connection, seed },
+    1 => Resume { now, first_connection, seed },
     2 => Time { now },
     3 => RunTimers { until },
     4 => WallClock { offset },
@@ -392,6 +394,7 @@ encode_enum!(Command {
     17 => Late { count },
     18 => Copy { max_saved },
     19 => SendDisk {},
+    56 => ReceiveDisk { part },
     20 => PauseThread { point, duration },
     21 => CountPoints { counts },
     22 => EndPauses {},
@@ -418,7 +421,8 @@ encode_enum!(Report {
     11 => Paused { looks, earlier_call },
     12 => Ended { now, ending },
     13 => Copied { pid },
-    14 => Disk { disk },
+    14 => Disk { part },
+    56 => DiskReceived {},
     15 => Broken { reason },
     16 => DiskFailed {},
     17 => CannotStart { message },

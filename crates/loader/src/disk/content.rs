@@ -1,24 +1,45 @@
 //! The bytes of a file.
 
-use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use super::shared_map::SharedMap;
 use crate::encoding::encode_struct;
 
 /// The size of a page of memory and of a block of the disk, in bytes.
 pub const PAGE: u64 = 4096;
 
-/// The bytes of a file. Holes need no memory, because servers reserve many megabytes for logs.
+static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
+
+/// At most [`PAGE`] bytes. With the reference count in the same block, a page would need 8 KiB of
+/// the loader's heap.
+pub(super) type Page = Rc<Vec<u8>>;
+
+/// The bytes of a file. Zeros need no memory, because servers reserve many megabytes for logs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Content {
-    size: u64,
-    /// The pages that were written, by their offset. Missing bytes at the end of a page are zero.
-    pages: BTreeMap<u64, Vec<u8>>,
+    pub(super) size: u64,
+    /// The pages by their index. Missing pages and missing bytes at the end of a page are zero.
+    pub(super) pages: SharedMap<Page>,
+}
+
+/// The part of a write that lies within one page.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Piece {
+    pub(super) offset: u64,
+    pub(super) length: u64,
+    /// At least `length` bytes, or `None` for zeros.
+    pub(super) bytes: Option<Page>,
 }
 
 encode_struct!(Content { size, pages });
+encode_struct!(Piece {
+    offset,
+    length,
+    bytes
+});
 
 impl Content {
     /// Returns the size in bytes.
@@ -39,8 +60,10 @@ impl Content {
 
     /// Lists the parts of a range that are not holes, each with its offset.
     pub fn parts(&self, range: Range<u64>) -> impl Iterator<Item = (u64, &[u8])> {
-        let pages = self.pages.range(range.start / PAGE * PAGE..range.end);
-        pages.filter_map(move |(&page, bytes)| {
+        let pages = self.pages.iter_from(range.start / PAGE);
+        let pages = pages.take_while(move |(index, _)| index * PAGE < range.end);
+        pages.filter_map(move |(index, bytes)| {
+            let page = index * PAGE;
             let start = range.start.max(page);
             let end = range.end.min(page + bytes.len() as u64);
             Some((
@@ -50,42 +73,70 @@ impl Content {
         })
     }
 
-    pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
-        for (start, part) in split_pages(offset, bytes) {
-            let page = self.pages.entry(start / PAGE * PAGE).or_default();
-            let first = (start % PAGE) as usize;
-            let end = first + part.len();
+    pub(super) fn write(&mut self, piece: &Piece) {
+        let index = piece.offset / PAGE;
+        self.size = self.size.max(piece.offset + piece.length);
 
-            if page.len() < end {
-                page.resize(end, 0);
+        // The write, the current file and the durable file share a whole page.
+        if piece.length == PAGE {
+            match &piece.bytes {
+                Some(page) => self.pages.insert(index, page.clone()),
+                None => drop(self.pages.remove(index)),
             }
-            page[first..end].copy_from_slice(part);
-            self.size = self.size.max(start + part.len() as u64);
+            return;
         }
+
+        if piece.bytes.is_some() && self.pages.get(index).is_none() {
+            self.pages.insert(index, Page::default());
+        }
+        let Some(page) = self.pages.get_mut(index).map(Rc::make_mut) else {
+            return;
+        };
+
+        let first = (piece.offset % PAGE) as usize;
+        let end = first + piece.length as usize;
+        if page.len() < end {
+            // The usual growth of a vector could exceed the size of a page.
+            page.reserve_exact(end.next_power_of_two() - page.len());
+            page.resize(end, 0);
+        }
+        let bytes = piece.bytes.as_deref().map_or(&ZEROS[..], Vec::as_slice);
+        page[first..end].copy_from_slice(&bytes[..end - first]);
     }
 
     pub(super) fn resize(&mut self, size: u64) {
-        self.pages.retain(|&page, _| page < size);
-        if let Some(page) = self.pages.get_mut(&(size / PAGE * PAGE)) {
-            page.truncate((size % PAGE) as usize);
+        self.pages.remove_from(size.div_ceil(PAGE), |_| true);
+        if let Some(page) = self.pages.get_mut(size / PAGE) {
+            Rc::make_mut(page).truncate((size % PAGE) as usize);
         }
         self.size = size;
     }
 }
 
-/// Splits a write at the borders of pages. Lists the parts with their offsets.
-pub(super) fn split_pages(mut offset: u64, mut bytes: &[u8]) -> impl Iterator<Item = (u64, &[u8])> {
-    core::iter::from_fn(move || {
-        if bytes.is_empty() {
-            return None;
-        }
+impl Piece {
+    /// Splits a write at the borders of pages.
+    pub(super) fn split(mut offset: u64, mut rest: &[u8]) -> Vec<Piece> {
+        let mut pieces = Vec::with_capacity(rest.len().div_ceil(PAGE as usize));
+        while !rest.is_empty() {
+            let length = (rest.len() as u64).min(PAGE - offset % PAGE);
+            let (bytes, later) = rest.split_at(length as usize);
+            let bytes = (!are_zeros(bytes)).then(|| Rc::new(bytes.to_vec()));
 
-        let length = bytes.len().min((PAGE - offset % PAGE) as usize);
-        let part = (offset, &bytes[..length]);
-        offset += length as u64;
-        bytes = &bytes[length..];
-        Some(part)
-    })
+            pieces.push(Piece {
+                offset,
+                length,
+                bytes,
+            });
+            offset += length;
+            rest = later;
+        }
+        pieces
+    }
+}
+
+fn are_zeros(bytes: &[u8]) -> bool {
+    let (words, rest) = bytes.as_chunks();
+    words.iter().all(|word| u128::from_ne_bytes(*word) == 0) && rest.iter().all(|byte| *byte == 0)
 }
 
 #[cfg(test)]
@@ -98,7 +149,7 @@ mod tests {
     proptest! {
         #[test]
         fn a_file_behaves_like_a_vector(
-            steps in vec((any::<bool>(), 0..13_000_usize, 1..5000_usize, 1..=255_u8), 0..10),
+            steps in vec((any::<bool>(), 0..13_000_usize, 1..9000_usize, 0..3_u8), 0..10),
         ) {
             let mut content = Content::default();
             let mut expected = Vec::new();
@@ -112,7 +163,7 @@ mod tests {
                     content.resize(offset as u64);
                     expected.resize(offset, 0);
                 } else {
-                    content.write(offset as u64, &vec![byte; length]);
+                    for piece in Piece::split(offset as u64, &vec![byte; length]) { content.write(&piece); }
                     expected.resize(expected.len().max(offset + length), 0);
                     expected[offset..offset + length].fill(byte);
                 }

@@ -1,15 +1,15 @@
 //! The disk of a node, and the data that survives a loss of power.
 //!
 //! ```
-//! use modelfuzz_loader::disk::{Change, Disk, HOME, Kind, Name};
+//! use modelfuzz_loader::disk::{Disk, HOME, Kind, Name};
 //!
 //! let mut disk = Disk::default();
 //! let name = Name { folder: HOME, text: b"log".to_vec() };
 //! let inode = disk.create(Some(name), Kind::file(), 0o644);
 //!
-//! disk.change(Change::Write { inode, offset: 0, bytes: b"one".to_vec() });
+//! disk.write(inode, 0, b"one");
 //! disk.sync(inode);
-//! disk.change(Change::Write { inode, offset: 3, bytes: b"two".to_vec() });
+//! disk.write(inode, 3, b"two");
 //!
 //! disk.lose_power();
 //! assert_eq!(disk.content(inode).read(0, 100), b"one");
@@ -21,31 +21,37 @@
 //! Not Created Equal" (OSDI 2014, section 2).
 
 mod content;
+mod shared_map;
+mod tear;
+mod transfer;
 mod tree;
+mod unsynced;
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-pub use content::{Content, PAGE};
+pub use content::{Content, PAGE, Piece};
+pub use transfer::{DiskPart, Transfer};
 use tree::Tree;
-pub use tree::{Change, HOME, Inode, InodeId, Kind, Name, TEMPORARY};
+pub use tree::{Change, HOME, Inode, InodeId, Kind, Name, ROOTS, RUN, SHARED_MEMORY, TEMPORARY};
+use unsynced::{Entry, Unsynced};
 
-use crate::encoding::{encode_enum, encode_struct};
+use crate::encoding::encode_enum;
 use crate::protocol::{SECOND, START};
-use crate::random::Random;
 
 /// The age at which Linux writes dirty data back (`vm.dirty_expire_centisecs`).
 pub const WRITE_BACK_AGE: i64 = 30 * SECOND;
 
-/// The files of a node.
+/// The files of a node. A clone takes constant time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disk {
     /// The files as the server sees them.
     current: Tree,
     /// The files that survive every loss of power.
     durable: Tree,
-    /// The changes that lead from `durable` to `current`, oldest first.
-    unsynced: Vec<Unsynced>,
+    /// The changes that lead from `durable` to `current`.
+    unsynced: Unsynced,
+    memory: Memory,
     next_inode: InodeId,
     /// The time on the clock that never jumps, in nanoseconds since 1970.
     now: i64,
@@ -53,11 +59,11 @@ pub struct Disk {
     wall_clock: i64,
 }
 
+/// The files that are only in memory, such as those in `/run`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Unsynced {
-    change: Change,
-    time: i64,
-    wall_clock: i64,
+struct Memory {
+    tree: Tree,
+    next_inode: InodeId,
 }
 
 /// Something that a server has seen on its disk while it started.
@@ -76,21 +82,56 @@ pub enum Look {
 
 impl Default for Disk {
     fn default() -> Disk {
-        Disk {
-            current: Tree::new(START),
-            durable: Tree::new(START),
-            unsynced: Vec::new(),
+        let tree = Tree::new([(HOME, 0o700), (TEMPORARY, 0o1777)], START);
+        let mut disk = Disk {
+            current: tree.clone(),
+            durable: tree,
+            unsynced: Unsynced::default(),
+            memory: Memory {
+                tree: Tree::new([(RUN, 0o755), (SHARED_MEMORY, 0o1777)], START),
+                next_inode: SHARED_MEMORY + 1,
+            },
             next_inode: TEMPORARY + 1,
             now: START,
             wall_clock: START,
-        }
+        };
+
+        let lock = Name {
+            folder: RUN,
+            text: b"lock".to_vec(),
+        };
+        disk.create(Some(lock), Kind::folder(RUN), 0o1777);
+        disk.memory.tree.forget_changes();
+        disk
     }
 }
 
 impl Disk {
+    /// Returns whether an inode is only in memory. Such an inode has no faults, and each crash of
+    /// the node removes the inode.
+    pub fn is_in_memory(id: InodeId) -> bool {
+        id >= RUN
+    }
+
+    fn tree(&self, id: InodeId) -> &Tree {
+        if Disk::is_in_memory(id) {
+            &self.memory.tree
+        } else {
+            &self.current
+        }
+    }
+
+    /// Replaces everything by the state of another disk, except for the files in memory.
+    pub fn load(&mut self, other: &Disk) {
+        *self = Disk {
+            memory: self.memory.clone(),
+            ..other.clone()
+        };
+    }
+
     /// Returns an inode. Panics if the inode does not exist.
     pub fn inode(&self, id: InodeId) -> &Inode {
-        &self.current.inodes[&id]
+        self.tree(id).get(id).expect("the inode exists")
     }
 
     /// Returns the bytes of a file. Panics if the inode is not a file.
@@ -103,7 +144,7 @@ impl Disk {
 
     /// Returns the entries of a folder, or `None` if the inode is not a folder.
     pub fn entries(&self, id: InodeId) -> Option<&BTreeMap<Vec<u8>, InodeId>> {
-        match &self.current.inodes.get(&id)?.kind {
+        match &self.tree(id).get(id)?.kind {
             Kind::Folder { entries, .. } => Some(entries),
             _ => None,
         }
@@ -117,19 +158,46 @@ impl Disk {
     /// Returns the number of the call of a look, if the server would now see something else.
     pub fn contradicts(&self, look: &Look) -> Option<u64> {
         match look {
+            // A paused server keeps its own files in memory.
+            Look::Name { name, .. } if Disk::is_in_memory(name.folder) => None,
+            Look::Content { inode, .. } if Disk::is_in_memory(*inode) => None,
             Look::Name { call, name, inode } => (self.find(name) != *inode).then_some(*call),
             Look::Content { call, inode } => {
-                let inode = self.current.inodes.get(inode);
+                let inode = self.current.get(*inode);
                 inode.is_none_or(|inode| inode.has_changed).then_some(*call)
             }
         }
     }
 
-    /// Creates an inode and returns its number.
-    pub fn create(&mut self, name: Option<Name>, kind: Kind, mode: u32) -> InodeId {
-        let inode = self.next_inode;
-        self.next_inode += 1;
+    /// Returns an absolute path of an inode, or `None` if the inode has no name.
+    pub fn path_of(&self, mut id: InodeId) -> Option<Vec<u8>> {
+        let mut parts = Vec::new();
+        loop {
+            if let Some((root, _)) = ROOTS.iter().find(|(_, root)| *root == id) {
+                parts.push(*root);
+                parts.reverse();
+                return Some(parts.join(&b'/'));
+            }
 
+            let name_in = |folder| {
+                let (name, _) = self
+                    .entries(folder)?
+                    .iter()
+                    .find(|(_, child)| **child == id)?;
+                Some((folder, name))
+            };
+            let (folder, name) = match self.inode(id).kind {
+                Kind::Folder { parent, .. } => name_in(parent)?,
+                _ => self.tree(id).ids().find_map(name_in)?,
+            };
+            parts.push(name);
+            id = folder;
+        }
+    }
+
+    /// Creates an inode and returns its number. An inode without a name is on the disk.
+    pub fn create(&mut self, name: Option<Name>, kind: Kind, mode: u32) -> InodeId {
+        let inode = self.new_inode(name.as_ref().map_or(HOME, |name| name.folder));
         self.change(Change::Create {
             inode,
             name,
@@ -139,10 +207,41 @@ impl Disk {
         inode
     }
 
+    /// Creates a file in memory that has no name, and returns its number.
+    pub fn create_in_memory(&mut self, mode: u32) -> InodeId {
+        let inode = self.new_inode(RUN);
+        self.change(Change::Create {
+            inode,
+            name: None,
+            kind: Kind::file(),
+            mode,
+        });
+        inode
+    }
+
+    fn new_inode(&mut self, folder: InodeId) -> InodeId {
+        let next = if Disk::is_in_memory(folder) {
+            &mut self.memory.next_inode
+        } else {
+            &mut self.next_inode
+        };
+        core::mem::replace(next, *next + 1)
+    }
+
+    /// Writes bytes to a file. The bytes are not durable yet.
+    pub fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) {
+        let pieces = Piece::split(offset, bytes);
+        self.change(Change::Write { inode, pieces });
+    }
+
     /// Applies a change, which is not durable yet.
     pub fn change(&mut self, change: Change) {
+        if Disk::is_in_memory(change.inode()) {
+            return self.memory.tree.apply(&change, self.wall_clock);
+        }
+
         self.current.apply(&change, self.wall_clock);
-        self.unsynced.push(Unsynced {
+        self.unsynced.push(Entry {
             change,
             time: self.now,
             wall_clock: self.wall_clock,
@@ -155,179 +254,51 @@ impl Disk {
         self.wall_clock = wall_clock;
 
         // Linux writes all data of a file when its oldest dirty page expires.
-        while let Some(oldest) = self.unsynced.first()
-            && oldest.time + WRITE_BACK_AGE <= now
+        while let Some((time, file)) = self.unsynced.oldest()
+            && time + WRITE_BACK_AGE <= now
         {
-            let expiry = oldest.time + WRITE_BACK_AGE;
-            let end = self.unsynced.partition_point(|entry| entry.time < expiry);
-            let file = match oldest.change {
-                Change::Write { inode, .. } => Some(inode),
-                _ => None,
-            };
-            self.commit(end, file);
+            self.commit(self.unsynced.number_at(time + WRITE_BACK_AGE), file);
         }
     }
 
     /// Makes the data of an inode and the whole journal durable, as `fsync` does on ext4.
     pub fn sync(&mut self, inode: InodeId) {
-        self.commit(self.unsynced.len(), Some(inode));
+        if !Disk::is_in_memory(inode) {
+            self.commit(self.unsynced.next_number, Some(inode));
+        }
     }
 
     /// Makes everything durable.
     pub fn sync_all(&mut self) {
-        for entry in self.unsynced.drain(..) {
+        for entry in self.unsynced.entries.values() {
             self.durable.apply(&entry.change, entry.wall_clock);
         }
+        self.unsynced.clear();
     }
 
     /// Makes the current files the first files of a node: they are durable and count as unchanged.
     pub fn finish_setup(&mut self) {
         self.sync_all();
-        for inode in self.durable.inodes.values_mut() {
-            inode.has_changed = false;
-        }
+        self.durable.forget_changes();
 
         self.now = START;
         self.lose_power();
     }
 
-    /// Makes the journal durable up to the change with the index `end`, and the data of `file`.
-    fn commit(&mut self, end: usize, file: Option<InodeId>) {
-        // The number of changes within which the data of a file becomes durable. The writes before
-        // a change of the size must not be applied after it.
-        let mut ends = BTreeMap::new();
-        for (index, entry) in self.unsynced[..end].iter().enumerate() {
-            if let Change::Resize { inode, .. } = entry.change {
-                ends.insert(inode, index);
-            }
+    /// Makes the journal and the data of `file` durable, up to the change with the number `end`.
+    fn commit(&mut self, end: u64, file: Option<InodeId>) {
+        for entry in self.unsynced.take(end, file) {
+            self.durable.apply(&entry.change, entry.wall_clock);
         }
-        ends.extend(file.map(|inode| (inode, end)));
-
-        let mut index = 0;
-        self.unsynced.retain(|entry| {
-            let is_durable = match entry.change {
-                Change::Write { inode, .. } => ends.get(&inode).is_some_and(|&end| index < end),
-                _ => index < end,
-            };
-            if is_durable {
-                self.durable.apply(&entry.change, entry.wall_clock);
-            }
-
-            index += 1;
-            !is_durable
-        });
     }
 
     /// Loses all changes that are not durable.
     pub fn lose_power(&mut self) {
         self.unsynced.clear();
-        self.durable.inodes.retain(|_, inode| inode.links > 0);
+        self.durable.inodes.remove_from(0, |inode| inode.links == 0);
         self.current = self.durable.clone();
     }
-
-    /// Loses a part of the changes that are not durable. `variant` selects the part.
-    ///
-    /// The journal survives up to some moment. Each file keeps some of its first writes before this
-    /// moment, and the first pages of the next write. Later writes may have replaced single pages.
-    pub fn tear(&mut self, variant: u8) {
-        let mut random = Random::new((self.unsynced.len() as u64) << 8 | u64::from(variant));
-        let end = random.up_to(self.unsynced.len());
-        let later = self.unsynced.len() - end;
-        self.commit(end, None);
-        let end = self.unsynced.len() - later;
-
-        // A write after a lost change of the size is lost, too.
-        let mut files: BTreeMap<InodeId, Vec<Write<'_>>> = BTreeMap::new();
-        let mut resized = Vec::new();
-        for (index, entry) in self.unsynced.iter().enumerate() {
-            match &entry.change {
-                Change::Resize { inode, .. } => resized.push(*inode),
-                Change::Write {
-                    inode,
-                    offset,
-                    bytes,
-                } if !resized.contains(inode) => {
-                    files.entry(*inode).or_default().push(Write {
-                        offset: *offset,
-                        bytes,
-                        can_grow: index < end,
-                    });
-                }
-                _ => {}
-            }
-        }
-
-        for (inode, writes) in files {
-            if self.durable.inodes.contains_key(&inode) {
-                let content = self.durable.change_content(inode, self.wall_clock);
-                tear_file(content, &writes, &mut random);
-            }
-        }
-        self.lose_power();
-    }
 }
-
-/// A write that may survive a loss of power.
-struct Write<'a> {
-    offset: u64,
-    bytes: &'a [u8],
-    /// Whether the journal has survived up to the write, so that the file can have a new size.
-    can_grow: bool,
-}
-
-/// Applies a part of the writes to a file.
-fn tear_file(content: &mut Content, writes: &[Write<'_>], random: &mut Random) {
-    let mut first_pages = Vec::new();
-    let mut other_pages = Vec::new();
-    for write in writes {
-        let pages = if write.can_grow {
-            &mut first_pages
-        } else {
-            &mut other_pages
-        };
-        pages.extend(content::split_pages(write.offset, write.bytes));
-    }
-
-    // The journal has already cut the writes. If each file always cut them again, the few variants
-    // of a schedule would rarely keep any write.
-    let keeps_all = random.up_to(1) == 0;
-    let count = if keeps_all {
-        first_pages.len()
-    } else {
-        random.up_to(first_pages.len())
-    };
-
-    let (kept, rest) = first_pages.split_at(count);
-    for (offset, bytes) in kept {
-        content.write(*offset, bytes);
-    }
-
-    // Each page within the file has either none or all of the remaining writes.
-    let seed = random.next();
-    for (offset, bytes) in rest.iter().chain(&other_pages) {
-        if Random::new(seed ^ (offset / PAGE)).up_to(2) == 0 {
-            let length = content
-                .size()
-                .saturating_sub(*offset)
-                .min(bytes.len() as u64);
-            content.write(*offset, &bytes[..length as usize]);
-        }
-    }
-}
-
-encode_struct!(Disk {
-    current,
-    durable,
-    unsynced,
-    next_inode,
-    now,
-    wall_clock
-});
-encode_struct!(Unsynced {
-    change,
-    time,
-    wall_clock
-});
 
 encode_enum!(Look {
     0 => Name { call, name, inode },

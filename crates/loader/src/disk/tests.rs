@@ -1,5 +1,7 @@
 use std::collections::BTreeSet;
 
+use proptest::prelude::*;
+
 use super::*;
 use crate::encoding::Encode;
 
@@ -15,11 +17,7 @@ fn create(disk: &mut Disk, file: &str) -> InodeId {
 }
 
 fn write(disk: &mut Disk, inode: InodeId, offset: u64, text: &str) {
-    disk.change(Change::Write {
-        inode,
-        offset,
-        bytes: text.into(),
-    });
+    disk.write(inode, offset, text.as_bytes());
 }
 
 fn rename(disk: &mut Disk, from: &str, to: &str) {
@@ -176,13 +174,87 @@ fn a_change_contradicts_an_earlier_look() {
     assert_eq!(calls(&disk), [None, None]);
 }
 
-#[test]
-fn a_disk_is_read_back_with_its_unsynced_changes() {
-    let (mut disk, a) = disk_with("a");
-    write(&mut disk, a, 9000, "b");
-    rename(&mut disk, "a", "b");
+/// Sends a disk from the first side to the second side. Returns the size of each part in bytes.
+fn send(disk: &Disk, [sender, receiver]: &mut [Transfer; 2]) -> Vec<usize> {
+    let mut sizes = Vec::new();
+    for part in sender.send(disk) {
+        let mut bytes = Vec::new();
+        part.encode(&mut bytes);
+        sizes.push(bytes.len());
 
-    let mut bytes = Vec::new();
-    disk.encode(&mut bytes);
-    assert_eq!(Disk::decode(&mut bytes.as_slice()), Some(disk));
+        let part = DiskPart::decode(&mut bytes.as_slice()).unwrap();
+        receiver.receive(part).unwrap();
+    }
+
+    assert!(receiver.disk() == disk);
+    sizes
+}
+
+#[test]
+fn only_the_changed_pages_of_a_large_disk_are_sent() {
+    let mut disk = Disk::default();
+    let files = Vec::from_iter((0..1000).map(|number| create(&mut disk, &number.to_string())));
+    for &file in &files {
+        disk.write(file, 0, &[1; 8192]);
+    }
+    disk.sync_all();
+    disk.write(files[0], 0, &vec![2; 4 << 20]);
+    disk.write(files[1], 0, &vec![0; 16 << 20]);
+
+    // Each page is sent once, and zeros are not sent.
+    let mut sides = Default::default();
+    let sizes = send(&disk, &mut sides);
+    assert!(sizes.iter().sum::<usize>() < 13 << 20);
+    assert!(sizes.iter().all(|size| *size < 512 << 10));
+
+    write(&mut disk, files[0], 5, "a");
+    assert!(matches!(send(&disk, &mut sides)[..], [..8000]));
+
+    disk.sync(files[0]);
+    disk.lose_power();
+    assert!(matches!(send(&disk, &mut sides)[..], [..4000]));
+}
+
+#[test]
+fn the_difference_from_another_disk_is_refused() {
+    let (disk, _) = disk_with("a");
+    let mut sender = Transfer::default();
+    sender.send(&disk);
+
+    let part = sender.send(&disk).remove(0);
+    assert_eq!(Transfer::default().receive(part), None);
+}
+
+proptest! {
+    #[test]
+    fn a_disk_goes_back_and_forth_and_a_sync_saves_its_file(
+        steps in proptest::collection::vec((0..12, 0..3_u8, 0..4_usize, 0..9000_usize), 0..40),
+    ) {
+        let mut disk = Disk::default();
+        let mut sides: [Transfer; 2] = Default::default();
+
+        for (step, file, place, length) in steps {
+            let file = file.to_string();
+            let inode = disk.find(&name(&file)).unwrap_or_else(|| create(&mut disk, &file));
+            let offset = [0, 100, 31 * PAGE, 1023 * PAGE][place];
+
+            match step {
+                0..=2 => disk.write(inode, offset, &vec![length as u8 % 3; length]),
+                3 => disk.change(Change::Resize { inode, size: offset }),
+                4 => rename(&mut disk, &file, "0"),
+                5 => disk.set_time(disk.now + 16 * SECOND, disk.now),
+                6 => disk.tear(length as u8),
+                7 => disk.lose_power(),
+                8 => {
+                    disk.sync(inode);
+                    prop_assert!(disk.durable.get(inode).unwrap().kind == disk.inode(inode).kind);
+                }
+                _ => {
+                    send(&disk, &mut sides);
+                    sides.reverse();
+                    disk = sides[0].disk().clone();
+                }
+            }
+        }
+    }
 }

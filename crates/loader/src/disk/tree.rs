@@ -1,9 +1,11 @@
 //! Files and folders at one moment, and the changes that lead to the next moment.
 
 use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use super::Content;
+use super::shared_map::SharedMap;
+use super::{Content, Piece};
 use crate::encoding::{encode_enum, encode_struct};
 
 /// The number of a file, folder or link. Numbers are never used again.
@@ -14,6 +16,20 @@ pub const HOME: InodeId = 1;
 
 /// The folder that the server sees as `/tmp`.
 pub const TEMPORARY: InodeId = 2;
+
+/// The folder `/run`. This inode and all inodes with larger numbers are in memory.
+pub const RUN: InodeId = 1 << 30;
+
+/// The folder `/dev/shm`.
+pub const SHARED_MEMORY: InodeId = RUN + 1;
+
+/// The paths of the folders in which a server can write.
+pub const ROOTS: [(&[u8], InodeId); 4] = [
+    (b"/node", HOME),
+    (b"/tmp", TEMPORARY),
+    (b"/run", RUN),
+    (b"/dev/shm", SHARED_MEMORY),
+];
 
 /// A file, folder or link without its name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -114,34 +130,61 @@ pub enum Change {
     },
     Write {
         inode: InodeId,
-        offset: u64,
-        bytes: Vec<u8>,
+        pieces: Vec<Piece>,
     },
+}
+
+impl Change {
+    /// Returns one of the inodes that change.
+    pub(super) fn inode(&self) -> InodeId {
+        match self {
+            Change::Remove { name } | Change::Rename { from: name, .. } => name.folder,
+            Change::Create { inode, .. }
+            | Change::Link { inode, .. }
+            | Change::SetMode { inode, .. }
+            | Change::SetTime { inode, .. }
+            | Change::Resize { inode, .. }
+            | Change::Write { inode, .. } => *inode,
+        }
+    }
 }
 
 /// All inodes of a disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Tree {
-    pub inodes: BTreeMap<InodeId, Inode>,
+    pub inodes: SharedMap<Rc<Inode>>,
 }
 
 impl Tree {
-    pub(super) fn new(time: i64) -> Tree {
-        let mut inodes = BTreeMap::new();
-        for (id, mode) in [(HOME, 0o700), (TEMPORARY, 0o1777)] {
-            let kind = Kind::folder(id);
-            inodes.insert(
-                id,
-                Inode {
-                    kind,
-                    mode,
-                    links: 1,
-                    modified: time,
-                    has_changed: false,
-                },
-            );
+    /// Creates a tree with empty root folders, which have these numbers and modes.
+    pub(super) fn new(roots: [(InodeId, u32); 2], time: i64) -> Tree {
+        let mut inodes = SharedMap::default();
+        for (id, mode) in roots {
+            let root = Inode {
+                kind: Kind::folder(id),
+                mode,
+                links: 1,
+                modified: time,
+                has_changed: false,
+            };
+            inodes.insert(id.into(), Rc::new(root));
         }
         Tree { inodes }
+    }
+
+    pub(super) fn get(&self, id: InodeId) -> Option<&Inode> {
+        self.inodes.get(id.into()).map(Rc::as_ref)
+    }
+
+    pub(super) fn ids(&self) -> impl Iterator<Item = InodeId> {
+        self.inodes.iter_from(0).map(|(id, _)| id as InodeId)
+    }
+
+    /// Lets all inodes count as unchanged.
+    pub(super) fn forget_changes(&mut self) {
+        for id in Vec::from_iter(self.ids()) {
+            self.change(id).has_changed = false;
+        }
     }
 
     /// Applies a change that happened at this time of the wall clock.
@@ -160,7 +203,7 @@ impl Tree {
                     modified: time,
                     has_changed: true,
                 };
-                self.inodes.insert(*inode, new);
+                self.inodes.insert((*inode).into(), Rc::new(new));
                 if let Some(name) = name {
                     self.link(name, *inode, time);
                 }
@@ -184,18 +227,18 @@ impl Tree {
             Change::SetMode { inode, mode } => self.change(*inode).mode = *mode,
             Change::SetTime { inode, time } => self.change(*inode).modified = *time,
             Change::Resize { inode, size } => self.change_content(*inode, time).resize(*size),
-            Change::Write {
-                inode,
-                offset,
-                bytes,
-            } => {
-                self.change_content(*inode, time).write(*offset, bytes);
+            Change::Write { inode, pieces } => {
+                let content = self.change_content(*inode, time);
+                for piece in pieces {
+                    content.write(piece);
+                }
             }
         }
     }
 
     fn change(&mut self, id: InodeId) -> &mut Inode {
-        let inode = self.inodes.get_mut(&id).expect("a changed inode exists");
+        let inode = self.inodes.get_mut(id.into());
+        let inode = Rc::make_mut(inode.expect("a changed inode exists"));
         inode.has_changed = true;
         inode
     }
@@ -236,7 +279,6 @@ impl Tree {
     }
 }
 
-encode_struct!(Tree { inodes });
 encode_struct!(Inode {
     kind,
     mode,
@@ -261,5 +303,5 @@ encode_enum!(Change {
     4 => SetMode { inode, mode },
     5 => SetTime { inode, time },
     6 => Resize { inode, size },
-    7 => Write { inode, offset, bytes },
+    7 => Write { inode, pieces },
 });

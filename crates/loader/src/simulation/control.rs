@@ -9,6 +9,7 @@ use super::machine::heap;
 use super::machine::kernel::{self, Sockets};
 use super::machine::preload::Preloaded;
 use super::thread::Wait;
+use crate::disk::{DiskPart, Transfer};
 use crate::protocol::{
     Command, Ending, FRAME_HEADER, FilePart, Launch, MILLISECOND, Report, STANDARD_INPUT,
     decode_frame, encode_frame,
@@ -36,6 +37,7 @@ pub(super) struct Control {
     used_files: Vec<Report>,
     /// Whether the server has caused a frame, which ends its start.
     pub has_reported: bool,
+    pub transfer: Transfer,
     /// The time up to which timers fire without the controller.
     timers_until: i64,
     /// The sockets that came with the last frame.
@@ -113,6 +115,7 @@ impl Control {
                 Some(Command::Copy { .. }) => {
                     self.fork();
                 }
+                Some(Command::ReceiveDisk { part }) => self.receive_disk(part),
                 Some(Command::Preload { part }) => {
                     preloaded.add(part);
                     self.send(Report::Preloaded);
@@ -120,6 +123,13 @@ impl Control {
                 _ => panic!("this command needs a server"),
             }
         }
+    }
+
+    fn receive_disk(&mut self, part: DiskPart) {
+        self.transfer
+            .receive(part)
+            .expect("the controller sends a valid disk");
+        self.send(Report::DiskReceived);
     }
 
     /// Asks the controller to preload a part of a file, and ends this process.
@@ -201,9 +211,11 @@ impl Node {
                 [Command::SendDisk] => {
                     self.save_all_mappings();
                     self.update_disk_time();
-                    let disk = Box::new(self.disk.clone());
-                    self.control.send(Report::Disk { disk });
+                    for part in self.control.transfer.send(&self.disk) {
+                        self.control.send(Report::Disk { part });
+                    }
                 }
+                [Command::ReceiveDisk { part }] => self.control.receive_disk(part.clone()),
                 [Command::SendImage] => {
                     let image = Box::new(self.image());
                     self.control.send(Report::Image { image });
@@ -250,13 +262,12 @@ impl Node {
         match command {
             Command::Resume {
                 now,
-                disk,
                 first_connection,
                 seed,
             } => {
                 self.clock.lag = (now - self.clock.now).max(0);
                 self.random.mix(seed);
-                self.disk = *disk;
+                self.disk.load(self.control.transfer.disk());
                 self.network.next_connection = first_connection;
             }
             Command::Time { now } => self.advance_clock(now - self.clock.lag),
@@ -301,6 +312,7 @@ impl Node {
             | Command::Preload { .. }
             | Command::Rewind
             | Command::SendDisk
+            | Command::ReceiveDisk { .. }
             | Command::SendImage
             | Command::SendMemory { .. }
             | Command::RunTo { .. }

@@ -1,9 +1,12 @@
 //! The faults that a schedule injects into operations of the disk.
+//!
+//! Each function gets the file or folder of the operation, because files in memory have no faults.
 
 use super::linux::*;
 use super::process::Pid;
 use super::thread::Wait;
 use super::{Node, Outcome, Stop};
+use crate::disk::{Disk, InodeId};
 use crate::protocol::{Ending, Report};
 
 /// The faults that wait for an operation.
@@ -22,10 +25,11 @@ pub(super) struct DiskFaults {
 
 impl Node {
     /// Announces a call that changes the disk. The node may crash here.
-    pub(super) fn begin_disk_operation(&mut self) -> Outcome<()> {
+    pub(super) fn begin_disk_operation(&mut self, inode: InodeId) -> Outcome<()> {
         self.require_resumed()?;
 
         match self.disk_faults.crash_at {
+            _ if Disk::is_in_memory(inode) => {}
             Some(..=1) => self.end(Ending::Crash),
             Some(count) => self.disk_faults.crash_at = Some(count - 1),
             None => {}
@@ -36,9 +40,9 @@ impl Node {
     }
 
     /// Announces a write, a sync, or the creation of a file. These operations can also fail.
-    pub(super) fn begin_disk_write(&mut self) -> Outcome<()> {
-        self.begin_disk_operation()?;
-        if core::mem::take(&mut self.disk_faults.fails) {
+    pub(super) fn begin_disk_write(&mut self, inode: InodeId) -> Outcome<()> {
+        self.begin_disk_operation(inode)?;
+        if !Disk::is_in_memory(inode) && core::mem::take(&mut self.disk_faults.fails) {
             self.control.report(Report::DiskFailed);
             return Err(EIO.into());
         }
@@ -46,8 +50,8 @@ impl Node {
     }
 
     /// Fails if the disk is full.
-    pub(super) fn require_space(&mut self) -> Outcome<()> {
-        if self.disk_faults.is_full {
+    pub(super) fn require_space(&mut self, inode: InodeId) -> Outcome<()> {
+        if self.disk_faults.is_full && !Disk::is_in_memory(inode) {
             self.control.report(Report::DiskFailed);
             return Err(ENOSPC.into());
         }
@@ -55,7 +59,11 @@ impl Node {
     }
 
     /// Holds the current thread if the disk is slow. Other threads go on.
-    pub(super) fn wait_for_slow_disk(&mut self) -> Outcome<()> {
+    pub(super) fn wait_for_slow_disk(&mut self, inode: InodeId) -> Outcome<()> {
+        if Disk::is_in_memory(inode) {
+            return Ok(());
+        }
+
         let id = self.thread().id;
         let faults = &mut self.disk_faults;
         if let Some(duration) = faults.slow_sync.take() {

@@ -32,7 +32,6 @@ struct Program {
 impl Node {
     /// Loads the server. If this fails, the controller learns the reason.
     pub(super) fn start(&mut self, launch: Launch) {
-        self.disk = launch.disk;
         self.open_standard_streams(launch.is_client);
 
         let to_bytes = |texts: Vec<String>| {

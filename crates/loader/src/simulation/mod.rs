@@ -142,6 +142,7 @@ impl Node {
         Node {
             index: launch.node,
             hosts: launch.hosts.clone(),
+            disk: control.transfer.disk().clone(),
             control,
             clock: Clock::new(launch.node, launch.now, launch.wall_offset),
             random: Random::new(launch.seed),
@@ -150,7 +151,6 @@ impl Node {
             traces: launch.traces,
             pause: launch.pause_before.map(Pause::new),
             checkpoint: None,
-            disk: Disk::default(),
             disk_faults: DiskFaults::default(),
             mapped_files: BTreeSet::new(),
             locks: Vec::new(),

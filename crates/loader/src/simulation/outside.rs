@@ -69,13 +69,14 @@ const TEXTS: &[(&str, &str)] = &[
     ("/sys/devices/system/cpu/possible", "0\n"),
 ];
 
-const LINKS: [(&str, &str); 7] = [
+const LINKS: [(&str, &str); 8] = [
     ("/dev/fd", "/proc/self/fd"),
-    ("/dev/shm", "/tmp"),
     ("/dev/stdin", "/proc/self/fd/0"),
     ("/dev/stdout", "/proc/self/fd/1"),
     ("/dev/stderr", "/proc/self/fd/2"),
     ("/etc/localtime", "/usr/share/zoneinfo/UTC"),
+    ("/var/lock", "/run/lock"),
+    ("/var/run", "/run"),
     ("/var/tmp", "/tmp"),
 ];
 
@@ -216,7 +217,7 @@ impl Node {
         let is_hidden = HIDDEN
             .iter()
             .any(|folder| below(path, folder.as_bytes()).is_some());
-        let may_be_fixed = is_hidden || path.starts_with(b"/etc/") || path == b"/var/tmp";
+        let may_be_fixed = is_hidden || path.starts_with(b"/etc/") || path.starts_with(b"/var/");
         let source = match str::from_utf8(path) {
             Ok(path) if may_be_fixed => self.fixed_source(path),
             _ => None,

@@ -1,6 +1,7 @@
 //! Finds the file to which a path leads.
 //!
-//! `/node` and `/tmp` are on the disk of the node. All other paths are [outside](super::outside).
+//! `/node` and `/tmp` are on the disk of the node, and `/run` and `/dev/shm` are in its memory. All
+//! other paths are [outside](super::outside).
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -9,10 +10,7 @@ use super::linux::*;
 use super::open_files::Object;
 use super::outside::{Entry, Source};
 use super::{Node, Outcome, Stop, require};
-use crate::disk::{HOME, InodeId, Kind, Name, TEMPORARY};
-
-/// The paths of the two folders on the disk.
-const ROOTS: [(&[u8], InodeId); 2] = [(b"/node", HOME), (b"/tmp", TEMPORARY)];
+use crate::disk::{HOME, InodeId, Kind, Name, ROOTS, RUN, SHARED_MEMORY, TEMPORARY};
 
 /// The maximum number of symbolic links in one path.
 const MAX_LINKS: u32 = 40;
@@ -141,7 +139,8 @@ impl Node {
     fn child(&mut self, folder: &Place, name: &[u8]) -> Outcome<Option<Place>> {
         match (folder, name) {
             (_, b".") => Ok(Some(folder.clone())),
-            (Place::Disk(HOME | TEMPORARY), b"..") => Ok(Some(self.root())),
+            (Place::Disk(HOME | TEMPORARY | RUN), b"..") => Ok(Some(self.root())),
+            (Place::Disk(SHARED_MEMORY), b"..") => self.place_at(b"/dev"),
             (Place::Disk(inode), b"..") => Ok(Some(Place::Disk(self.parent(*inode)))),
             (Place::Disk(TEMPORARY), _) if self.outside.has_mount(&join(b"/tmp", name)) => {
                 self.place_at(&join(b"/tmp", name))
@@ -169,7 +168,7 @@ impl Node {
         }
     }
 
-    /// Returns the parent of a folder. The two roots of the disk are their own parents.
+    /// Returns the parent of a folder. The roots of the disk are their own parents.
     pub(super) fn parent(&self, folder: InodeId) -> InodeId {
         match self.disk.inode(folder).kind {
             Kind::Folder { parent, .. } => parent,
@@ -214,24 +213,10 @@ impl Node {
 
     /// Returns an absolute path of a place. Fails if the place has no name.
     pub(super) fn path_of(&self, place: &Place) -> Outcome<Vec<u8>> {
-        let wanted = match place {
-            Place::Outside(entry) => return Ok(entry.path.clone()),
-            Place::Disk(inode) => *inode,
-        };
-
-        let mut open: Vec<_> = ROOTS
-            .iter()
-            .map(|(path, inode)| (path.to_vec(), *inode))
-            .collect();
-        while let Some((path, inode)) = open.pop() {
-            if inode == wanted {
-                return Ok(path);
-            }
-            for (name, child) in self.disk.entries(inode).into_iter().flatten() {
-                open.push((join(&path, name), *child));
-            }
+        match place {
+            Place::Outside(entry) => Ok(entry.path.clone()),
+            Place::Disk(inode) => Ok(self.disk.path_of(*inode).ok_or(ENOENT)?),
         }
-        Err(ENOENT.into())
     }
 
     /// Returns the name on the disk that a call wants to create, rename or remove.

@@ -15,7 +15,6 @@ mod traffic;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
-use std::rc::Rc;
 
 use modelfuzz_adapter::cluster::Movement;
 use modelfuzz_adapter::node::NodeId;
@@ -59,7 +58,7 @@ pub(crate) struct Node {
     /// The time since which the client program has input that it does not read.
     unread_since: Option<i64>,
     /// The disk of a node that is down. A running process has its disk in its memory.
-    disk: Option<Rc<Disk>>,
+    disk: Option<Disk>,
     restarts: u32,
     pub is_upgraded: bool,
     /// Whether the process has run since the last status requests.
@@ -132,10 +131,10 @@ impl Cluster {
     pub(crate) fn start(
         &mut self,
         loader: &Loader,
-        launches: Vec<Launch>,
+        launches: Vec<(Launch, Disk)>,
         trace: &mut Trace,
     ) -> io::Result<()> {
-        for launch in &launches {
+        for (launch, _) in &launches {
             self.nodes.push(Node {
                 clock: START,
                 has_run: true,
@@ -145,8 +144,8 @@ impl Cluster {
             self.processes.0.push(None);
         }
 
-        for (id, launch) in (0..).map(NodeId).zip(launches) {
-            let (process, reports) = loader.start(launch)?;
+        for (id, (launch, disk)) in (0..).map(NodeId).zip(launches) {
+            let (process, reports) = loader.start(launch, &disk)?;
             self.processes.0[id.index()] = Some(process);
             self.handle(id, reports, trace);
         }
@@ -211,7 +210,7 @@ impl Cluster {
             &self.nodes[id.index()].disk,
         ) {
             (Some(process), _) => process.disk(),
-            (None, Some(disk)) => Ok(Disk::clone(disk)),
+            (None, Some(disk)) => Ok(disk.clone()),
             (None, None) => Err(io::Error::other("its disk is lost")),
         }
     }
@@ -322,6 +321,7 @@ impl Cluster {
                 | Report::Preloaded
                 | Report::Rewound { .. }
                 | Report::Disk { .. }
+                | Report::DiskReceived
                 | Report::Broken { .. } => {
                     return self
                         .lose_control(id, &io::Error::other("its process sends a wrong report"));
@@ -415,7 +415,7 @@ impl Cluster {
             Crash::Lose => disk.lose_power(),
         }
 
-        node.disk = Some(Rc::new(disk));
+        node.disk = Some(disk);
         node.next_timer = None;
         node.has_children = false;
         node.answers.clear();
@@ -441,7 +441,8 @@ impl Cluster {
             .disk
             .take()
             .ok_or_else(|| io::Error::other("its disk is lost"))?;
-        let (process, reports) = restarts.copy(id, node.is_upgraded, node.restarts, &disk)?;
+        let (mut process, reports) = restarts.copy(id, node.is_upgraded, node.restarts, &disk)?;
+        process.send_disk(&disk)?;
         self.processes.0[id.index()] = Some(process);
 
         // Later restarts use the same paused servers again, but must not repeat their numbers.
@@ -457,7 +458,6 @@ impl Cluster {
         let commands = [
             Command::Resume {
                 now: node.clock,
-                disk: Box::new(Rc::unwrap_or_clone(disk)),
                 first_connection: u64::from(node.restarts) << 32,
                 seed,
             },

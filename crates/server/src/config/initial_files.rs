@@ -128,11 +128,7 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId) -> Result<Disk, Strin
             Kind::file(),
             if entry.is_executable { 0o700 } else { 0o600 },
         );
-        disk.change(Change::Write {
-            inode,
-            offset: 0,
-            bytes,
-        });
+        disk.write(inode, 0, &bytes);
     }
 
     disk.finish_setup();

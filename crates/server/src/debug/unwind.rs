@@ -12,7 +12,7 @@ use gimli::{
     BaseAddresses, CfaRule, EhFrame, EhFrameHdr, EndianSlice, FrameDescriptionEntry, LittleEndian,
     Register, RegisterRule, UnwindContext, UnwindSection,
 };
-use modelfuzz_loader::disk::PAGE;
+use modelfuzz_loader::disk::{Disk, PAGE};
 use modelfuzz_loader::image::{File, Image, Mapping, Origin, Registers};
 
 use super::as_path;
@@ -283,6 +283,7 @@ fn read_elf(origin: &Origin, process: &mut Process) -> Option<Elf> {
                 bytes
             })
         }
+        Origin::Disk { inode } if Disk::is_in_memory(*inode) => None,
         Origin::Disk { inode } => {
             let disk = process.disk().ok()?;
             Elf::read(&|offset, length| disk.content(*inode).read(offset, length))

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Launch, START};
 
 use crate::config::{ClusterFile, here};
@@ -14,8 +13,8 @@ use crate::process::{environment, path_search};
 /// random numbers with the time.
 const CLOCK_SKEW: i64 = 1009;
 
-/// Returns the launch of a command on a node with an empty disk. The node after the last server is
-/// the client program.
+/// Returns the launch of a command on a node. The node after the last server is the client
+/// program.
 ///
 /// # Errors
 ///
@@ -63,7 +62,6 @@ pub(crate) fn describe(
         arguments,
         environment,
         probes,
-        disk: Disk::default(),
         now: START,
         wall_offset: file.start_date() - START + CLOCK_SKEW * i64::from(id.0),
         first_connection: 1,

@@ -22,7 +22,7 @@ use std::process::Stdio;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
-use modelfuzz_loader::disk::Disk;
+use modelfuzz_loader::disk::{Disk, Transfer};
 use modelfuzz_loader::image::Image;
 use modelfuzz_loader::protocol::{
     Command, FRAME_HEADER, HANG_SECONDS, Launch, Report, decode_frame, encode_frame,
@@ -79,7 +79,7 @@ impl Loader {
     }
 
     /// Starts a server and lets it run until it waits, pauses or ends. Returns its reports.
-    pub(crate) fn start(&self, launch: Launch) -> io::Result<(Process, Vec<Report>)> {
+    pub(crate) fn start(&self, launch: Launch, disk: &Disk) -> io::Result<(Process, Vec<Report>)> {
         let mut empty_processes = self.empty_processes.borrow_mut();
         let empty = match empty_processes.entry(launch.program.clone()) {
             Entry::Occupied(entry) => entry.into_mut(),
@@ -92,6 +92,7 @@ impl Loader {
         // The loader asks for each part only once, and only for a few parts.
         loop {
             let mut process = empty.copy()?;
+            process.send_disk(disk)?;
             let reports = process.run(&commands)?;
             let Some(Report::Needs { part }) = reports.last() else {
                 return Ok((process, reports));
@@ -153,6 +154,8 @@ pub(crate) struct Process {
     reports: BufReader<UnixStream>,
     pid: libc::pid_t,
     used_files: UsedFiles,
+    /// The disk that both sides know. A copy starts with the value of its original.
+    transfer: Transfer,
     /// The state of an original that [reuses its copies](Process::reuse_copies).
     reuse: Option<Rc<RefCell<Reuse>>>,
     /// The `reuse` of the original of this process.
@@ -178,6 +181,7 @@ impl Process {
             reports: BufReader::with_capacity(BUFFER_SIZE, sockets.reports),
             pid,
             used_files,
+            transfer: Transfer::default(),
             reuse: None,
             original: Weak::new(),
         };
@@ -283,6 +287,7 @@ impl Process {
         if let Some(mut copy) = reuse.retired.take() {
             if copy.run(&[Command::Rewind])?.pop() == Some(Report::Rewound { is_done: true }) {
                 reuse.allowed_failures += 1;
+                copy.transfer = self.transfer.clone();
                 return Ok(copy);
             }
             reuse.allowed_failures = reuse.allowed_failures.saturating_sub(1);
@@ -303,18 +308,36 @@ impl Process {
 
         match self.answer(sent)?.pop() {
             Some(Report::Copied { pid }) if is_child(pid) => {
-                Process::new(own, pid, self.used_files.clone())
+                let mut copy = Process::new(own, pid, self.used_files.clone())?;
+                copy.transfer = self.transfer.clone();
+                Ok(copy)
             }
             _ => Err(io::Error::other("its process was not copied")),
         }
     }
 
-    /// Returns the current disk of the server.
+    /// Returns the current disk of the server, without the files in memory.
     pub(crate) fn disk(&mut self) -> io::Result<Disk> {
-        match self.run(&[Command::SendDisk])?.pop() {
-            Some(Report::Disk { disk }) => Ok(*disk),
-            _ => Err(io::Error::other("its process did not send the disk")),
+        let mut reports = self.run(&[Command::SendDisk])?;
+        while let Some(Report::Disk { part }) = reports.pop()
+            && let Some(is_complete) = self.transfer.receive(part)
+        {
+            if is_complete {
+                return Ok(self.transfer.disk().clone());
+            }
+            reports = self.receive()?;
         }
+        Err(io::Error::other("its process did not send the disk"))
+    }
+
+    /// Sends the disk with which the server will start or resume.
+    pub(crate) fn send_disk(&mut self, disk: &Disk) -> io::Result<()> {
+        for part in self.transfer.send(disk) {
+            if self.run(&[Command::ReceiveDisk { part }])?.pop() != Some(Report::DiskReceived) {
+                return Err(io::Error::other("its process did not receive the disk"));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the threads and mappings of the server.

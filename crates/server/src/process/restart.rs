@@ -24,8 +24,10 @@ const MAX_SAVED: u64 = 32 << 20;
 #[derive(Debug)]
 pub(crate) struct Restarts {
     loader: Loader,
-    /// The launches of each node with the disk of the formed cluster, by whether they upgrade.
+    /// The launches of each node, by whether they upgrade.
     launches: BTreeMap<(NodeId, bool), Launch>,
+    /// The disk of each node in the formed cluster.
+    disks: Vec<Disk>,
     points: BTreeMap<Key, Point>,
     /// Whether each restart runs the whole start of the server.
     is_from_start: bool,
@@ -57,11 +59,13 @@ impl Restarts {
     pub(crate) fn new(
         loader: Loader,
         launches: BTreeMap<(NodeId, bool), Launch>,
+        disks: Vec<Disk>,
         is_from_start: bool,
     ) -> Restarts {
         Restarts {
             loader,
             launches,
+            disks,
             points: BTreeMap::new(),
             is_from_start,
         }
@@ -121,7 +125,8 @@ impl Restarts {
         launch.now += i64::from(number) * MILLISECOND;
         launch.pause_before = Some(key.last_call);
 
-        let (mut process, mut reports) = self.loader.start(launch)?;
+        let (mut process, mut reports) =
+            self.loader.start(launch, &self.disks[key.node.index()])?;
         process.reuse_copies(MAX_SAVED);
         self.loader.used_files.look_for_changes();
         Ok(match reports.pop() {

@@ -67,23 +67,19 @@ pub(crate) fn start(
         let mut disk = initial_files::first_disk(file, id)?;
         if !file.setup.is_empty() {
             let setup = Launch {
-                disk,
                 probes: Vec::new(),
                 ..launch::describe(file, nodes, id, &file.setup)?
             };
-            disk = run_setup(&loader, setup, setup_errors)?;
+            disk = run_setup(&loader, setup, &disk, setup_errors)?;
         }
-        first.push(Launch {
-            disk,
-            ..launches[&(id, false)].clone()
-        });
+        first.push((launches[&(id, false)].clone(), disk));
     }
     if !file.client.is_empty() {
         let id = NodeId(nodes);
-        first.push(Launch {
-            disk: initial_files::first_disk(file, id)?,
-            ..launch::describe(file, nodes, id, &file.client)?
-        });
+        first.push((
+            launch::describe(file, nodes, id, &file.client)?,
+            initial_files::first_disk(file, id)?,
+        ));
     }
 
     let mut output = Output::new(nodes, reader, file.messages);
@@ -116,13 +112,17 @@ pub(crate) fn start(
     let output = formed.output.take_lines();
     formed.output.recorded = None;
 
+    // From now on, the processes and their copies send only the differences from these disks.
+    let mut disks = Vec::new();
+    for id in formed.ids() {
+        disks.push(formed.disk(id).map_err(describe_lost_control)?);
+    }
     for ((id, _), launch) in &mut launches {
-        launch.disk = formed.disk(*id).map_err(describe_lost_control)?;
         launch.now = formed.nodes[id.index()].clock();
     }
 
     // The files of the upgrade must be known from the start, so that a change of them is noticed.
-    let mut restarts = Restarts::new(loader, launches, file.restart_from_start);
+    let mut restarts = Restarts::new(loader, launches, disks, file.restart_from_start);
     if !file.upgrade.is_empty() {
         let disk = formed.disk(NodeId(0)).map_err(describe_lost_control)?;
         restarts
@@ -141,12 +141,13 @@ pub(crate) fn start(
 fn run_setup(
     loader: &Loader,
     mut launch: Launch,
+    disk: &Disk,
     setup_errors: &SetupErrors,
 ) -> Result<Disk, String> {
     let id = NodeId(launch.node);
     launch.seed += 1 << 32;
     let mut output = Output::new(id.0 + 1, None, None);
-    let (mut process, mut reports) = loader.start(launch).map_err(describe_lost_control)?;
+    let (mut process, mut reports) = loader.start(launch, disk).map_err(describe_lost_control)?;
 
     loop {
         let mut commands = Vec::new();

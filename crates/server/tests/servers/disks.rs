@@ -277,3 +277,53 @@ fn writes_to_a_shared_mapping_are_lost_unless_they_are_synced_or_old() {
         assert_eq!(files_after(&mut *system, &schedule), expected, "{choices}");
     }
 }
+
+#[test]
+fn files_in_memory_have_no_faults_and_are_gone_after_each_crash() {
+    let code = "
+        paths = ['/run/a', '/var/run/lock/b', '/dev/shm/../shm/c']
+
+        def write():
+            for path in paths:
+                append(path, 'a')
+                sync(path)
+            try:
+                os.rename('/run/a', 'a')
+            except OSError as error:
+                print(error.strerror)
+
+        def print_files():
+            print([contents(path) for path in paths if os.path.exists(path)])";
+    let mut system = node("", code);
+
+    let schedule = "disk n1 full\ndisk n1 fails\nslow n1 1\ncrash-at n1 1 keep
+        call n1 write\ncall n1 read\ncrash n1 keep\nrestart n1\ncall n1 read";
+    assert_eq!(
+        output(&mut *system, schedule),
+        [
+            "n1: Invalid cross-device link",
+            "n1: ['a', 'a', 'a']",
+            "n1: []"
+        ]
+    );
+}
+
+#[test]
+fn a_large_disk_keeps_its_files_in_each_execution() {
+    let code = "
+        if not os.path.exists('large'):
+            append('large', 'o' * 1000000)
+            sync('large')
+
+        def write():
+            append('large', 'n' * 500000)
+
+        def print_files():
+            print(contents('large').count('o'), contents('large').count('n'))";
+    let mut system = node("", code);
+
+    for (crash, expected) in [("keep", "1000000 500000"), ("lose", "1000000 0")].repeat(2) {
+        let schedule = format!("call n1 write\ncrash n1 keep\nrestart n1\ncrash n1 {crash}");
+        assert_eq!(files_after(&mut *system, &schedule), expected);
+    }
+}

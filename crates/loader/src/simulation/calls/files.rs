@@ -4,7 +4,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::names::Listed;
-use crate::disk::{Change, InodeId, Kind};
+use crate::disk::{Change, Disk, HOME, InodeId, Kind};
 use crate::simulation::linux::*;
 use crate::simulation::open_files::{FileId, Object};
 use crate::simulation::outside::{Device, Source};
@@ -56,7 +56,7 @@ impl Node {
         let place = match &lookup.place {
             None if creates => {
                 let name = self.name_to_change(&lookup)?;
-                self.begin_disk_write()?;
+                self.begin_disk_write(name.folder)?;
                 Place::Disk(self.disk.create(Some(name), Kind::file(), mode))
             }
             None => return Err(ENOENT.into()),
@@ -64,9 +64,13 @@ impl Node {
             Some(place) if flags & O_TMPFILE == O_TMPFILE => {
                 require(flags & O_ACCMODE != O_RDONLY, EINVAL)?;
                 require(self.is_folder(place), ENOTDIR)?;
-                self.inode_to_change(place)?;
-                self.begin_disk_write()?;
-                Place::Disk(self.disk.create(None, Kind::file(), mode))
+                let folder = self.inode_to_change(place)?;
+                self.begin_disk_write(folder)?;
+                if Disk::is_in_memory(folder) {
+                    Place::Disk(self.disk.create_in_memory(mode))
+                } else {
+                    Place::Disk(self.disk.create(None, Kind::file(), mode))
+                }
             }
             Some(place) => {
                 let wants_folder = lookup.has_slash || flags & O_DIRECTORY != 0;
@@ -197,9 +201,9 @@ impl Node {
         let syncs = flags & O_DSYNC != 0;
         if syncs {
             self.hold_file_of_call(id);
-            self.wait_for_slow_disk()?;
+            self.wait_for_slow_disk(inode)?;
         }
-        self.begin_disk_write()?;
+        self.begin_disk_write(inode)?;
 
         let size = self.disk.content(inode).size();
         let start = if flags & O_APPEND != 0 {
@@ -210,15 +214,11 @@ impl Node {
         let end = start + bytes.len() as u64;
         require(end <= MAX_SIZE, EFBIG)?;
         if end > size {
-            self.require_space()?;
+            self.require_space(inode)?;
         }
 
         self.save_mappings(inode);
-        self.disk.change(Change::Write {
-            inode,
-            offset: start,
-            bytes,
-        });
+        self.disk.write(inode, start, &bytes);
         self.load_mappings(inode, start..end);
         if syncs {
             self.disk.sync(inode);
@@ -297,7 +297,7 @@ impl Node {
 
     fn resize(&mut self, inode: InodeId, size: u64) -> Outcome {
         require(size <= MAX_SIZE, EFBIG)?;
-        self.begin_disk_operation()?;
+        self.begin_disk_operation(inode)?;
 
         let old_size = self.disk.content(inode).size();
         self.save_mappings(inode);
@@ -325,7 +325,7 @@ impl Node {
         self.require_resumed()?;
         let range = offset as u64..offset as u64 + length as u64;
         if mode == PUNCH_HOLE {
-            self.begin_disk_operation()?;
+            self.begin_disk_operation(inode)?;
             self.save_mappings(inode);
 
             let parts = self.disk.content(inode).parts(range.clone());
@@ -333,17 +333,13 @@ impl Node {
                 .map(|(offset, bytes)| (offset, vec![0; bytes.len()]))
                 .collect();
             for (offset, bytes) in zeros {
-                self.disk.change(Change::Write {
-                    inode,
-                    offset,
-                    bytes,
-                });
+                self.disk.write(inode, offset, &bytes);
             }
             self.load_mappings(inode, range);
             return Ok(0);
         }
 
-        self.require_space()?;
+        self.require_space(inode)?;
         if mode == 0 && range.end > self.disk.content(inode).size() {
             self.resize(inode, range.end)?;
         }
@@ -366,8 +362,8 @@ impl Node {
     }
 
     pub(super) fn sync_inode(&mut self, inode: InodeId) -> Outcome {
-        self.wait_for_slow_disk()?;
-        self.begin_disk_write()?;
+        self.wait_for_slow_disk(inode)?;
+        self.begin_disk_write(inode)?;
 
         self.save_mappings(inode);
         self.disk.sync(inode);
@@ -375,8 +371,8 @@ impl Node {
     }
 
     pub(super) fn sync(&mut self) -> Outcome {
-        self.wait_for_slow_disk()?;
-        self.begin_disk_operation()?;
+        self.wait_for_slow_disk(HOME)?;
+        self.begin_disk_operation(HOME)?;
 
         self.save_all_mappings();
         self.disk.sync_all();

@@ -8,7 +8,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::disk::{Change, InodeId, PAGE};
+use crate::disk::{InodeId, PAGE};
 use crate::simulation::linux::*;
 use crate::simulation::machine::memory::{Backing, Region, TOP};
 use crate::simulation::machine::preload::{Pages, Preloaded};
@@ -425,11 +425,7 @@ impl Node {
         for (offset, bytes) in changes {
             let range = offset..offset + bytes.len() as u64;
             self.update_disk_time();
-            self.disk.change(Change::Write {
-                inode,
-                offset,
-                bytes,
-            });
+            self.disk.write(inode, offset, &bytes);
             self.load_mappings(inode, range);
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! The server owns all files of its disk and may use them whatever their mode says, as root may.
 
-use crate::disk::{Change, InodeId, PAGE};
+use crate::disk::{Change, Disk, HOME, InodeId, PAGE};
 use crate::protocol::START;
 use crate::simulation::clock::{from_timespec, to_timespec};
 use crate::simulation::linux::*;
@@ -108,7 +108,7 @@ impl Node {
                 }
                 let inode = self.disk.inode(*id);
                 status = Status {
-                    device: 2,
+                    device: if Disk::is_in_memory(*id) { 4 } else { 2 },
                     links: inode.links.into(),
                     owner: USER,
                     modified: inode.modified,
@@ -127,7 +127,7 @@ impl Node {
         const BLOCKS: u64 = (64 << 30) / PAGE;
         const INODES: u64 = 1 << 22;
 
-        let is_full = self.require_space().is_err();
+        let is_full = self.require_space(HOME).is_err();
         let free_blocks = if is_full { 0 } else { BLOCKS / 2 };
         let file_system = FileSystem {
             kind: EXT4,

@@ -3,7 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::disk::{Change, InodeId, Kind, Name};
+use crate::disk::{Change, Disk, InodeId, Kind, Name};
 use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::Object;
@@ -136,7 +136,7 @@ impl Node {
     pub(super) fn mkdirat(&mut self, fd: i32, path: u64, mode: u32) -> Outcome {
         let lookup = self.resolve_at(fd, path)?;
         let name = self.new_name(&lookup, true)?;
-        self.begin_disk_write()?;
+        self.begin_disk_write(name.folder)?;
 
         let kind = Kind::folder(name.folder);
         self.disk
@@ -149,7 +149,7 @@ impl Node {
         require(!target.is_empty(), ENOENT)?;
         let lookup = self.resolve_at(fd, path)?;
         let name = self.new_name(&lookup, false)?;
-        self.begin_disk_write()?;
+        self.begin_disk_write(name.folder)?;
 
         self.disk.create(Some(name), Kind::Link { target }, 0o777);
         Ok(0)
@@ -183,9 +183,10 @@ impl Node {
         let Place::Disk(inode) = place else {
             return Err(EXDEV.into());
         };
+        require_same_device(inode, name.folder)?;
         require(!self.is_folder(&place), EPERM)?;
 
-        self.begin_disk_operation()?;
+        self.begin_disk_operation(name.folder)?;
         self.disk.change(Change::Link { inode, name });
         Ok(0)
     }
@@ -208,7 +209,7 @@ impl Node {
         self.require_resumed()?;
         self.require_empty(place)?;
 
-        self.begin_disk_operation()?;
+        self.begin_disk_operation(name.folder)?;
         self.disk.change(Change::Remove { name });
         Ok(0)
     }
@@ -244,6 +245,7 @@ impl Node {
 
         let from = self.name_to_change(&old)?;
         let to = self.name_to_change(&new)?;
+        require_same_device(from.folder, to.folder)?;
 
         let is_folder = self.is_folder(moved);
         let new_is_folder = if exchanges {
@@ -278,7 +280,7 @@ impl Node {
             }
         }
 
-        self.begin_disk_operation()?;
+        self.begin_disk_operation(to.folder)?;
         self.disk.change(Change::Rename {
             from,
             to,
@@ -310,4 +312,12 @@ impl Node {
         }
         true
     }
+}
+
+/// Fails if one inode is in memory and the other inode is on the disk.
+fn require_same_device(first: InodeId, second: InodeId) -> Outcome<()> {
+    require(
+        Disk::is_in_memory(first) == Disk::is_in_memory(second),
+        EXDEV,
+    )
 }

@@ -245,7 +245,7 @@ impl Node {
             let entry = self.new_name(&lookup, false)?;
             require(is_new, EINVAL)?;
 
-            self.begin_disk_operation()?;
+            self.begin_disk_operation(entry.folder)?;
             inode = Some(self.disk.create(
                 Some(entry),
                 Kind::Socket,
