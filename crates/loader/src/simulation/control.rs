@@ -8,6 +8,7 @@ use super::machine::cpu;
 use super::machine::kernel::{self, Sockets};
 use super::machine::preload::Preloaded;
 use super::thread::Wait;
+use crate::disk::{DiskPart, Transfer};
 use crate::protocol::{
     Command, Ending, FRAME_HEADER, FilePart, Launch, MILLISECOND, Report, STANDARD_INPUT,
     decode_frame, encode_frame,
@@ -38,6 +39,7 @@ pub(super) struct Control {
     used_files: Vec<Report>,
     /// Whether the server has caused a frame, which ends its start.
     pub has_reported: bool,
+    pub transfer: Transfer,
     /// The time up to which timers fire without the controller.
     timers_until: i64,
     /// The sockets that came with the last frame.
@@ -46,7 +48,8 @@ pub(super) struct Control {
 
 impl Control {
     pub(super) fn report(&mut self, report: Report) {
-        let is_repeated = matches!(report, Report::Lacks { .. } | Report::DiskFailed) && self.reports.contains(&report);
+        let is_repeated = matches!(report, Report::Lacks { .. } | Report::DiskFailed)
+            && self.reports.contains(&report);
         if !is_repeated {
             self.reports.push(report);
         }
@@ -114,6 +117,7 @@ impl Control {
                 Some(Command::Copy { .. }) => {
                     self.fork();
                 }
+                Some(Command::ReceiveDisk { part }) => self.receive_disk(part),
                 Some(Command::Preload { part }) => {
                     preloaded.add(part);
                     self.send(Report::Preloaded);
@@ -121,6 +125,13 @@ impl Control {
                 _ => panic!("this command needs a server"),
             }
         }
+    }
+
+    fn receive_disk(&mut self, part: DiskPart) {
+        self.transfer
+            .receive(part)
+            .expect("the controller sends a valid disk");
+        self.send(Report::DiskReceived);
     }
 
     /// Asks the controller to preload a part of a file, and ends this process.
@@ -204,14 +215,16 @@ impl Node {
                 [Command::SendDisk] => {
                     self.save_all_mappings();
                     self.update_disk_time();
-                    let disk = Box::new(self.disk.clone());
-                    self.control.send(Report::Disk { disk });
+                    for part in self.control.transfer.send(&self.disk) {
+                        self.control.send(Report::Disk { part });
+                    }
                 }
                 &[Command::Select { index }] => {
                     let pid = self.living().nth(index).map(|(pid, _)| pid);
                     self.switch_process(pid.unwrap_or(self.running));
                     self.control.send(Report::Selected { pid });
                 }
+                [Command::ReceiveDisk { part }] => self.control.receive_disk(part.clone()),
                 [Command::SendImage] => {
                     let image = Box::new(self.image());
                     self.control.send(Report::Image { image });
@@ -257,13 +270,12 @@ impl Node {
         match command {
             Command::Resume {
                 now,
-                disk,
                 first_connection,
                 seed,
             } => {
                 self.clock.lag = (now - self.clock.now).max(0);
                 self.random.mix(seed);
-                self.disk = *disk;
+                self.disk.load(self.control.transfer.disk());
                 self.network.next_connection = first_connection;
 
                 // A file on the disk may have the id of an earlier process. A server refuses to
@@ -314,6 +326,7 @@ impl Node {
             | Command::Rewind
             | Command::SendDisk
             | Command::Select { .. }
+            | Command::ReceiveDisk { .. }
             | Command::SendImage
             | Command::SendMemory { .. }
             | Command::RunTo { .. }

@@ -156,6 +156,7 @@ impl Node {
         Node {
             index: launch.node,
             hosts: launch.hosts.clone(),
+            disk: control.transfer.disk().clone(),
             control,
             clock,
             random: Random::new(launch.seed),
@@ -165,7 +166,6 @@ impl Node {
             known_limits: launch.allowed.clone(),
             pause: launch.pause_before.map(Pause::new),
             checkpoint: None,
-            disk: Disk::default(),
             disk_faults: DiskFaults::default(),
             mapped_files: BTreeSet::new(),
             files_mapped_twice: BTreeSet::new(),

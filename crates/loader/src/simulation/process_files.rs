@@ -77,7 +77,7 @@ impl Node {
 
     fn descriptor_file(&self, pid: Pid, fd: i32) -> Option<Source> {
         let id = self.processes[&pid].descriptors.get(&fd)?.file;
-        let number = id.0 + 1;
+        let number = id.inode();
 
         let (kind, text) = match &self.files[id].object {
             Object::File(file) => match self.path_of(&file.place) {

@@ -68,24 +68,20 @@ pub(crate) fn start(
         let mut disk = initial_files::first_disk(file, id)?;
         if !file.setup.is_empty() {
             let setup = Launch {
-                disk,
                 probes: Vec::new(),
                 role: Role::Setup,
                 ..launch::describe(file, nodes, id, &file.setup)?
             };
-            disk = run_setup(&loader, setup, setup_errors)?;
+            disk = run_setup(&loader, setup, &disk, setup_errors)?;
         }
-        first.push(Launch {
-            disk,
-            ..launches[&(id, false)].clone()
-        });
+        first.push((launches[&(id, false)].clone(), disk));
     }
     if !file.client.is_empty() {
         let id = NodeId(nodes);
-        first.push(Launch {
-            disk: initial_files::first_disk(file, id)?,
-            ..launch::describe(file, nodes, id, &file.client)?
-        });
+        first.push((
+            launch::describe(file, nodes, id, &file.client)?,
+            initial_files::first_disk(file, id)?,
+        ));
     }
 
     let mut output = Output::new(nodes, reader, file.messages);
@@ -120,13 +116,17 @@ pub(crate) fn start(
     let output = formed.output.take_lines();
     formed.output.recorded = None;
 
+    // From now on, the processes and their copies send only the differences from these disks.
+    let mut disks = Vec::new();
+    for id in formed.ids() {
+        disks.push(formed.disk(id).map_err(describe_lost_control)?);
+    }
     for ((id, _), launch) in &mut launches {
-        launch.disk = formed.disk(*id).map_err(describe_lost_control)?;
         launch.now = formed.nodes[id.index()].clock();
     }
 
     // The files of the upgrade must be known from the start, so that a change of them is noticed.
-    let mut restarts = Restarts::new(loader, launches, file.restart_from_start);
+    let mut restarts = Restarts::new(loader, launches, disks, file.restart_from_start);
     if !file.upgrade.is_empty() {
         let disk = formed.disk(NodeId(0)).map_err(describe_lost_control)?;
         restarts
@@ -145,6 +145,7 @@ pub(crate) fn start(
 fn run_setup(
     loader: &Loader,
     mut launch: Launch,
+    disk: &Disk,
     setup_errors: &SetupErrors,
 ) -> Result<Disk, String> {
     let id = NodeId(launch.node);
@@ -152,7 +153,7 @@ fn run_setup(
     let mut output = Output::new(id.0 + 1, None, None);
     output.has_calls = launch.traces;
     let mut missing_features = MissingFeatures::default();
-    let (mut process, mut reports) = loader.start(launch).map_err(describe_lost_control)?;
+    let (mut process, mut reports) = loader.start(launch, disk).map_err(describe_lost_control)?;
 
     loop {
         let mut commands = Vec::new();

@@ -151,11 +151,6 @@ fn try_operations(
         if file.without.iter().any(|entry| *entry == operation.name) {
             continue;
         }
-        if !cluster.can_copy() {
-            try_operation(plans, cluster, position);
-            failure = failure.or(cluster.failure.clone());
-            continue;
-        }
 
         let mut copy = cluster.copy().map_err(describe_lost_control)?;
         try_operation(plans, &mut copy, position);

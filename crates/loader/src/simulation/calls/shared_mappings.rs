@@ -9,7 +9,7 @@
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::disk::{Change, InodeId, PAGE};
+use crate::disk::{Disk, InodeId, PAGE};
 use crate::simulation::linux::*;
 use crate::simulation::machine::memory::{Backing, Region, intersection};
 use crate::simulation::paths::Place;
@@ -109,7 +109,7 @@ impl Node {
     /// Saves the mappings of the files that can survive a crash.
     pub(in crate::simulation) fn save_all_mappings(&mut self) {
         for inode in self.mapped_files.clone() {
-            if !self.disk.is_in_memory(inode) {
+            if !Disk::is_in_memory(inode) {
                 self.save_mappings(inode);
             }
         }
@@ -143,11 +143,7 @@ impl Node {
         for (offset, bytes) in changes {
             let range = offset..offset + bytes.len() as u64;
             self.update_disk_time();
-            self.disk.change(Change::Write {
-                inode,
-                offset,
-                bytes,
-            });
+            self.disk.write(inode, offset, &bytes);
             self.load_mappings(inode, range);
         }
     }

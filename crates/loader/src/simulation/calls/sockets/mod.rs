@@ -137,7 +137,7 @@ impl Socket {
         self.bytes.len() + lengths.sum::<usize>()
     }
 
-    pub(super) fn is_listener(&self) -> bool {
+    pub(in crate::simulation) fn is_listener(&self) -> bool {
         matches!(self.state, State::Listening(_))
     }
 

@@ -166,15 +166,6 @@ impl Memory {
         }
     }
 
-    /// Writes a value, unless the pointer is null.
-    pub(crate) fn put_optional<T: Plain>(&mut self, address: u64, value: T) -> Result<(), Errno> {
-        if address == 0 {
-            Ok(())
-        } else {
-            self.put(address, value)
-        }
-    }
-
     /// Reads a C string without its final zero.
     pub(crate) fn string(&self, mut address: u64) -> Result<Vec<u8>, Errno> {
         let mut text = Vec::new();
