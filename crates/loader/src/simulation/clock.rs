@@ -8,6 +8,9 @@ use crate::protocol::{SECOND, START};
 /// The time at which the machine of the first node was booted.
 const FIRST_BOOT: i64 = START - 1000 * SECOND;
 
+/// The time that a reading takes on a [busy](super::polling) node, in nanoseconds.
+const READ_DURATION: i64 = 1000;
+
 /// The clocks of a node.
 #[derive(Debug)]
 pub(super) struct Clock {
@@ -73,7 +76,11 @@ pub(super) fn from_timespec(
 
 impl Node {
     /// Returns the time of a clock of Linux, in nanoseconds.
-    pub(super) fn read_clock(&self, clock: u32) -> i64 {
+    pub(super) fn read_clock(&mut self, clock: u32) -> i64 {
+        // MariaDB measures the resolution of its clocks, and waits for a step of a microsecond.
+        if self.scheduler.polling.is_busy() {
+            self.advance_clock(self.clock.now + READ_DURATION);
+        }
         self.clock.now + self.clock.offset(clock)
     }
 

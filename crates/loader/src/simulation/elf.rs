@@ -2,8 +2,10 @@
 
 use alloc::vec::Vec;
 
+use super::Node;
 use super::linux::*;
 use super::machine::plain::Plain;
+use super::paths::Place;
 
 /// The size of a program header, in bytes.
 pub(super) const SEGMENT_SIZE: u64 = size_of::<Segment>() as u64;
@@ -73,23 +75,36 @@ impl Segment {
     }
 }
 
-/// Returns the offset of a symbol that a library exports.
-pub(super) fn find_symbol(library: &[u8], name: &[u8]) -> Option<u64> {
-    let header = ElfHeader::read_from(library)?;
-    let section = |index: usize| entry::<Section>(library, header.sections_offset, index);
+impl Node {
+    /// Returns a symbol that a library exports, and the offset of its entry in the file.
+    pub(super) fn find_symbol(&mut self, library: &Place, name: &[u8]) -> Option<(u64, Symbol)> {
+        let mut read = |offset, length| self.read_place(library, offset, length).ok();
 
-    let mut sections = (0..header.section_count.into()).filter_map(section);
-    let table = sections.find(|section| section.kind == SHT_DYNSYM)?;
-    let names = library.get(section(table.link as usize)?.offset as usize..)?;
+        let header = ElfHeader::read_from(&read(0, size_of::<ElfHeader>() as u64)?)?;
+        let count = usize::from(header.section_count);
+        let sections = read(
+            header.sections_offset,
+            (count * size_of::<Section>()) as u64,
+        )?;
+        let section = |index: usize| entry::<Section>(&sections, 0, index);
 
-    for index in 0..table.size as usize / size_of::<Symbol>() {
-        let symbol: Symbol = entry(library, table.offset, index)?;
-        let is_defined = symbol.section != 0;
-        if is_defined && until_zero(names.get(symbol.name as usize..)?) == name {
-            return Some(symbol.value & ADDRESS_BITS);
+        let table = (0..count)
+            .filter_map(section)
+            .find(|section| section.kind == SHT_DYNSYM)?;
+        let names = section(table.link as usize)?;
+        let names = read(names.offset, names.size)?;
+        let symbols = read(table.offset, table.size)?;
+
+        for offset in (0..table.size).step_by(size_of::<Symbol>()) {
+            let mut symbol: Symbol = entry(&symbols, offset, 0)?;
+            let is_defined = symbol.section != 0;
+            if is_defined && until_zero(names.get(symbol.name as usize..)?) == name {
+                symbol.value &= ADDRESS_BITS;
+                return Some((table.offset + offset, symbol));
+            }
         }
+        None
     }
-    None
 }
 
 /// Reads an entry of the table that starts at an offset of the file.

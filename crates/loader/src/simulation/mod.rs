@@ -14,6 +14,7 @@ mod exec;
 mod inspection;
 mod linux;
 mod machine;
+mod mutex_counter;
 mod open_files;
 mod outside;
 mod patch;

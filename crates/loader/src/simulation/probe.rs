@@ -7,7 +7,7 @@ use super::open_files::{Descriptor, Object};
 use super::paths::Place;
 use super::process::Pid;
 use super::thread::Thread;
-use super::{Node, Outcome, Stop, elf, vdso};
+use super::{Node, Outcome, Stop, vdso};
 use crate::protocol::Report;
 
 /// The number of the system call with which the function returns to the loader.
@@ -43,11 +43,10 @@ impl Node {
                 continue;
             }
 
-            let library = self.read_place(file, 0, u64::MAX)?;
-            if let Some(offset) = elf::find_symbol(&library, b"mf_observe") {
+            if let Some((_, symbol)) = self.find_symbol(file, b"mf_observe") {
                 let memory = self.allocate(STACK_SIZE + MAX_TEXT, PROT_READ | PROT_WRITE)?;
                 self.process_mut().probe = Some(Probe {
-                    function: address + offset,
+                    function: address + symbol.value,
                     buffer: memory.start + STACK_SIZE,
                     text: Vec::new(),
                 });

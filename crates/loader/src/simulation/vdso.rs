@@ -40,6 +40,9 @@ const GLOBAL_FUNCTION: u8 = 0x12;
 /// The offset of the code to which a probe returns.
 pub(super) const PROBE_RETURN: u64 = 0x800;
 
+/// The offset of the code that [counts locks](super::mutex_counter).
+pub(super) const MUTEX_COUNTER: u64 = 0x900;
+
 /// The maximum number of times that a thread reads the [`Clocks`] between two system calls.
 const MAX_READS: u32 = 100;
 
@@ -66,7 +69,11 @@ impl Node {
             seconds.store(time.seconds, Relaxed);
             nanoseconds.store(time.nanoseconds, Relaxed);
         }
-        let allowed = MAX_READS.min(self.points_before_pause());
+        let allowed = if self.scheduler.polling.is_busy() {
+            0
+        } else {
+            MAX_READS.min(self.points_before_pause())
+        };
         CLOCKS.reads_left.store(allowed.into(), Relaxed);
 
         let result = run(self);

@@ -27,14 +27,8 @@ const VARIABLES: &[(&str, &str)] = &[
     ("PYTHONDONTWRITEBYTECODE", "1"),
     // The output of Python must appear at the choice that has caused it.
     ("PYTHONUNBUFFERED", "1"),
-    // The schedulers of Erlang would spin before they sleep. The daemon `epmd` would keep running,
-    // and it is not needed: each node has its own address, so all nodes can use the same port.
-    // Erlang still tries to register with `epmd`. With the port 0, this fails at once.
-    (
-        "ERL_AFLAGS",
-        "+sbwt none +sbwtdcpu none +sbwtdio none \
-         -start_epmd false -epmd_port 0 -erl_epmd_port 4370",
-    ),
+    // The schedulers of Erlang would spin before they sleep.
+    ("ERL_AFLAGS", "+sbwt none +sbwtdcpu none +sbwtdio none"),
     // Erlang would ask a child process for each host name. The loader provides this file.
     ("ERL_INETRC", "/etc/inetrc"),
 ];

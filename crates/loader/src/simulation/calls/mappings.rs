@@ -164,6 +164,7 @@ impl Node {
 
                 self.map_file(range.clone(), protection, &place, offset, false)?;
                 if offset == 0 {
+                    self.count_locks(&place, range.start)?;
                     self.find_probe(&place, range.start)?;
                 }
             }

@@ -3,6 +3,7 @@
 use super::poll::Timeout;
 use crate::simulation::clock::to_timespec;
 use crate::simulation::linux::*;
+use crate::simulation::mutex_counter::SYS_MANY_LOCKS;
 use crate::simulation::probe::SYS_PROBE_RETURNS;
 use crate::simulation::{Node, Outcome, USER};
 
@@ -168,6 +169,7 @@ impl Node {
             SYS_ARCH_PRCTL => self.arch_prctl(a as u32, b),
             SYS_SET_ROBUST_LIST => self.set_robust_list(a),
             SYS_MEMBARRIER => Ok(0),
+            SYS_MANY_LOCKS => self.yield_after_locks(),
             SYS_PROBE_RETURNS => self.finish_probe(a),
 
             // Processes
