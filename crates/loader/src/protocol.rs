@@ -137,6 +137,8 @@ pub enum Command {
         connection: Connection,
         bytes: Vec<u8>,
     },
+    /// Frees this number of bytes in the send buffer of a connection.
+    Acknowledged { connection: Connection, count: u64 },
     /// Says that the other end will send no more bytes.
     Finished { connection: Connection },
     /// Says that the other end has closed the connection.
@@ -211,6 +213,10 @@ pub enum Report {
         connection: Connection,
         bytes: Vec<u8>,
     },
+    /// This number of further bytes has found space in the receive buffer of a connection.
+    Acknowledges { connection: Connection, count: u64 },
+    /// The send buffer is nearly full, so the server may wait for [`Command::Acknowledged`].
+    LacksSpace { connection: Connection },
     /// The server will send no more bytes, but still receives.
     Finishes { connection: Connection },
     /// The server has closed a connection.
@@ -436,6 +442,7 @@ encode_enum!(Command {
     22 => EndPauses {},
     23 => Rewind {},
     24 => Preload { part },
+    29 => Acknowledged { connection, count },
     30 => SendImage {},
     31 => SendMemory { start, end },
     32 => RunTo { address },
@@ -468,6 +475,8 @@ encode_enum!(Report {
     19 => Needs { part },
     20 => Preloaded {},
     21 => Asserts { bytes },
+    26 => Acknowledges { connection, count },
+    27 => LacksSpace { connection },
     28 => Lacks { feature },
     30 => Uses { path, is_program },
     31 => Image { image },

@@ -297,6 +297,9 @@ impl Node {
             Command::Connected { connection } => self.finish_connect(connection, true),
             Command::Refused { connection } => self.finish_connect(connection, false),
             Command::Deliver { connection, bytes } => self.receive_bytes(connection, &bytes),
+            Command::Acknowledged { connection, count } => {
+                self.receive_acknowledgement(connection, count)
+            }
             Command::Finished { connection } => self.receive_end(connection, false),
             Command::Closed { connection } => self.receive_end(connection, true),
             Command::Datagram { from, to, bytes } => {

@@ -1,6 +1,7 @@
 //! One running copy of the cluster: its processes with their clocks and disks, the network and the
 //! clients.
 
+mod acknowledgements;
 mod antithesis;
 mod clients;
 mod failure;
@@ -23,6 +24,7 @@ use modelfuzz_adapter::trace::{Trace, Value};
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, MILLISECOND, Port, Report, START};
 
+use acknowledgements::Acknowledgements;
 use antithesis::SdkOutput;
 use failure::Failed;
 use missing_features::MissingFeatures;
@@ -59,6 +61,7 @@ pub(crate) struct Node {
     pub children: u16,
     /// Whether the node has accepted clients since its last start.
     has_served: bool,
+    acknowledgements: Acknowledgements,
     /// The time since which the client program has input that it does not read.
     unread_since: Option<i64>,
     /// The disk of a node that is down. A running process has its disk in its memory.
@@ -225,8 +228,18 @@ impl Cluster {
     }
 
     /// Lets a node carry out commands and run until it waits. Calls that fail at once are answered
-    /// in the same run.
+    /// in the same run. Other nodes run only if their send buffers get space.
     pub(crate) fn run(
+        &mut self,
+        id: NodeId,
+        new_commands: impl IntoIterator<Item = Command>,
+        trace: &mut Trace,
+    ) {
+        self.run_alone(id, new_commands, trace);
+        self.run_senders(trace);
+    }
+
+    fn run_alone(
         &mut self,
         id: NodeId,
         new_commands: impl IntoIterator<Item = Command>,
@@ -242,6 +255,7 @@ impl Cluster {
         if node.known_time < node.clock {
             commands.push(Command::Time { now: node.clock });
         }
+        node.acknowledgements.move_to(&mut commands);
         commands.append(&mut node.answers);
         commands.extend(new_commands);
 
@@ -292,6 +306,10 @@ impl Cluster {
                 Report::Sends { connection, bytes } => {
                     self.handle_bytes(id, connection, bytes, trace)
                 }
+                Report::Acknowledges { connection, count } => {
+                    self.handle_acknowledgement(id, connection, count)
+                }
+                Report::LacksSpace { connection } => node.acknowledgements.await_next(connection),
                 Report::Finishes { connection } => self.handle_end(id, connection, false, trace),
                 Report::Closes { connection } => self.handle_end(id, connection, true, trace),
                 Report::Datagram { from, to, bytes } => self.handle_datagram(id, from, to, bytes),
@@ -459,6 +477,7 @@ impl Cluster {
         node.children = 0;
         node.has_served = false;
         node.answers.clear();
+        node.acknowledgements = Acknowledgements::default();
         node.listens.clear();
         node.faults.end_process();
 

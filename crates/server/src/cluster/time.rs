@@ -42,7 +42,7 @@ impl Node {
 
     /// Returns the time at which the process wants to run again.
     fn wakes_at(&self) -> Option<i64> {
-        if self.answers.is_empty() {
+        if self.answers.is_empty() && !self.acknowledgements.are_awaited() {
             self.next_timer
         } else {
             Some(self.clock)

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use modelfuzz_adapter::cluster::{Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_loader::protocol::{Command, Connection};
+use modelfuzz_loader::protocol::{Command, Connection, STANDARD_OUTPUT};
 
 use super::Cluster;
 use crate::cluster::message::{self, MessageStage};
@@ -76,6 +76,11 @@ impl Cluster {
         trace: &mut Trace,
     ) {
         if self.clients.has_connection(connection) {
+            // The built-in clients read all bytes at once.
+            if connection != STANDARD_OUTPUT {
+                let node = &mut self.nodes[id.index()];
+                node.acknowledgements.add(connection, bytes.len() as u64);
+            }
             return self.clients.receive(id, connection, bytes, trace);
         }
 

@@ -129,6 +129,10 @@ void do_socket(void), do_socketpair(void), do_connection(void), do_bind(void), d
 void do_connect(void), do_accept(void), do_send(void), do_receive(void), do_shutdown(void);
 void do_socket_name(void), do_socket_option(void);
 
+// buffers.c
+
+void do_fill_socket(void);
+
 // passing.c
 
 void do_send_fd(void), do_receive_fd(void), do_credentials(void);

@@ -86,8 +86,16 @@ static const struct action polling[] = {
 };
 
 static const struct action passing[] = {
-    {do_socketpair, 1}, {do_pipe, 2}, {do_create, 1}, {do_send_fd, 8}, {do_receive_fd, 8},
-    {do_write, 5},      {do_read, 4}, {do_close, 3},  {do_poll, 3},    {do_credentials, 1},
+    {do_socketpair, 1},
+    {do_pipe, 2},
+    {do_create, 1},
+    {do_send_fd, 8},
+    {do_receive_fd, 8},
+    {do_write, 5},
+    {do_read, 4},
+    {do_close, 3},
+    {do_poll, 3},
+    {do_credentials, 1},
     {0},
 };
 
@@ -97,13 +105,35 @@ static const struct action named_pipes[] = {
 };
 
 static const struct action mixed[] = {
-    {do_create, 2},     {do_open, 2},       {do_pipe, 2},         {do_eventfd, 1},
-    {do_timerfd, 1},    {do_socketpair, 1}, {do_socket, 1},       {do_connection, 1},
-    {do_close, 2},      {do_dup, 3},        {do_flags, 3},        {do_write, 6},
-    {do_read, 5},       {do_seek, 1},       {do_resize, 1},       {do_sync, 1},
-    {do_fstat, 2},      {do_sendfile, 3},   {do_count_unread, 1}, {do_send, 1},
-    {do_receive, 1},    {do_poll, 2},       {do_select, 1},       {do_epoll_control, 2},
-    {do_epoll_wait, 2}, {do_list, 1},       {do_fill_pipe, 1},    {0},
+    {do_create, 2},
+    {do_open, 2},
+    {do_pipe, 2},
+    {do_eventfd, 1},
+    {do_timerfd, 1},
+    {do_socketpair, 1},
+    {do_socket, 1},
+    {do_connection, 1},
+    {do_close, 2},
+    {do_dup, 3},
+    {do_flags, 3},
+    {do_write, 6},
+    {do_read, 5},
+    {do_seek, 1},
+    {do_resize, 1},
+    {do_sync, 1},
+    {do_fstat, 2},
+    {do_sendfile, 3},
+    {do_count_unread, 1},
+    {do_send, 1},
+    {do_receive, 1},
+    {do_poll, 2},
+    {do_select, 1},
+    {do_epoll_control, 2},
+    {do_epoll_wait, 2},
+    {do_list, 1},
+    {do_fill_pipe, 1},
+    {do_fill_socket, 1},
+    {0},
 };
 
 // A sequence keeps to one topic, so that its calls often use the same file or socket.

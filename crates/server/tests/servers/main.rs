@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
 mod antithesis;
+mod buffers;
 mod cases;
 mod client_programs;
 mod cluster_files;

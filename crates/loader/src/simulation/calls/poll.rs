@@ -34,7 +34,7 @@ impl Node {
             Object::Pipe(_) => self.pipe_events(id),
             Object::Event(_) | Object::Timer(_) => return self.channel_events(id),
             Object::Signals(set) => self.next_signal(*set).map_or(0, |_| EPOLLIN),
-            Object::Socket(socket) => socket.events(),
+            Object::Socket(_) => self.socket_events(id),
             Object::Epoll(epoll) => self.epoll_events(epoll),
         };
 

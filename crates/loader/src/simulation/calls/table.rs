@@ -142,7 +142,7 @@ impl Node {
             SYS_SETSOCKOPT => self.setsockopt(fd, b as u32, c as u32, d, e as u32),
             SYS_SENDTO => self.sendto(fd, &[Buffer::new(b, c)], d as u32, e, f as u32),
             SYS_SENDMSG => self.sendmsg(fd, b, c as u32),
-            SYS_SENDMMSG => self.for_each_message(b, c, |node, message, _| node.sendmsg(fd, message, d as u32)),
+            SYS_SENDMMSG => self.for_each_message(b, c, |node, message, flags| node.sendmsg(fd, message, d as u32 | flags)),
             SYS_RECVFROM => self.recvfrom(fd, &[Buffer::new(b, c)], d as u32, e, f),
             SYS_RECVMSG => self.recvmsg(fd, b, c as u32),
             SYS_RECVMMSG => self.for_each_message(b, c, |node, message, flags| node.recvmsg(fd, message, d as u32 | flags)),

@@ -20,6 +20,20 @@ pub(super) fn total_length(buffers: &[Buffer]) -> u64 {
         .fold(0, |sum, buffer| sum.saturating_add(buffer.length))
 }
 
+/// Returns the buffers for at most `length` bytes after the first `start` bytes.
+pub(super) fn part_of(buffers: &[Buffer], mut start: u64, mut length: u64) -> Vec<Buffer> {
+    let mut parts = Vec::new();
+    for buffer in buffers {
+        let skipped = buffer.length.min(start);
+        let taken = length.min(buffer.length - skipped);
+        parts.push(Buffer::new(buffer.address.wrapping_add(skipped), taken));
+
+        start -= skipped;
+        length -= taken;
+    }
+    parts
+}
+
 impl Node {
     /// Reads a list of `struct iovec`.
     pub(super) fn buffers(&self, list: u64, count: u64) -> Outcome<Vec<Buffer>> {
@@ -81,6 +95,10 @@ impl Node {
         let id = self.file_of_call(fd)?;
         self.check_offset(id, offset)?;
         require(self.files[id].is_writable(), EBADF)?;
+
+        if let Object::Socket(_) = self.files[id].object {
+            return self.sendto(fd, buffers, 0, 0, 0);
+        }
 
         let bytes = self.gather(buffers)?;
         self.write_bytes(id, bytes, offset)

@@ -334,7 +334,10 @@ pub(crate) const SO_REUSEPORT: u32 = 15;
 pub(crate) const SO_PASSCRED: u32 = 16;
 pub(crate) const SO_PEERCRED: u32 = 17;
 pub(crate) const SO_RCVTIMEO: u32 = 20;
+pub(crate) const SO_SNDTIMEO: u32 = 21;
 pub(crate) const SO_ACCEPTCONN: u32 = 30;
+pub(crate) const SO_SNDBUFFORCE: u32 = 32;
+pub(crate) const SO_RCVBUFFORCE: u32 = 33;
 pub(crate) const SO_PROTOCOL: u32 = 38;
 pub(crate) const SO_DOMAIN: u32 = 39;
 

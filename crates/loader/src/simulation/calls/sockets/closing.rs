@@ -11,6 +11,7 @@ impl Node {
         let id = self.socket_of(fd)?;
         require(how <= SHUT_RDWR, EINVAL)?;
         self.files.notify(id, BOTH);
+        self.notify_senders(id);
 
         let (ends_reads, ends_writes) = (how != SHUT_WR, how != SHUT_RD);
         let socket = self.socket_mut(id);
@@ -102,9 +103,9 @@ impl Node {
 
     /// Handles the closing of the other end of a stream.
     fn lose_peer(&mut self, id: FileId) {
-        let socket = self.socket_mut(id);
-        socket.peer = Peer::None;
+        self.change_send_buffer(id, |socket| socket.peer = Peer::None);
 
+        let socket = self.socket_mut(id);
         if socket.family == AF_UNIX {
             (socket.is_read_closed, socket.is_write_closed) = (true, true);
             self.files.notify(id, BOTH);
@@ -140,6 +141,7 @@ impl Node {
 
         let socket = self.socket_ref(id);
         if socket.is_datagram() {
+            self.notify_senders(id);
             self.disconnect_senders(id);
         } else if socket.has_input() || socket.resets_on_close() {
             self.abort_connection(id);

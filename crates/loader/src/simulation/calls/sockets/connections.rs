@@ -53,7 +53,7 @@ impl Node {
         let Some(id) = queue.pop_front() else {
             let is_shut_down = socket.is_read_closed;
             require(!is_shut_down || !self.can_wait(listener, 0), EINVAL)?;
-            return Err(self.wait_for_socket(listener, 0));
+            return Err(self.wait_for_socket(listener, 0, SO_RCVTIMEO));
         };
 
         self.files[id].flags |= flags & O_NONBLOCK;
@@ -297,6 +297,8 @@ impl Node {
         }
 
         socket.bytes.extend(bytes);
+        socket.unacknowledged.received += bytes.len();
+        self.acknowledge(id, 0);
         self.files.notify(id, EPOLLIN);
     }
 
@@ -305,8 +307,9 @@ impl Node {
         self.files[id].flags & O_NONBLOCK == 0 && flags & MSG_DONTWAIT == 0
     }
 
-    /// Returns a wait until a socket can receive, or `EAGAIN`. `flags` are those of `recv`.
-    pub(super) fn wait_for_socket(&mut self, id: FileId, flags: u32) -> Stop {
+    /// Returns a wait for a socket, or `EAGAIN`. `flags` are those of `send` or `recv`, and
+    /// `option` names the timeout.
+    pub(super) fn wait_for_socket(&mut self, id: FileId, flags: u32, option: u32) -> Stop {
         if flags & MSG_DONTWAIT != 0 {
             return EAGAIN.into();
         }
@@ -314,7 +317,7 @@ impl Node {
         let start = self.thread().call.start;
         let until = self
             .socket_ref(id)
-            .receive_timeout()
+            .timeout(option)
             .map(|timeout| start + timeout);
         self.wait_for_file(id, until)
     }

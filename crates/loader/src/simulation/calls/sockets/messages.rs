@@ -1,19 +1,22 @@
 //! Sends and receives bytes and datagrams.
 
 use alloc::vec::Vec;
-use core::mem::offset_of;
+use core::mem::{offset_of, take};
 use core::net::SocketAddr;
 
 use super::{Address, Peer, State};
 use crate::protocol::{MAX_REPLY_BYTES, Report, STANDARD_OUTPUT};
 use crate::simulation::calls::pipes::take_bytes;
-use crate::simulation::calls::transfer::total_length;
+use crate::simulation::calls::transfer::{part_of, total_length};
 use crate::simulation::linux::*;
 use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, Stop, require};
 
 /// The maximum size of a datagram of UDP, in bytes.
 const MAX_DATAGRAM: usize = 65_507;
+
+/// The part of the send buffer that a datagram of a Unix socket cannot use, in bytes.
+const RESERVED_BYTES: usize = 32;
 
 // The offsets of the fields that calls write.
 const NAME_LENGTH: u64 = offset_of!(Message, name_length) as u64;
@@ -41,21 +44,82 @@ impl Node {
         length: u32,
     ) -> Outcome {
         let id = self.socket_of(fd)?;
+        let to = self.destination(id, address, length)?;
+        self.send_buffers(id, buffers, flags, to, Vec::new())
+    }
+
+    /// Reads the address of a call that sends, unless the socket ignores this address.
+    fn destination(&self, id: FileId, address: u64, length: u32) -> Outcome<Option<Address>> {
         let socket = self.socket_ref(id);
-        let to = match socket.state {
+        Ok(match socket.state {
             _ if address == 0 || length == 0 || socket.protocol() == IPPROTO_TCP => None,
             _ if socket.kind == SOCK_SEQPACKET => None,
             _ if socket.is_datagram() => Some(self.read_address(id, address, length)?),
             State::Connected => return Err(EISCONN.into()),
             _ => return Err(EOPNOTSUPP.into()),
-        };
+        })
+    }
+
+    /// Sends the content of buffers, and passes files with the first bytes.
+    fn send_buffers(
+        &mut self,
+        id: FileId,
+        buffers: &[Buffer],
+        flags: u32,
+        to: Option<Address>,
+        files: Vec<FileId>,
+    ) -> Outcome {
         if flags & MSG_OOB != 0 {
             return Err(self.unsupported("MSG_OOB", EOPNOTSUPP));
         }
 
+        if self.socket_ref(id).kind == SOCK_STREAM {
+            return self.send_stream(id, buffers, flags, files);
+        }
+
         let bytes = self.gather(buffers)?;
         self.mix_bytes(&bytes);
-        self.send_to(id, bytes, flags, to)
+        let length = self.send_to(id, bytes, flags, to)?;
+        self.pass_files(id, files, length);
+        Ok(length)
+    }
+
+    /// Sends the content of buffers in parts that fit into the send buffer.
+    fn send_stream(
+        &mut self,
+        id: FileId,
+        buffers: &[Buffer],
+        flags: u32,
+        mut files: Vec<FileId>,
+    ) -> Outcome {
+        let mut done = take(&mut self.thread_mut().call.done);
+        loop {
+            // After a part of the bytes, the next call gets the error.
+            let socket = self.socket_ref(id);
+            if done > 0 && socket.is_write_closed {
+                return Ok(done);
+            }
+
+            // An empty part would succeed in spite of a full buffer.
+            let length = socket.free_space().max(1) as u64;
+            let bytes = self.gather(&part_of(buffers, done, length))?;
+            self.mix_bytes(&bytes);
+
+            match self.send_to(id, bytes, flags, None) {
+                Ok(length) => {
+                    self.pass_files(id, take(&mut files), length);
+                    done += length;
+                }
+                Err(Stop::Error(_)) if done > 0 => return Ok(done),
+                Err(stop) => {
+                    self.thread_mut().call.done = done;
+                    return Err(stop);
+                }
+            }
+            if done >= total_length(buffers) {
+                return Ok(done);
+            }
+        }
     }
 
     pub(in crate::simulation::calls) fn sendmsg(
@@ -69,26 +133,31 @@ impl Node {
 
         // For the Internet, control data only selects details such as the interface.
         let mut files = Vec::new();
-        if self.socket_ref(id).family == AF_UNIX {
+        if self.socket_ref(id).family == AF_UNIX && self.thread().call.done == 0 {
             files = self.files_to_pass(id, header.control, header.control_length)?;
         }
 
         let buffers = self.buffers(header.buffers, header.buffer_count)?;
-        let length = self.sendto(fd, &buffers, flags, header.name, header.name_length)?;
-        self.pass_files(id, files, length);
-        Ok(length)
+        let to = self.destination(id, header.name, header.name_length)?;
+        self.send_buffers(id, &buffers, flags, to, files)
     }
 
-    /// Carries out `write` for a socket.
+    /// Sends the bytes that fit into the send buffer. Waits only if no byte fits.
     pub(in crate::simulation::calls) fn send(&mut self, id: FileId, bytes: Vec<u8>) -> Outcome {
         self.send_to(id, bytes, 0, None)
     }
 
-    fn send_to(&mut self, id: FileId, bytes: Vec<u8>, flags: u32, to: Option<Address>) -> Outcome {
+    fn send_to(
+        &mut self,
+        id: FileId,
+        mut bytes: Vec<u8>,
+        flags: u32,
+        to: Option<Address>,
+    ) -> Outcome {
         let length = bytes.len() as u64;
         let socket = self.socket_mut(id);
         if socket.kind != SOCK_STREAM {
-            self.send_datagram(id, bytes, to)?;
+            self.send_datagram(id, bytes, flags, to)?;
             return Ok(length);
         }
 
@@ -108,9 +177,21 @@ impl Node {
             _ => return Err(self.write_error(EPIPE, flags)),
         }
 
-        let peer = socket.peer;
+        if bytes.is_empty() {
+            return Ok(0);
+        }
+        bytes.truncate(socket.free_space());
+        if bytes.is_empty() {
+            return Err(self.wait_for_socket(id, flags, SO_SNDTIMEO));
+        }
+
+        // The controller does not acknowledge the output of a client program.
+        let (peer, length) = (socket.peer, bytes.len() as u64);
+        if peer != Peer::Remote(STANDARD_OUTPUT) {
+            self.change_send_buffer(id, |socket| socket.unacknowledged.sent += bytes.len());
+        }
+
         match peer {
-            _ if bytes.is_empty() => {}
             // The controller has enough lines to see the error, and more would fill the memory.
             Peer::Remote(STANDARD_OUTPUT) if self.control.answered > MAX_ANSWERED => {}
             Peer::Remote(connection @ STANDARD_OUTPUT) => {
@@ -135,7 +216,13 @@ impl Node {
         error.into()
     }
 
-    fn send_datagram(&mut self, id: FileId, bytes: Vec<u8>, to: Option<Address>) -> Outcome<()> {
+    fn send_datagram(
+        &mut self,
+        id: FileId,
+        bytes: Vec<u8>,
+        flags: u32,
+        to: Option<Address>,
+    ) -> Outcome<()> {
         let socket = self.socket_mut(id);
         if socket.family == AF_NETLINK {
             return self.answer_netlink(id, &bytes);
@@ -168,6 +255,11 @@ impl Node {
         };
         self.check_receiver(id, receiver)?;
         require(!self.socket_ref(receiver).is_read_closed, EPIPE)?;
+        let size = self.socket_ref(id).buffer_size(SO_SNDBUF);
+        require(bytes.len() + RESERVED_BYTES <= size, EMSGSIZE)?;
+        if self.is_queue_full(id, receiver) {
+            return Err(self.wait_for_socket(id, flags, SO_SNDTIMEO));
+        }
 
         let from = self.socket_ref(id).local.clone();
         self.socket_mut(receiver).datagrams.push_back((from, bytes));
@@ -203,14 +295,16 @@ impl Node {
         Ok(())
     }
 
-    /// Gives a datagram to the socket that receives it, if there is one.
+    /// Gives a datagram to the socket that receives it, if there is one and if it has space.
     pub(in crate::simulation) fn receive_datagram(
         &mut self,
         from: SocketAddr,
         to: SocketAddr,
         bytes: Vec<u8>,
     ) {
-        if let Some(id) = self.datagram_receiver(from, to) {
+        if let Some(id) = self.datagram_receiver(from, to)
+            && self.socket_ref(id).queue_size() < self.socket_ref(id).buffer_size(SO_RCVBUF)
+        {
             let datagram = (Some(Address::Internet(from)), bytes);
             self.socket_mut(id).datagrams.push_back(datagram);
             self.files.notify(id, EPOLLIN);
@@ -231,6 +325,9 @@ impl Node {
         require(flags & MSG_ERRQUEUE == 0, EAGAIN)?;
         let removes = flags & MSG_PEEK == 0;
         let can_wait = self.can_wait(id, flags);
+        if removes {
+            self.notify_senders(id);
+        }
 
         let socket = self.socket_mut(id);
         if socket.kind != SOCK_STREAM {
@@ -257,7 +354,7 @@ impl Node {
                     bytes: Vec::new(),
                     from: None,
                 }),
-                None => Err(self.wait_for_socket(id, flags)),
+                None => Err(self.wait_for_socket(id, flags, SO_RCVTIMEO)),
             };
         }
 
@@ -276,7 +373,8 @@ impl Node {
             1
         };
         if (socket.bytes.len() as u64) < wanted && !socket.is_read_closed {
-            return Err(self.wait_for_socket(id, flags));
+            self.acknowledge(id, wanted as usize);
+            return Err(self.wait_for_socket(id, flags, SO_RCVTIMEO));
         }
         // The end of the stream came before a reset with `EPIPE`, so only writes see that error.
         if socket.bytes.is_empty()
@@ -291,6 +389,7 @@ impl Node {
         }
 
         let from = socket.remote.clone().filter(|_| socket.family == AF_UNIX);
+        self.acknowledge(id, 0);
         Ok(Received { bytes, from })
     }
 

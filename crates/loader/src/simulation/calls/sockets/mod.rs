@@ -1,9 +1,10 @@
 //! Sockets for TCP and UDP on the loopback interface, and Unix sockets.
 //!
 //! The loader itself connects two sockets of the same node. All other connections and datagrams go
-//! through the controller. Buffers have no limit, so a write never waits.
+//! through the controller.
 
 mod address;
+mod buffers;
 mod closing;
 mod connections;
 mod interface;
@@ -18,6 +19,7 @@ use alloc::vec::Vec;
 use core::net::SocketAddr;
 
 use address::Address;
+use buffers::Unacknowledged;
 use passing::PassedFiles;
 
 use crate::protocol::{Connection, Port, Report};
@@ -78,6 +80,7 @@ pub(in crate::simulation) struct Socket {
     /// The bytes that a stream has received.
     bytes: VecDeque<u8>,
     passed: PassedFiles,
+    unacknowledged: Unacknowledged,
     /// The datagrams or the messages of `SOCK_SEQPACKET` that have arrived, with their senders.
     datagrams: VecDeque<(Option<Address>, Vec<u8>)>,
     /// Whether a read returns the end of the stream instead of waiting.
@@ -154,8 +157,8 @@ impl Socket {
         })
     }
 
-    /// Returns the events of `poll` that the socket has now.
-    pub(super) fn events(&self) -> u32 {
+    /// Returns the events of `poll` that the socket has if its send buffer is empty.
+    fn events(&self) -> u32 {
         let mut events = match &self.state {
             State::Listening(queue) if !queue.is_empty() => EPOLLIN,
             State::Listening(_) | State::Connecting => 0,
@@ -222,6 +225,16 @@ impl Node {
         match &mut self.files[id].object {
             Object::Socket(socket) => socket,
             _ => panic!("the caller has checked the kind of the file"),
+        }
+    }
+
+    /// Returns the events of `poll` that a socket has now.
+    pub(super) fn socket_events(&self, id: FileId) -> u32 {
+        let events = self.socket_ref(id).events();
+        if self.is_nearly_full(id) {
+            events & !EPOLLOUT
+        } else {
+            events
         }
     }
 

@@ -9,9 +9,6 @@ use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 use crate::simulation::{Node, Outcome, require};
 
-/// The size that the buffers of a socket appear to have, in bytes.
-const BUFFER_SIZE: u32 = 1 << 18;
-
 /// The maximum size of the value of an option, in bytes.
 const MAX_VALUE: u32 = 256;
 
@@ -39,9 +36,9 @@ impl Socket {
             && linger.is_some_and(|linger| linger.is_on != 0 && linger.seconds == 0)
     }
 
-    /// Returns the value of `SO_RCVTIMEO` in nanoseconds.
-    pub(super) fn receive_timeout(&self) -> Option<i64> {
-        let time = Timeval::read_from(self.options.get(&(SOL_SOCKET, SO_RCVTIMEO))?)?;
+    /// Returns the value of `SO_RCVTIMEO` or `SO_SNDTIMEO` in nanoseconds.
+    pub(super) fn timeout(&self, option: u32) -> Option<i64> {
+        let time = Timeval::read_from(self.options.get(&(SOL_SOCKET, option))?)?;
         let seconds = time.seconds.clamp(0, 1 << 30);
         let microseconds = time.microseconds.clamp(0, 1 << 30);
         Some(seconds * SECOND + microseconds * 1000).filter(|&timeout| timeout > 0)
@@ -69,7 +66,16 @@ impl Node {
         )?;
         require(level != IPPROTO_TCP || !socket.is_datagram(), ENOPROTOOPT)?;
 
-        socket.options.insert((level, name), value);
+        if level == SOL_SOCKET
+            && matches!(
+                name,
+                SO_SNDBUF | SO_RCVBUF | SO_SNDBUFFORCE | SO_RCVBUFFORCE
+            )
+        {
+            self.set_buffer_size(id, name, u32::read_from(&value).ok_or(EINVAL)?);
+        } else {
+            socket.options.insert((level, name), value);
+        }
         Ok(0)
     }
 
@@ -92,7 +98,7 @@ impl Node {
             (SOL_SOCKET, SO_DOMAIN) => number(socket.family),
             (SOL_SOCKET, SO_PROTOCOL) => number(socket.protocol()),
             (SOL_SOCKET, SO_ACCEPTCONN) => number(socket.is_listener().into()),
-            (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => number(BUFFER_SIZE),
+            (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => number(socket.buffer_size(name) as u32),
             (SOL_SOCKET, SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST)
             | (IPPROTO_TCP, TCP_NODELAY) => number(socket.is_on(level, name).into()),
             (SOL_SOCKET, SO_PEERCRED) => credentials(socket.peer_process),

@@ -1,0 +1,192 @@
+//! The limits of the buffers of sockets.
+//!
+//! A stream passes its bytes on at once, but they count for its send buffer until the other end
+//! acknowledges them. TCP acknowledges the bytes that fit into its receive buffer. A Unix stream
+//! acknowledges the bytes that the server has read.
+
+use alloc::vec::Vec;
+
+use super::{Peer, Socket};
+use crate::protocol::{Connection, Report};
+use crate::simulation::Node;
+use crate::simulation::linux::*;
+use crate::simulation::machine::plain::Plain;
+use crate::simulation::open_files::{FileId, Object};
+
+/// The size of a buffer that the server has not changed, in bytes.
+const DEFAULT_SIZE: usize = 1 << 18;
+
+/// The size to which Linux lets the send buffer of TCP grow, in bytes. It is also the largest value
+/// of `SO_SNDBUF` and `SO_RCVBUF`.
+const MAX_SIZE: u32 = 4 << 20;
+
+/// The minimum size of a send buffer, in bytes. A receive buffer has at least half of this size.
+const MIN_SIZE: u32 = 4608;
+
+/// The space that a datagram needs in addition to its content, in bytes. Linux needs a bit more.
+const DATAGRAM_OVERHEAD: usize = 512;
+
+/// The minimum number of bytes that a node acknowledges to another node. So small messages rarely
+/// cause a report. The sender gets this much additional space.
+const BATCH: usize = 32 << 10;
+
+/// The numbers of bytes of a stream that wait for an acknowledgement.
+#[derive(Default)]
+pub(super) struct Unacknowledged {
+    pub sent: usize,
+    pub received: usize,
+}
+
+impl Socket {
+    /// Returns the value of `SO_SNDBUF` or `SO_RCVBUF`, in bytes.
+    pub(super) fn buffer_size(&self, option: u32) -> usize {
+        let value = self.options.get(&(SOL_SOCKET, option));
+        let size = value.and_then(|value| u32::read_from(value));
+        size.map_or(DEFAULT_SIZE, |size| size as usize)
+    }
+
+    /// Returns the used part and the size of the send buffer of a stream, in bytes.
+    fn send_buffer(&self) -> (usize, usize) {
+        let grows = self.family != AF_UNIX && !self.options.contains_key(&(SOL_SOCKET, SO_SNDBUF));
+        let size = if grows {
+            MAX_SIZE as usize
+        } else {
+            self.buffer_size(SO_SNDBUF)
+        };
+
+        let used = match self.peer {
+            Peer::Local(_) => self.unacknowledged.sent,
+            Peer::Remote(_) => self.unacknowledged.sent.saturating_sub(BATCH),
+            Peer::None => 0,
+        };
+        (used, size)
+    }
+
+    /// Returns the number of bytes that a stream can send now.
+    pub(super) fn free_space(&self) -> usize {
+        let (used, size) = self.send_buffer();
+        size.saturating_sub(used)
+    }
+
+    /// Returns the space that the unread datagrams need, in bytes.
+    pub(super) fn queue_size(&self) -> usize {
+        self.unread_bytes() + self.datagrams.len() * DATAGRAM_OVERHEAD
+    }
+}
+
+impl Node {
+    /// Returns whether a socket has too little space for `EPOLLOUT`.
+    pub(super) fn is_nearly_full(&self, id: FileId) -> bool {
+        let socket = self.socket_ref(id);
+        if socket.is_write_closed {
+            return false;
+        }
+        if socket.kind != SOCK_STREAM {
+            return matches!(socket.peer, Peer::Local(peer) if self.is_queue_full(id, peer));
+        }
+
+        let (used, size) = socket.send_buffer();
+        if socket.family == AF_UNIX {
+            used > size / 4
+        } else {
+            used > size / 3 * 2
+        }
+    }
+
+    /// Returns whether a Unix socket must wait before it sends a datagram to a receiver.
+    pub(super) fn is_queue_full(&self, sender: FileId, receiver: FileId) -> bool {
+        self.socket_ref(receiver).queue_size() >= self.socket_ref(sender).buffer_size(SO_SNDBUF)
+    }
+
+    /// Notifies the Unix sockets that may wait for the queue of a receiver. The caller then removes
+    /// a datagram, or closes the receiver.
+    pub(super) fn notify_senders(&mut self, receiver: FileId) {
+        let queue = self.socket_ref(receiver);
+        if queue.family != AF_UNIX || queue.queue_size() < MIN_SIZE as usize {
+            return;
+        }
+
+        let mut senders = Vec::new();
+        for (id, file) in self.files.iter() {
+            if let Object::Socket(socket) = &file.object
+                && socket.family == AF_UNIX
+                && (socket.is_datagram() || socket.peer == Peer::Local(receiver))
+                && self.is_queue_full(id, receiver)
+            {
+                senders.push(id);
+            }
+        }
+        for sender in senders {
+            self.files.notify(sender, EPOLLOUT);
+        }
+    }
+
+    /// Applies a change that may fill or empty the send buffer of a socket.
+    pub(super) fn change_send_buffer(&mut self, id: FileId, change: impl FnOnce(&mut Socket)) {
+        let was_nearly_full = self.is_nearly_full(id);
+        change(self.socket_mut(id));
+
+        if self.is_nearly_full(id) {
+            if let Peer::Remote(connection) = self.socket_ref(id).peer {
+                self.control.report(Report::LacksSpace { connection });
+            }
+        } else if was_nearly_full {
+            self.files.notify(id, EPOLLOUT);
+        }
+    }
+
+    /// Carries out `setsockopt` for the size of a buffer. Linux doubles the value.
+    pub(super) fn set_buffer_size(&mut self, id: FileId, option: u32, value: u32) {
+        let is_forced = matches!(option, SO_SNDBUFFORCE | SO_RCVBUFFORCE);
+        let most = if is_forced { u32::MAX / 4 } else { MAX_SIZE };
+        let (option, least) = match option {
+            SO_SNDBUF | SO_SNDBUFFORCE => (SO_SNDBUF, MIN_SIZE),
+            _ => (SO_RCVBUF, MIN_SIZE / 2),
+        };
+
+        let size = least.max(2 * value.min(most)).as_bytes().to_vec();
+        self.change_send_buffer(id, |socket| {
+            socket.options.insert((SOL_SOCKET, option), size);
+        });
+        self.acknowledge(id, 0);
+    }
+
+    /// Acknowledges the bytes for which a stream has space. A read with `MSG_WAITALL` leaves its
+    /// bytes in the socket while it waits, so it passes their number as `awaited`.
+    pub(super) fn acknowledge(&mut self, id: FileId, awaited: usize) {
+        let socket = self.socket_mut(id);
+        let is_tcp = socket.protocol() == IPPROTO_TCP;
+        let space = if is_tcp {
+            socket.buffer_size(SO_RCVBUF)
+        } else {
+            0
+        };
+        let excess = socket.bytes.len().saturating_sub(space.max(awaited));
+        let count = socket.unacknowledged.received.saturating_sub(excess);
+
+        match socket.peer {
+            Peer::Local(peer) if count > 0 => {
+                socket.unacknowledged.received -= count;
+                self.change_send_buffer(peer, |sender| sender.unacknowledged.sent -= count);
+            }
+            Peer::Remote(connection) if is_tcp && count >= BATCH => {
+                socket.unacknowledged.received -= count;
+                let count = count as u64;
+                self.control
+                    .report(Report::Acknowledges { connection, count });
+            }
+            _ => {}
+        }
+    }
+
+    /// Carries out [`Command::Acknowledged`](crate::protocol::Command::Acknowledged).
+    pub(in crate::simulation) fn receive_acknowledgement(
+        &mut self,
+        connection: Connection,
+        count: u64,
+    ) {
+        if let Some(id) = self.socket_for(connection) {
+            self.change_send_buffer(id, |socket| socket.unacknowledged.sent -= count as usize);
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Tells senders that their bytes have left their send buffers.
+//!
+//! An acknowledgement is no packet, so schedules do not see it. A node gets its acknowledgements
+//! with its next commands. Only a node with a nearly full buffer runs for an acknowledgement alone.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::protocol::{Command, Connection};
+
+use super::network::End;
+use super::{Cluster, MAX_ANSWERS};
+
+/// The acknowledgements that the process of a node has not received yet.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Acknowledgements {
+    /// The number of bytes for each connection.
+    counts: BTreeMap<Connection, u64>,
+    /// The connections whose send buffers are nearly full.
+    awaited: BTreeSet<Connection>,
+}
+
+impl Acknowledgements {
+    pub(super) fn add(&mut self, connection: Connection, count: u64) {
+        *self.counts.entry(connection).or_default() += count;
+    }
+
+    pub(super) fn await_next(&mut self, connection: Connection) {
+        self.awaited.insert(connection);
+    }
+
+    /// Returns whether the process may wait for one of the acknowledgements.
+    pub(super) fn are_awaited(&self) -> bool {
+        self.awaited
+            .iter()
+            .any(|connection| self.counts.contains_key(connection))
+    }
+
+    pub(super) fn move_to(&mut self, commands: &mut Vec<Command>) {
+        while let Some((connection, count)) = self.counts.pop_first() {
+            self.awaited.remove(&connection);
+            commands.push(Command::Acknowledged { connection, count });
+        }
+    }
+}
+
+impl Cluster {
+    /// Keeps the acknowledgement of a receiver for the other end of its connection.
+    pub(super) fn handle_acknowledgement(
+        &mut self,
+        id: NodeId,
+        connection: Connection,
+        count: u64,
+    ) {
+        if let Some(sender) = self.network.peer(End::node(id, connection)) {
+            let node = &mut self.nodes[sender.host.index()];
+            node.acknowledgements.add(sender.id, count);
+        }
+    }
+
+    /// Runs the nodes that have waited for space in a send buffer, and now get some.
+    pub(super) fn run_senders(&mut self, trace: &mut Trace) {
+        for _ in 0..MAX_ANSWERS {
+            let mut nodes = (0..).map(NodeId).zip(&self.nodes);
+            match nodes.find(|(_, node)| node.acknowledgements.are_awaited()) {
+                Some((id, _)) => self.run_alone(id, [], trace),
+                None => return,
+            }
+        }
+    }
+}
