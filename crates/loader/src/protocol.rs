@@ -36,6 +36,9 @@ pub const GRACE: i64 = 2 * SECOND;
 /// The path of a device for the results of assertions. The controller gets all written bytes.
 pub const ASSERTIONS: &str = "/dev/assertions";
 
+/// The path of the file in which the dynamic linker looks up libraries.
+pub const LIBRARY_CACHE: &str = "/etc/ld.so.cache";
+
 /// The number of bytes before the values of a frame.
 pub const FRAME_HEADER: usize = 4;
 
@@ -66,6 +69,8 @@ pub struct Launch {
     pub environment: Vec<String>,
     /// Real files and folders, by the path under which the server sees them.
     pub mounts: BTreeMap<String, String>,
+    /// The content of the file [`LIBRARY_CACHE`].
+    pub library_cache: Vec<u8>,
     /// The preloaded libraries in which the loader looks for the function `mf_observe`.
     pub probes: Vec<String>,
     pub now: i64,
@@ -385,6 +390,7 @@ encode_struct!(Launch {
     arguments,
     environment,
     mounts,
+    library_cache,
     probes,
     now,
     wall_offset,

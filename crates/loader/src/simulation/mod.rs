@@ -171,7 +171,7 @@ impl Node {
             mapped_files: BTreeSet::new(),
             files_mapped_twice: BTreeSet::new(),
             locks: Vec::new(),
-            outside: Outside::new(launch.mounts.clone()),
+            outside: Outside::new(launch.mounts.clone(), launch.library_cache.clone()),
             real_files: BTreeMap::new(),
             preloaded,
             files: OpenFiles::default(),

@@ -10,13 +10,14 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write;
+use core::ops::Range;
 
 use super::linux::*;
 use super::machine::kernel::{self, Descriptor};
 use super::open_files::FileId;
 use super::paths::join;
 use super::{Node, Outcome};
-use crate::protocol::{ASSERTIONS, SECOND, START, address_of};
+use crate::protocol::{ASSERTIONS, LIBRARY_CACHE, SECOND, START, address_of};
 
 /// The maximum number of real files that a process keeps open.
 const MAX_OPEN: usize = 200;
@@ -130,13 +131,22 @@ fn below<'a>(path: &'a [u8], folder: &[u8]) -> Option<&'a [u8]> {
 }
 
 impl Outside {
-    pub(super) fn new(mounts: BTreeMap<String, String>) -> Outside {
+    pub(super) fn new(mounts: BTreeMap<String, String>, library_cache: Vec<u8>) -> Outside {
+        let cache = Entry {
+            path: LIBRARY_CACHE.into(),
+            number: 1 << 33,
+            mode: S_IFREG | 0o644,
+            size: library_cache.len() as u64,
+            modified: START,
+            source: Source::Text(library_cache),
+        };
+
         let mounts = mounts
             .into_iter()
             .map(|(path, real)| (path.into(), real.into()));
         Outside {
             mounts: mounts.collect(),
-            entries: BTreeMap::new(),
+            entries: BTreeMap::from([(LIBRARY_CACHE.into(), Some(Rc::new(cache)))]),
             numbers: BTreeMap::new(),
         }
     }
@@ -314,6 +324,25 @@ impl Node {
             }
         }
         Ok(entries)
+    }
+
+    /// Maps a copy of a file that is not real.
+    pub(super) fn map_text(
+        &mut self,
+        range: Range<u64>,
+        protection: u32,
+        entry: &Entry,
+        offset: u64,
+    ) -> Outcome<()> {
+        let Source::Text(text) = &entry.source else {
+            return Err(ENODEV.into());
+        };
+        let rest = text.get(offset as usize..).unwrap_or_default();
+        let length = rest.len().min((range.end - range.start) as usize);
+
+        self.map_anonymous(range.clone(), PROT_READ | PROT_WRITE)?;
+        self.memory_mut().write(range.start, &rest[..length])?;
+        Ok(self.memory_mut().protect(range, protection)?)
     }
 
     /// Returns a real descriptor, which stays valid until the next call of this function.

@@ -29,12 +29,8 @@ pub(crate) struct Dependencies {
 impl Dependencies {
     /// Takes the files that the servers have read so far.
     pub(crate) fn new(used_files: &UsedFiles) -> Dependencies {
-        let mut files = used_files.list();
-        // The cache of the dynamic linker changes with each installed package.
-        files.retain(|file| !file.path.ends_with("ld.so.cache"));
-
         Dependencies {
-            files,
+            files: used_files.list(),
             list: OnceCell::new(),
         }
     }

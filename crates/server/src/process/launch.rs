@@ -1,10 +1,12 @@
 //! Translates the cluster file into the description that the loader needs.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_loader::protocol::{Launch, Role, START};
+use modelfuzz_loader::protocol::{LIBRARY_CACHE, Launch, Role, START};
 
 use crate::config::{ClusterFile, here};
 use crate::process::{environment, path_search};
@@ -12,6 +14,14 @@ use crate::process::{environment, path_search};
 /// The difference between the wall clocks of two nodes, in nanoseconds. Many servers seed their
 /// random numbers with the time.
 const CLOCK_SKEW: i64 = 1009;
+
+/// The cache of the dynamic linker at the start of the run. Each installed package changes the real
+/// file. Zeros round up the size, because the size determines the addresses of libraries.
+static FIRST_LIBRARY_CACHE: LazyLock<Vec<u8>> = LazyLock::new(|| {
+    let mut bytes = fs::read(LIBRARY_CACHE).unwrap_or_default();
+    bytes.resize(bytes.len().next_multiple_of(128 << 10), 0);
+    bytes
+});
 
 /// Returns the launch of a command on a node. The node after the last server is the client
 /// program.
@@ -61,6 +71,7 @@ pub(crate) fn describe(
         mounts: mounts(&file.folder, arguments.iter().chain(&environment)),
         arguments,
         environment,
+        library_cache: FIRST_LIBRARY_CACHE.clone(),
         probes,
         now: START,
         wall_offset: file.start_date() - START + CLOCK_SKEW * i64::from(id.0),

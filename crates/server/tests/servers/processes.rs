@@ -75,6 +75,20 @@ fn a_server_can_change_its_working_folder() {
 }
 
 #[test]
+fn a_server_maps_a_copy_of_the_cache_of_the_dynamic_linker() {
+    let code = "
+        import mmap
+
+        def read():
+            cache = mmap.mmap(os.open('/etc/ld.so.cache', 0), 0, mmap.MAP_PRIVATE)
+            is_real = 'ld.so.cache' in contents('/proc/self/maps')
+            print(is_real, len(cache) % (128 << 10), cache.find(b'libc.so.6') > 0)";
+
+    let lines = output(&mut *python(1, "", code).start(), "call n1 read");
+    assert_eq!(lines, ["n1: False 0 True"]);
+}
+
+#[test]
 fn a_script_can_start_the_server() {
     for shell in ["/bin/sh", "/usr/bin/env bash"] {
         let code = "

@@ -84,7 +84,7 @@ impl Node {
         offset: u64,
     ) -> Outcome<()> {
         let Source::Real(path) = &entry.source else {
-            return Err(ENODEV.into());
+            return self.map_text(range, protection, entry, offset);
         };
         let file = self.open_real(path)?;
         let backing = Backing::Real {
