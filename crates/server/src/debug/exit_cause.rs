@@ -8,6 +8,20 @@ const MARKS: [&str; 5] = ["==> ", "Assertion", "assert", "panic", "Segmentation 
 /// The maximum number of lines between a logged exception and the end that it explains.
 const MAX_LINES_AFTER_EXCEPTION: usize = 3;
 
+/// The maximum number of lines between an error and the end that it explains. The indented lines
+/// of a stack do not count.
+const MAX_LINES_AFTER_ERROR: usize = 20;
+
+/// The ways in which logs mark a fatal line without the words `error` and `fatal`.
+const FATAL_LEVELS: [&str; 6] = [
+    " F> ",
+    "\"s\":\"F\"",
+    "[FTL]",
+    "CRITICAL",
+    "[crit]",
+    "[emerg]",
+];
+
 /// The reason why a server ended.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Cause {
@@ -48,11 +62,7 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
 
     // No line has a known mark. The best guess is the last error, or else the last line.
     let last_line = lines.len().checked_sub(1)?;
-    let last_error = lines.iter().rposition(|line| {
-        let line = line.to_lowercase();
-        line.contains("error") || line.contains("fatal")
-    });
-    let line = last_error.unwrap_or(last_line);
+    let line = last_error(lines).unwrap_or(last_line);
 
     // The line can contain ports or counts, which must not make equal causes different.
     let text = lines[line].trim_start_matches(|c: char| !c.is_alphabetic());
@@ -61,6 +71,24 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
         text: without_hashes(text).replace(|c: char| c.is_ascii_digit(), "#"),
         is_guess: true,
     })
+}
+
+/// Returns the index of the last line with an error, unless the server has gone on after the line.
+fn last_error(lines: &[&str]) -> Option<usize> {
+    let mut later_lines = 0;
+    for (index, line) in lines.iter().enumerate().rev() {
+        let lowercase = line.to_lowercase();
+        let is_fatal = FATAL_LEVELS.iter().any(|level| line.contains(level));
+        if is_fatal || lowercase.contains("error") || lowercase.contains("fatal") {
+            return Some(index);
+        }
+
+        later_lines += usize::from(!line.starts_with(char::is_whitespace));
+        if later_lines > MAX_LINES_AFTER_ERROR {
+            break;
+        }
+    }
+    None
 }
 
 /// Replaces long hexadecimal words, such as the IDs of nodes. Their letters differ, too.
@@ -116,6 +144,19 @@ mod tests {
     fn assert_cause(output: &str, line: usize, text: &str) {
         let cause = find(&output.lines().collect::<Vec<_>>()).unwrap();
         assert_eq!((cause.line, cause.text.as_str()), (line, text));
+    }
+
+    #[test]
+    fn an_error_that_the_server_has_survived_is_no_cause() {
+        let error = "main E> SocketError: connection refused\n";
+        let fatal = "main F> can't initialize storage";
+        assert_cause(&format!("{error}{fatal}"), 1, fatal);
+
+        let work = "ready\n".repeat(30);
+        assert_cause(&format!("{error}{work}no space"), 31, "no space");
+
+        let stack = "  in a function\n".repeat(30);
+        assert_cause(&format!("{error}{stack}"), 0, error.trim_end());
     }
 
     #[test]
