@@ -54,8 +54,7 @@ pub fn selected() -> Option<Main> {
 /// Returns an error if this build leaves out the target.
 pub fn command(name: &str) -> Result<Command, CommandError> {
     if main_of(name).is_none() {
-        let message = why_left_out(name, env::consts::OS, env::consts::ARCH, IS_GLIBC);
-        return Err(CommandError::usage(message));
+        return Err(left_out(name));
     }
 
     let program = env::current_exe()
@@ -63,6 +62,12 @@ pub fn command(name: &str) -> Result<Command, CommandError> {
     let mut command = Command::new(program);
     command.env(VARIABLE, name);
     Ok(command)
+}
+
+/// Returns the error for a target that this build does not contain.
+pub fn left_out(name: &str) -> CommandError {
+    let message = why_left_out(name, env::consts::OS, env::consts::ARCH, IS_GLIBC);
+    CommandError::usage(message)
 }
 
 /// Whether this program uses glibc, if it runs on Linux.

@@ -300,3 +300,18 @@ fn check_has_no_signal_handlers_of_libfuzzer() {
     output(Command::new("sh").args(["-c", &kill]), 0);
     assert_eq!(child.wait().unwrap().signal(), Some(15));
 }
+
+#[test]
+#[cfg(target_arch = "x86_64")]
+fn a_command_becomes_a_cluster_file() {
+    let home = Home::new();
+    assert_contains(&home.run("new mine -- false", 2), "exited with code 1");
+
+    assert_contains(&home.run("new mine --server -- sleep 1d", 0), "no TCP port");
+    home.run("run server --cluster=mine.toml -runs=2", 0);
+
+    assert_contains(
+        &home.run("new mine -- sleep 2d", 2),
+        "mine.toml already exists",
+    );
+}

@@ -1,4 +1,4 @@
-//! Decides whether `modelfuzz new` creates a target, an example or workflows.
+//! Decides whether `modelfuzz new` creates a target, a cluster file, an example or workflows.
 
 use clap::Args;
 use modelfuzz_runner::Console;
@@ -18,6 +18,12 @@ pub struct NewCommand {
     /// Write GitHub workflows that fuzz the targets of this project instead
     #[arg(long, exclusive = true)]
     ci: bool,
+    /// Command of a server. Runs it once, and writes the cluster file NAME.toml instead
+    #[arg(last = true, requires = "name", conflicts_with_all = ["spec", "system", "modelfuzz"])]
+    command: Vec<String>,
+    /// Create a cluster file. A command implies this option
+    #[arg(long, hide = true, requires = "command")]
+    server: bool,
 }
 
 impl NewCommand {
@@ -29,7 +35,24 @@ impl NewCommand {
             ci::run(console)
         } else {
             let target = self.target.expect("clap requires the name of a target");
-            super::run(&target, console)
+            if self.command.is_empty() {
+                return super::run(&target, console);
+            }
+
+            #[cfg(all(
+                feature = "built-in-targets",
+                target_os = "linux",
+                target_arch = "x86_64",
+                target_env = "gnu"
+            ))]
+            return super::server::run(&target.name, &self.command, console);
+            #[cfg(not(all(
+                feature = "built-in-targets",
+                target_os = "linux",
+                target_arch = "x86_64",
+                target_env = "gnu"
+            )))]
+            Err(crate::built_in::left_out("server"))
         }
     }
 }

@@ -20,6 +20,13 @@ mod outline;
 mod package;
 mod paths;
 mod remote;
+#[cfg(all(
+    feature = "built-in-targets",
+    target_os = "linux",
+    target_arch = "x86_64",
+    target_env = "gnu"
+))]
+mod server;
 mod source;
 mod spec_files;
 mod summary;

@@ -35,6 +35,7 @@
 //! | `process` | starts, copies and ends the process of one server |
 //! | `cluster` | connects the processes with a simulated network, clocks and disks |
 //! | `system` | forms the cluster, and applies the choices of schedules |
+//! | `draft` | runs a command once, and proposes a cluster file |
 //! | `debug` | explains why a server has crashed, and writes its stacks and files |
 //!
 //! The crate needs x86_64 Linux with glibc. It is empty on all other systems and processors.
@@ -44,6 +45,7 @@
 mod cluster;
 mod config;
 mod debug;
+mod draft;
 mod process;
 mod system;
 mod workload;
@@ -60,6 +62,7 @@ use modelfuzz_validate::EventReader;
 
 use config::changes::{self, Changes};
 use config::{ClusterFile, left_out};
+pub use draft::Draft;
 use system::Servers;
 
 /// The target `server`.

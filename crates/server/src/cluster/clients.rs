@@ -1,7 +1,5 @@
 //! Connects the clients with the servers and with the client program.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
 
@@ -18,15 +16,8 @@ const READ_TIMEOUT: i64 = 2 * SECOND;
 impl Cluster {
     /// Tells the clients where a node listens now.
     pub(super) fn update_client_address(&mut self, id: NodeId) {
-        let mut listens = self.nodes[id.index()].listens.iter();
-        let listener = listens.find(|own| !own.is_udp && own.address.port() == port(id));
-
-        let address = listener.map(|listener| match listener.address.ip() {
-            address if !address.is_unspecified() => address,
-            IpAddr::V6(_) if !listener.is_dual_stack => Ipv6Addr::LOCALHOST.into(),
-            _ => Ipv4Addr::LOCALHOST.into(),
-        });
-        let address = address.map(|address| SocketAddr::new(address, port(id)));
+        let mut addresses = self.listeners(id).into_iter();
+        let address = addresses.find(|address| address.port() == port(id));
         self.clients.set_address(id, address);
     }
 

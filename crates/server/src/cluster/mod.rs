@@ -6,6 +6,7 @@ mod antithesis;
 mod clients;
 mod failure;
 pub(crate) mod faults;
+mod listeners;
 mod message;
 pub(crate) mod missing_features;
 mod network;

@@ -231,6 +231,20 @@ impl ClusterFile {
         Ok(file)
     }
 
+    /// Reads the text of a cluster file that is not in its folder yet.
+    pub(crate) fn from_text(text: &str, folder: &Path) -> Result<ClusterFile, String> {
+        let surroundings = Surroundings {
+            read: &|_| Ok(text.to_owned()),
+            environment: &|_| None,
+        };
+        let source = Source::read("the new cluster file", &[], &surroundings)?;
+
+        let mut file = ClusterFile::parse(&source, &Changes::default())?;
+        folder.clone_into(&mut file.folder);
+        file.resolve_programs();
+        Ok(file)
+    }
+
     /// Puts `{here}` before each relative path of a program that exists beside the cluster file.
     ///
     /// A server starts in the folder of its node, which only has the programs of `files` and `setup`.

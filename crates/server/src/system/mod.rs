@@ -26,7 +26,7 @@ mod choices;
 mod fault_draws;
 mod fault_table;
 mod form;
-mod start;
+pub(crate) mod start;
 mod times;
 mod trial_requests;
 

@@ -12,6 +12,7 @@ mod crash_reports;
 mod debugging;
 mod differential;
 mod disks;
+mod drafts;
 mod escapes;
 mod fault_table;
 mod leftovers;

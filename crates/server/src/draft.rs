@@ -1,0 +1,281 @@
+//! Runs a command once, and proposes the first cluster file for it.
+
+use std::path::Path;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::protocol::{MILLISECOND, SECOND, START};
+use regex_lite::Regex;
+
+use crate::cluster::Cluster;
+use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
+use crate::config::{ClusterFile, port};
+use crate::system::start::start;
+
+/// The node whose ports are examined.
+const FIRST: NodeId = NodeId(0);
+
+/// The maximum time until a server listens.
+const TIMEOUT: i64 = 60 * SECOND;
+
+/// The time in which a server that listens can open further ports and elect a leader.
+const SETTLE: i64 = 3 * SECOND;
+
+/// A request to which the servers of all built-in protocols for text reply, at least with an error.
+const REQUEST: &[u8] = b"GET / HTTP/1.0\r\n\r\n";
+
+/// The first cluster file for a command.
+#[derive(Debug)]
+pub struct Draft {
+    /// The content of the file.
+    pub text: String,
+    /// A sentence about the ports of the server and the time of its start.
+    pub summary: String,
+    /// The change that the user should make first.
+    pub next_step: String,
+}
+
+/// The behaviour of a server at its start.
+struct Observation {
+    /// The time until the first listener, in milliseconds. It is 0 without a listener.
+    start_time: i64,
+    /// The most likely port for clients comes first.
+    listeners: Vec<Listener>,
+}
+
+struct Listener {
+    port: u16,
+    /// The value for the key `protocol`, if the reply was recognised.
+    protocol: Option<&'static str>,
+}
+
+impl Draft {
+    /// Runs a command under the loader. The file will have this name in this absolute folder.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if the server does not start or reaches a limit.
+    pub fn new(command: &[String], folder: &Path, name: &str) -> Result<Draft, String> {
+        let mut command = command.to_vec();
+        for argument in command.iter_mut().skip(1) {
+            *argument = with_folder(argument, folder);
+        }
+        let nodes = node_count(&command);
+
+        let text = format!("command = {}\nsettle = 0", to_toml(&command));
+        let file = ClusterFile::from_text(&text, folder)?;
+
+        // A setup error is the likely cause of any other error, so it is reported first.
+        let setup_errors = SetupErrors::default();
+        let observation = observe(&file, nodes, &setup_errors);
+        let observation = setup_errors.check(&[]).and(observation).map_err(|error| {
+            format!(
+                "{error}\n\
+                 help: the server starts in an empty folder, and `{{here}}` is the current folder. \
+                 For keys such as `files`, `setup` and `allow`, create {name} with this line:\n  \
+                 command = {}",
+                to_toml(&command)
+            )
+        })?;
+
+        let listener = observation.listeners.first();
+        if let Some(listener) = listener {
+            use_port_placeholder(&mut command, listener.port);
+        }
+
+        let steps = next_steps(&command, nodes, listener, name);
+        let summary = observation.summary();
+        let mut text = format!("# {summary}\n#\n# Next steps:\n");
+        for (number, step) in (1..).zip(&steps) {
+            text += &format!("# {number}. {step}\n");
+        }
+
+        text += &format!(
+            "\n\
+             command = {command}\n\
+             nodes = {nodes}\n\
+             \n\
+             # Times in milliseconds. `settle` covers the start. The other two are the defaults.\n\
+             settle = {settle}\n\
+             timeout = {timeout}\n\
+             tick = {tick}\n\
+             \n\
+             {workload}",
+            command = to_toml(&command),
+            settle = (observation.start_time + SETTLE / MILLISECOND) / 100 * 100,
+            timeout = file.timeout,
+            tick = file.tick,
+            workload = workload(listener.and_then(|listener| listener.protocol)),
+        );
+        Ok(Draft {
+            text,
+            summary,
+            next_step: steps[0].clone(),
+        })
+    }
+}
+
+impl Observation {
+    fn summary(&self) -> String {
+        if self.listeners.is_empty() {
+            let seconds = TIMEOUT / SECOND;
+            return format!(
+                "The server runs, but listens on no TCP port within {seconds} seconds."
+            );
+        }
+
+        let mut ports = Vec::new();
+        for Listener { port, protocol } in &self.listeners {
+            ports.push(format!(
+                "port {port} ({})",
+                protocol.unwrap_or("unknown protocol")
+            ));
+        }
+        format!(
+            "After {} ms of simulated time, the server listens on {}.",
+            self.start_time,
+            ports.join(", ")
+        )
+    }
+}
+
+fn observe(
+    file: &ClusterFile,
+    nodes: u8,
+    setup_errors: &SetupErrors,
+) -> Result<Observation, String> {
+    let mut started = start(file, nodes, None, setup_errors)?;
+    let cluster = &mut started.formed;
+
+    let listens = |cluster: &Cluster| !cluster.listeners(FIRST).is_empty();
+    cluster.operate_until(TIMEOUT, listens, &mut Trace::new());
+    let mut start_time = 0;
+    if listens(cluster) {
+        start_time = (cluster.nodes[FIRST.index()].clock() - START) / MILLISECOND;
+    }
+
+    cluster.operate(SETTLE, &mut Trace::new());
+    cluster
+        .check_running()
+        .map_err(|error| error + &cluster.missing_features.advice())?;
+
+    let mut listeners = Vec::new();
+    for address in cluster.listeners(FIRST) {
+        let reply = cluster.first_reply(FIRST, address, REQUEST);
+        listeners.push(Listener {
+            port: address.port(),
+            protocol: protocol_of(&reply.map_err(describe_lost_control)?),
+        });
+    }
+    listeners.sort_by_key(|listener| (listener.port != port(FIRST), listener.protocol.is_none()));
+    Ok(Observation {
+        start_time,
+        listeners,
+    })
+}
+
+fn protocol_of(reply: &[u8]) -> Option<&'static str> {
+    let is_text = |byte: &u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
+    match reply {
+        _ if reply.starts_with(b"HTTP/") => Some("http"),
+        [b'-', b'A'..=b'Z', .., b'\r', b'\n'] => Some("redis"),
+        [_, ..] if reply.iter().all(is_text) => Some("lines"),
+        _ => None,
+    }
+}
+
+/// Puts `{here}` before the relative path of an existing file, as in `--config=server.conf`.
+///
+/// A folder keeps its path, because the server may want to write to the folder.
+fn with_folder(argument: &str, folder: &Path) -> String {
+    let (option, path) = argument.split_at(argument.find('=').map_or(0, |index| index + 1));
+    if path.starts_with('/') || !folder.join(path).is_file() {
+        return argument.to_owned();
+    }
+    format!("{option}{{here}}/{}", path.trim_start_matches("./"))
+}
+
+/// Returns 1, unless the placeholders of a command show that it is meant for several nodes.
+fn node_count(command: &[String]) -> u8 {
+    let text = command.join(" ");
+    let is_named = |number: &u8| text.contains(&format!("{{port.n{number}}}"));
+
+    match (2..=9).rfind(is_named) {
+        Some(last) => last,
+        None if is_named(&1) || text.contains("{node}") || text.contains("{number}") => 3,
+        None => 1,
+    }
+}
+
+/// Replaces a port in the arguments by `{port}`, unless they already have this placeholder.
+fn use_port_placeholder(command: &mut [String], port: u16) {
+    if has_port_placeholder(command) {
+        return;
+    }
+
+    let pattern = Regex::new(&format!("(^|[:= ]){port}($|[,/ ])")).expect("the pattern is valid");
+    for argument in &mut command[1..] {
+        *argument = pattern.replace_all(argument, "${1}{port}${2}").into_owned();
+    }
+}
+
+fn has_port_placeholder(command: &[String]) -> bool {
+    command.iter().any(|word| word.contains("{port}"))
+}
+
+fn next_steps(
+    command: &[String],
+    nodes: u8,
+    listener: Option<&Listener>,
+    name: &str,
+) -> Vec<String> {
+    let mut steps = Vec::new();
+    match listener {
+        None => steps.push("If the server has clients, let it listen on `{port}`.".to_owned()),
+        Some(Listener { port, .. }) if !has_port_placeholder(command) => steps.push(format!(
+            "Add an option to `command`, so that the server listens on `{{port}}` instead of {port}."
+        )),
+        Some(_) => {}
+    }
+
+    steps.push(
+        "Adapt the operations at the end of the file, and remove each `#` before them.".to_owned(),
+    );
+    if nodes == 1 {
+        steps.push("Set `nodes = 3`, and tell each `{node}` about the others. The hosts are n1, n2 and n3.".to_owned());
+    }
+
+    steps.push(format!(
+        "Measure `timeout` and `tick`: modelfuzz check-target server --cluster={name}"
+    ));
+    steps.push(format!(
+        "Search for bugs: modelfuzz run server --cluster={name}"
+    ));
+    steps
+}
+
+/// Returns the keys for clients, with examples of operations as comments.
+fn workload(protocol: Option<&str>) -> String {
+    let [set, get] = match protocol {
+        Some("http") => [r#""PUT /{key} {value}""#, r#""GET /{key}""#],
+        Some(_) => [r#""SET {key} {value}""#, r#""GET {key}""#],
+        None => [
+            r#"{ arguments = ["key", "value"] }"#,
+            r#"{ arguments = ["key"] }"#,
+        ],
+    };
+    let client = match protocol {
+        Some(protocol) => format!("protocol = \"{protocol}\""),
+        None => r#"# client = ["python3", "{here}/client.py"]"#.to_owned(),
+    };
+
+    format!("{client}\n# api = \"KeyValue\"\n# operations.set = {set}\n# operations.get = {get}\n")
+}
+
+fn to_toml(command: &[String]) -> String {
+    // A string of JSON is also a string of TOML.
+    let words = command
+        .iter()
+        .map(|word| serde_json::json!(word).to_string());
+    format!("[{}]", Vec::from_iter(words).join(", "))
+}

@@ -1,0 +1,31 @@
+//! `modelfuzz new NAME -- COMMAND`: writes the first cluster file for a server.
+
+use std::path::Path;
+
+use modelfuzz_runner::{CommandError, Console, Exit};
+use modelfuzz_server::Draft;
+
+use super::{changes, paths, write};
+use crate::Ended;
+use crate::project::current_folder;
+
+/// Runs the command of a server once, and writes `NAME.toml` into the current folder.
+pub fn run(name: &str, command: &[String], console: &mut Console<'_>) -> Ended {
+    let folder = paths::real(&current_folder()?);
+    let name = format!("{name}.toml");
+    let path = folder.join(&name);
+    if path.symlink_metadata().is_ok() {
+        return Err(changes::already_exists(Path::new(&name)));
+    }
+
+    let draft = Draft::new(command, &folder, &name).map_err(CommandError::usage)?;
+    write::create(&path, &draft.text, &mut Vec::new())?;
+
+    writeln!(console.out, "{}", draft.summary)?;
+    writeln!(
+        console.out,
+        "Created {name}, which lists all further steps. This is the next step:"
+    )?;
+    writeln!(console.out, "  {}", draft.next_step)?;
+    Ok(Exit::Success.into())
+}
