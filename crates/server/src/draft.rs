@@ -68,7 +68,8 @@ impl Draft {
         // A setup error is the likely cause of any other error, so it is reported first.
         let setup_errors = SetupErrors::default();
         let observation = observe(&file, nodes, &setup_errors);
-        let observation = setup_errors.check(&[]).and(observation).map_err(|error| {
+        let checked = setup_errors.check(observation.as_ref().err().map(String::as_str));
+        let observation = checked.and(observation).map_err(|error| {
             format!(
                 "{error}\n\
                  help: the server starts in an empty folder, and `{{here}}` is the current folder. \
