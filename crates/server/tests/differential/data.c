@@ -4,13 +4,13 @@
 #include <sys/ioctl.h>
 #include <sys/uio.h>
 
-// Files sometimes get more than a page. The buffers of pipes and sockets never become full.
+// Files sometimes get more than a page. These sizes never fill a pipe or a socket.
 static int draw_size(int fd) {
     if (kind_of(fd) & (EVENTFD | TIMERFD))
         return one_in(10) ? 4 : 8;
     if (kind_of(fd) == REGULAR && one_in(10))
         return 4000 + below(1000);
-    return one_in(20) ? 0 : 1 + below(20);
+    return draw_message_size(fd);
 }
 
 static long draw_offset(void) {

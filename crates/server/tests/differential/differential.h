@@ -125,6 +125,7 @@ void forget_addresses(void);
 
 void use_sockets(enum kind kinds);
 bool may_send(int fd);
+int draw_message_size(int fd);
 void do_socket(void), do_socketpair(void), do_connection(void), do_bind(void), do_listen(void);
 void do_connect(void), do_accept(void), do_send(void), do_receive(void), do_shutdown(void);
 void do_socket_name(void), do_socket_option(void);

@@ -30,6 +30,11 @@ bool may_send(int fd) {
     return !(kind_of(fd) & (UNIX_DATAGRAM | UNIX_SEQPACKET)) || ++unix_sends <= 10;
 }
 
+// Difference: on Linux, closing a socket with an unread empty message may cause no reset.
+int draw_message_size(int fd) {
+    return one_in(20) && kind_of(fd) != UNIX_SEQPACKET ? 0 : 1 + below(20);
+}
+
 static enum kind draw_kind(void) {
     enum kind kind;
     do
@@ -263,7 +268,7 @@ void do_send(void) {
     if (fd < 0 || !may_send(fd))
         return;
 
-    int size = one_in(20) ? 0 : 1 + below(20);
+    int size = draw_message_size(fd);
     char *data = random_text(size);
     int flags = sometimes(2, MSG_NOSIGNAL) | sometimes(4, MSG_DONTWAIT);
 
