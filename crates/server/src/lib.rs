@@ -104,11 +104,16 @@ impl Target for Server {
         }
 
         let file = cluster_file(options)?;
+        let mut ignored_events = vec!["Crash", "Restart"];
+        if file.tolerates_damage > 0 {
+            ignored_events.push(cluster::machines::DAMAGE);
+        }
+
         Ok(Profile {
             operations: file.plans.operations.clone(),
             api: file.api()?,
             observe: Some(declared),
-            ignored_events: vec!["Crash", "Restart"],
+            ignored_events,
             liveness: file.liveness(),
             unused: unused_choices(&file),
             has_generic_spec: file.spec.is_none(),

@@ -464,6 +464,7 @@ impl<N: Node> System for Cluster<N> {
             down: ids.filter(|id| !self.is_up(*id)).collect(),
             partition: self.network.sides(),
             time,
+            ..Status::default()
         }
     }
 

@@ -63,6 +63,12 @@ pub enum Moved {
 pub struct Status {
     /// The nodes that are down.
     pub down: Vec<NodeId>,
+    /// The nodes that have got a damaged file or a new disk.
+    pub damaged: Vec<NodeId>,
+    /// The damaged nodes that refuse to work. A restart may not help.
+    pub refusing: Vec<NodeId>,
+    /// The nodes that were no members at the start, and may not be members now.
+    pub new_nodes: Vec<NodeId>,
     /// The sides of the current partition, as in [`Choice::Partition`].
     pub partition: Option<u8>,
     /// The way in which time passes.
@@ -234,6 +240,11 @@ pub trait Processes {
     /// A system records lines only while [`System::watch_messages`] is on. The number after the
     /// last node stands for the client.
     fn take_output(&mut self) -> Vec<(NodeId, String)>;
+
+    /// Returns sentences for the report of a failure, such as the name of a damaged file.
+    fn notes(&self) -> Vec<String> {
+        Vec::new()
+    }
 
     /// Returns the lines that nodes printed before the state to which [`System::reset`] returns.
     fn start_output(&self) -> &[(NodeId, String)] {

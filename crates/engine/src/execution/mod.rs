@@ -457,8 +457,22 @@ impl Execution {
 
         self.check_system(observer).map_err(|failure| Failure {
             choice: Some(index),
-            ..failure
+            ..self.with_notes(failure)
         })
+    }
+
+    /// Adds the notes of the system that the failure does not have yet.
+    fn with_notes(&mut self, mut failure: Failure) -> Failure {
+        let Some(processes) = self.system.processes() else {
+            return failure;
+        };
+
+        for note in processes.notes() {
+            if !failure.reason.contains(&note) {
+                failure.reason = format!("{}\nnote: {note}", failure.reason.trim_end());
+            }
+        }
+        failure
     }
 
     /// Checks all events since the last call. Then runs the system's own check.

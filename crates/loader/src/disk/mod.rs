@@ -21,7 +21,9 @@
 //! Not Created Equal" (OSDI 2014, section 2).
 
 mod content;
+mod damage;
 mod shared_map;
+mod strict;
 mod tear;
 mod transfer;
 mod tree;
@@ -31,6 +33,9 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 pub use content::{Content, PAGE, Piece};
+pub use damage::Damage;
+use shared_map::SharedMap;
+use strict::SyncedFolder;
 pub use transfer::{DiskPart, Transfer};
 use tree::Tree;
 pub use tree::{Change, HOME, Inode, InodeId, Kind, Name, ROOTS, RUN, SHARED_MEMORY, TEMPORARY};
@@ -51,6 +56,8 @@ pub struct Disk {
     durable: Tree,
     /// The changes that lead from `durable` to `current`.
     unsynced: Unsynced,
+    /// The folders that have changed in `durable` since their last sync.
+    synced_folders: SharedMap<SyncedFolder>,
     memory: Memory,
     next_inode: InodeId,
     /// The time on the clock that never jumps, in nanoseconds since 1970.
@@ -87,6 +94,7 @@ impl Default for Disk {
             current: tree.clone(),
             durable: tree,
             unsynced: Unsynced::default(),
+            synced_folders: SharedMap::default(),
             memory: Memory {
                 tree: Tree::new([(RUN, 0o755), (SHARED_MEMORY, 0o1777)], START),
                 next_inode: SHARED_MEMORY + 1,
@@ -265,6 +273,7 @@ impl Disk {
     pub fn sync(&mut self, inode: InodeId) {
         if !Disk::is_in_memory(inode) {
             self.commit(self.unsynced.next_number, Some(inode));
+            self.synced_folders.remove(inode.into());
         }
     }
 
@@ -274,6 +283,7 @@ impl Disk {
             self.durable.apply(&entry.change, entry.wall_clock);
         }
         self.unsynced.clear();
+        self.synced_folders = SharedMap::default();
     }
 
     /// Makes the current files the first files of a node: they are durable and count as unchanged.
@@ -288,6 +298,7 @@ impl Disk {
     /// Makes the journal and the data of `file` durable, up to the change with the number `end`.
     fn commit(&mut self, end: u64, file: Option<InodeId>) {
         for entry in self.unsynced.take(end, file) {
+            self.remember_folder(&entry);
             self.durable.apply(&entry.change, entry.wall_clock);
         }
     }
@@ -295,6 +306,7 @@ impl Disk {
     /// Loses all changes that are not durable.
     pub fn lose_power(&mut self) {
         self.unsynced.clear();
+        self.synced_folders = SharedMap::default();
         self.durable.inodes.remove_from(0, |inode| inode.links == 0);
         self.current = self.durable.clone();
     }

@@ -174,6 +174,56 @@ fn a_change_contradicts_an_earlier_look() {
     assert_eq!(calls(&disk), [None, None]);
 }
 
+#[test]
+fn a_name_on_the_stricter_disk_needs_a_sync_of_its_folder_or_30_seconds() {
+    let (mut disk, _) = disk_with("old");
+    let b = create(&mut disk, "b");
+    write(&mut disk, b, 0, "new");
+    rename(&mut disk, "b", "a");
+    create(&mut disk, "c");
+    disk.sync(b);
+    assert_eq!(disk.clone().lose_names(), ["/node/a", "/node/c"]);
+
+    let after = |step: fn(&mut Disk)| {
+        let mut disk = disk.clone();
+        step(&mut disk);
+        disk.lose_names();
+        describe(&disk)
+    };
+    assert_eq!(after(|disk| disk.sync(TEMPORARY)), "a=old");
+    assert_eq!(after(|disk| disk.sync(HOME)), "a=new c=");
+    assert_eq!(after(Disk::sync_all), "a=new c=");
+    assert_eq!(after(Disk::lose_power), "a=new c=");
+    assert_eq!(
+        after(|disk| disk.set_time(START + WRITE_BACK_AGE, START)),
+        "a=new c="
+    );
+}
+
+#[test]
+fn damage_lasts_and_hits_only_the_data_that_the_server_has_written() {
+    let (mut disk, _) = disk_with("setup");
+    let b = create(&mut disk, "b");
+    disk.write(b, 0, &[0; 20_000]);
+    assert_eq!(disk.damage(Damage::Flip, 1), None);
+    disk.write(b, PAGE, &[255]);
+
+    for seed in 0..20 {
+        let damaged = |damage| {
+            let mut disk = disk.clone();
+            disk.damage(damage, seed).unwrap();
+            disk.lose_power();
+            disk
+        };
+        assert_eq!(
+            damaged(Damage::Flip).content(b).read(PAGE, 1)[0].count_ones(),
+            7
+        );
+        assert_eq!(damaged(Damage::Cut).content(b).size(), PAGE);
+        assert_eq!(describe(&damaged(Damage::Remove)), "a=setup");
+    }
+}
+
 /// Sends a disk from the first side to the second side. Returns the size of each part in bytes.
 fn send(disk: &Disk, [sender, receiver]: &mut [Transfer; 2]) -> Vec<usize> {
     let mut sizes = Vec::new();
@@ -228,7 +278,7 @@ fn the_difference_from_another_disk_is_refused() {
 proptest! {
     #[test]
     fn a_disk_goes_back_and_forth_and_a_sync_saves_its_file(
-        steps in proptest::collection::vec((0..12, 0..3_u8, 0..4_usize, 0..9000_usize), 0..40),
+        steps in proptest::collection::vec((0..14, 0..3_u8, 0..4_usize, 0..9000_usize), 0..40),
     ) {
         let mut disk = Disk::default();
         let mut sides: [Transfer; 2] = Default::default();
@@ -245,7 +295,9 @@ proptest! {
                 5 => disk.set_time(disk.now + 16 * SECOND, disk.now),
                 6 => disk.tear(length as u8),
                 7 => disk.lose_power(),
-                8 => {
+9 => drop(disk.lose_names()),
+10 => drop(disk.damage(Damage::Cut, length as u64)),
+8 => {
                     disk.sync(inode);
                     prop_assert!(disk.durable.get(inode).unwrap().kind == disk.inode(inode).kind);
                 }

@@ -21,6 +21,7 @@ use alloc::vec::Vec;
 
 use super::content::{Page, Piece};
 use super::shared_map::{Group, SharedMap};
+use super::strict::SyncedFolder;
 use super::tree::Tree;
 use super::unsynced::{Entry, Unsynced};
 use super::{Change, Content, Disk, Inode, Kind};
@@ -143,6 +144,7 @@ impl Writer {
         self.whole(&disk.unsynced.journal_start);
         self.whole(&disk.unsynced.next_number);
 
+        self.difference(&disk.synced_folders, [Some(&old.synced_folders), None]);
         self.whole(&disk.next_inode);
         self.whole(&disk.now);
         self.whole(&disk.wall_clock);
@@ -183,6 +185,7 @@ impl Reader<'_> {
                 journal_start: self.whole()?,
                 next_number: self.whole()?,
             },
+            synced_folders: self.difference([Some(&old.synced_folders), None])?,
             next_inode: self.whole()?,
             now: self.whole()?,
             wall_clock: self.whole()?,
@@ -207,7 +210,13 @@ impl Difference for Page {
     }
 }
 
-impl Difference for Rc<Vec<u64>> {
+/// A small value, which is sent completely if it has changed.
+trait Small: Encode + Clone + Eq {}
+
+impl Small for Rc<Vec<u64>> {}
+impl Small for SyncedFolder {}
+
+impl<T: Small> Difference for T {
     fn write(&self, _: Known<'_, Self>, writer: &mut Writer) {
         writer.whole(self);
     }

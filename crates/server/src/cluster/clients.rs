@@ -38,7 +38,7 @@ impl Cluster {
     /// Sends the requests with which each execution starts.
     pub(crate) fn send_start_requests(&mut self, trace: &mut Trace) {
         for step in &self.clients.plans.clone().start {
-            for id in step.receivers(self.size) {
+            for id in self.receivers(step) {
                 self.clients.form(&step.plan, id, trace);
                 self.serve_clients(trace);
             }

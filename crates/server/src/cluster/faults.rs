@@ -17,6 +17,8 @@ pub(crate) enum Crash {
     Tear { variant: u8 },
     /// The machine loses power, and nothing survives.
     Lose,
+    /// Like `Lose`, and a name survives only if its folder was synced.
+    LoseNames,
 }
 
 impl Crash {
@@ -155,17 +157,9 @@ impl Faults {
 
     /// Returns the time for which the process has gone on since the last error of its disk, if
     /// such an error can explain the ending.
-    ///
-    /// Many servers exit or call `abort` on purpose when their disk fails. Other signals are bugs.
     fn time_since_disk_error(&self, ending: Ending) -> Option<i64> {
-        const ABORT: u32 = libc::SIGABRT.cast_unsigned();
-
         let time = self.since_disk_error?;
-        let may_be_planned = matches!(
-            ending,
-            Ending::Exit { .. } | Ending::Signal { signal: ABORT }
-        );
-        may_be_planned.then_some(time - self.held_time)
+        may_be_planned(ending).then_some(time - self.held_time)
     }
 
     /// Returns the crash that the end of a process counts as, if the faults explain the end.
@@ -196,4 +190,14 @@ impl Faults {
             EXIT_TIME / MILLISECOND
         )
     }
+}
+
+/// Returns whether a server may have ended on purpose. Many servers exit or call `abort` when their
+/// disk fails. Other signals are bugs.
+pub(super) fn may_be_planned(ending: Ending) -> bool {
+    const ABORT: u32 = libc::SIGABRT.cast_unsigned();
+    matches!(
+        ending,
+        Ending::Exit { .. } | Ending::Signal { signal: ABORT }
+    )
 }

@@ -5,6 +5,7 @@ mod antithesis;
 mod clients;
 mod failure;
 pub(crate) mod faults;
+pub(crate) mod machines;
 mod message;
 pub(crate) mod missing_features;
 mod network;
@@ -63,6 +64,10 @@ pub(crate) struct Node {
     unread_since: Option<i64>,
     /// The disk of a node that is down. A running process has its disk in its memory.
     disk: Option<Disk>,
+    /// Whether a file was damaged or the disk was replaced.
+    is_damaged: bool,
+    /// Whether the server has exited with its damaged disk.
+    pub has_refused: bool,
     restarts: u32,
     pub is_upgraded: bool,
     /// Whether the process has run since the last status requests.
@@ -89,6 +94,10 @@ pub(crate) struct Cluster {
     processes: Processes,
     /// The number of servers.
     size: u8,
+    /// The servers that only the choice `join` starts.
+    pub new_nodes: Vec<NodeId>,
+    /// The sentences about lost data that each report of a failure needs.
+    pub notes: Vec<String>,
     pub network: Network,
     pub clients: Clients,
     setup_errors: SetupErrors,
@@ -121,6 +130,8 @@ impl Cluster {
             nodes: Vec::new(),
             processes: Processes::default(),
             size,
+            new_nodes: Vec::new(),
+            notes: Vec::new(),
             network: Network::new(size),
             clients,
             setup_errors,
@@ -154,6 +165,11 @@ impl Cluster {
         }
 
         for (id, (launch, disk)) in (0..).map(NodeId).zip(launches) {
+            if self.is_absent(id) {
+                self.nodes[id.index()].disk = Some(disk);
+                continue;
+            }
+
             let (process, reports) = loader.start(launch, &disk)?;
             self.processes.0[id.index()] = Some(process);
             self.handle(id, reports, trace);
@@ -395,7 +411,11 @@ impl Cluster {
         }
 
         let is_allowed = matches!(ending, Ending::Exit { .. }) && self.output.allows_exit(id);
-        let by_fault = self.nodes[id.index()].faults.explain(ending);
+        let node = &mut self.nodes[id.index()];
+        let by_fault = node
+            .faults
+            .explain(ending)
+            .or_else(|| node.explain_by_damage(ending));
 
         if let Some(crash) = by_fault.or(is_allowed.then_some(Crash::Keep)) {
             // A schedule could not deliver the last packets before this crash, so they survive.
@@ -452,6 +472,10 @@ impl Cluster {
             Crash::Keep => {}
             Crash::Tear { variant } => disk.tear(variant),
             Crash::Lose => disk.lose_power(),
+            Crash::LoseNames => {
+                let paths = disk.lose_names();
+                self.notes.extend(machines::describe_lost_names(id, &paths));
+            }
         }
 
         node.disk = Some(disk);

@@ -19,10 +19,8 @@ const COMMON_FAULTS: [Kind; 5] = [
 /// Lists the kinds of choice that `without` can turn off.
 fn faults() -> Vec<Kind> {
     let mut kinds = COMMON_FAULTS.to_vec();
-    for (position, row) in fault_table().rows() {
-        if !matches!(row.role, Role::Restart { .. }) {
-            kinds.push(Kind::Fault(position));
-        }
+    for (position, _) in fault_table().rows() {
+        kinds.push(Kind::Fault(position));
     }
     kinds
 }
@@ -142,8 +140,11 @@ mod tests {
     fn entries_are_kinds_or_variants() {
         for (entries, expected) in [
             (&["crash lose", "timeout"][..], "timeout, crash lose"),
-            (&["crash", "tear"], "crash, crash-at, tear"),
-            (&["crash lose", "crash keep"], "crash, crash-at, tear"),
+            (&["crash", "tear"], "crash, crash-at, tear, lose-names"),
+            (
+                &["crash lose", "crash keep"],
+                "crash, crash-at, tear, lose-names",
+            ),
             (&["client", "disk full"], "client, disk full"),
         ] {
             assert_eq!(parsed(entries, &[]).unwrap(), expected);

@@ -3,6 +3,7 @@
 pub(crate) mod changes;
 pub(crate) mod initial_files;
 pub(crate) mod left_out;
+mod machines;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -148,6 +149,12 @@ pub(crate) struct ClusterFile {
     /// Whether the other servers must make progress while a minority is down or cut off.
     #[serde(default)]
     tolerates_minority: bool,
+    /// The number of nodes that may get damaged files or a new disk in one execution.
+    #[serde(default)]
+    pub tolerates_damage: u8,
+    /// The nodes that only the choice `join` starts.
+    #[serde(default)]
+    new_nodes: Vec<String>,
     /// The operations that must succeed in the stable phase.
     #[serde(default)]
     stable_calls: Option<Vec<String>>,
@@ -262,6 +269,7 @@ impl ClusterFile {
         let in_file = |error: String| format!("{}: {error}", source.name());
         let mut file: ClusterFile = source.deserialize()?;
         file.check().map_err(in_file)?;
+        file.check_machines().map_err(in_file)?;
         file.check_workload().map_err(in_file)?;
         file.may_exit().map_err(in_file)?;
         file.may_throw().map_err(in_file)?;
@@ -437,7 +445,7 @@ impl ClusterFile {
                 ));
             }
         }
-        self.plans.check_nodes(nodes)?;
+        self.plans.check_nodes(nodes, &self.new_nodes(nodes)?)?;
         Ok(nodes)
     }
 

@@ -174,15 +174,18 @@ impl Servers {
         upgrades: bool,
         trace: &mut Trace,
     ) -> Option<NodeRef> {
-        let id = self.pick_node(node, |id| !self.cluster.is_up(id))?;
+        let id = self.pick_node(node, |id| self.cluster.is_down(id))?;
         self.cluster.nodes[id.index()].is_upgraded |= upgrades;
+        self.start_node(id, trace);
+        Some(NodeRef::to(id))
+    }
 
+    pub(super) fn start_node(&mut self, id: NodeId, trace: &mut Trace) {
         // In the trace, the restart must come before the events of the new process.
         trace.push(Event::new("Restart").with("i", Value::Node(id)));
         if let Err(error) = self.cluster.restart(id, &mut self.start.restarts, trace) {
             self.setup_errors.add_lost_control(error);
         }
-        Some(NodeRef::to(id))
     }
 
     fn partition(&mut self, sides: u8) -> Option<Choice> {

@@ -14,6 +14,10 @@
 //! pause n1 40           stop the thread of n1 that passes the 40th next point, such as a system call
 //! cut n1->n2            cut the link from n1 to n2 until `heal`; the other direction still works
 //! kill n1 2             kill the second oldest process of n1 that is not a main process
+//! damage n1 40 flip     restart n1 with a flipped bit; also `cut` or `remove`; 40 selects the place
+//! replace n1            restart n1 with a new disk
+//! lose-names n1         crash n1, and also lose the names whose folder was not synced
+//! join n4               start the new node n4
 //! ```
 //!
 //! `heal` also cancels each `crash-at`, `slow` and `pause`.
@@ -24,6 +28,7 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::fault::{Fault, FaultKind, FaultTable, Number, Role};
 use modelfuzz_adapter::schedule::{NodeRef, Unsynced};
 use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::disk::Damage;
 use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
 
 use super::{Servers, fault_draws};
@@ -136,6 +141,36 @@ const ROWS: &[Row] = &[
         },
         Servers::kill_process,
     ),
+    (
+        FaultKind {
+            number: Number::Position,
+            variants: &["flip", "cut", "remove"],
+            role: Role::Restart { weight: 4 },
+            feature: |fault| fault.variant.into(),
+            ..FaultKind::new("damage")
+        },
+        Servers::damage,
+    ),
+    (
+        FaultKind {
+            role: Role::Restart { weight: 2 },
+            ..FaultKind::new("replace")
+        },
+        Servers::replace_disk,
+    ),
+    (
+        FaultKind {
+            role: Role::Crash {
+                weight: Role::ORDINARY_WEIGHT,
+                is_delayed: false,
+                counts_as: &[Unsynced::Lost],
+            },
+            draw: fault_draws::tear,
+            ..FaultKind::new("lose-names")
+        },
+        Servers::lose_names,
+    ),
+    (FaultKind::new("join"), Servers::join),
 ];
 
 /// Returns the declarations of all faults.
@@ -225,6 +260,42 @@ impl Servers {
 
         let node = self.restart(fault.node, true, trace)?;
         Some(Fault { node, ..fault })
+    }
+
+    fn pick_for_damage(&self, node: NodeRef) -> Option<NodeId> {
+        self.pick_node(node, |id| {
+            self.cluster.can_damage(id, self.file.tolerates_damage)
+        })
+    }
+
+    fn damage(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let id = self.pick_for_damage(fault.node)?;
+        let damage = [Damage::Flip, Damage::Cut, Damage::Remove][usize::from(fault.variant)];
+        let seed = fault.number.unsigned_abs().into();
+
+        self.cluster.damage(id, damage, seed, trace)?;
+        self.start_node(id, trace);
+        Some(on_node(fault, id))
+    }
+
+    fn replace_disk(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let id = self.pick_for_damage(fault.node)?;
+        let first = &self.start.first_disks[id.index()];
+
+        self.cluster.replace_disk(id, first, trace);
+        self.start_node(id, trace);
+        Some(on_node(fault, id))
+    }
+
+    fn lose_names(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let node = self.crash(fault.node, Crash::LoseNames, trace)?;
+        Some(Fault { node, ..fault })
+    }
+
+    fn join(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let id = self.pick_node(fault.node, |id| self.cluster.is_absent(id))?;
+        self.start_node(id, trace);
+        Some(on_node(fault, id))
     }
 
     fn disturb_clients(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {

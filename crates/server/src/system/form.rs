@@ -30,7 +30,7 @@ pub(crate) fn form(
     trace: &mut Trace,
 ) -> Result<(), String> {
     for step in &file.plans.form {
-        for id in step.receivers(cluster.size()) {
+        for id in cluster.receivers(step) {
             await_listener(cluster, id, trace)?;
             repeat(cluster, step, id, setup_errors, trace)?;
         }
@@ -38,7 +38,7 @@ pub(crate) fn form(
 
     cluster.operate(i64::from(file.settle) * MILLISECOND, trace);
     for step in &file.plans.start {
-        for id in step.receivers(cluster.size()) {
+        for id in cluster.receivers(step) {
             await_listener(cluster, id, trace)?;
         }
     }

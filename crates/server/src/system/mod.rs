@@ -170,7 +170,10 @@ impl System for Servers {
     fn status(&self) -> Status {
         let cluster = &self.cluster;
         Status {
-            down: cluster.ids().filter(|id| !cluster.is_up(*id)).collect(),
+            down: cluster.ids().filter(|id| cluster.is_down(*id)).collect(),
+            damaged: cluster.damaged_nodes(),
+            refusing: cluster.refusing_nodes(),
+            new_nodes: cluster.new_nodes.clone(),
             partition: cluster.network.sides,
             time: Time::ClusterTicks(Duration::from_millis(self.file.tick.into())),
         }
@@ -261,6 +264,18 @@ impl Processes for Servers {
 
     fn start_output(&self) -> &[(NodeId, String)] {
         &self.start.output
+    }
+
+    fn notes(&self) -> Vec<String> {
+        let mut notes = self.cluster.notes.clone();
+        for id in self.cluster.ids() {
+            if self.cluster.nodes[id.index()].has_refused {
+                notes.push(format!(
+                    "{id} has refused to work after the damage, which is no failure"
+                ));
+            }
+        }
+        notes
     }
 
     fn dependencies(&self) -> Vec<(String, String)> {

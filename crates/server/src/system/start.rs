@@ -36,6 +36,8 @@ pub(crate) struct Start {
     /// The lines that the nodes printed until then.
     pub output: Vec<(NodeId, String)>,
     pub restarts: Restarts,
+    /// The disk of each node before its first start.
+    pub first_disks: Vec<Disk>,
 }
 
 /// Starts the servers and forms the cluster. Returns a message for the user if this fails.
@@ -97,6 +99,8 @@ pub(crate) fn start(
         setup_errors.clone(),
     );
     let mut formed = Cluster::new(nodes, clients, output, setup_errors.clone());
+    formed.new_nodes = file.new_nodes(nodes)?;
+    let first_disks = Vec::from_iter(first.iter().map(|(_, disk)| disk.clone()));
     let mut events = Trace::new();
     formed
         .start(&loader, first, &mut events)
@@ -133,11 +137,19 @@ pub(crate) fn start(
             .copy(NodeId(0), true, 0, &disk)
             .map_err(describe_lost_control)?;
     }
+
+    // The same applies to the files of new nodes.
+    for &id in &formed.new_nodes {
+        restarts
+            .copy(id, false, 0, &first_disks[id.index()])
+            .map_err(describe_lost_control)?;
+    }
     Ok(Start {
         formed,
         events,
         output,
         restarts,
+        first_disks,
     })
 }
 

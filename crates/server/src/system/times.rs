@@ -294,7 +294,8 @@ impl Experiments<'_> {
     }
 
     fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
-        (0..self.servers.nodes().min(MAX_NODES)).map(NodeId)
+        let nodes = self.servers.cluster.first_nodes();
+        nodes.into_iter().filter(|id| id.0 < MAX_NODES)
     }
 
     fn reset(&mut self) {

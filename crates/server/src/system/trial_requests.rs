@@ -82,11 +82,12 @@ pub(crate) fn check_requests(
 
 /// Returns a warning for each server that accepts no requests. Fails if no server accepts them.
 fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
-    let all_listen = |cluster: &Cluster| cluster.ids().all(|id| cluster.accepts_clients(id));
+    let nodes = cluster.first_nodes();
+    let all_listen = |cluster: &Cluster| nodes.iter().all(|&id| cluster.accepts_clients(id));
     cluster.operate_until(TIMEOUT, all_listen, &mut Trace::new());
 
     let mut warnings = Vec::new();
-    for id in cluster.ids().filter(|&id| !cluster.accepts_clients(id)) {
+    for &id in nodes.iter().filter(|&&id| !cluster.accepts_clients(id)) {
         warnings.push(format!(
             "{id} accepts no requests\n\
              help: the server must listen on `{{port}}`, which is {} for {id}",
@@ -94,7 +95,7 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
         ));
     }
 
-    if warnings.len() == usize::from(cluster.size()) && cluster.failure.is_none() {
+    if warnings.len() == nodes.len() && cluster.failure.is_none() {
         return Err(warnings.swap_remove(0));
     }
     Ok(warnings)

@@ -126,23 +126,24 @@ pub(crate) struct FormStep {
     pub until: Option<Regex>,
 }
 
-impl FormStep {
-    /// Lists the nodes that get the request in a cluster of this size.
-    pub(crate) fn receivers(&self, size: u8) -> Vec<NodeId> {
-        let all = || (0..size).map(NodeId).collect();
-        self.nodes.clone().unwrap_or_else(all)
-    }
-}
-
 impl Plans {
-    /// Fails if a request names a node that a cluster of this size does not have.
-    pub(crate) fn check_nodes(&self, size: u8) -> Result<(), String> {
+    /// Fails if a request names a node that a cluster of this size does not have, or goes to one
+    /// of the `new_nodes` before its start.
+    pub(crate) fn check_nodes(&self, size: u8, new_nodes: &[NodeId]) -> Result<(), String> {
         let form = self.form.iter().chain(&self.start);
         let others = self.calls.iter().chain(&self.status);
 
         let mut named = Vec::new();
         for step in form.clone() {
-            named.extend(step.receivers(size).into_iter().map(|id| (&step.plan, id)));
+            for &id in step.nodes.iter().flatten() {
+                if new_nodes.contains(&id) {
+                    return Err(format!(
+                        "{}: {id} is in `new_nodes`, so it does not run yet: send the request as an operation",
+                        step.plan.place
+                    ));
+                }
+                named.push((&step.plan, id));
+            }
         }
         for plan in form.map(|step| &step.plan).chain(others) {
             for step in &plan.steps {

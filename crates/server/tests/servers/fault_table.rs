@@ -178,6 +178,7 @@ impl System for Servers {
             down: ids.filter(|id| self.nodes[id.index()].is_down).collect(),
             partition: None,
             time: Time::ClusterTicks(Duration::from_secs(1)),
+            ..Status::default()
         }
     }
 

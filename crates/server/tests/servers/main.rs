@@ -15,6 +15,7 @@ mod escapes;
 mod fault_table;
 mod leftovers;
 mod limits;
+mod machines;
 mod missing_features;
 mod mistakes;
 mod network;

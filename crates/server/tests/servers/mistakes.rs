@@ -1,4 +1,4 @@
-//! Searches for the classic mistakes of `programs/durable.c`.
+//! Searches for the classic mistakes of `programs/durable.c` and `programs/checksum.c`.
 
 use std::fs;
 
@@ -9,11 +9,17 @@ use modelfuzz_server::Server;
 
 use crate::{Setup, assert_contains, program};
 
-/// Searches from an empty corpus. Returns the class of the first failure.
+/// Searches from an empty corpus. Returns the first failure. The storage `checksum` has its own
+/// program.
 fn search(storage: &str, mistake: &str, executions: u64) -> Option<String> {
     let mut setup = Setup::new();
-    setup.compile("durable", &[]);
-    let cluster = fs::read_to_string(program("durable.toml"))
+    let name = if storage == "checksum" {
+        storage
+    } else {
+        "durable"
+    };
+    setup.compile(name, &[]);
+    let cluster = fs::read_to_string(program(&format!("{name}.toml")))
         .unwrap()
         .replace("{env.STORAGE}", storage)
         .replace("{env.MISTAKE}", mistake);
@@ -27,7 +33,8 @@ fn search(storage: &str, mistake: &str, executions: u64) -> Option<String> {
     for seed in 0..executions {
         let mut plan = search.plan(&[], options.choices, seed);
         if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
-            return Some(failure.class.to_string());
+            println!("{mistake}: {} executions", seed + 1);
+            return Some(format!("{}\n{}", failure.class, failure.reason));
         }
     }
     None
@@ -57,4 +64,29 @@ fn the_correct_versions_pass_200_executions() {
 fn the_correct_versions_pass_10000_executions() {
     assert_eq!(search("log", "none", 10_000), None);
     assert_eq!(search("file", "none", 10_000), None);
+}
+
+#[test]
+fn a_server_that_trusts_its_disk_fails_within_1000_executions() {
+    for (mistake, note) in [
+        ("no-checksum", "in /node/value was flipped"),
+        ("no-length", "/node/value was cut"),
+        ("no-file", "/node/value was removed"),
+        ("no-folder-sync", "were not synced: /node/value"),
+    ] {
+        let failure = search("checksum", mistake, 1000).expect(mistake);
+        assert!(failure.starts_with("linearizability"), "{failure}");
+        assert_contains(&failure, note);
+    }
+}
+
+#[test]
+fn a_server_with_checksums_passes_200_executions() {
+    assert_eq!(search("checksum", "none", 200), None);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn a_server_with_checksums_passes_10000_executions() {
+    assert_eq!(search("checksum", "none", 10_000), None);
 }

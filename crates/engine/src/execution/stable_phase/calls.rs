@@ -328,8 +328,13 @@ impl StablePhase<'_> {
             return Ok(None);
         }
 
-        let mut nodes = self.serving_nodes()?.into_iter();
-        let silent = nodes.find(|node| !self.attempts.has_answered(*node));
+        let status = self.execution.system.status();
+        let mut nodes = self.serving_nodes()?;
+        nodes.retain(|node| !status.refusing.contains(node) && !status.new_nodes.contains(node));
+
+        let silent = nodes
+            .into_iter()
+            .find(|node| !self.attempts.has_answered(*node));
         Ok(silent.map(Missing::Answer))
     }
 

@@ -72,10 +72,18 @@ impl Goals {
         phase: &mut StablePhase<'_>,
         round: usize,
     ) -> Result<Option<Unmet>, Failure> {
+        // A damaged node can begin to refuse its work at any time.
+        let missing = phase.missing_nodes();
+        if missing != phase.outage.nodes()
+            && let Some(model) = phase.execution.checked_model()
+        {
+            let required = model.requirements_without(&missing);
+            self.open.retain(|index| required.contains(index));
+        }
         self.check_requirements(phase, round)?;
 
         // The other goals are about all nodes.
-        if phase.outage.is_empty() {
+        if missing.is_empty() {
             let execution = &mut *phase.execution;
             if let Err(error) = execution.system.check_healed() {
                 return Ok(Some(Unmet::Condition(error)));

@@ -109,7 +109,7 @@ impl Execution {
         phase.run().map_err(|failure| Failure {
             choice: count.checked_sub(1),
             is_in_stable_phase: true,
-            ..failure
+            ..phase.execution.with_notes(failure)
         })?;
         Ok(phase.index - count)
     }
@@ -225,7 +225,13 @@ impl StablePhase<'_> {
             return Ok(false);
         }
 
-        let nodes = self.outage.nodes();
+        // The other nodes get some calls even if they promise no progress without a damaged node,
+        // because their reads can show lost data.
+        let nodes = if is_over || round >= self.limit / PATIENCE {
+            self.missing_nodes()
+        } else {
+            self.outage.nodes()
+        };
         Ok(!self.tolerates(&nodes)?)
     }
 

@@ -3,6 +3,7 @@
 //! An outage is a part of the faults that the schedule has not ended. So it needs no choice of its
 //! own, and the minimiser removes it like any other fault.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use modelfuzz_adapter::cluster::Time;
@@ -87,7 +88,11 @@ impl StablePhase<'_> {
             return Ok(answer);
         }
 
-        let is_minority = 2 * nodes.len() < usize::from(self.execution.nodes());
+        // A quorum may count a new or damaged node that cannot vote yet.
+        let status = self.execution.system.status();
+        let away =
+            BTreeSet::from_iter(nodes.iter().chain(&status.new_nodes).chain(&status.damaged));
+        let is_minority = 2 * away.len() < usize::from(self.execution.nodes());
         Ok(nodes.is_empty() || is_minority && self.execution.profile.liveness.tolerates_minority)
     }
 
@@ -117,6 +122,14 @@ impl StablePhase<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Lists the nodes of the outage, and the damaged nodes that refuse to work.
+    pub(super) fn missing_nodes(&self) -> Vec<NodeId> {
+        let mut nodes = self.execution.system.status().refusing;
+        nodes.retain(|node| !self.outage.contains(*node));
+        nodes.extend(self.outage.nodes());
+        nodes
     }
 
     /// Lists the nodes that are not part of the outage.

@@ -1,0 +1,101 @@
+//! Damaged files and replaced disks.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::{Change, Disk, HOME, InodeId, Kind, Name};
+use crate::random::Random;
+
+/// The way in which a file is damaged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Damage {
+    /// One bit changes.
+    Flip,
+    /// The file loses its end.
+    Cut,
+    /// The file loses its name.
+    Remove,
+}
+
+impl Disk {
+    /// Makes everything durable, and damages a file in `/node` that the server has written. `seed`
+    /// selects the file and the place.
+    ///
+    /// Returns a sentence such as `/node/log was removed`, or `None` if there is no such file.
+    pub fn damage(&mut self, damage: Damage, seed: u64) -> Option<String> {
+        let mut random = Random::new(seed);
+        let mut files = self.written_files();
+        let (name, inode) = files.swap_remove(random.up_to(files.len().checked_sub(1)?));
+
+        let folder = self.path_of(name.folder).expect("the folder has a name");
+        let path = format!("{}/{}", folder.escape_ascii(), name.text.escape_ascii());
+        let (size, time) = (self.content(inode).size(), self.inode(inode).modified);
+
+        // Most of a reserved file has only zeros, which the server never reads.
+        let parts = Vec::from_iter(self.used_parts(inode));
+        let (start, last) = parts[random.up_to(parts.len() - 1)];
+        let offset = start + random.up_to(last) as u64;
+
+        let description = match damage {
+            Damage::Flip => {
+                let bit = random.up_to(7);
+                let byte = self.content(inode).read(offset, 1)[0];
+                self.write(inode, offset, &[byte ^ (1 << bit)]);
+                format!("bit {bit} of byte {offset} in {path} was flipped")
+            }
+            Damage::Cut => {
+                self.change(Change::Resize {
+                    inode,
+                    size: offset,
+                });
+                format!("{path} was cut from {size} to {offset} bytes")
+            }
+            Damage::Remove => {
+                self.change(Change::Remove { name });
+                format!("{path} was removed")
+            }
+        };
+
+        self.change(Change::SetTime { inode, time });
+        self.sync_all();
+        Some(description)
+    }
+
+    /// Replaces all files by those with which this disk has begun.
+    pub fn replace(&mut self, first: &Disk) {
+        // A paused server knows files by their numbers, so no number is used again.
+        *self = Disk {
+            next_inode: self.next_inode,
+            ..first.clone()
+        };
+    }
+
+    /// Lists the files in `/node` that have data and have changed since the setup.
+    fn written_files(&self) -> Vec<(Name, InodeId)> {
+        let mut files = Vec::new();
+        let mut folders = alloc::vec![HOME];
+        while let Some(folder) = folders.pop() {
+            for (text, &id) in self.entries(folder).into_iter().flatten() {
+                let inode = self.inode(id);
+                match inode.kind {
+                    Kind::Folder { .. } => folders.push(id),
+                    Kind::File { .. }
+                        if inode.has_changed && self.used_parts(id).next().is_some() =>
+                    {
+                        let text = text.clone();
+                        files.push((Name { folder, text }, id));
+                    }
+                    _ => {}
+                }
+            }
+        }
+        files
+    }
+
+    /// Lists the pages with data: their offset, and the index of their last byte that is not zero.
+    fn used_parts(&self, file: InodeId) -> impl Iterator<Item = (u64, usize)> {
+        let parts = self.content(file).parts(0..u64::MAX);
+        parts.filter_map(|(start, bytes)| Some((start, bytes.iter().rposition(|byte| *byte != 0)?)))
+    }
+}

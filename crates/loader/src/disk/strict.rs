@@ -1,0 +1,111 @@
+//! The stricter disk, on which a change of a name needs a sync of its folder.
+//!
+//! POSIX promises no more than this (`man 2 fsync`). The disk remembers how each folder was before
+//! the journal changed the folder, so one disk serves both models.
+
+use alloc::rc::Rc;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::shared_map::SharedMap;
+use super::unsynced::Entry;
+use super::{Change, Disk, Inode, InodeId, Kind, Name, WRITE_BACK_AGE};
+use crate::encoding::encode_struct;
+
+/// A folder as it was at its last sync.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct SyncedFolder {
+    inode: Rc<Inode>,
+    /// The time at which Linux writes the later changes back, in nanoseconds since 1970.
+    expiry: i64,
+}
+
+encode_struct!(SyncedFolder { inode, expiry });
+
+impl Disk {
+    /// Remembers the folder that a change of the journal is about to change.
+    pub(super) fn remember_folder(&mut self, entry: &Entry) {
+        let folder = match &entry.change {
+            // A rename is atomic, so the file must not get lost between two folders.
+            Change::Rename { from, to, .. } if from.folder != to.folder => {
+                self.synced_folders = SharedMap::default();
+                return;
+            }
+            Change::Create {
+                name: Some(name), ..
+            }
+            | Change::Link { name, .. }
+            | Change::Remove { name }
+            | Change::Rename { to: name, .. } => name.folder.into(),
+            _ => return,
+        };
+
+        let known = self.synced_folders.get(folder);
+        if known.is_none_or(|known| known.expiry <= entry.time) {
+            let inode = self.durable.inodes.get(folder).expect("the folder exists");
+            let synced = SyncedFolder {
+                inode: inode.clone(),
+                expiry: entry.time + WRITE_BACK_AGE,
+            };
+            self.synced_folders.insert(folder, synced);
+        }
+    }
+
+    /// Loses power, and returns each folder to its last sync. Lists the paths that differ from the
+    /// result of [`Disk::lose_power`].
+    pub fn lose_names(&mut self) -> Vec<String> {
+        self.current = self.durable.clone();
+
+        let mut paths = Vec::new();
+        for (name, synced) in self.unsynced_names() {
+            if let Some(folder) = self.path_of(name.folder) {
+                paths.push(alloc::format!(
+                    "{}/{}",
+                    folder.escape_ascii(),
+                    name.text.escape_ascii()
+                ));
+            }
+
+            self.durable
+                .apply(&Change::Remove { name: name.clone() }, self.wall_clock);
+            if let Some(inode) = synced {
+                self.durable
+                    .apply(&Change::Link { inode, name }, self.wall_clock);
+            }
+        }
+
+        self.lose_power();
+        paths
+    }
+
+    /// Lists the names that have changed since the last sync of their folder, with their old inodes.
+    fn unsynced_names(&self) -> Vec<(Name, Option<InodeId>)> {
+        let mut names = Vec::new();
+        for (folder, synced) in self.synced_folders.iter_from(0) {
+            if synced.expiry <= self.now {
+                continue;
+            }
+
+            let folder = folder as InodeId;
+            let (Kind::Folder { entries: old, .. }, Some(new)) =
+                (&synced.inode.kind, self.entries(folder))
+            else {
+                panic!("a folder stays a folder");
+            };
+
+            let added = new.keys().filter(|text| !old.contains_key(*text));
+            for text in old.keys().chain(added) {
+                if old.get(text) != new.get(text) {
+                    names.push((
+                        Name {
+                            folder,
+                            text: text.clone(),
+                        },
+                        old.get(text).copied(),
+                    ));
+                }
+            }
+        }
+        names
+    }
+}

@@ -1,0 +1,120 @@
+//! Damaged files, replaced disks, and nodes that start later.
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_loader::disk::{Damage, Disk};
+use modelfuzz_loader::protocol::Ending;
+
+use super::faults::{Crash, may_be_planned};
+use super::{Cluster, Node};
+use crate::workload::FormStep;
+
+/// The event before the restart of a node with a damaged file or a replaced disk.
+pub(crate) const DAMAGE: &str = "Damage";
+
+impl Node {
+    /// Notes the end of the process. Returns the crash that the end counts as, if damage explains
+    /// the end. A server may notice damage long after its start.
+    pub(super) fn explain_by_damage(&mut self, ending: Ending) -> Option<Crash> {
+        let refuses = self.is_damaged && may_be_planned(ending);
+        self.has_refused |= refuses;
+        refuses.then_some(Crash::Keep)
+    }
+}
+
+impl Cluster {
+    /// Returns whether a node waits for the choice `join`.
+    pub(crate) fn is_absent(&self, id: NodeId) -> bool {
+        self.new_nodes.contains(&id) && self.nodes[id.index()].restarts == 0
+    }
+
+    /// Returns whether a node has run, and waits for a restart.
+    pub(crate) fn is_down(&self, id: NodeId) -> bool {
+        !self.is_up(id) && !self.is_absent(id)
+    }
+
+    /// Lists the servers that run from the start.
+    pub(crate) fn first_nodes(&self) -> Vec<NodeId> {
+        self.ids()
+            .filter(|id| !self.new_nodes.contains(id))
+            .collect()
+    }
+
+    /// Lists the servers that get a request of `form` or `start`.
+    pub(crate) fn receivers(&self, step: &FormStep) -> Vec<NodeId> {
+        step.nodes.clone().unwrap_or_else(|| self.first_nodes())
+    }
+
+    pub(crate) fn damaged_nodes(&self) -> Vec<NodeId> {
+        self.ids()
+            .filter(|id| self.nodes[id.index()].is_damaged)
+            .collect()
+    }
+
+    /// Lists the damaged nodes that have exited, or that do not accept the calls of clients.
+    pub(crate) fn refusing_nodes(&self) -> Vec<NodeId> {
+        let has_calls = !self.clients.plans.calls.is_empty();
+        let refuses = |id: &NodeId| {
+            let node = &self.nodes[id.index()];
+            node.has_refused || node.is_damaged && has_calls && !self.accepts_clients(*id)
+        };
+        self.ids().filter(refuses).collect()
+    }
+
+    /// Returns whether a node is down, and at most `tolerated` nodes would be damaged with the node.
+    ///
+    /// A node counts until the end of the execution, because only the servers know when they have
+    /// repaired its data.
+    pub(crate) fn can_damage(&self, id: NodeId, tolerated: u8) -> bool {
+        let damaged = self.damaged_nodes();
+        self.is_down(id) && (damaged.contains(&id) || damaged.len() < tolerated.into())
+    }
+
+    /// Damages a file of a node that is down. Returns `None` if the server has written no file.
+    pub(crate) fn damage(
+        &mut self,
+        id: NodeId,
+        damage: Damage,
+        seed: u64,
+        trace: &mut Trace,
+    ) -> Option<()> {
+        let what = self.nodes[id.index()].disk.as_mut()?.damage(damage, seed)?;
+        self.note_damage(id, &what, trace);
+        Some(())
+    }
+
+    /// Gives a node that is down the disk of its first start.
+    pub(crate) fn replace_disk(&mut self, id: NodeId, first: &Disk, trace: &mut Trace) {
+        let node = &mut self.nodes[id.index()];
+        if let Some(disk) = &mut node.disk {
+            disk.replace(first);
+        }
+        node.has_refused = false;
+        self.note_damage(id, "the disk was replaced", trace);
+    }
+
+    fn note_damage(&mut self, id: NodeId, what: &str, trace: &mut Trace) {
+        self.nodes[id.index()].is_damaged = true;
+        self.notes
+            .push(format!("the schedule has damaged {id}: {what}"));
+
+        let event = Event::new(DAMAGE).with("i", Value::Node(id));
+        trace.push(event.with("what", Value::from(what.to_owned())));
+    }
+}
+
+/// Returns the note about the choice `lose-names`, if an ordinary loss of power had another result.
+pub(super) fn describe_lost_names(id: NodeId, paths: &[String]) -> Option<String> {
+    const MAX_PATHS: usize = 8;
+    if paths.is_empty() {
+        return None;
+    }
+
+    let mut list = paths[..paths.len().min(MAX_PATHS)].join(", ");
+    if paths.len() > MAX_PATHS {
+        list += &format!(" and {} more", paths.len() - MAX_PATHS);
+    }
+    Some(format!(
+        "`lose-names` has taken back these names of {id}, because their folders were not synced: {list}"
+    ))
+}
