@@ -89,11 +89,13 @@ impl Example {
                 [
                     "cluster.toml",
                     "one_node.toml",
+                    "learner.toml",
                     "serializable.toml",
                     "log.toml",
                     "Store.tla",
                     "Members.tla",
                     "Members.cfg",
+                    "Learner.cfg",
                     "OneMember.cfg"
                 ]
             )),

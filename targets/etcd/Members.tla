@@ -85,14 +85,21 @@ Data(i, result) ==
 
 Next == \E i \in Node : Crash(i)
 
+\* The members that start later and never vote. Learner.cfg replaces this set.
+Learners == {}
+
 \* The members that must work again. etcd documents a removal from a cluster of two members
 \* as unsafe: the last member may wait for the other member for ever.
-Working == IF Cardinality(removed) < 2 THEN Node \ removed ELSE {}
+Working == IF Cardinality(removed \ Learners) < 2 THEN Node \ (removed \cup Learners) ELSE {}
+
+\* The learners that have joined, and serve their data.
+Learning == {i \in Learners \ removed : revision[i] > 0}
 
 \* The members elect a leader, and reach the highest revision that any member has shown.
 AfterHealing ==
     /\ Working # {} => \E i \in Working : role[i] = "leader"
     /\ \A i, j \in Working : revision[i] = revision[j]
+    /\ \A i \in Working, j \in Learning : revision[i] = revision[j]
     /\ \A i \in Working : \A shown \in DOMAIN stores : revision[i] >= shown
 
 \* A quorum works without one member, unless a member was removed.
