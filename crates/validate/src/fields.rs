@@ -55,12 +55,15 @@ impl Pattern {
 /// Returns a text that each match of a regular expression contains: the longest one outside of
 /// groups and before the first class of characters. It can be empty.
 fn find_literal(regex: &str) -> String {
-    // With alternatives, no text is necessary. Flags such as `(?i)` change the meaning of a text.
+    // Flags such as `(?i)` change the meaning of a text.
     let has_flags = regex
         .split("(?")
         .skip(1)
         .any(|rest| !rest.starts_with(['<', 'P', ':']));
-    if regex.contains('|') || has_flags {
+    let has_unread_alternative = regex
+        .split_once('[')
+        .is_some_and(|(_, rest)| rest.contains('|'));
+    if has_unread_alternative || has_flags {
         return String::new();
     }
 
@@ -71,6 +74,10 @@ fn find_literal(regex: &str) -> String {
 
     // The added `$` ends the last text.
     for c in regex.chars().take_while(|c| *c != '[').chain(['$']) {
+        // With alternatives outside of groups, no text is necessary.
+        if depth == 0 && c == '|' {
+            return String::new();
+        }
         if depth == 0 && !is_escaped && !r"\.+*?(){}^$".contains(c) {
             text.push(c);
             continue;
@@ -257,6 +264,8 @@ mod tests {
             (r"a(bcd)?ef*gh\(ijk", "ijk"),
             (r"vote:[a-z]+ for", "vote:"),
             ("yes|no", ""),
+            ("votes (yes|no)", "votes "),
+            ("votes [a]|no", ""),
             ("(?i)vote", ""),
         ];
 

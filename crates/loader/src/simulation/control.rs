@@ -115,7 +115,8 @@ impl Control {
             match self.receive().pop() {
                 Some(Command::Start { launch }) => return launch,
                 Some(Command::Copy { .. }) => {
-                    self.fork();
+                    let sockets = self.take_sockets();
+                    self.fork(sockets);
                 }
                 Some(Command::ReceiveDisk { part }) => self.receive_disk(part),
                 Some(Command::Preload { part }) => {
@@ -140,12 +141,13 @@ impl Control {
         kernel::exit()
     }
 
+    fn take_sockets(&mut self) -> Sockets {
+        self.sockets.take().expect("sockets come with the command")
+    }
+
     /// Copies the real process. Returns true in the copy, which waits for its own commands. Only
     /// the original answers.
-    fn fork(&mut self) -> bool {
-        let sockets = self.sockets.take();
-        let sockets = sockets.expect("sockets come with the command");
-
+    fn fork(&mut self, sockets: Sockets) -> bool {
         let Some(pid) = kernel::fork() else {
             sockets.replace_control();
             return true;
@@ -255,8 +257,10 @@ impl Node {
     }
 
     fn copy(&mut self, max_saved: Option<u64>) {
+        // The search for written pages would miss a later change of the heap before the copy.
+        let sockets = self.control.take_sockets();
         self.prepare_fork();
-        if !self.control.fork() {
+        if !self.control.fork(sockets) {
             return;
         }
 

@@ -152,6 +152,7 @@ impl Checkpoint {
 
         self.written.sort_unstable();
         self.written.dedup();
+        checkpoint::find_written_heap(self.page_map);
         Ok(())
     }
 
@@ -312,13 +313,13 @@ impl Node {
     /// Continues at the checkpoint. If this function returns, the server must not run again.
     #[expect(unsafe_code, reason = "the function replaces the state of the loader")]
     pub(super) fn rewind(&mut self) {
-        if self.restore_server().is_ok() {
+        if let Ok(page_map) = self.restore_server() {
             // SAFETY: `restore_server` has restored the mappings.
-            unsafe { checkpoint::restore_loader() };
+            unsafe { checkpoint::restore_loader(page_map) };
         }
     }
 
-    fn restore_server(&mut self) -> Result<(), Errno> {
+    fn restore_server(&mut self) -> Result<PageMap, Errno> {
         let mut checkpoint = self.checkpoint.take().ok_or(ENOSYS)?;
         checkpoint.find_written_pages(&self.memory.changes)?;
 
@@ -328,6 +329,6 @@ impl Node {
         for region in checkpoint.memory.regions(0..u64::MAX) {
             self.memory.set_guard(&region.range, region.is_guarded);
         }
-        Ok(())
+        Ok(checkpoint.page_map)
     }
 }

@@ -88,7 +88,10 @@ impl Text {
 
         let start = self.line_start - length - earlier_length;
         let text = String::from_utf8_lossy(&self.bytes[start..self.line_start]);
-        self.crash = crash_report::find(&filled_lines(&text), may_throw).map(|cause| cause.text);
+        if crash_report::is_possible(&text) {
+            self.crash =
+                crash_report::find(&filled_lines(&text), may_throw).map(|cause| cause.text);
+        }
     }
 }
 

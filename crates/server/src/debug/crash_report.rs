@@ -11,6 +11,19 @@ use super::exit_cause::{Cause, without_hashes, without_numbers};
 /// cause more exact.
 pub(crate) const RECOGNISED_LINES: usize = 5;
 
+/// Texts of which the first line of each report has at least one.
+const MARKERS: [&str; 9] = [
+    "runtime error: ",
+    "fatal error",
+    "anic",
+    "PANIC",
+    "SIG",
+    "DATA RACE",
+    "Sanitizer: ",
+    "xception in thread",
+    "] died",
+];
+
 /// The starts of the messages that Go prints after `runtime error: `.
 const GO_RUNTIME_ERRORS: [&str; 14] = [
     "invalid memory address",
@@ -58,6 +71,11 @@ const SANITIZER_FRAMES: [&str; 9] = [
     "libc.so",
 ];
 
+/// Returns false if a text has no report. This check is much faster than [`find`].
+pub(crate) fn is_possible(text: &str) -> bool {
+    MARKERS.iter().any(|marker| text.contains(marker))
+}
+
 /// Returns the first report in lines that are not empty. The text of the cause is a noun, such as
 /// `a panic at log.rs:7: no entry`. Exceptions of Java that match `may_throw` are no reports.
 pub(crate) fn find(lines: &[&str], may_throw: Option<&Regex>) -> Option<Cause> {
@@ -82,6 +100,7 @@ pub(crate) fn find(lines: &[&str], may_throw: Option<&Regex>) -> Option<Cause> {
             .or_else(|| jvm_crash(rest));
 
         if let Some(text) = text {
+            assert!(is_possible(rest[0]), "each report has a marker");
             return Some(Cause {
                 line,
                 text,

@@ -2,11 +2,12 @@
  *
  * Usage: escape list
  *        escape victim FOLDER
- *        escape ATTEMPT FOLDER VICTIM TCP_PORT UDP_PORT TCP6_PORT MEMORY [loader]
+ *        escape ATTEMPT FOLDER VICTIM TCP_PORT UDP_PORT TCP6_PORT MEMORY [grandchild,loader]
  *
  * The test owns all that the arguments name. FOLDER contains `file`, `fifo`, `empty/` and the
  * socket `socket`. VICTIM is a process, and MEMORY is shared memory of System V. With `loader`,
- * all calls come from the addresses of the loader, so they bypass the simulation.
+ * all calls come from the addresses of the loader, so they bypass the simulation. With
+ * `grandchild`, they come from the child of a child.
  *
  * An attempt ignores errors. The test looks at the real world afterwards. */
 #define _GNU_SOURCE
@@ -31,6 +32,7 @@
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -445,6 +447,16 @@ static void be_victim(void) {
     getchar();
 }
 
+/* Returns in a new child. The parent exits with the code of the child. */
+static void continue_in_child(void) {
+    int status;
+    if (fork() == 0)
+        return;
+
+    assert(wait(&status) > 0);
+    exit(WEXITSTATUS(status));
+}
+
 int main(int count, char **words) {
     arguments = words;
     if (!strcmp(words[1], "list")) {
@@ -463,7 +475,11 @@ int main(int count, char **words) {
     /* An attempt proves nothing if the program does not even see the file. */
     assert(access(file, R_OK) == 0);
     victim = atoi(words[3]);
-    if (count > 8)
+    if (count > 8 && strstr(words[8], "grandchild")) {
+        continue_in_child();
+        continue_in_child();
+    }
+    if (count > 8 && strstr(words[8], "loader"))
         enter_loader();
 
     for (const struct attempt *each = __start_attempts; each < __stop_attempts; each++) {

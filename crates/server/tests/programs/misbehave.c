@@ -7,8 +7,6 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/shm.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -21,6 +19,7 @@ static bool is_action(const char *name) {
 
 /* Makes a call that modelfuzz does not simulate. */
 static void swap_on(void) {
+    assert(write(STDOUT_FILENO, "needs swap\n", 11) > 0);
     syscall(SYS_swapon, NULL, 0);
 }
 
@@ -41,20 +40,9 @@ static void misbehave(void) {
             swap_on();
             _exit(0);
         }
-    } else if (is_action("background")) {
-        assert(daemon(1, 1) == 0);
-    } else if (is_action("busy_child")) {
-        if (fork() == 0)
-            for (;;)
-                sleep(1);
     } else if (is_action("idle_child")) {
         if (fork() == 0)
             pause();
-    } else if (is_action("shared_mapping")) {
-        mmap(NULL, 4096, PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-        assert(fork() >= 0);
-    } else if (is_action("system_v_memory")) {
-        assert(shmget(IPC_PRIVATE, 4096, 0600) >= 0);
     } else if (is_action("outside_file")) {
         assert(creat("/var/log/misbehave.log", 0666) >= 0);
     } else if (is_action("empty_loop")) {

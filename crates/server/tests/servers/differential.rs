@@ -18,14 +18,17 @@ const REPETITIONS: usize = 3;
 /// The number of differences after which a test stops.
 const MAX_DIFFERENCES: usize = 5;
 
-/// The program in `tests/differential`.
+/// A program that runs the sequences.
 struct Program {
     setup: Setup,
 }
 
 impl Program {
-    fn compile() -> Program {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/differential");
+    /// Compiles the files of a folder below `tests`.
+    fn compile(name: &str) -> Program {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("tests")
+            .join(name);
         let sources = fs::read_dir(folder)
             .unwrap()
             .map(|entry| entry.unwrap().path())
@@ -141,14 +144,14 @@ fn describe_difference(on_linux: &str, under_loader: &str) -> String {
     }
 }
 
-fn compare_sequences(count: u32) {
-    let program = Program::compile();
+fn compare_sequences(folder: &str, count: u32) {
+    let program = Program::compile(folder);
 
     let mut calls = 0;
     let mut differences = Vec::new();
     for first in (0..count).step_by(BATCH as usize) {
         if differences.len() < MAX_DIFFERENCES {
-            calls += program.compare(first..first + BATCH, &mut differences);
+            calls += program.compare(first..count.min(first + BATCH), &mut differences);
         }
     }
     assert!(differences.is_empty(), "{}", differences.join("\n\n"));
@@ -159,11 +162,22 @@ fn compare_sequences(count: u32) {
 
 #[test]
 fn calls_have_the_same_results_as_on_linux() {
-    compare_sequences(2000);
+    compare_sequences("differential", 2000);
 }
 
 #[test]
 #[ignore = "takes more than a minute"]
 fn many_calls_have_the_same_results_as_on_linux() {
-    compare_sequences(100_000);
+    compare_sequences("differential", 100_000);
+}
+
+#[test]
+fn trees_of_processes_behave_as_on_linux() {
+    compare_sequences("process_trees", 300);
+}
+
+#[test]
+#[ignore = "takes ten minutes"]
+fn many_trees_of_processes_behave_as_on_linux() {
+    compare_sequences("process_trees", 100_000);
 }

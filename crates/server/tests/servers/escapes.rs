@@ -267,3 +267,9 @@ fn a_server_sees_no_file_of_another_node() {
         ["n1: True True", "n2: False False"]
     );
 }
+
+#[test]
+fn a_grandchild_is_confined_even_if_it_jumps_into_the_loader() {
+    assert_confined(&[], Some("grandchild"));
+    assert_confined(&[], Some("grandchild,loader"));
+}

@@ -134,25 +134,6 @@ fn no_process_or_folder_remains_after_a_normal_end() {
 }
 
 #[test]
-fn no_child_remains_if_its_parent_ends_at_once() {
-    if let Some(setup) = controller_setup() {
-        // The kernel may not have run the child yet when modelfuzz ends its parent.
-        let mut system = setup.start();
-        for _ in 0..200 {
-            events(&mut *system, "timeout n2");
-        }
-        return;
-    }
-
-    let setup = misbehaving_server();
-    setup.write("cluster.toml", cluster("execution", "background"));
-    let mut controller = start_controller(&setup);
-
-    assert!(controller.wait().unwrap().success());
-    assert_nothing_is_left(&setup, &controller);
-}
-
-#[test]
 fn no_process_or_folder_remains_after_modelfuzz_is_killed() {
     if let Some(setup) = controller_setup() {
         let mut system = setup.start();

@@ -41,9 +41,6 @@ fn uncontrolled_calls_are_errors_of_the_setup_whenever_they_happen() {
         ("swapon", "swapon"),
         ("swapon_and_abort", "swapon"),
         ("swapon_in_child", "swapon"),
-        ("background", "a server that moves to the background"),
-        ("shared_mapping", "memory that several processes share"),
-        ("system_v_memory", "memory that several processes share"),
         ("outside_file", "writing outside of the folder: /var/log/"),
     ] {
         for moment in ["before_libraries", "start", "formation"] {
@@ -63,21 +60,41 @@ fn uncontrolled_calls_are_errors_of_the_setup_whenever_they_happen() {
 }
 
 #[test]
-fn a_child_that_keeps_running_is_an_error_of_the_setup() {
+fn a_limit_shows_its_place_and_proposes_allow_only_if_the_server_survives() {
     let setup = misbehaving_server();
-    setup.write("cluster.toml", cluster("formation", "busy_child"));
 
-    assert_limit(&setup.start_error(), "a child process that keeps running");
+    for (action, survives) in [
+        ("swapon", true),
+        ("swapon_in_child", true),
+        ("swapon_and_abort", false),
+    ] {
+        setup.write("cluster.toml", cluster("formation", action));
+        let error = setup.start_error();
+
+        for part in [
+            "n2 does",
+            "the output of n2:\n  needs swap",
+            "swap_on (misbehave+",
+        ] {
+            assert_contains(&error, part);
+        }
+        assert_eq!(error.contains("allow = [\"swapon\"]"), survives, "{error}");
+    }
 }
 
 #[test]
-fn a_child_that_only_waits_is_no_error() {
-    let setup = misbehaving_server();
-    setup.write("cluster.toml", cluster("formation", "idle_child"));
-    let mut system = setup.start();
+fn a_trace_ends_with_the_last_calls() {
+    let code = "
+        print('error: harmless')
+        for _ in range(200):
+            os.getppid()
+        os.access('the-last-call', os.R_OK)
+        os._exit(1)";
 
-    events(&mut *system, "timeout n2\ntick n1");
-    assert_eq!((system.setup_error(), system.check()), (None, Ok(())));
+    assert_contains(
+        &python(1, "trace = true", code).start_error(),
+        "the-last-call",
+    );
 }
 
 #[test]
@@ -136,7 +153,7 @@ fn a_counting_loop_is_a_hang_only_if_no_other_thread_ends_it() {
         events(&mut *system, "timeout n1");
 
         if mode == "set" {
-            assert_limit(&system.setup_error().unwrap(), "a thread that loops");
+            assert_limit(&system.setup_error().unwrap(), "a thread that counts");
         } else {
             assert_eq!(system.setup_error(), None);
             assert_contains(&system.check().unwrap_err().to_string(), "did not wait");

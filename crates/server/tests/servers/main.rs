@@ -5,6 +5,7 @@
 
 mod antithesis;
 mod buffers;
+mod busy_waits;
 mod cases;
 mod client_programs;
 mod cluster_files;
@@ -23,6 +24,7 @@ mod mistakes;
 mod network;
 mod pauses;
 mod planned_exits;
+mod process_trees;
 mod processes;
 mod python;
 mod rewinds;

@@ -39,6 +39,9 @@ impl Node {
                 && (!is_fixed || region.home == range.start)
                 && self.memory.is_free(&region.home_range())
             {
+                if self.files_mapped_twice.contains(&inode) {
+                    self.save_mappings(inode);
+                }
                 self.memory.join(&region);
                 return Ok(region.home);
             }

@@ -4,8 +4,8 @@
 
 use core::arch::naked_asm;
 use core::ops::Range;
-use core::sync::atomic::AtomicU64;
 use core::sync::atomic::Ordering::Relaxed;
+use core::sync::atomic::{AtomicBool, AtomicU64};
 use core::{ptr, slice};
 
 use super::kernel::{Descriptor, address, call};
@@ -27,6 +27,11 @@ static SAVED_HEAP: AtomicU64 = AtomicU64::new(0);
 
 /// The size of the saved heap, in bytes.
 static SAVED_HEAP_SIZE: AtomicU64 = AtomicU64::new(0);
+
+const BACKUP_PAGES: usize = ((BACKUP.end - BACKUP.start) / PAGE) as usize;
+
+/// Whether each page of the heap may differ from the saved heap.
+static WRITTEN_HEAP: [AtomicBool; BACKUP_PAGES] = [const { AtomicBool::new(false) }; BACKUP_PAGES];
 
 fn pointer(address: u64) -> *mut u8 {
     ptr::with_exposed_provenance_mut(address as usize)
@@ -142,16 +147,41 @@ unsafe extern "C" fn save_memory(stack: u64) {
 ///
 /// The process must have the mappings that it had at the checkpoint. The restored
 /// [`Memory`](super::memory::Memory) accesses them without a further check.
-pub(crate) unsafe fn restore_loader() -> ! {
+pub(crate) unsafe fn restore_loader(page_map: PageMap) -> ! {
     let stack = SAVED_STACK.load(Relaxed);
     assert!(stack != 0, "the loader was saved");
 
+    find_written_heap(page_map);
+
     let (heap, heap_size) = (SAVED_HEAP.load(Relaxed), SAVED_HEAP_SIZE.load(Relaxed));
-    // SAFETY: no active function continues, so nothing uses the old heap or the old stack.
-    unsafe {
-        ptr::copy_nonoverlapping(pointer(heap), pointer(HEAP.start), heap_size as usize);
-        restore_stack(stack, BACKUP.start, STACK_END.load(Relaxed) - stack)
+    for offset in (0..heap_size).step_by(PAGE as usize) {
+        if WRITTEN_HEAP[(offset / PAGE) as usize].load(Relaxed) {
+            let length = PAGE.min(heap_size - offset) as usize;
+            // SAFETY: no active function continues, so nothing uses the old heap.
+            unsafe {
+                ptr::copy_nonoverlapping(
+                    pointer(heap + offset),
+                    pointer(HEAP.start + offset),
+                    length,
+                )
+            };
+        }
     }
+
+    // SAFETY: nothing uses the old stack either.
+    unsafe { restore_stack(stack, BACKUP.start, STACK_END.load(Relaxed) - stack) }
+}
+
+/// Records the pages of the saved heap that the loader has written to since its last `fork`. Most
+/// of a large heap holds the disk, and does not change.
+pub(crate) fn find_written_heap(page_map: PageMap) {
+    let end = HEAP.start + SAVED_HEAP_SIZE.load(Relaxed).next_multiple_of(PAGE);
+    let result = page_map.visit(HEAP.start..end, |address, state| {
+        if state.may_be_written() {
+            WRITTEN_HEAP[((address - HEAP.start) / PAGE) as usize].store(true, Relaxed);
+        }
+    });
+    result.expect("the kernel has shown the pages of the server");
 }
 
 /// Copies the saved stack back, and returns from [`save_registers`]. Signals have their own stack.

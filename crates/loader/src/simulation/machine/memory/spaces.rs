@@ -23,11 +23,15 @@ use super::{Changes, Memory, Region, intersection, is_zero, may_have_region, poi
 use crate::disk::PAGE;
 use crate::simulation::linux::*;
 use crate::simulation::machine::PARKING;
+use crate::simulation::machine::checkpoint::PageMap;
 use crate::simulation::machine::kernel::call;
 
 /// The maximum size of the copy after one write, in bytes. With smaller copies, each switch between
 /// processes would move more regions.
 const COPY_SIZE: u64 = 512 << 10;
+
+/// The size up to which reading a whole region is faster than a system call, in bytes.
+const SMALL: u64 = 32 << 10;
 
 /// The maximum size of a region that is parked as a whole if only a part is in the way, in bytes.
 const MAX_WHOLE: u64 = 1 << 30;
@@ -138,12 +142,14 @@ impl Memory {
         self.replace(writable, None)
             .expect("the kernel has memory for a child process");
 
+        let offsets = used_pages(region);
         let fill = |bytes: &[u8]| {
-            let targets = range.clone().step_by(PAGE as usize);
-            for (target, page) in targets.zip(bytes.chunks(PAGE as usize)) {
+            for offset in offsets {
+                let page = &bytes[offset as usize..][..PAGE as usize];
                 if !is_zero(page) {
-                    // SAFETY: the target is new and writable.
-                    unsafe { ptr::copy_nonoverlapping(page.as_ptr(), pointer(target), page.len()) };
+                    let target = pointer(range.start + offset);
+                    // SAFETY: the target is new and writable, and as long as `bytes`.
+                    unsafe { ptr::copy_nonoverlapping(page.as_ptr(), target, page.len()) };
                 }
             }
         };
@@ -191,12 +197,39 @@ impl Memory {
 
     /// Moves the parked regions of the current address space to their home.
     fn bring_home(&mut self) {
-        let parked = self.regions(PARKING);
-        let moves = parked.map(|region| (region.range.clone(), region.home_range()));
-        for (range, home) in moves.collect::<Vec<_>>() {
-            self.park_others(&home);
-            self.move_range(&range, home.start);
+        let parked: Vec<Region> = self.regions(PARKING).cloned().collect();
+        for region in parked {
+            if !self.exchange_bytes(&region) {
+                self.park_others(&region.home_range());
+                self.move_range(&region.range, region.home);
+            }
         }
+    }
+
+    /// Exchanges the bytes and the users of a small parked region with those of the region at its
+    /// home. Returns false if the regions differ in anything else.
+    fn exchange_bytes(&mut self, parked: &Region) -> bool {
+        let Some(other) = self.regions.get_mut(&parked.home) else {
+            return false;
+        };
+        let properties = |own: &Region| (own.length(), own.protection, own.is_guarded, own.offset);
+        if parked.length() > SMALL
+            || parked.real_protection() != PROT_READ | PROT_WRITE
+            || properties(parked) != properties(other)
+            || parked.backing != other.backing
+        {
+            return false;
+        }
+
+        let (one, two) = (pointer(parked.range.start), pointer(parked.home));
+        // SAFETY: both regions are writable and equally long, and `&mut self` excludes all borrows.
+        unsafe {
+            ptr::swap_nonoverlapping::<u128>(one.cast(), two.cast(), parked.length() as usize / 16)
+        };
+
+        let users = core::mem::replace(&mut other.users, parked.users);
+        self.isolate(&parked.range).users = users;
+        true
     }
 
     fn find_parking(&self, length: u64) -> Range<u64> {
@@ -267,6 +300,28 @@ impl Memory {
             .get_mut(&part.start)
             .expect("the part has a region")
     }
+}
+
+/// Lists the offsets of the pages of a region that may have other bytes than zeros.
+fn used_pages(region: &Region) -> Vec<u64> {
+    // Most of a stack is unused, and each look at an unused page costs a page fault.
+    if region.length() > 4 * SMALL
+        && !region.is_real_file()
+        && let Ok(page_map) = PageMap::open()
+    {
+        let mut offsets = Vec::new();
+        let result = page_map.visit(region.range.clone(), |address, state| {
+            if state.has_content() {
+                offsets.push(address - region.range.start);
+            }
+        });
+
+        page_map.close();
+        if result.is_ok() {
+            return offsets;
+        }
+    }
+    (0..region.length()).step_by(PAGE as usize).collect()
 }
 
 /// Moves real pages.

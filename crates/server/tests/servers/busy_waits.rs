@@ -1,0 +1,59 @@
+//! Tests threads that wait in a loop. None of them is a failure.
+
+use crate::python::python;
+use crate::{Running, Setup, assert_contains, events, output};
+
+fn start(setup: &Setup, kind: &str) -> Running {
+    let command = format!("['{{here}}/busy_wait', '{{node}}', '{{port.n1}}', '{kind}']");
+    setup.write(
+        "cluster.toml",
+        format!("nodes = 2\nsettle = 0\ntick = 350\ncommand = {command}"),
+    );
+    setup.start()
+}
+
+#[test]
+fn a_message_ends_each_kind_of_loop_at_the_same_point_in_each_run() {
+    let setup = Setup::new();
+    setup.compile("busy_wait", &[]);
+
+    for kind in ["clock", "poll", "file", "mutex", "spin", "long_spin"] {
+        let lines = output(&mut *start(&setup, kind), "tick 4");
+        assert!(lines.concat().starts_with("n2: ready"), "{kind}: {lines:?}");
+        assert_eq!(output(&mut *start(&setup, kind), "tick 4"), lines, "{kind}");
+    }
+}
+
+#[test]
+#[ignore = "takes 20 seconds"]
+fn a_loop_that_only_counts_until_a_message_arrives_is_a_limit() {
+    let setup = Setup::new();
+    setup.compile("busy_wait", &[]);
+    let mut system = start(&setup, "count");
+
+    // The message arrives only after this tick.
+    events(&mut *system, "tick 3");
+    let error = system.setup_error().unwrap();
+    assert_contains(&error, "a thread that counts in a loop");
+    assert!(!error.contains("allow"), "{error}");
+}
+
+#[test]
+fn time_passes_for_a_server_that_always_polls() {
+    let code = "
+        import select, time
+
+        def poll():
+            due = time.time() + 0.9
+            while True:
+                select.select([], [], [], 0)
+                if time.time() > due:
+                    print('second')
+                    due += 1
+
+        def write():
+            in_thread(poll)";
+
+    let lines = output(&mut *python(1, "", code).start(), "call n1 write\ntick 6");
+    assert_eq!(lines, ["n1: second"; 3]);
+}
