@@ -156,7 +156,7 @@ pub(crate) struct Process {
     pid: libc::pid_t,
     used_files: UsedFiles,
     /// The disk that both sides know. A copy starts with the value of its original.
-    transfer: Transfer,
+    transfer: Box<Transfer>,
     /// The state of an original that [reuses its copies](Process::reuse_copies).
     reuse: Option<Rc<RefCell<Reuse>>>,
     /// The `reuse` of the original of this process.
@@ -182,7 +182,7 @@ impl Process {
             reports: BufReader::with_capacity(BUFFER_SIZE, sockets.reports),
             pid,
             used_files,
-            transfer: Transfer::default(),
+            transfer: Box::default(),
             reuse: None,
             original: Weak::new(),
         };

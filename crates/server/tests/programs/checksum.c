@@ -21,8 +21,13 @@ static bool makes(const char *name) {
     return strcmp(mistake, name) == 0;
 }
 
+/* With a checksum such as `~number`, a second flipped bit could hide the first one. */
+static uint32_t checksum(uint32_t number) {
+    return ~(uint64_t)number * 0x9e3779b97f4a7c15 >> 32;
+}
+
 static void save(void) {
-    uint32_t record[2] = {value, ~value};
+    uint32_t record[2] = {value, checksum(value)};
     int file = open("value.new", O_WRONLY | O_CREAT | O_TRUNC, 0666);
     assert(write(file, record, sizeof record) == sizeof record && fsync(file) == 0);
     assert(rename("value.new", "value") == 0);
@@ -43,7 +48,7 @@ static bool load(void) {
         return makes("no-length");
 
     value = record[0];
-    return record[1] == ~value || makes("no-checksum");
+    return record[1] == checksum(value) || makes("no-checksum");
 }
 
 static void serve(int client) {
