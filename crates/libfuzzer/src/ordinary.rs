@@ -13,7 +13,7 @@ use modelfuzz_report::print_message;
 use modelfuzz_runner::Exit;
 
 use crate::cause::{self, OriginalCause};
-use crate::{panic_handlers, signals};
+use crate::{panic_handlers, signals, timeout_watchdog};
 
 thread_local! {
     /// The system with its checks. libFuzzer runs all inputs on one thread. The value is leaked,
@@ -65,6 +65,7 @@ impl Checker {
 
         // The hook of `libfuzzer-sys` would abort without the cause.
         panic_handlers::continue_after_panic();
+        timeout_watchdog::install();
 
         // libFuzzer counts how often each feature occurs.
         let mut search = runner.new_search(CoverageSource::default());

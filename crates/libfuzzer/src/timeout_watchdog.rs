@@ -10,6 +10,7 @@ use std::ptr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use modelfuzz_adapter::cluster::environment;
 use modelfuzz_runner::fuzz::signals::{check, current_action, write};
 
 use crate::signals;
@@ -110,6 +111,8 @@ extern "C" fn handle_timeout(
         set_timer(watchdog.timer, TIMEOUT_SECONDS);
     }
 
+    // The signal may interrupt a node, and libFuzzer must not read the simulated clock.
+    let _real_environment = environment::enter(None);
     (watchdog.handler)(signal, info, context);
 
     // The signal comes at intervals. The handler returns if the execution still has time.

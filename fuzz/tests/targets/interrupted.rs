@@ -442,6 +442,22 @@ fn an_execution_that_takes_too_long() {
     corpus.check_found_after_crash("timeout-");
 }
 
+/// The timer of libFuzzer can interrupt a node, which has a simulated clock.
+#[test]
+fn the_timer_of_libfuzzer_reports_no_timeout_for_short_executions() {
+    let corpus = Corpus::new();
+    let mut child = corpus.start("-timeout=1000");
+
+    // The next signals need the handlers, which exist after the first execution.
+    sleep(Duration::from_millis(200));
+    for _ in 0..300 {
+        send("ALRM", child.0.id());
+    }
+
+    send("INT", child.0.id());
+    assert_eq!(child.wait().code(), Some(INTERRUPTED));
+}
+
 /// libFuzzer cannot write the input if it interrupts the system during an allocation. Most attempts
 /// interrupt one.
 #[test]
