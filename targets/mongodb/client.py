@@ -19,6 +19,9 @@ def primary(first):
 
 
 def initiate(port):
+    if "setName" in MEMBERS[port].admin.command("hello"):
+        return
+
     members = [{"_id": index, "host": f"127.0.0.1:{member}"} for index, member in enumerate(MEMBERS)]
     settings = {"electionTimeoutMillis": 2000, "heartbeatIntervalMillis": 500}
     MEMBERS[port].admin.command("replSetInitiate", {"_id": "test", "members": members, "settings": settings})

@@ -156,10 +156,6 @@ impl Outside {
     }
 
     fn real_entry(&mut self, path: &[u8]) -> Option<Rc<Entry>> {
-        if let Some(entry) = self.entries.get(path) {
-            return entry.clone();
-        }
-
         let entry = self.examine(path).map(Rc::new);
         self.entries.insert(path.to_vec(), entry.clone());
         entry
@@ -216,6 +212,11 @@ impl Outside {
 impl Node {
     /// Returns the entry with an absolute path without links.
     pub(super) fn outside_entry(&mut self, path: &[u8]) -> Outcome<Option<Rc<Entry>>> {
+        // Only real files are in the cache.
+        if let Some(entry) = self.outside.entries.get(path) {
+            return Ok(entry.clone());
+        }
+
         let is_hidden = HIDDEN
             .iter()
             .any(|folder| below(path, folder.as_bytes()).is_some());

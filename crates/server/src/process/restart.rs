@@ -46,7 +46,7 @@ struct Key {
 #[derive(Debug)]
 enum Point {
     Paused {
-        process: Process,
+        process: Box<Process>,
         /// The reports before the pause, such as the first lines of the output.
         reports: Vec<Report>,
         looks: Vec<Look>,
@@ -76,7 +76,9 @@ impl Restarts {
             Point::Paused { process, .. } => Some(process),
             Point::Ended => None,
         });
-        processes.flat_map(Process::pids).chain(self.loader.pids())
+        processes
+            .flat_map(|process| process.pids())
+            .chain(self.loader.pids())
     }
 
     /// Returns a paused server that can continue with `disk`, and its reports so far. `count` is
@@ -131,7 +133,7 @@ impl Restarts {
         self.loader.used_files.look_for_changes();
         Ok(match reports.pop() {
             Some(Report::Paused { looks }) => Point::Paused {
-                process,
+                process: Box::new(process),
                 reports,
                 looks,
             },

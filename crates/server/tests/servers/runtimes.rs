@@ -144,19 +144,17 @@ fn nodes_of_erlang_find_each_other_without_settings() {
 }
 
 #[test]
-fn a_late_command_of_erlang_is_an_error_that_names_the_limit() {
+fn erlang_starts_a_program_during_an_execution() {
     if !is_installed("erl", "-version") {
         return;
     }
-    let code = r#""a\n" = os:cmd("echo a"), timer:sleep(3500), os:cmd("echo b")"#;
+    let code = r#"timer:sleep(3200), io:format(os:cmd("echo b"))"#;
 
-    let error = erlang(1, code).start_error();
-    assert_contains(&error, "a child process that keeps running");
-    assert_contains(&error, "Avoid later calls of `os:cmd`");
+    assert_eq!(output(&mut *erlang(1, code).start(), "tick 2"), ["n1: b"]);
 }
 
 #[test]
-fn postgresql_gets_an_error_that_names_the_limit() {
+fn postgresql_recovers_in_the_background_from_a_killed_process_and_a_crash() {
     let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
     let mut programs = versions.map(|version| version.unwrap().path().join("bin/initdb"));
     let Some(initdb) = programs.find(|program| program.exists()) else {
@@ -164,13 +162,20 @@ fn postgresql_gets_an_error_that_names_the_limit() {
     };
 
     let setup = Setup::new();
-    let postgres = initdb.with_file_name("postgres");
-    let cluster = format!("setup = [{initdb:?}, 'data']\ncommand = [{postgres:?}, '-D', 'data']");
+    let control = initdb.with_file_name("pg_ctl");
+    let cluster = format!(
+        "nodes = 1
+        setup = [{initdb:?}, 'data']
+        command = [{control:?}, 'start', '--pgdata=data', '--options=-k /run']"
+    );
     setup.write("cluster.toml", cluster);
+    let mut system = setup.start();
 
-    let error = setup.start_error();
-    assert_contains(&error, "control: \"memory that several processes share\"\n");
-    assert_contains(&error, "such as PostgreSQL, are not supported");
+    for fault in ["kill n1 1", "crash n1 lose\nrestart n1"] {
+        let text = output(&mut *system, &format!("{fault}\ntick 2")).concat();
+        assert_contains(&text, "automatic recovery in progress");
+        assert_contains(&text, "ready to accept connections");
+    }
 }
 
 #[test]

@@ -113,21 +113,3 @@ fn a_snapshot_keeps_locked_mapped_and_removed_files() {
 
     check_snapshots(&mut *system, &kinds(&["disk", "late"]), 0..6);
 }
-
-#[test]
-fn there_is_no_snapshot_while_a_child_runs() {
-    let code = "
-        import time
-
-        def write():
-            if os.fork() == 0:
-                time.sleep(1)
-                os._exit(0)";
-    let mut system = python(1, "", code).start();
-
-    events(&mut *system, "call n1 write\ntick n1 1");
-    assert!(!system.save_snapshot());
-
-    events(&mut *system, "call n1 write\ntick n1 3");
-    assert!(system.save_snapshot());
-}
