@@ -446,11 +446,14 @@ fn an_execution_that_takes_too_long() {
 #[test]
 fn the_timer_of_libfuzzer_reports_no_timeout_for_short_executions() {
     let corpus = Corpus::new();
-    let mut child = corpus.start("-timeout=1000");
 
-    // The next signals need the handlers, which exist after the first execution.
-    sleep(Duration::from_millis(200));
-    for _ in 0..300 {
+    // The nodes of this target run on the thread that receives the signal.
+    let mut command = Command::new(binary("raft_rs"));
+    command.args(["-timeout=1000", "-artifact_prefix=found/", "-seed=1"]);
+    let mut child = corpus.spawn(command.current_dir(corpus.folder.path()));
+    wait_until(|| !corpus.recorder_files().is_empty());
+
+    for _ in 0..100 {
         send("ALRM", child.0.id());
     }
 
