@@ -38,6 +38,8 @@ pub(super) struct OpenFile {
     pub object: Object,
     /// The access mode, and flags such as `O_NONBLOCK`.
     pub flags: u32,
+    /// The receivers of SIGIO as an argument of `kill`, or 0.
+    pub owner: i32,
     /// The number of the last change that may have made the file readable.
     pub read_change: u64,
     /// The number of the last change that may have made the file writable.
@@ -80,6 +82,8 @@ pub(super) struct OpenFiles {
     /// The number of the last change that may concern any thread.
     general_change: u64,
     pub pipes: Pipes,
+    /// The owners of the files with `O_ASYNC` that have new input.
+    owners_to_signal: Vec<i32>,
     /// The time at which the next timer expires.
     pub next_timer: Option<i64>,
 }
@@ -90,6 +94,7 @@ impl OpenFiles {
         let file = OpenFile {
             object,
             flags,
+            owner: 0,
             read_change: 0,
             write_change: 0,
             any_change: 0,
@@ -140,6 +145,9 @@ impl OpenFiles {
         self[id].any_change = self.next_change();
         if events & EPOLLIN != 0 {
             self[id].read_change = self.changes;
+            if self[id].flags & O_ASYNC != 0 && self[id].owner != 0 {
+                self.owners_to_signal.push(self[id].owner);
+            }
         }
         if events & EPOLLOUT != 0 {
             self[id].write_change = self.changes;
@@ -196,6 +204,14 @@ impl Node {
     pub(super) fn hold_file_of_call(&mut self, id: FileId) {
         if self.thread().call.file.is_none() {
             self.thread_mut().call.file = Some(self.files.hold(id));
+        }
+    }
+
+    /// Sends SIGIO for the files that have new input.
+    pub(super) fn signal_owners(&mut self) {
+        while let Some(owner) = self.files.owners_to_signal.pop() {
+            // The owner may have ended.
+            let _ = self.kill(owner, SIGIO);
         }
     }
 

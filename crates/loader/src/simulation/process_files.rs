@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::fmt::Write;
 
 use super::linux::*;
-use super::machine::memory::Backing;
+use super::machine::memory::{Backing, Region};
 use super::open_files::Object;
 use super::outside::{Device, Source};
 use super::process::Pid;
@@ -19,6 +19,15 @@ const NAMES: [&str; 13] = [
     "cmdline", "comm", "cwd", "exe", "fd", "io", "maps", "net", "root", "smaps", "stat", "statm",
     "status",
 ];
+
+impl Region {
+    /// Returns whether Linux would count this region and the next region as one mapping.
+    fn continues_in(&self, next: &Region) -> bool {
+        self.range.end == next.range.start
+            && (self.protection, &self.backing) == (next.protection, &next.backing)
+            && (self.backing == Backing::Anonymous || self.offset + self.length() == next.offset)
+    }
+}
 
 impl Node {
     /// Splits a path into the id of a process and the path within the folder of the process.
@@ -157,8 +166,17 @@ impl Node {
 
     /// Returns the text of `/proc/self/maps`, in which glibc looks for the stack.
     fn maps_file(&self) -> String {
+        // A write after `fork` splits a region, which the server must not notice.
+        let mut regions: Vec<Region> = Vec::new();
+        for region in self.memory.regions(0..u64::MAX) {
+            match regions.last_mut() {
+                Some(last) if last.continues_in(region) => last.range.end = region.range.end,
+                _ => regions.push(region.clone()),
+            }
+        }
+
         let mut text = String::new();
-        for region in self.memory().regions(0..u64::MAX) {
+        for region in regions {
             let _ = write!(text, "{:x}-{:x} ", region.range.start, region.range.end);
             for (right, letter) in [(PROT_READ, 'r'), (PROT_WRITE, 'w'), (PROT_EXEC, 'x')] {
                 text.push(if region.protection & right != 0 {

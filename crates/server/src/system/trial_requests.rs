@@ -285,8 +285,9 @@ fn check_operations(
         .filter_map(|plan| records.get(&plan.place));
     if !problems.is_empty() && records.all(|record| record.last_success.is_none()) {
         return Err(format!(
-            "no operation succeeds\n{}",
-            problems.swap_remove(0)
+            "no operation succeeds\n{}{}",
+            problems.swap_remove(0),
+            cluster.output.last_lines(NodeId(0))
         ));
     }
     Ok(problems)

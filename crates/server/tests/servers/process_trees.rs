@@ -160,3 +160,40 @@ fn a_dump_has_a_core_file_for_each_process() {
     assert_contains(&commands[1].join(" "), "bin/sleep");
     assert!(setup.path("dump/n1.1101.core").exists());
 }
+
+#[test]
+fn a_message_of_a_worker_sends_sigio_to_its_parent() {
+    // nginx prepares the sockets to its workers in this way.
+    let code = "
+        import fcntl, signal, termios
+        own, other = socket.socketpair()
+        signal.signal(signal.SIGIO, lambda *_: print(own.recv(9)))
+        fcntl.ioctl(own, termios.FIOASYNC, b'true')
+        fcntl.fcntl(own, fcntl.F_SETOWN, os.getpid())
+
+        def write():
+            if os.fork() == 0:
+                os._exit(other.send(b'ready'))";
+
+    let lines = output(&mut *python(1, "", code).start(), "call n1 write");
+    assert_eq!(lines, ["n1: b'ready'"]);
+}
+
+#[test]
+fn a_child_does_not_split_the_mappings_of_its_parent() {
+    // After a crash, Redis overwrites each writable mapping that is not called `[stack]`.
+    let code = "
+        def named_mappings():
+            return [line for line in contents('/proc/self/maps').splitlines() if len(line.split()) > 5]
+
+        def write():
+            before = named_mappings()
+            if os.fork() == 0:
+                os._exit(0)
+            print(named_mappings() == before)";
+
+    assert_eq!(
+        output(&mut *python(1, "", code).start(), "call n1 write"),
+        ["n1: True"]
+    );
+}

@@ -10,7 +10,7 @@ use crate::simulation::outside::Device;
 use crate::simulation::{Node, Outcome, require, require_flags};
 
 /// The flags that `F_SETFL` can change.
-const CHANGEABLE_FLAGS: u32 = O_APPEND | O_NONBLOCK | O_DIRECT | O_NOATIME;
+const CHANGEABLE_FLAGS: u32 = O_APPEND | O_NONBLOCK | O_ASYNC | O_DIRECT | O_NOATIME;
 
 /// The size of the settings of a terminal, in bytes.
 const TERMIOS_SIZE: usize = 36;
@@ -90,7 +90,11 @@ impl Node {
             }
             F_GETPIPE_SZ | F_SETPIPE_SZ if is_pipe => Ok(PIPE_SIZE as u64),
             F_GETPIPE_SZ | F_SETPIPE_SZ => Err(EBADF.into()),
-            F_SETOWN | F_SETOWN_EX | F_SETSIG | F_SETLEASE | F_NOTIFY => {
+            F_SETOWN => {
+                self.files[id].owner = argument as i32;
+                Ok(0)
+            }
+            F_SETOWN_EX | F_SETSIG | F_SETLEASE | F_NOTIFY => {
                 Err(self.unsupported(format!("fcntl {command:#x}"), EINVAL))
             }
             _ => Err(EINVAL.into()),
@@ -103,9 +107,14 @@ impl Node {
         match command {
             FIOCLEX => self.set_close_on_exec(fd, true),
             FIONCLEX => self.set_close_on_exec(fd, false),
-            FIONBIO => {
+            FIONBIO | FIOASYNC => {
+                let flag = if command == FIONBIO {
+                    O_NONBLOCK
+                } else {
+                    O_ASYNC
+                };
                 let is_on = self.memory().get::<i32>(argument)? != 0;
-                self.set_flags(id, O_NONBLOCK, if is_on { O_NONBLOCK } else { 0 })
+                self.set_flags(id, flag, if is_on { flag } else { 0 })
             }
             FIONREAD => {
                 let count = self.available_bytes(id)?;

@@ -128,6 +128,7 @@ pub(crate) const FIONREAD: u32 = 0x541b;
 pub(crate) const FIONBIO: u32 = 0x5421;
 pub(crate) const FIONCLEX: u32 = 0x5450;
 pub(crate) const FIOCLEX: u32 = 0x5451;
+pub(crate) const FIOASYNC: u32 = 0x5452;
 
 pub(crate) const FUTEX_WAIT: u32 = 0;
 pub(crate) const FUTEX_WAKE: u32 = 1;
@@ -207,6 +208,7 @@ pub(crate) const O_TRUNC: u32 = 0o1000;
 pub(crate) const O_APPEND: u32 = 0o2000;
 pub(crate) const O_NONBLOCK: u32 = 0o4000;
 pub(crate) const O_DSYNC: u32 = 0o10000;
+pub(crate) const O_ASYNC: u32 = 0x2000;
 pub(crate) const O_DIRECT: u32 = 0o40000;
 pub(crate) const O_DIRECTORY: u32 = 0o200000;
 pub(crate) const O_NOFOLLOW: u32 = 0o400000;
@@ -314,6 +316,7 @@ pub(crate) const SIGTTOU: u32 = 22;
 pub(crate) const SIGURG: u32 = 23;
 pub(crate) const SIGPROF: u32 = 27;
 pub(crate) const SIGWINCH: u32 = 28;
+pub(crate) const SIGIO: u32 = 29;
 pub(crate) const SIGSYS: u32 = 31;
 
 pub(crate) const SIG_DFL: u64 = 0;
