@@ -75,6 +75,9 @@ impl Servers {
         let mut start = start?;
 
         let mut cluster = start.formed.copy().map_err(describe_lost_control)?;
+
+        // The output of the start may explain why no request succeeds, but not a later failure.
+        start.formed.output.forget();
         let warnings = check_requests(&file, &mut cluster);
         setup_errors.check(warnings.as_ref().err().map(String::as_str))?;
         for warning in warnings?.into_iter().chain(file.unchecked_warning()) {

@@ -116,7 +116,6 @@ pub(crate) fn start(
     }
     formed.ask_status(&mut events);
     formed.runs = 0;
-    formed.output.forget();
     let output = formed.output.take_lines();
     formed.output.recorded = None;
 
