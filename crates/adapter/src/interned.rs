@@ -3,7 +3,8 @@
 //! Adapters pass the same few names again and again. With one permanent copy of each name, an event
 //! needs no allocation for its names, and the engine can compare them by their addresses.
 
-use std::sync::OnceLock;
+use std::collections::BTreeSet;
+use std::sync::{Mutex, OnceLock};
 
 use crate::trace::Text;
 
@@ -28,6 +29,20 @@ pub(crate) fn intern(text: &str) -> Text {
         }
     }
     Text::Owned(text.to_owned())
+}
+
+/// Returns the permanent copy of a text of any length. Use it only for the fixed texts of a system.
+pub(crate) fn permanent(text: &str) -> &'static str {
+    static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+
+    let mut texts = TEXTS.lock().expect("no code panics with this lock");
+    if let Some(copy) = texts.get(text) {
+        return copy;
+    }
+
+    let copy: &'static str = text.to_owned().leak();
+    texts.insert(copy);
+    copy
 }
 
 /// Hashes the length and three bytes. So numbered strings such as `key123` fill only few buckets.

@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicPtr, Ordering};
 
 use modelfuzz_assert::recording::{self, Claim, Site};
 
+use crate::interned::permanent;
+
 /// `mf_assertion_handler`: the variable of a library that points to the handler of modelfuzz.
 pub type AssertionHandler = AtomicPtr<c_void>;
 
@@ -39,7 +41,7 @@ unsafe extern "C" fn handle(claim: u32, name: *const c_char, holds: c_int) {
         let site = sites.entry((name.addr(), claim)).or_insert_with(|| {
             // SAFETY: the caller guarantees it.
             let name = unsafe { CStr::from_ptr(name) }.to_string_lossy();
-            Site::new(claim, name.into_owned().leak())
+            Site::new(claim, permanent(&name))
         });
         site.record(holds != 0, String::new);
     });

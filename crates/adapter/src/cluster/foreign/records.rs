@@ -6,6 +6,7 @@
 
 use std::fmt;
 
+use crate::interned::permanent;
 use crate::node::NodeId;
 use crate::observation;
 use crate::operation::Declaration;
@@ -75,7 +76,7 @@ impl fmt::Display for SchemaError {
 impl std::error::Error for SchemaError {}
 
 pub(super) fn parse_schema(text: &str) -> Result<Vec<Line>, SchemaError> {
-    let text: &'static str = text.to_owned().leak();
+    let text = permanent(text);
 
     let mut lines = Vec::new();
     for (index, text) in text.lines().enumerate() {
@@ -111,7 +112,7 @@ fn parse_line(line: &'static str) -> Option<Line> {
         _ => return None,
     };
     if declares == Declares::Observation {
-        name = format!("{OBSERVATION}{name}").leak();
+        name = permanent(&format!("{OBSERVATION}{name}"));
     }
 
     Some(Line {
@@ -375,6 +376,15 @@ fn describe(record: &Record<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_library_that_starts_again_needs_no_more_memory_for_its_schema() {
+        let addresses = || {
+            let lines = parse_schema("event Step i\nobserve Applied node").unwrap();
+            Vec::from_iter(lines.iter().map(|line| line.name.as_ptr()))
+        };
+        assert_eq!(addresses(), addresses());
+    }
 
     #[test]
     fn a_schema_declares_events_observations_and_names() {
