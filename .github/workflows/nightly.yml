@@ -69,8 +69,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"
-      # Redis 8 comes from conda-forge.
-      - if: matrix.target == 'redis_cluster_8'
+      # Redis 8 and MongoDB come from conda-forge.
+      - if: matrix.target == 'redis_cluster_8' || matrix.target == 'mongodb'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -8,7 +8,9 @@ NOT_READY = 1047
 
 
 def connect(port):
-    return pymysql.connect(host="127.0.0.1", port=port, user="root", database="test", autocommit=True)
+    return pymysql.connect(
+        host="127.0.0.1", port=port, user="root", database="test", autocommit=True
+    )
 
 
 def is_open(connection):
@@ -40,7 +42,13 @@ def create(port):
 
 
 def put(port, key, value):
-    query(port, "INSERT INTO store VALUES (%s, %s) ON DUPLICATE KEY UPDATE value = %s", key, value, value)
+    query(
+        port,
+        "INSERT INTO store VALUES (%s, %s) ON DUPLICATE KEY UPDATE value = %s",
+        key,
+        value,
+        value,
+    )
 
 
 def get(port, key):

@@ -6,8 +6,15 @@ import sys
 import pymongo
 from calls import Failed, serve
 
-OPTIONS = {"directConnection": True, "retryWrites": False, "retryReads": False, "serverSelectionTimeoutMS": 1}
-MEMBERS = {port: pymongo.MongoClient("127.0.0.1", port, **OPTIONS) for port in map(int, sys.argv[1:])}
+OPTIONS = {
+    "directConnection": True,
+    "retryWrites": False,
+    "retryReads": False,
+    "serverSelectionTimeoutMS": 1,
+}
+MEMBERS = {
+    port: pymongo.MongoClient("127.0.0.1", port, **OPTIONS) for port in map(int, sys.argv[1:])
+}
 
 
 def primary(first):
@@ -22,21 +29,29 @@ def initiate(port):
     if "setName" in MEMBERS[port].admin.command("hello"):
         return
 
-    members = [{"_id": index, "host": f"127.0.0.1:{member}"} for index, member in enumerate(MEMBERS)]
+    members = [
+        {"_id": index, "host": f"127.0.0.1:{member}"} for index, member in enumerate(MEMBERS)
+    ]
     settings = {"electionTimeoutMillis": 2000, "heartbeatIntervalMillis": 500}
-    MEMBERS[port].admin.command("replSetInitiate", {"_id": "test", "members": members, "settings": settings})
+    MEMBERS[port].admin.command(
+        "replSetInitiate", {"_id": "test", "members": members, "settings": settings}
+    )
 
 
 def put(port, key, value):
     update = {"q": {"_id": key}, "u": {"value": value}, "upsert": True}
-    reply = primary(port).command("update", "store", updates=[update], writeConcern={"w": "majority"})
+    reply = primary(port).command(
+        "update", "store", updates=[update], writeConcern={"w": "majority"}
+    )
 
     if error := reply.get("writeErrors") or reply.get("writeConcernError"):
         raise RuntimeError(error)
 
 
 def get(port, key):
-    reply = primary(port).command("find", "store", filter={"_id": key}, readConcern={"level": "linearizable"})
+    reply = primary(port).command(
+        "find", "store", filter={"_id": key}, readConcern={"level": "linearizable"}
+    )
     return next((row["value"] for row in reply["cursor"]["firstBatch"]), None)
 
 

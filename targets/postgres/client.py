@@ -42,7 +42,13 @@ def create(port):
 
 
 def put(port, key, value):
-    query(port, "INSERT INTO store VALUES (%s, %s) ON CONFLICT (key) DO UPDATE SET value = %s", key, value, value)
+    query(
+        port,
+        "INSERT INTO store VALUES (%s, %s) ON CONFLICT (key) DO UPDATE SET value = %s",
+        key,
+        value,
+        value,
+    )
 
 
 def get(port, key):

@@ -7,7 +7,7 @@ use super::machine::cpu::{self, Fault, TICKS_PER_SECOND, Trap};
 use super::polling::Polling;
 use super::process::Pid;
 use super::thread::{Thread, Wait};
-use super::{Node, Stop, mutex_counter, spin};
+use super::{Node, Stop, library_functions, spin};
 use crate::protocol::{Ending, HANG_SECONDS, MILLISECOND};
 
 /// The longest sleep that passes without the controller. Runtimes sleep this briefly while they
@@ -263,7 +263,7 @@ impl Node {
         }
 
         self.load_thread();
-        mutex_counter::reset();
+        library_functions::reset_locks();
         let (trap, reads) = self.with_clocks(|node| node.run_thread(was_spinning));
         self.scheduler.calls_in_turn += reads;
         self.scheduler.polling.count_calls(reads + 1);

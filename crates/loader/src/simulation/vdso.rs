@@ -40,8 +40,8 @@ const GLOBAL_FUNCTION: u8 = 0x12;
 /// The offset of the code to which a probe returns.
 pub(super) const PROBE_RETURN: u64 = 0x800;
 
-/// The offset of the code that [counts locks](super::mutex_counter).
-pub(super) const MUTEX_COUNTER: u64 = 0x900;
+/// The offset of the [replaced functions](super::library_functions).
+pub(super) const LIBRARY_FUNCTIONS: u64 = 0x900;
 
 /// The maximum number of times that a thread reads the [`Clocks`] between two system calls.
 const MAX_READS: u32 = 100;
@@ -150,7 +150,7 @@ fn read_clocks() -> Vec<u8> {
 }
 
 /// Returns a function at this address that makes a system call.
-fn function(address: u64, number: u64) -> Vec<u8> {
+pub(super) fn function(address: u64, number: u64) -> Vec<u8> {
     let length = 5 + call_code(0, 0).len() as u64;
     // mov eax, NUMBER; the call; ret
     [

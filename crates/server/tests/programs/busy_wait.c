@@ -55,7 +55,8 @@ static long wait_for_byte(const char *kind) {
 
 int main(int count, char **arguments) {
     assert(count == 4);
-    struct sockaddr_in address = {AF_INET, htons(atoi(arguments[2])), {htonl(INADDR_LOOPBACK)}};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(atoi(arguments[2]))};
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     connection = socket(AF_INET, SOCK_STREAM, 0);
 
     if (!strcmp(arguments[1], "n1")) {

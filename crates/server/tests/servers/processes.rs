@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 
 use crate::python::{command, python};
 use crate::{Setup, assert_contains, output};
@@ -173,6 +174,28 @@ fn random_numbers_after_the_start_differ_in_any_number_of_restarts() {
 
     let lines = output(&mut *system, &schedule);
     assert_eq!(BTreeSet::from_iter(&lines).len(), 10, "{lines:?}");
+}
+
+#[test]
+fn the_random_device_of_cpp_is_equal_in_each_run() {
+    let setup = Setup::new();
+    setup.write("cluster.toml", "nodes = 2\ncommand = ['{here}/a.out']");
+    setup.write(
+        "main.cc",
+        "#include <iostream>
+        #include <random>
+        #include <unistd.h>
+        int main() { sleep(4); std::cout << std::random_device()() << std::endl; pause(); }",
+    );
+    let status = Command::new("c++")
+        .arg("main.cc")
+        .current_dir(setup.path(""))
+        .status();
+    assert!(status.unwrap().success());
+
+    let lines = output(&mut *setup.start(), "tick 4");
+    assert_ne!(lines[0][4..], lines[1][4..]);
+    assert_eq!(output(&mut *setup.start(), "tick 4"), lines);
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 use super::poll::Timeout;
 use crate::simulation::clock::to_timespec;
+use crate::simulation::library_functions::{SYS_MANY_LOCKS, SYS_RANDOM_NUMBER};
 use crate::simulation::linux::*;
-use crate::simulation::mutex_counter::SYS_MANY_LOCKS;
 use crate::simulation::probe::SYS_PROBE_RETURNS;
 use crate::simulation::{Node, Outcome, USER};
 
@@ -213,6 +213,7 @@ impl Node {
 
             // The machine and its user
             SYS_GETRANDOM => self.getrandom(a, b),
+            SYS_RANDOM_NUMBER => Ok(self.random.next() >> 32),
             SYS_UNAME => self.uname(a),
             SYS_SYSINFO => self.sysinfo(a),
             SYS_GETRUSAGE => self.getrusage(b),

@@ -169,6 +169,7 @@ pub(crate) const MAP_FIXED: u32 = 16;
 pub(crate) const MAP_ANONYMOUS: u32 = 32;
 pub(crate) const MAP_32BIT: u32 = 64;
 pub(crate) const MAP_GROWSDOWN: u32 = 0x100;
+pub(crate) const MAP_DENYWRITE: u32 = 0x800;
 pub(crate) const MAP_NORESERVE: u32 = 0x4000;
 pub(crate) const MAP_STACK: u32 = 0x20000;
 pub(crate) const MAP_HUGETLB: u32 = 0x4_0000;
