@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import inspect
 import json
 import sys
 import threading
@@ -52,20 +53,38 @@ def describe(error):
     return (str(error).strip() or type(error).__name__).splitlines()[0][:100]
 
 
+def answers(operations, call):
+    """Runs a call. Yields its outcome, and then the items of its stream."""
+    items = ()
+    try:
+        result = operations[call["operation"]](call["port"], **call["arguments"])
+        if inspect.isgenerator(result):
+            items = result
+            result = next(items, None)
+    except Failed as error:
+        yield {"failed": describe(error)}
+    except Exception as error:
+        yield {"unknown": describe(error)}
+    else:
+        yield {"result": result}
+
+    # The call already has its outcome, so a later error only ends the stream.
+    with contextlib.suppress(Exception):
+        for item in items:
+            yield {"item": item}
+
+
 def serve(**operations):
-    """Answers calls forever. Each function gets the port and the arguments, and returns the result."""
+    """Answers calls forever. Each function gets the port and the arguments, and returns the result.
+
+    A function can also yield its result, and then yield the items of a stream.
+    """
     output = threading.Lock()
 
     def handle(call):
-        try:
-            outcome = {"result": operations[call["operation"]](call["port"], **call["arguments"])}
-        except Failed as error:
-            outcome = {"failed": describe(error)}
-        except Exception as error:
-            outcome = {"unknown": describe(error)}
-
-        with output:
-            print(json.dumps({"id": call["id"], **outcome}), flush=True)
+        for answer in answers(operations, call):
+            with output:
+                print(json.dumps({"id": call["id"], **answer}), flush=True)
 
     # A statement that waits for a lock also delays the later statements of its session.
     sessions = collections.defaultdict(lambda: ThreadPoolExecutor(max_workers=1))

@@ -1,12 +1,12 @@
 """Publishes messages with confirmations, and reports each delivery before it answers the server."""
 
 import contextlib
+import math
 import time
 
 import admin
 import pika
-from calls import Failed, Pool, describe
-from streams import serve
+from calls import Failed, Pool, describe, serve
 
 QUEUE = "test"
 DEAD_LETTERS = "dead"
@@ -46,7 +46,7 @@ def is_open(channel):
 POOL = Pool(open_channel, is_open)
 
 
-def declare(call):
+def declare(port):
     # By default, RabbitMQ 4 drops a message after 20 deliveries.
     quorum = {"x-queue-type": "quorum", "x-delivery-limit": 1_000_000}
     forwarding = {
@@ -56,72 +56,79 @@ def declare(call):
         "x-overflow": "reject-publish",
     }
 
-    with POOL.connection(call.port) as channel:
+    with POOL.connection(port) as channel:
         channel.queue_declare(DEAD_LETTERS, durable=True, arguments=quorum)
         channel.queue_declare(QUEUE, durable=True, arguments=quorum | forwarding)
 
 
-def enqueue(call, value):
-    with POOL.connection(call.port) as channel:
+def enqueue(port, value):
+    with POOL.connection(port) as channel:
         EARLIER[value] = sorted(CONFIRMED - DELIVERED)
         channel.basic_publish("", QUEUE, str(value), PERSISTENT, mandatory=True)
         CONFIRMED.add(value)
 
 
-def purge(call):
-    with POOL.connection(call.port) as channel:
+def purge(port):
+    with POOL.connection(port) as channel:
         channel.queue_purge(QUEUE)
 
 
-def dequeue(call, answer):
-    with POOL.connection(call.port) as channel:
+def dequeue(port, answer):
+    with POOL.connection(port) as channel:
         delivery, _, body = channel.basic_get(QUEUE)
         if delivery is not None:
-            call.report(result=message(delivery, body))
+            yield message(delivery, body)
             send_answer(channel, delivery, answer)
 
 
-def consume(call, answer):
+def consume(port, answer):
     """Answers a few messages. The consumer may hold further messages when it ends."""
-    for count, (channel, delivery) in enumerate(deliveries(call, [QUEUE]), start=1):
-        send_answer(channel, delivery, answer)
-        if count == CONSUMED:
-            return
+    with consumer(port, [QUEUE], answer) as messages:
+        yield None
+        yield from messages(CONSUMED)
 
 
-def drain(call):
+def drain(port):
     """Acknowledges the messages of both queues for ever. Connects again if its consumers end."""
+    has_begun = False
     while True:
         try:
-            for channel, delivery in deliveries(call, [QUEUE, DEAD_LETTERS]):
-                send_answer(channel, delivery, "ack")
+            with consumer(port, [QUEUE, DEAD_LETTERS], "ack") as messages:
+                if not has_begun:
+                    has_begun = True
+                    yield None
+                yield from messages(math.inf)
         except (Failed, pika.exceptions.AMQPError) as error:
             # A definite failure would allow a node to refuse its clients for ever.
-            if not call.has_outcome:
+            if not has_begun:
                 raise RuntimeError(describe(error)) from error
 
         time.sleep(2)
 
 
-def deliveries(call, queues):
-    """Reports and yields the messages of some queues, until the server cancels a consumer."""
+@contextlib.contextmanager
+def consumer(port, queues, answer):
+    """Subscribes to some queues, and lends the function `messages` to a `with` statement."""
     arrived = []
-    channel = POOL.take(call.port)
+    channel = POOL.take(port)
 
-    try:
-        channel.basic_qos(prefetch_count=PREFETCH)
-        for queue in queues:
-            channel.basic_consume(queue, lambda *arguments: arrived.append(arguments))
-        call.report(result=None)
-
-        while channel.is_open and len(channel.consumer_tags) == len(queues):
+    def messages(count):
+        """Yields and answers a number of messages, unless the server cancels a consumer."""
+        while count > 0 and channel.is_open and len(channel.consumer_tags) == len(queues):
             if not arrived:
                 channel.connection.process_data_events(time_limit=5)
                 continue
 
             _, delivery, _, body = arrived.pop(0)
-            call.print(item=message(delivery, body))
-            yield channel, delivery
+            yield message(delivery, body)
+            send_answer(channel, delivery, answer)
+            count -= 1
+
+    try:
+        channel.basic_qos(prefetch_count=PREFETCH)
+        for queue in queues:
+            channel.basic_consume(queue, lambda *arguments: arrived.append(arguments))
+        yield messages
     finally:
         with contextlib.suppress(pika.exceptions.AMQPError):
             channel.connection.close()
@@ -151,15 +158,15 @@ def send_answer(channel, delivery, answer):
 
 
 serve(
-    declare,
-    enqueue,
-    purge,
-    dequeue,
-    consume,
-    drain,
-    admin.count_nodes,
-    admin.move_leader,
-    admin.checkpoint,
-    admin.remove_member,
-    admin.add_member,
+    declare=declare,
+    enqueue=enqueue,
+    purge=purge,
+    dequeue=dequeue,
+    consume=consume,
+    drain=drain,
+    count_nodes=admin.count_nodes,
+    move_leader=admin.move_leader,
+    checkpoint=admin.checkpoint,
+    remove_member=admin.remove_member,
+    add_member=admin.add_member,
 )
