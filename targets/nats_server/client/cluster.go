@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -132,6 +133,11 @@ func (s *server) compareReplicas(arguments) (any, error) {
 		}
 		missing = slices.Delete(missing, index, index+1)
 	}
+
+	// During a part of the stable phase, one server is away.
+	if len(missing) > 1 {
+		return nil, fmt.Errorf("%d replicas do not answer", len(missing))
+	}
 	return len(missing), nil
 }
 
@@ -145,16 +151,21 @@ type serverStatus struct {
 	}
 }
 
-// compareWith accepts a server without the stream, because a damaged server may refuse to load it.
 func (status serverStatus) compareWith(leader nats.StreamState) error {
 	for _, account := range status.Data.Accounts {
 		for _, replica := range account.Streams {
 			if own := describe(replica.State); own != describe(leader) {
 				return fmt.Errorf("%s has %s, but the leader has %s", status.Server.Name, own, describe(leader))
 			}
+			return nil
 		}
 	}
-	return nil
+
+	// A damaged server may refuse to load the stream, and a removed server deletes the stream.
+	if os.Getenv("MAY_LACK_STREAM") != "" || removed.Load() == status.Server.Name {
+		return nil
+	}
+	return fmt.Errorf("%s is a replica, but lacks the stream", status.Server.Name)
 }
 
 func describe(state nats.StreamState) string {
