@@ -58,6 +58,13 @@ impl Content {
         bytes
     }
 
+    /// Returns whether the page with an index begins with these bytes.
+    pub fn page_starts_with(&self, index: u64, bytes: &[u8]) -> bool {
+        let page = self.pages.get(index).map_or(&[][..], |page| page);
+        let (stored, rest) = bytes.split_at(page.len().min(bytes.len()));
+        page.starts_with(stored) && are_zeros(rest)
+    }
+
     /// Lists the parts of a range that are not holes, each with its offset.
     pub fn parts(&self, range: Range<u64>) -> impl Iterator<Item = (u64, &[u8])> {
         let pages = self.pages.iter_from(range.start / PAGE);
@@ -134,9 +141,15 @@ impl Piece {
     }
 }
 
+/// Tests 64 bytes at a time, because servers map many megabytes of holes.
 fn are_zeros(bytes: &[u8]) -> bool {
-    let (words, rest) = bytes.as_chunks();
-    words.iter().all(|word| u128::from_ne_bytes(*word) == 0) && rest.iter().all(|byte| *byte == 0)
+    let (words, _) = bytes.as_chunks::<16>();
+    let (blocks, _) = words.as_chunks::<4>();
+    let rest = &bytes[size_of_val(blocks)..];
+
+    let word = |bytes: &[u8; 16]| u128::from_ne_bytes(*bytes);
+    let is_empty = |[a, b, c, d]: &[_; 4]| word(a) | word(b) | word(c) | word(d) == 0;
+    blocks.iter().all(is_empty) && rest.iter().all(|byte| *byte == 0)
 }
 
 #[cfg(test)]
@@ -168,6 +181,14 @@ mod tests {
                     expected[offset..offset + length].fill(byte);
                 }
                 prop_assert!(content.read(0, u64::MAX) == expected);
+
+                for (index, page) in (0..).zip(expected.chunks(PAGE as usize)) {
+                    prop_assert!(content.page_starts_with(index, page));
+
+                    let mut changed = page.to_vec();
+                    changed[length % page.len()] ^= 1;
+                    prop_assert!(!content.page_starts_with(index, &changed));
+                }
             }
         }
     }

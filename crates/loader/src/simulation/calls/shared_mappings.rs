@@ -156,18 +156,19 @@ impl Node {
         let content = self.disk.content(inode);
         let end = region.file_range().end.min(content.size());
 
+        let mapped = self
+            .memory
+            .any_bytes(region.range.start, end.saturating_sub(region.offset))
+            .expect("the region is writable");
+
         let mut changes = Vec::new();
-        for offset in (region.offset..end).step_by(PAGE as usize) {
-            let old = content.read(offset, PAGE);
-            let address = region.range.start + (offset - region.offset);
-            let new = self
-                .memory
-                .any_bytes(address, old.len() as u64)
-                .expect("the page is writable");
-            if new == old {
+        for (index, new) in (region.offset / PAGE..).zip(mapped.chunks(PAGE as usize)) {
+            if content.page_starts_with(index, new) {
                 continue;
             }
 
+            let offset = index * PAGE;
+            let old = content.read(offset, PAGE);
             let differs = |index: &usize| old[*index] != new[*index];
             let first = (0..old.len()).find(differs).expect("the pages differ");
             let last = (0..old.len()).rfind(differs).expect("the pages differ");
