@@ -417,6 +417,8 @@ fn create_folder(folder: PathBuf) -> Result<PathBuf, CommandError> {
 ///   addresses, so a seed would not repeat a run.
 /// - `-detect_leaks=0`: with AddressSanitizer, libFuzzer would search for leaks after each
 ///   execution that stored spec states. Leaks are still reported at the end.
+/// - `-report_slow_units`: an ordinary execution of servers can take more than libFuzzer's ten
+///   seconds. Its input must not appear among the failures.
 /// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and
 ///   accepts no other.
 fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
@@ -429,6 +431,9 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
         format!("-timeout={}", timeout_seconds(target)).into(),
     ];
 
+    if target.description().runtime.detects_hangs() {
+        flags.push(format!("-report_slow_units={LONG_TIMEOUT_SECONDS}").into());
+    }
     if !is_flag_on(rest, "minimize_crash") && !is_flag_on(rest, "minimize_crash_internal_step") {
         let bytes = settings.options.choices.saturating_mul(CHOICE_BYTES);
         flags.push(format!("-max_len={bytes}").into());
@@ -547,6 +552,17 @@ mod tests {
         assert_eq!(timeout(&CANARY, &["canary"]), Some(60));
         assert_eq!(timeout(&server, &["server"]), Some(1200));
         assert_eq!(timeout(&server, &["server", "-timeout=5"]), Some(5));
+    }
+
+    #[test]
+    fn slow_executions_of_servers_are_not_reported() {
+        let limit = |target: &dyn Target| {
+            let parsed = CommandLine::parse(target, &["canary".into()], "").unwrap();
+            expect_run(parsed).number::<u32>("report_slow_units")
+        };
+
+        assert_eq!(limit(&CANARY), None);
+        assert_eq!(limit(&Canary(Runtime::Processes)), Some(1200));
     }
 
     #[test]
