@@ -46,8 +46,8 @@ pub(super) struct Operation {
     pub done: Option<Rc<Action>>,
     /// The condition for the states before a success: `WatchLater`.
     pub later: Option<Rc<Action>>,
-    /// The second step of a transaction: `TransactionCommit`.
-    pub commit: Option<Rc<Action>>,
+    /// The second step of a success: `WatchReturns`.
+    pub second: Option<Rc<Action>>,
     /// Whether a call need not follow the earlier calls of other clients.
     pub is_sequential: bool,
 }
@@ -142,11 +142,6 @@ impl Actions {
         let success = self.of_success(name)?;
         let related = |suffix| self.find(&success.related(suffix));
 
-        let mut commit = None;
-        if self.conventions.joins_transactions {
-            commit = related("Commit")?;
-        }
-
         let mut linearizable = self.api.linearizable.iter();
         let is_sequential = self.api.consistency == super::Consistency::Sequential
             && !linearizable.any(|other| camel_case(other) == camel_case(name));
@@ -156,7 +151,7 @@ impl Actions {
             item: related("Item")?,
             done: related("Done")?,
             later: related("Later")?,
-            commit,
+            second: related("Returns")?,
             is_sequential: is_sequential || self.conventions.is_unordered,
             success,
         })

@@ -270,6 +270,21 @@ mod tests {
     }
 
     #[test]
+    fn the_second_step_of_a_call_is_checked() {
+        let events = |elements: &[u64]| {
+            [
+                called(1, "add").with("value", 7),
+                returned(1, ()),
+                called(2, "final_read"),
+                returned(2, elements.to_vec()),
+            ]
+        };
+
+        assert_eq!(check("EventualSet", &events(&[7])), Ok(()));
+        assert!(check("EventualSet", &events(&[7, 8])).is_err());
+    }
+
+    #[test]
     fn sessions_need_a_commit() {
         let api = Api::new(ApiSpec::shipped("Serializable"));
         let operations =

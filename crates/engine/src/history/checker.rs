@@ -321,11 +321,11 @@ impl Checker {
             });
 
             let operation = self.operation(call)?.expect("the call is checked");
-            if let (Some(commit), Outcome::Success(result)) = (&operation.commit, &call.outcome) {
+            if let (Some(second), Outcome::Success(result)) = (&operation.second, &call.outcome) {
                 steps.push(TimedStep {
-                    request: self.request(commit, call, Some(result))?,
+                    request: self.request(second, call, Some(result))?,
                     is_item: true,
-                    is_read: commit.is_read,
+                    is_read: second.is_read,
                     later: None,
                     ..step
                 });

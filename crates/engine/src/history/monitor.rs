@@ -131,7 +131,14 @@ impl Monitor {
         let is_explained = match observation {
             Observation::Returned { .. } if !is_assumed => {
                 let request = self.checker.step_of_call(call)?.request;
-                self.extend(key, request)
+                let mut fits = self.extend(key, request);
+
+                if let (Some(second), Outcome::Success(result)) = (&operation.second, &call.outcome)
+                {
+                    let request = self.checker.request(second, call, Some(result))?;
+                    fits &= self.extend(key, request);
+                }
+                fits
             }
             Observation::Streamed { item, .. } if is_ordered => {
                 let action = self.checker.item_action(call)?;

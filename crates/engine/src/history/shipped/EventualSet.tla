@@ -29,5 +29,7 @@ Read ==
     /\ Len(result') = Cardinality(Elements(result'))
     /\ UNCHANGED vars
 
-FinalRead == confirmed \ Elements(result') = {} /\ Read
+\* A final read is not atomic. It may have any of the elements that clients add meanwhile.
+FinalRead == confirmed \ Elements(result') = {} /\ UNCHANGED vars
+FinalReadReturns == Read
 ================================================================================

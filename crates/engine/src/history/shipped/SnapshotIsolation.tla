@@ -17,8 +17,8 @@ Transaction(steps) ==
     /\ locked' = locked \cup Written(steps)
     /\ UNCHANGED store
 
-\* This step follows the step Transaction. Other steps can come between them.
-TransactionCommit(steps) == store' = Committed(steps) /\ locked' = locked \ Written(steps)
+\* The commit follows the step Transaction. Other steps can come between them.
+TransactionReturns(steps) == store' = Committed(steps) /\ locked' = locked \ Written(steps)
 
 TransactionUnknown(steps) == HasNoConflict(steps) /\ store' = Committed(steps) /\ UNCHANGED locked
 

@@ -15,6 +15,8 @@ VARIABLES
     delivered,  \* the triples <<group, key, offset>> that polls have returned
     result
 
+vars == <<sent, promised, records, passed, delivered>>
+
 \* The partitions. A transaction sends its value to each of them.
 Keys == {0, 1}
 
@@ -92,11 +94,10 @@ Read(key, offset) ==
     /\ Consume(result', key :> offset)
     /\ UNCHANGED delivered
 
-\* Returns all records of all partitions.
-FinalRead ==
-    /\ promised \ Pairs(Elements(result')) = {}
-    /\ Consume(result', [key \in Keys |-> 0])
-    /\ UNCHANGED delivered
+\* Returns all records of all partitions. The consumer reaches their ends at different
+\* times, so other calls can take effect between the two steps.
+FinalRead == promised \ Pairs(Elements(result')) = {} /\ UNCHANGED vars
+FinalReadReturns == Consume(result', [key \in Keys |-> 0]) /\ UNCHANGED delivered
 
 \* The offset after the last record that a group has got.
 Position(group, key) ==
@@ -109,7 +110,7 @@ Poll(group) ==
     /\ Consume(result', [key \in Keys |-> Position(group, key)])
     /\ delivered' = delivered \cup {<<group, record.key, record.offset>> : record \in Elements(result')}
 
-ReadUnknown == UNCHANGED <<sent, promised, records, passed, delivered>>
+ReadUnknown == UNCHANGED vars
 FinalReadUnknown == ReadUnknown
 PollUnknown == ReadUnknown
 ================================================================================

@@ -190,6 +190,7 @@ fn topic() {
     for (wrong, guarantee) in [
         (last("0@0=1 0@4=4"), "promised \\ Pairs"),
         (read(0, "0@0=1 0@2=3"), "Pairs(new) \\ sent"),
+        (last("0@0=1 0@4=4 1@2=4 1@3=3"), "Pairs(new) \\ sent"),
         (
             "send(key = 0, value = 6) -> 3".to_owned(),
             "record.offset < result'",
@@ -218,6 +219,35 @@ fn topic() {
     let start = format!("{start}; {}; {}", last(least), poll(1, "0@0=1"));
     let again = poll(1, "0@4=4") + &poll(1, "0@0=1");
     assert_ends(&api, &start, &again, &poll(2, "0@4=4"));
+}
+
+#[test]
+fn a_final_read_may_see_any_part_of_the_calls_that_overlap_it() {
+    let transaction = format!("transaction(value = 1) -> {}", records("0@0=1 1@0=1"));
+    let sends = "send(key = 0, value = 2) -> 0; send(key = 1, value = 1) -> 0";
+
+    for (spec, writes, result) in [
+        ("Topic", &*transaction, records("1@0=1")),
+        ("Topic", sends, records("1@0=1")),
+        (
+            "EventualSet",
+            "add(value = 1); add(value = 2)",
+            "{2}".to_owned(),
+        ),
+    ] {
+        let mut checker = Checker::new(&shipped(spec)).unwrap();
+        let mut calls = history(&format!("{writes}; 2: final_read -> {result}"));
+        assert!(
+            matches!(checker.check(&calls), Ok(Verdict::Rejected(_))),
+            "{writes}"
+        );
+
+        calls.calls.last_mut().unwrap().called = 0;
+        assert!(
+            matches!(checker.check(&calls), Ok(Verdict::Accepted)),
+            "{writes}"
+        );
+    }
 }
 
 #[test]
