@@ -315,7 +315,7 @@ impl Operations {
     }
 
     /// Returns the position of the operation that a call names, or `None` if the list is empty.
-    pub(crate) fn position_of(&self, call: Call) -> Option<usize> {
+    pub fn position_of(&self, call: Call) -> Option<usize> {
         usize::from(call.operation).checked_rem(self.len())
     }
 }

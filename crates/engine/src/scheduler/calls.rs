@@ -67,6 +67,12 @@ impl Calls {
         })
     }
 
+    /// Returns whether the operation of a call has the weight 0.
+    pub(super) fn is_turned_off(&self, call: Call) -> bool {
+        let position = self.operations.position_of(call);
+        position.is_some_and(|position| self.operations[position].weight == 0)
+    }
+
     fn draw_weights(&mut self, rng: &mut Rng) {
         let mut candidates = Vec::from_iter(0..self.operations.len());
         candidates.retain(|position| self.operations[*position].weight > 0);

@@ -88,6 +88,16 @@ impl Factory {
         scheduler
     }
 
+    /// Returns whether only the user may put a choice into a schedule. The system need not survive
+    /// an optional fault that is turned off, or an operation with the weight 0.
+    pub(crate) fn is_turned_off(&self, choice: Choice) -> bool {
+        match (choice, &self.calls) {
+            (Choice::Fault(_), _) => !self.kinds.contains(&choice.kind()),
+            (Choice::Call { call, .. }, Some(calls)) => calls.is_turned_off(call),
+            _ => false,
+        }
+    }
+
     /// Returns how many ordinary choices take as long as one choice of an algorithm. The search
     /// shortens the schedules of the algorithm by this factor.
     pub(crate) fn relative_cost(&self, algorithm: Algorithm) -> usize {

@@ -166,8 +166,10 @@ impl Mutator {
         let mutate = self.mutate_bytes.expect("the mutation is possible");
         let size = mutate(&mut buffer, size);
 
-        let changed = Schedule::from_bytes(&buffer, size.div_ceil(CHOICE_BYTES));
-        choices.splice(start..start + length, changed.0);
+        let changed = Schedule::from_bytes(&buffer, size.div_ceil(CHOICE_BYTES)).0;
+        if !changed.iter().any(|new| self.factory.is_turned_off(*new)) {
+            choices.splice(start..start + length, changed);
+        }
     }
 }
 
@@ -178,6 +180,9 @@ fn insert(choices: &mut Vec<Choice>, new: &[Choice], rng: &mut Rng) {
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_adapter::operation::{Operation, Operations};
+    use modelfuzz_adapter::schedule::Kind;
+    use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable};
     use modelfuzz_adapter::{Description, Profile};
 
     use super::*;
@@ -250,6 +255,42 @@ mod tests {
         }
         for result in results(Mutation::Bytes) {
             assert!(changes(&result) == 1 && result.contains(&"read n9".to_owned()));
+        }
+    }
+
+    #[test]
+    fn no_mutation_adds_a_fault_or_an_operation_that_is_turned_off() {
+        const FAULTS: FaultTable = FaultTable(&[FaultKind::new("on"), FaultKind::new("off")]);
+        let operations = [Operation::new("on"), Operation::new("off").with_weight(0)];
+        let description = Description {
+            faults: FAULTS,
+            ..Description::default()
+        };
+        let profile = Profile {
+            operations: Operations::new(operations).unwrap(),
+            unused: vec![Kind::Fault(1)],
+            ..Profile::default()
+        };
+
+        // These bytes select the fault and the operation.
+        let mut mutator = Mutator::new(Factory::new(&description, &profile));
+        mutator.mutate_bytes = Some(|buffer, size| {
+            buffer[2..4].fill(1);
+            size
+        });
+
+        for seed in 0..500 {
+            let mut choices =
+                Vec::from([Kind::Fault(0), Kind::Call].map(|kind| Choice::from_parts(kind, 0, 0)));
+            mutator.mutate(&mut choices, &mut Rng::new(seed));
+
+            for choice in choices {
+                match choice {
+                    Choice::Fault(fault) => assert_eq!(fault.kind, 0),
+                    Choice::Call { call, .. } => assert_eq!(call.operation, 0),
+                    _ => {}
+                }
+            }
         }
     }
 
