@@ -3,14 +3,22 @@
 //! Only one process runs at a time: a server or modelfuzz. If all of them use the same processor,
 //! they wake each other faster. Errors do not matter here, because they only affect the speed.
 
+use std::time::{Duration, Instant};
+
 use libc::{cpu_set_t, pid_t};
 
 /// The id with which a thread names itself in a system call.
 const THIS_THREAD: pid_t = 0;
 
+/// The real time after which the operating system may select another processor.
+const SELECTION_INTERVAL: Duration = Duration::from_millis(200);
+
 /// The processors that this thread may use. The thread gets them back when this value is dropped.
 #[derive(Debug)]
-pub(crate) struct Affinity(cpu_set_t);
+pub(crate) struct Affinity {
+    allowed: cpu_set_t,
+    selected: Option<Instant>,
+}
 
 impl Affinity {
     pub(crate) fn current() -> Option<Affinity> {
@@ -19,16 +27,35 @@ impl Affinity {
         let result =
             unsafe { libc::sched_getaffinity(THIS_THREAD, size_of::<cpu_set_t>(), &mut allowed) };
         if result == 0 {
-            Some(Affinity(allowed))
+            Some(Affinity {
+                allowed,
+                selected: None,
+            })
         } else {
             None
         }
     }
 
     /// Moves this thread and some processes to one processor, which the operating system selects.
-    pub(crate) fn share_processor(&self, processes: impl Iterator<Item = pid_t>) {
+    /// Does nothing if the last selection is recent.
+    #[expect(clippy::disallowed_methods, reason = "the time only affects the speed")]
+    pub(crate) fn share_processor(&mut self, processes: impl Iterator<Item = pid_t>) {
+        let now = Instant::now();
+        if self
+            .selected
+            .is_some_and(|last| now - last < SELECTION_INTERVAL)
+        {
+            return;
+        }
+        self.selected = Some(now);
+
         // The thread may still be bound to the processor of the last call.
-        restrict(THIS_THREAD, &self.0);
+        restrict(THIS_THREAD, &self.allowed);
+
+        // Linux selects a processor when a thread wakes up. Without this sleep, two runs could
+        // share one processor for ever, while another processor is idle.
+        std::thread::sleep(Duration::from_micros(50));
+
         // SAFETY: the call has no requirements.
         let current = unsafe { libc::sched_getcpu() };
         if !(0..libc::CPU_SETSIZE).contains(&current) {
@@ -48,7 +75,7 @@ impl Affinity {
 
 impl Drop for Affinity {
     fn drop(&mut self) {
-        restrict(THIS_THREAD, &self.0);
+        restrict(THIS_THREAD, &self.allowed);
     }
 }
 

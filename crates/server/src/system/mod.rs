@@ -32,9 +32,6 @@ mod trial_requests;
 
 pub(crate) use fault_table::fault_table;
 
-/// The number of executions after which the operating system may select another processor.
-const EXECUTIONS_PER_PROCESSOR: usize = 32;
-
 /// The minimum number of runs of a process before a snapshot, on average for each node. A snapshot
 /// needs one more copy of each process, which does not pay for a very short prefix.
 const MIN_RUNS_PER_NODE: usize = 2;
@@ -53,7 +50,6 @@ pub(crate) struct Servers {
     setup_errors: SetupErrors,
     dependencies: Dependencies,
     affinity: Option<Affinity>,
-    executions: usize,
 }
 
 impl Servers {
@@ -93,7 +89,6 @@ impl Servers {
             dependencies: Dependencies::new(&setup_errors.used_files),
             setup_errors,
             affinity: Affinity::current(),
-            executions: 0,
         })
     }
 
@@ -125,13 +120,10 @@ impl System for Servers {
         self.snapshot = None;
         self.cluster.end_processes();
 
-        if let Some(affinity) = &self.affinity
-            && self.executions.is_multiple_of(EXECUTIONS_PER_PROCESSOR)
-        {
+        if let Some(affinity) = &mut self.affinity {
             // The lists include the retired copies, and new copies inherit the processor.
             affinity.share_processor(self.start.restarts.pids().chain(self.start.formed.pids()));
         }
-        self.executions += 1;
 
         let watches_messages = self.cluster.movements.is_some();
         match self.start.formed.copy() {
