@@ -14,6 +14,9 @@ const MAX_LINES_AFTER_EXCEPTION: usize = 3;
 /// of a stack do not count.
 const MAX_LINES_AFTER_ERROR: usize = 20;
 
+/// The maximum number of atoms in a cause of Erlang. A reason can contain the state of a process.
+const MAX_ATOMS: usize = 8;
+
 /// The ways in which logs mark a fatal line without the words `error` and `fatal`.
 const FATAL_LEVELS: [&str; 6] = [
     " F> ",
@@ -51,6 +54,12 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
         return Some(known(line, in_function(message, function)));
     }
 
+    for (index, line) in lines.iter().enumerate().rev() {
+        if let Some(text) = erlang_exit(line) {
+            return Some(known(index, text));
+        }
+    }
+
     for mark in MARKS {
         for (index, line) in lines.iter().enumerate().rev() {
             // Redis marks a failed assertion with an arrow. Consul starts ordinary lines with it.
@@ -75,6 +84,29 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
         text: without_hashes(text).replace(|c: char| c.is_ascii_digit(), "#"),
         is_guess: true,
     })
+}
+
+/// Returns the reason and the function with which a process of Erlang has ended its whole node.
+///
+/// The line has thousands of characters, with the supervisors and their settings.
+fn erlang_exit(line: &str) -> Option<String> {
+    let term = line.strip_prefix("Kernel pid terminated")?;
+
+    // The first frame of the stack follows the reason, as in `[{dets,open,2,[{file,...`.
+    let frame = Regex::new(r",\[\{(\w+),([\w'/-]+),\d+,\[\{file,").expect("the pattern is valid");
+    let frame = frame.captures(term)?;
+    let reason = term[..frame.get(0)?.start()]
+        .rsplit("failed_to_start_child")
+        .next()?;
+
+    // Only the atoms remain, because paths, numbers and the names of nodes differ.
+    let is_atom = |word: &&str| {
+        word.starts_with(|c: char| c.is_ascii_lowercase())
+            && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    };
+    let atoms = reason.split([',', '{', '}', '[', ']']).filter(is_atom);
+    let atoms = Vec::from_iter(atoms.take(MAX_ATOMS)).join(" ");
+    Some(format!("{atoms} in {}:{}", &frame[1], &frame[2]))
 }
 
 /// Returns the index of the last line with an error, unless the server has gone on after the line.
@@ -161,6 +193,19 @@ mod tests {
 
         let stack = "  in a function\n".repeat(30);
         assert_cause(&format!("{error}{stack}"), 0, error.trim_end());
+    }
+
+    #[test]
+    fn the_cause_of_erlang_has_the_reason_and_the_function() {
+        for path in ["/n1/queues/meta", "/n2/users/meta"] {
+            let output = r#"Kernel pid terminated (application_controller) ("{start_failure,app,"#
+                .to_owned()
+                + "{failed_to_start_child,top,{shutdown,{failed_to_start_child,log,"
+                + &r#"{{badmatch,{bad_file,app@n1,7,\"PATH\"}},"#.replace("PATH", path)
+                + r#"[{log,init,1,[{file,\"log.erl\"},{line,5}]},{proc_lib,init_p,3,[{file,"#
+                + "\nCrash dump is being written";
+            assert_cause(&output, 0, "log badmatch bad_file in log:init");
+        }
     }
 
     #[test]
