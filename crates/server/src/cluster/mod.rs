@@ -421,15 +421,15 @@ impl Cluster {
         self.hash = hasher.finish();
     }
 
-    /// Stops a node whose server has ended. This is a failure, unless a fault or the key
-    /// `may_exit` explains it. Nothing explains the report of a crash.
+    /// Stops a node whose server has ended. This is a failure, unless a fault or a line for
+    /// `may_exit` or `may_abort` explains it. Nothing explains the report of a crash.
     fn handle_ending(&mut self, id: NodeId, ending: Ending, trace: &mut Trace) {
         self.output.finish_line(id);
         if self.output.has_crash_report(id) {
             return self.fail_with_report(id, Some(ending));
         }
 
-        let is_allowed = matches!(ending, Ending::Exit { .. }) && self.output.allows_exit(id);
+        let is_allowed = self.output.allows(id, ending);
         let node = &mut self.nodes[id.index()];
         let by_fault = node
             .faults

@@ -50,6 +50,8 @@ pub(crate) struct Output {
     pub has_calls: bool,
     /// The pattern for a line after which a server may exit.
     pub may_exit: Option<Rc<Regex>>,
+    /// The pattern for a line after which a server may call `abort`.
+    pub may_abort: Option<Rc<Regex>>,
     /// The pattern for the uncaught exceptions that are no failures.
     pub may_throw: Option<Rc<Regex>>,
     texts: BTreeMap<NodeId, Text>,
@@ -112,6 +114,7 @@ impl Output {
             has_log_format: false,
             has_calls: false,
             may_exit: None,
+            may_abort: None,
             may_throw: None,
             texts: BTreeMap::new(),
             recorded: None,
@@ -308,11 +311,17 @@ impl Output {
         self.texts.get(&id).is_some_and(|text| text.crash.is_some())
     }
 
-    /// Returns whether the current process of a server has printed a line that allows its exit.
-    pub(crate) fn allows_exit(&self, id: NodeId) -> bool {
-        let Some(pattern) = &self.may_exit else {
+    /// Returns whether the current process of a server has printed a line that allows its ending.
+    pub(crate) fn allows(&self, id: NodeId, ending: Ending) -> bool {
+        let pattern = match ending {
+            Ending::Exit { .. } => &self.may_exit,
+            Ending::Signal { signal } if signal.cast_signed() == libc::SIGABRT => &self.may_abort,
+            _ => &None,
+        };
+        let Some(pattern) = pattern else {
             return false;
         };
+
         let printed = self.text_of_process(id);
         id.0 < self.servers && printed.lines().any(|line| pattern.is_match(line))
     }

@@ -143,6 +143,9 @@ pub(crate) struct ClusterFile {
     /// A pattern for a line after which a server may exit, such as the news of its removal.
     #[serde(default)]
     may_exit: Option<String>,
+    /// A pattern for a line after which a server may call `abort`.
+    #[serde(default)]
+    may_abort: Option<String>,
     /// A pattern for the uncaught exceptions of Java that are no failures.
     #[serde(default)]
     may_throw: Option<String>,
@@ -286,6 +289,7 @@ impl ClusterFile {
         file.check_machines().map_err(in_file)?;
         file.check_workload().map_err(in_file)?;
         file.may_exit().map_err(in_file)?;
+        file.may_abort().map_err(in_file)?;
         file.may_throw().map_err(in_file)?;
 
         // The file must not contradict itself, but the command line may turn off its choices.
@@ -398,6 +402,12 @@ impl ClusterFile {
     pub(crate) fn may_exit(&self) -> Result<Option<Regex>, String> {
         let expected = "a part of the line that the server prints before it exits";
         parse_excuse("may_exit", self.may_exit.as_deref(), expected)
+    }
+
+    /// Returns the pattern of the key `may_abort`.
+    pub(crate) fn may_abort(&self) -> Result<Option<Regex>, String> {
+        let expected = "a part of the line that the server prints before it calls `abort`";
+        parse_excuse("may_abort", self.may_abort.as_deref(), expected)
     }
 
     /// Returns the pattern of the key `may_throw`.

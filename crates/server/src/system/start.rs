@@ -89,6 +89,7 @@ pub(crate) fn start(
     let mut output = Output::new(nodes, reader, file.messages);
     output.may_exit = file.may_exit()?.map(Rc::new);
     output.recorded = Some(Vec::new());
+    output.may_abort = file.may_abort()?.map(Rc::new);
     output.may_throw = file.may_throw()?.map(Rc::new);
     output.has_calls = file.trace;
     output.has_log_format = file.log_format.is_some();

@@ -299,6 +299,30 @@ fn only_a_process_that_has_printed_the_line_may_exit() {
 }
 
 #[test]
+fn only_may_abort_allows_an_abort_and_it_allows_no_other_ending() {
+    for (key, ending, is_failure) in [
+        ("may_abort = 'donor'", "os.abort()", false),
+        ("may_abort = 'other'", "os.abort()", true),
+        ("may_exit = 'donor'", "os.abort()", true),
+        ("may_abort = 'donor'", "os._exit(1)", true),
+        ("may_abort = 'donor'", "os.kill(os.getpid(), 11)", true),
+    ] {
+        let code = format!(
+            "
+        def write():
+            print('my donor has left')
+
+        def read():
+            {ending}"
+        );
+
+        let mut system = python(1, key, &code).start();
+        events(&mut *system, "call n1 write\ncall n1 read");
+        assert_eq!(system.check().is_err(), is_failure, "{key}, {ending}");
+    }
+}
+
+#[test]
 fn an_operation_may_end_the_server_that_its_argument_names() {
     let code = "
         def remove(node):
