@@ -92,7 +92,7 @@ impl Factory {
     /// an optional fault that is turned off, or an operation with the weight 0.
     pub(crate) fn is_turned_off(&self, choice: Choice) -> bool {
         match (choice, &self.calls) {
-            (Choice::Fault(_), _) => !self.kinds.contains(&choice.kind()),
+            (Choice::Fault(fault), _) => self.kinds.is_turned_off(fault),
             (Choice::Call { call, .. }, Some(calls)) => calls.is_turned_off(call),
             _ => false,
         }

@@ -83,6 +83,11 @@ impl Kinds {
         }))
     }
 
+    /// Returns whether the target has a fault, but schedulers do not draw it.
+    pub(super) fn is_turned_off(&self, fault: Fault) -> bool {
+        usize::from(fault.kind) < self.faults.0.len() && !self.contains(&Kind::Fault(fault.kind))
+    }
+
     /// Returns whether a kind only replaces crashes, restarts or ticks.
     pub(super) fn is_replacement(&self, kind: Kind) -> bool {
         matches!(kind, Kind::Fault(position) if !self.additional.contains(&position))
