@@ -17,6 +17,12 @@ const MAX_LINES_AFTER_ERROR: usize = 20;
 /// The maximum number of atoms in a cause of Erlang. A reason can contain the state of a process.
 const MAX_ATOMS: usize = 8;
 
+/// The texts with which MySQL, MariaDB and Galera announce their end.
+const MYSQL_ENDS: [&str; 3] = ["[ERROR] Aborting", "d got signal ", "d: Terminated."];
+
+/// The maximum number of lines between the first error of these servers and their end.
+const MAX_LINES_OF_MYSQL: usize = 150;
+
 /// The ways in which logs mark a fatal line without the words `error` and `fatal`.
 const FATAL_LEVELS: [&str; 6] = [
     " F> ",
@@ -60,6 +66,10 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
         }
     }
 
+    if let Some((line, text)) = python_exception(lines) {
+        return Some(known(line, text));
+    }
+
     for mark in MARKS {
         for (index, line) in lines.iter().enumerate().rev() {
             // Redis marks a failed assertion with an arrow. Consul starts ordinary lines with it.
@@ -71,6 +81,10 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
 
     if let Some((line, text)) = logged_exception(lines) {
         return Some(known(line, text));
+    }
+
+    if let Some(cause) = first_error_of_mysql(lines) {
+        return Some(cause);
     }
 
     // No line has a known mark. The best guess is the last error, or else the last line.
@@ -94,10 +108,11 @@ fn erlang_exit(line: &str) -> Option<String> {
 
     // The first frame of the stack follows the reason, as in `[{dets,open,2,[{file,...`.
     let frame = Regex::new(r",\[\{(\w+),([\w'/-]+),\d+,\[\{file,").expect("the pattern is valid");
-    let frame = frame.captures(term)?;
-    let reason = term[..frame.get(0)?.start()]
-        .rsplit("failed_to_start_child")
-        .next()?;
+    let reason = frame.split(term).next()?;
+    let reason = reason.rsplit("failed_to_start_child").next()?;
+    let function = frame
+        .captures(term)
+        .map(|parts| format!("{}:{}", &parts[1], &parts[2]));
 
     // Only the atoms remain, because paths, numbers and the names of nodes differ.
     let is_atom = |word: &&str| {
@@ -106,7 +121,46 @@ fn erlang_exit(line: &str) -> Option<String> {
     };
     let atoms = reason.split([',', '{', '}', '[', ']']).filter(is_atom);
     let atoms = Vec::from_iter(atoms.take(MAX_ATOMS)).join(" ");
-    Some(format!("{atoms} in {}:{}", &frame[1], &frame[2]))
+    Some(in_function(atoms, function.as_deref()))
+}
+
+/// Returns the line and the text of an exception that has ended the main thread of Python.
+///
+/// Other threads may log further errors before the process ends.
+fn python_exception(lines: &[&str]) -> Option<(usize, String)> {
+    // The stack of a caught exception begins at its handler.
+    let is_start =
+        |pair: &[&str]| pair[0].starts_with("Traceback") && pair[1].ends_with("in <module>");
+    let start = lines.windows(2).rposition(is_start)? + 1;
+    let line = start
+        + lines[start..]
+            .iter()
+            .position(|line| !line.starts_with(' '))?;
+    if lines.len() - line - 1 > MAX_LINES_AFTER_EXCEPTION {
+        return None;
+    }
+
+    let frame = lines[start..line]
+        .iter()
+        .rfind(|line| line.starts_with("  File "))?;
+    let function = frame.rsplit(", in ").next();
+    Some((line, in_function(without_numbers(lines[line]), function)))
+}
+
+/// Returns the error with which MySQL or MariaDB began to stop. The later errors and the report of
+/// the signal are the same for many causes.
+fn first_error_of_mysql(lines: &[&str]) -> Option<Cause> {
+    let is_end = |line: &&str| MYSQL_ENDS.iter().any(|end| line.contains(end));
+    let end = lines.iter().rposition(is_end)?;
+
+    (end.saturating_sub(MAX_LINES_OF_MYSQL)..=end).find_map(|line| {
+        let (_, error) = lines[line].split_once("[ERROR] ")?;
+        Some(Cause {
+            line,
+            text: without_numbers(error),
+            is_guess: true,
+        })
+    })
 }
 
 /// Returns the index of the last line with an error, unless the server has gone on after the line.
@@ -205,6 +259,39 @@ mod tests {
                 + r#"[{log,init,1,[{file,\"log.erl\"},{line,5}]},{proc_lib,init_p,3,[{file,"#
                 + "\nCrash dump is being written";
             assert_cause(&output, 0, "log badmatch bad_file in log:init");
+        }
+
+        let without_stack = r#"Kernel pid terminated (controller) ("{failure,app,{rpc,down}}")"#;
+        assert_cause(without_stack, 0, "failure app rpc down");
+    }
+
+    #[test]
+    fn an_uncaught_exception_of_python_wins_against_later_errors() {
+        let output = "Traceback (most recent call last):
+  File \"main.py\", line 6, in <module>
+    main()
+  File \"store.py\", line 9, in connect
+    raise Unreachable(port)
+store.Unreachable: port 2379
+ERROR: the watch has ended";
+        assert_cause(output, 5, "store.Unreachable: port # in connect");
+
+        let caught = output.replace("<module>", "retry");
+        assert_cause(&caught, 6, "ERROR: the watch has ended");
+    }
+
+    #[test]
+    fn the_cause_of_mysql_is_the_first_error_before_its_end() {
+        let notes = |count| "[Note] closing\n".repeat(count);
+        let start = format!("[ERROR] survived\n{}", notes(200));
+
+        for end in [
+            "[ERROR] Aborting\n[ERROR] the destructor failed",
+            "[ERROR] mariadbd got signal 6 ;\nWriting a core file",
+            "[Note] mariadbd: Terminated.",
+        ] {
+            let output = format!("{start}12:00 [ERROR] bad log 7\n{}{end}", notes(40));
+            assert_cause(&output, 201, "bad log #");
         }
     }
 
