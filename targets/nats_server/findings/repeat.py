@@ -1,0 +1,140 @@
+#!/usr/bin/env python3
+"""Repeats a bug of FINDINGS.md without modelfuzz: repeat.py BUG NATS_SERVER [control]
+
+The script exits with code 1 if the bug occurs. The control leaves out the request that causes the
+bug. A loss of power needs root.
+"""
+
+import contextlib
+import json
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))
+from real_disk import Disk
+
+NODES = [1, 2, 3]
+CLIENTS, ROUTES, MONITORS = 24220, 26220, 28220
+
+
+class Cluster:
+    """Three servers with the stream `test`."""
+
+    def __init__(self, folder, sync_interval="2m"):
+        self.folder = folder
+        self.sync_interval = sync_interval
+        self.servers = {}
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.kill(*self.servers)
+
+    def form(self):
+        self.start(*NODES)
+        request("$JS.API.STREAM.CREATE.test", {"name": "test", "num_replicas": 3})
+
+    def start(self, *nodes):
+        """Starts servers, and leaves them time for their elections."""
+        settings = Path(self.folder, "nats.conf")
+        settings.write_text(f'jetstream {{ sync_interval: "{self.sync_interval}" }}')
+        routes = ",".join(f"nats://127.0.0.1:{ROUTES + other}" for other in NODES)
+
+        for node in nodes:
+            command = [sys.argv[2], f"--config={settings}", f"--store_dir={self.folder}/{node}"]
+            command += [f"--name=n{node}", "--addr=127.0.0.1", f"--port={CLIENTS + node}"]
+            command += [f"--http_port={MONITORS + node}", "--cluster_name=test"]
+            command += [f"--cluster=nats://127.0.0.1:{ROUTES + node}", f"--routes={routes}"]
+            self.servers[node] = subprocess.Popen([*command, f"--log={self.folder}/{node}.log"])
+        time.sleep(15)
+
+    def kill(self, *nodes):
+        for node in nodes:
+            self.servers[node].kill()
+            self.servers[node].wait()
+
+    def print_last_errors(self):
+        for node in NODES:
+            lines = Path(self.folder, f"{node}.log").read_text().splitlines()
+            print(f"n{node}:", *[line for line in lines if "[ERR]" in line][-1:])
+
+
+def request(subject, body):
+    text = json.dumps(body)
+    with socket.create_connection(("127.0.0.1", CLIENTS + 1), timeout=10) as connection:
+        lines = ["CONNECT {}", "SUB reply 1", f"PUB {subject} reply {len(text)}", text, ""]
+        connection.sendall("\r\n".join(lines).encode())
+        return next(json.loads(line) for line in connection.makefile() if line.startswith("{"))
+
+
+def count_messages(node):
+    with urllib.request.urlopen(f"http://127.0.0.1:{MONITORS + node}/jsz") as reply:
+        return json.load(reply)["messages"]
+
+
+def replayed_delete(is_control):
+    with tempfile.TemporaryDirectory() as folder, Cluster(folder) as cluster:
+        cluster.form()
+        print("publish:", request("test", "first"))
+        if not is_control:
+            body = {"seq": 2, "no_erase": True}
+            print("delete:", request("$JS.API.STREAM.MSG.DELETE.test", body))
+        print("publish:", request("test", "second"))
+
+        # The followers apply the message, and write it to their files.
+        time.sleep(3)
+        print("messages before the crash:", [count_messages(node) for node in NODES])
+
+        cluster.kill(3)
+        cluster.start(3)
+
+        counts = [count_messages(node) for node in NODES]
+        print("messages after the restart:", counts)
+        return min(counts) < 2
+
+
+def purged_stream(is_control):
+    with Disk() as disk, Cluster(disk.path, "always") as cluster:
+        cluster.form()
+        print("publish:", request("test", "first"))
+        time.sleep(1)
+
+        # Each server takes a snapshot when it stops. Otherwise it would do so after some minutes.
+        for server in cluster.servers.values():
+            server.terminate()
+            server.wait()
+        cluster.start(*NODES)
+
+        if not is_control:
+            print("purge:", request("$JS.API.STREAM.PURGE.test", {"seq": 2}))
+
+        # ext4 writes its journal every five seconds, but new data only after 30 seconds.
+        time.sleep(7)
+        with disk.without_power():
+            cluster.kill(*NODES)
+        cluster.start(*NODES)
+
+        for _ in range(6):
+            with contextlib.suppress(TimeoutError):
+                print("publish:", request("test", "second"))
+                return False
+
+        print("no server has answered for a minute")
+        cluster.print_last_errors()
+        return True
+
+
+BUGS = {bug.__name__: bug for bug in [replayed_delete, purged_stream]}
+
+if len(sys.argv) < 3 or sys.argv[1] not in BUGS or sys.argv[3:] not in ([], ["control"]):
+    print(f"error: invalid arguments: expected {' or '.join(BUGS)}, and a server", file=sys.stderr)
+    sys.exit(2)
+if BUGS[sys.argv[1]](is_control=len(sys.argv) > 3):
+    sys.exit("the bug occurred")
+print("the bug did not occur")

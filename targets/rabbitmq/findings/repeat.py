@@ -1,0 +1,170 @@
+#!/usr/bin/python3
+"""Repeats a bug of FINDINGS.md without modelfuzz: repeat.py BUG RABBITMQ_SERVER [FILE_SYSTEM]
+
+The script exits with code 1 if the bug occurs. It needs root, and `erl_call` in the PATH.
+"""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pika
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))
+from real_disk import Disk
+
+QUEUE = '<<"/">>, <<"test">>'
+
+os.environ.update(ERL_EPMD_ADDRESS="127.0.0.1", ERL_EPMD_PORT="24369")
+
+
+class Node:
+    """A node with the default settings, in a cluster with `size` nodes."""
+
+    def __init__(self, disk, number, size):
+        self.name = f"n{number}@localhost"
+        self.folder = disk.path / f"n{number}"
+        self.port = 5680 + number
+        self.log = self.folder / "output"
+        self.process = None
+
+        settings = [
+            f"listeners.tcp.default = 127.0.0.1:{self.port}",
+            "distribution.listener.interface = 127.0.0.1",
+            "cluster_formation.peer_discovery_backend = classic_config",
+        ]
+        for other in range(1, size + 1):
+            settings.append(f"cluster_formation.classic_config.nodes.{other} = n{other}@localhost")
+
+        self.folder.mkdir()
+        (self.folder / "rabbitmq.conf").write_text("\n".join(settings) + "\n")
+
+    def start(self):
+        variables = {
+            "HOME": self.folder,
+            "RABBITMQ_NODENAME": self.name,
+            "RABBITMQ_DIST_PORT": str(20000 + self.port),
+            "RABBITMQ_CONFIG_FILE": self.folder / "rabbitmq.conf",
+            "RABBITMQ_MNESIA_BASE": self.folder / "data",
+            "RABBITMQ_LOG_BASE": self.folder / "log",
+            "RABBITMQ_ENABLED_PLUGINS_FILE": self.folder / "plugins",
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "-setcookie test",
+        }
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(
+                [sys.argv[2]],
+                env=os.environ | variables,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
+
+    def wait_for_start(self):
+        """Returns whether the node has started."""
+        while "completed with" not in self.log.read_text():
+            if self.process.poll() is not None:
+                return False
+            time.sleep(0.2)
+        return True
+
+    def kill(self):
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+
+        # The children of the node need a moment to end.
+        time.sleep(2)
+
+    def evaluate(self, expression):
+        command = ["erl_call", "-sname", self.name, "-c", "test", "-R", "-e"]
+        return subprocess.check_output(command, input=f"{expression}.\n", text=True)
+
+    def publish(self):
+        """Returns whether the queue confirms a message within a minute."""
+        signal.alarm(60)
+        try:
+            address = pika.ConnectionParameters("127.0.0.1", self.port)
+            channel = pika.BlockingConnection(address).channel()
+            channel.confirm_delivery()
+            channel.queue_declare("test", durable=True, arguments={"x-queue-type": "quorum"})
+            channel.basic_publish("", "test", "message", mandatory=True)
+        except (pika.exceptions.AMQPError, TimeoutError) as error:
+            print("publish:", repr(error))
+            return False
+        finally:
+            signal.alarm(0)
+        return True
+
+
+def time_out(*_):
+    raise TimeoutError
+
+
+@contextlib.contextmanager
+def cluster(disk, size):
+    """Starts nodes with a quorum queue that has one message."""
+    nodes = [Node(disk, number, size) for number in range(1, size + 1)]
+
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(subprocess.Popen(["epmd"]).kill)
+        for node in nodes:
+            node.start()
+            cleanup.callback(node.kill)
+        for node in nodes:
+            assert node.wait_for_start(), node.log.read_text()
+
+        assert nodes[0].publish()
+        os.sync()
+        yield nodes
+
+
+def empty_metadata(disk):
+    with cluster(disk, 1) as [node]:
+        node.kill()
+        node.start()
+
+        # The node replaces the file by a repaired copy.
+        file = next(node.folder.glob("data/*/quorum/*/meta.dets"))
+        old = file.stat().st_ino
+        while file.stat().st_ino == old:
+            time.sleep(0.001)
+
+        time.sleep(0.3)
+        with disk.without_power():
+            node.kill()
+        print("the size of meta.dets is", file.stat().st_size)
+
+        node.start()
+        return not node.wait_for_start() and "not_a_dets_file" in node.log.read_text()
+
+
+def early_deletion(disk):
+    with cluster(disk, 3) as [n1, n2, n3]:
+        remove = f"rabbit_quorum_queue:delete_member({QUEUE}, %s)"
+        print("remove n2:", n1.evaluate(remove % n2.name))
+        assert n1.publish()
+
+        n3.kill()
+        print("remove n1:", n1.evaluate(remove % n1.name))
+
+        n3.start()
+        assert n3.wait_for_start()
+        time.sleep(10)
+        return not n3.publish()
+
+
+BUGS = {bug.__name__: bug for bug in [empty_metadata, early_deletion]}
+
+if len(sys.argv) not in (3, 4) or sys.argv[1] not in BUGS:
+    print(f"error: invalid arguments: expected {' or '.join(BUGS)}, and a server", file=sys.stderr)
+    sys.exit(2)
+
+signal.signal(signal.SIGALRM, time_out)
+with Disk(*sys.argv[3:]) as new_disk:
+    if BUGS[sys.argv[1]](new_disk):
+        sys.exit("the bug occurred")
+print("the bug did not occur")
