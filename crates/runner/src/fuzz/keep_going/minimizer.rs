@@ -112,6 +112,11 @@ impl Minimizer {
     ) -> io::Result<TurnResult> {
         let limit = self.executions(progress);
 
+        // With slow servers, the run prints nothing else for many minutes.
+        print_message(format_args!(
+            "modelfuzz: the search pauses while the minimiser makes up to {limit} executions\n"
+        ));
+
         // A pipe could fill up, because the system may print to the same output.
         let mut output = tempfile::tempfile()?;
         let mut child = Command::new(std::env::current_exe()?)
