@@ -10,7 +10,7 @@ VARIABLES
 
 vars == <<confirmed, possible>>
 
-SetsAsSequences == {"Read", "FinalRead"}
+SetsAsSequences == {"Read", "FinalRead", "FinalReadReturns"}
 
 \* Only a final read can show that an element is lost.
 RequiredActions == {"FinalRead"}
