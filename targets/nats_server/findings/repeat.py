@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """Repeats a bug of FINDINGS.md without modelfuzz: repeat.py BUG NATS_SERVER [control]
 
-The script exits with code 1 if the bug occurs. The control leaves out the request that causes the
+The script exits with code 1 if the bug occurs. The control leaves out the step that causes the
 bug. A loss of power needs root.
 """
 
 import contextlib
 import json
+import os
 import socket
 import subprocess
 import sys
@@ -59,18 +60,39 @@ class Cluster:
             self.servers[node].kill()
             self.servers[node].wait()
 
+    def take_snapshots(self):
+        """Restarts the servers in an orderly way. Otherwise the snapshots would need minutes."""
+        time.sleep(1)
+        for server in self.servers.values():
+            server.terminate()
+            server.wait()
+        self.start(*NODES)
+
     def print_last_errors(self):
         for node in NODES:
             lines = Path(self.folder, f"{node}.log").read_text().splitlines()
             print(f"n{node}:", *[line for line in lines if "[ERR]" in line][-1:])
 
 
-def request(subject, body):
+def replies(subject, body):
     text = json.dumps(body)
     with socket.create_connection(("127.0.0.1", CLIENTS + 1), timeout=10) as connection:
         lines = ["CONNECT {}", "SUB reply 1", f"PUB {subject} reply {len(text)}", text, ""]
         connection.sendall("\r\n".join(lines).encode())
-        return next(json.loads(line) for line in connection.makefile() if line.startswith("{"))
+        yield from (json.loads(line) for line in connection.makefile() if line.startswith("{"))
+
+
+def request(subject, body):
+    return next(replies(subject, body))
+
+
+def fetch():
+    """Asks the consumer for one message, and returns all messages that arrive."""
+    messages = []
+    with contextlib.suppress(TimeoutError):
+        for message in replies("$JS.API.CONSUMER.MSG.NEXT.test.worker", 1):
+            messages.append(message)
+    return messages
 
 
 def count_messages(node):
@@ -103,13 +125,7 @@ def purged_stream(is_control):
     with Disk() as disk, Cluster(disk.path, "always") as cluster:
         cluster.form()
         print("publish:", request("test", "first"))
-        time.sleep(1)
-
-        # Each server takes a snapshot when it stops. Otherwise it would do so after some minutes.
-        for server in cluster.servers.values():
-            server.terminate()
-            server.wait()
-        cluster.start(*NODES)
+        cluster.take_snapshots()
 
         if not is_control:
             print("purge:", request("$JS.API.STREAM.PURGE.test", {"seq": 2}))
@@ -130,7 +146,74 @@ def purged_stream(is_control):
         return True
 
 
-BUGS = {bug.__name__: bug for bug in [replayed_delete, purged_stream]}
+def cut_block(is_control):
+    with tempfile.TemporaryDirectory() as folder, Cluster(folder, "always") as cluster:
+        cluster.form()
+        for message in range(3):
+            print("publish:", request("test", message))
+        cluster.take_snapshots()
+
+        cluster.kill(3)
+        if not is_control:
+            os.truncate(f"{folder}/3/jetstream/$G/streams/test/msgs/1.blk", 50)
+        cluster.start(3)
+
+        print("publish:", request("test", "last"))
+        time.sleep(15)
+        counts = [count_messages(node) for node in NODES]
+        print("messages after the restart:", counts)
+        return min(counts) < 4
+
+
+def cut_log(is_control):
+    with Disk() as disk, Cluster(disk.path, "always") as cluster:
+        cluster.form()
+        print("publish:", request("test", "first"))
+        time.sleep(1)
+        cluster.kill(2)
+        time.sleep(20)
+
+        confirmed = request("test", "second")
+        print("publish:", confirmed)
+        with disk.without_power():
+            cluster.kill(1, 3)
+
+        if not is_control:
+            for block in disk.path.glob("1/jetstream/$SYS/_js_/S-*/msgs/*.blk"):
+                if b"second" in block.read_bytes():
+                    os.truncate(block, block.read_bytes().index(b"second"))
+        cluster.start(1, 2)
+        cluster.start(3)
+
+        later = request("test", "third")
+        print("publish:", later)
+        return later["seq"] == confirmed["seq"]
+
+
+def second_consumer(is_control):
+    with tempfile.TemporaryDirectory() as folder, Cluster(folder, "always") as cluster:
+        cluster.form()
+        settings = {"durable_name": "worker", "ack_policy": "none"}
+        body = {"stream_name": "test", "config": settings}
+        request("$JS.API.CONSUMER.DURABLE.CREATE.test.worker", body)
+        for number in range(3):
+            request("test", {"number": number})
+        print("fetch:", fetch())
+        cluster.take_snapshots()
+
+        cluster.kill(3)
+        if not is_control:
+            for snapshot in Path(folder).glob("3/jetstream/$SYS/_js_/C-*/snapshots/snap.*"):
+                os.truncate(snapshot, 5)
+        cluster.start(3)
+        time.sleep(10)
+
+        messages = fetch()
+        print("fetch:", messages)
+        return len(messages) > 1
+
+
+BUGS = {bug.__name__: bug for bug in [replayed_delete, purged_stream, cut_block, cut_log, second_consumer]}
 
 if len(sys.argv) < 3 or sys.argv[1] not in BUGS or sys.argv[3:] not in ([], ["control"]):
     print(f"error: invalid arguments: expected {' or '.join(BUGS)}, and a server", file=sys.stderr)
