@@ -77,8 +77,8 @@ class Member:
             self.process.wait()
 
     def query(self, statement):
-        address = {"host": "127.0.0.1", "port": self.port}
-        with pymysql.connect(**address, user="root", autocommit=True, read_timeout=20) as connection:
+        address = {"host": "127.0.0.1", "port": self.port, "user": "root"}
+        with pymysql.connect(**address, autocommit=True, read_timeout=20) as connection:
             cursor = connection.cursor()
             cursor.execute(statement)
             return [row[-1] for row in cursor.fetchall()]

@@ -213,7 +213,10 @@ def second_consumer(is_control):
         return len(messages) > 1
 
 
-BUGS = {bug.__name__: bug for bug in [replayed_delete, purged_stream, cut_block, cut_log, second_consumer]}
+BUGS = {
+    bug.__name__: bug
+    for bug in [replayed_delete, purged_stream, cut_block, cut_log, second_consumer]
+}
 
 if len(sys.argv) < 3 or sys.argv[1] not in BUGS or sys.argv[3:] not in ([], ["control"]):
     print(f"error: invalid arguments: expected {' or '.join(BUGS)}, and a server", file=sys.stderr)

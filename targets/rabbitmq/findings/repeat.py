@@ -83,12 +83,14 @@ class Node:
         command = ["erl_call", "-sname", self.name, "-c", "test", "-R", "-e"]
         return subprocess.check_output(command, input=f"{expression}.\n", text=True)
 
+    def connect(self):
+        return pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", self.port)).channel()
+
     def publish(self):
         """Returns whether the queue confirms a message within a minute."""
         signal.alarm(60)
         try:
-            address = pika.ConnectionParameters("127.0.0.1", self.port)
-            channel = pika.BlockingConnection(address).channel()
+            channel = self.connect()
             channel.confirm_delivery()
             channel.queue_declare("test", durable=True, arguments={"x-queue-type": "quorum"})
             channel.basic_publish("", "test", "message", mandatory=True)
@@ -157,7 +159,26 @@ def early_deletion(disk):
         return not n3.publish()
 
 
-BUGS = {bug.__name__: bug for bug in [empty_metadata, early_deletion]}
+def stuck_message(disk):
+    with cluster(disk, 3) as [n1, n2, n3]:
+        consumer = n3.connect().consume("test")
+        print("the consumer on n3 holds:", next(consumer)[2])
+        n3.kill()
+
+        queue = '{ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"test">>))'
+        transfer = f"rabbit_quorum_queue:transfer_leadership(Queue, {n2.name})"
+        print("move the leader:", n1.evaluate(f"{queue}, {transfer}"))
+
+        n3.start()
+        assert n3.wait_for_start()
+
+        # The queue should wait at most 60 seconds for a consumer that is not connected.
+        _, _, message = next(n2.connect().consume("test", inactivity_timeout=80))
+        print("the consumer on n2 gets:", message)
+        return message is None
+
+
+BUGS = {bug.__name__: bug for bug in [empty_metadata, early_deletion, stuck_message]}
 
 if len(sys.argv) not in (3, 4) or sys.argv[1] not in BUGS:
     print(f"error: invalid arguments: expected {' or '.join(BUGS)}, and a server", file=sys.stderr)
