@@ -114,7 +114,7 @@ impl Minimizer {
 
         // With slow servers, the run prints nothing else for many minutes.
         print_message(format_args!(
-            "modelfuzz: the search pauses while the minimiser makes up to {limit} executions\n"
+            "modelfuzz: the minimiser begins a turn of at most {limit} executions\n"
         ));
 
         // A pipe could fill up, because the system may print to the same output.
