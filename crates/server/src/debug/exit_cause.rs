@@ -20,8 +20,8 @@ const MAX_ATOMS: usize = 8;
 /// The texts with which MySQL, MariaDB and Galera announce their end.
 const MYSQL_ENDS: [&str; 3] = ["[ERROR] Aborting", "d got signal ", "d: Terminated."];
 
-/// The maximum number of lines between the first error of these servers and their end.
-const MAX_LINES_OF_MYSQL: usize = 150;
+/// The maximum number of lines that a server prints while it stops after a fatal error.
+const MAX_LINES_OF_SHUTDOWN: usize = 150;
 
 /// The ways in which logs mark a fatal line without the words `error` and `fatal`.
 const FATAL_LEVELS: [&str; 6] = [
@@ -70,8 +70,8 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
 
     for mark in MARKS {
         for (index, line) in lines.iter().enumerate().rev() {
-            // Redis marks a failed assertion with an arrow. Consul starts ordinary lines with it.
-            if let Some(start) = line.find(mark).filter(|start| *start > 0 || mark != "==> ") {
+            let mut starts = line.match_indices(mark).map(|(start, _)| start);
+            if let Some(start) = starts.find(|start| marks_failure(line, *start)) {
                 return Some(known(index, line[start..].to_owned()));
             }
         }
@@ -89,13 +89,55 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
     let last_line = lines.len().checked_sub(1)?;
     let line = last_error(lines).unwrap_or(last_line);
 
+    let message = json_message(lines[line]);
+    let text = message.as_deref().unwrap_or(lines[line]);
+
     // The line can contain ports or counts, which must not make equal causes different.
-    let text = lines[line].trim_start_matches(|c: char| !c.is_alphabetic());
+    let text = text.trim_start_matches(|c: char| !c.is_alphabetic());
     Some(Cause {
         line,
         text: without_hashes(text).replace(|c: char| c.is_ascii_digit(), "#"),
         is_guess: true,
     })
+}
+
+/// Returns whether the mark at a byte offset of a line reports a failure.
+///
+/// Servers also print their settings and paths, whose names can contain a mark.
+fn marks_failure(line: &str, start: usize) -> bool {
+    let (before, marked) = line.split_at(start);
+
+    // Redis marks a failed assertion with an arrow. Consul starts ordinary lines with it.
+    if marked.starts_with("==> ") {
+        return start > 0;
+    }
+
+    let after = marked.trim_start_matches(char::is_alphabetic);
+    if after.starts_with('(') {
+        return true;
+    }
+
+    let name_continues = after
+        .strip_prefix(['.', '_', '-', '/'])
+        .is_some_and(|rest| rest.starts_with(char::is_alphanumeric));
+    let is_in_name = name_continues || before.ends_with(['_', '-', '/']);
+    !is_in_name && !after.trim_start().starts_with('=')
+}
+
+/// Returns the message and the error of a line in JSON, without its time and its stack.
+fn json_message(line: &str) -> Option<String> {
+    let record: serde_json::Value = serde_json::from_str(line).ok()?;
+    let message = record["msg"].as_str().or(record["message"].as_str())?;
+
+    // MongoDB has general messages, and the details are in this field.
+    if record.get("attr").is_some() {
+        return None;
+    }
+
+    match record["error"].as_str() {
+        Some(error) => Some(format!("{message}: {error}")),
+        None => Some(message.to_owned()),
+    }
 }
 
 /// Returns the line and the term with which a process of Erlang has ended its whole node.
@@ -174,7 +216,7 @@ fn first_error_of_mysql(lines: &[&str]) -> Option<Cause> {
     let is_end = |line: &&str| MYSQL_ENDS.iter().any(|end| line.contains(end));
     let end = lines.iter().rposition(is_end)?;
 
-    (end.saturating_sub(MAX_LINES_OF_MYSQL)..=end).find_map(|line| {
+    (end.saturating_sub(MAX_LINES_OF_SHUTDOWN)..=end).find_map(|line| {
         let (_, error) = lines[line].split_once("[ERROR] ")?;
         Some(Cause {
             line,
@@ -220,7 +262,16 @@ fn logged_exception(lines: &[&str]) -> Option<(usize, String)> {
     let rest = &lines[line + 1..];
     let stack = rest.iter().take_while(|line| line.starts_with('\t'));
     let (stack, after) = rest.split_at(stack.count());
-    if after.len() > MAX_LINES_AFTER_EXCEPTION {
+
+    // The line of the log comes before the outermost exception.
+    let is_inner = |line: &&&str| line.starts_with('\t') || line.starts_with("Caused by: ");
+    let logged = lines[..=line].iter().rev().skip_while(is_inner).nth(1);
+    let limit = if logged.is_some_and(|line| line.to_lowercase().contains("fatal")) {
+        MAX_LINES_OF_SHUTDOWN
+    } else {
+        MAX_LINES_AFTER_EXCEPTION
+    };
+    if after.len() > limit {
         return None;
     }
 
@@ -332,6 +383,53 @@ ERROR: the watch has ended";
             let output = format!("{start}12:00 [ERROR] bad log 7\n{}{end}", notes(40));
             assert_cause(&output, 201, "bad log #");
         }
+    }
+
+    #[test]
+    fn a_setting_or_a_path_with_a_mark_is_no_cause() {
+        for line in [
+            "\tsasl.assertion.file = null",
+            "enableAssertions=true",
+            "panic = abort",
+            "panic_on_error: false",
+            r#"{"no-panic":true}"#,
+            "class path: /lib/assertj.jar",
+        ] {
+            assert_cause(&format!("{line}\nERROR no space"), 1, "ERROR no space");
+        }
+
+        for (start, cause) in [
+            ("FAILED my_", "assert(a == b)"),
+            ("assert.c: ", "assertion failed"),
+            ("java.lang.", "AssertionError: no leader"),
+            ("the thread has ", "panicked."),
+        ] {
+            assert_cause(&format!("{start}{cause}\nERROR exit"), 0, cause);
+        }
+    }
+
+    #[test]
+    fn a_fatal_exception_is_the_cause_after_a_long_shutdown() {
+        let output = "ERROR fatal exception during the start\n\
+                      java.lang.RuntimeException: no data\n\
+                      \tat Main.main(Main.java:3)\n\
+                      Caused by: java.io.EOFException\n\
+                      \tat Log.read(Log.java:7)\n"
+            .to_owned()
+            + &"stopping\n".repeat(60);
+
+        assert_cause(&output, 3, "java.io.EOFException in Log.read");
+        assert_cause(&output.replace("fatal", "an"), 64, "stopping");
+    }
+
+    #[test]
+    fn the_cause_in_json_is_the_message_with_its_error() {
+        let line = r#"{"level":"fatal","msg":"bad log 7","error":"too short","stack":"main.go"}"#;
+        assert_cause(line, 0, "bad log #: too short");
+        assert_cause(r#"{"s":"F","message":"no space"}"#, 0, "no space");
+
+        let with_details = r#"{"msg":"Failed","attr":{"file":"log"}}"#;
+        assert_cause(with_details, 0, &with_details[2..]);
     }
 
     #[test]
