@@ -80,7 +80,7 @@ impl Monitor {
             }
 
             let transactions = join(self.checker.api(), &Vec::from_iter(&history.calls))?;
-            return self.checker.check_transactions(&transactions);
+            return self.checker.check_transactions(transactions);
         }
 
         let Some(operation) = self.checker.operation(call)? else {

@@ -7,6 +7,9 @@ VARIABLE stores \* all stores so far, oldest first
 
 vars == <<store, stores>>
 
+\* Real time would order only the commits, and allow old reads.
+RealTime == FALSE \* For real time, use StrongReads.
+
 Init == store = <<>> /\ stores = <<store>> /\ result = Nil
 
 ValueAt(time, key) == IF key \in DOMAIN stores[time] THEN stores[time][key] ELSE Nil
@@ -14,16 +17,22 @@ ValueAt(time, key) == IF key \in DOMAIN stores[time] THEN stores[time][key] ELSE
 FollowsOwnWrite(steps, index) ==
     \E write \in Writes(steps) : write < index /\ steps[write].key = steps[index].key
 
+\* Whether a read fits the store of a time. After an append of its own transaction, a
+\* read also sees the earlier elements of the list.
+SeesTime(steps, index, time) ==
+    LET step == steps[index]
+    IN  IF FollowsOwnWrite(steps, index)
+        THEN /\ SeesStore(steps, index)
+             /\ step.kind = "list" => ValueAt(time, step.key) = Stored(step.key)
+        ELSE step.value = ValueAt(time, step.key)
+
 \* Whether the steps from `index` on see the stores from `time` on.
 RECURSIVE SeeInOrder(_, _, _)
 SeeInOrder(steps, index, time) ==
     IF index > Len(steps) THEN TRUE
     ELSE IF time > Len(stores) THEN FALSE
     ELSE IF ~IsRead(steps[index]) THEN SeeInOrder(steps, index + 1, time)
-    ELSE IF FollowsOwnWrite(steps, index)
-         THEN SeesStore(steps, index) /\ SeeInOrder(steps, index + 1, time)
-    ELSE IF steps[index].value = ValueAt(time, steps[index].key)
-         THEN SeeInOrder(steps, index + 1, time)
+    ELSE IF SeesTime(steps, index, time) THEN SeeInOrder(steps, index + 1, time)
     ELSE SeeInOrder(steps, index, time + 1)
 
 Transaction(steps) ==

@@ -6,6 +6,9 @@ VARIABLE older \* the earlier values of each key
 
 vars == <<store, older>>
 
+\* Real time would order only the commits, and allow old reads.
+RealTime == FALSE \* For real time, use StrongReads.
+
 Init == store = <<>> /\ older = <<>> /\ result = Nil
 
 Older(key) == IF key \in DOMAIN older THEN older[key] ELSE {}

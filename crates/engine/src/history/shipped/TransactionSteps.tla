@@ -8,9 +8,10 @@
 \*     key
 \*     value   the value that the step wrote or saw; an empty list is Nil
 \*
-\* A transaction with an unknown outcome has no reads. A spec that extends this
-\* module defines the actions Transaction(steps) and ReadOnly(steps). They may
-\* happen in any order, unless the spec defines RealTime == TRUE.
+\* A transaction with an unknown outcome has no reads, unless a read of its writes
+\* shows that it has committed. A spec that extends this module defines the actions
+\* Transaction(steps) and ReadOnly(steps). They may happen in any order, unless the
+\* spec defines RealTime == TRUE.
 EXTENDS Naturals, Sequences, TLC
 CONSTANT Nil
 VARIABLES store, result

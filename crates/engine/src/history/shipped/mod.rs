@@ -8,7 +8,7 @@ macro_rules! specs {
 }
 
 /// The names and texts of all specs.
-const ALL: [(&str, &str); 20] = specs![
+const ALL: [(&str, &str); 21] = specs![
     "AtLeastOnce",
     "Bank",
     "Counter",
@@ -26,6 +26,7 @@ const ALL: [(&str, &str); 20] = specs![
     "Serializable",
     "Set",
     "SnapshotIsolation",
+    "StrongReads",
     "StrongSnapshots",
     "Topic",
     "Transactions"

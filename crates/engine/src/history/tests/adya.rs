@@ -330,6 +330,31 @@ fn each_level_agrees_with_the_definitions_of_adya_on_many_histories() {
     compare(10_000);
 }
 
+/// Adya does not define these levels, so the test compares them with their neighbours.
+#[test]
+fn each_level_of_reads_allows_less_than_the_level_before_it() {
+    let names = [
+        "ReadCommitted",
+        "MonotonicReads",
+        "StrongReads",
+        "StrongSnapshots",
+    ];
+    let mut checkers = names.map(|name| Checker::new(&shipped(name)).unwrap());
+    let mut counts = [0; 5];
+
+    for seed in 0..500 {
+        let mut case = random_case(&mut Rng::new(seed));
+        case.txns[0].end = End::Committed;
+        let history = to_history(&case);
+
+        let rejects = |checker: &mut Checker| checker.check(&history).unwrap() != Verdict::Accepted;
+        let rejections = checkers.each_mut().map(rejects);
+        assert!(rejections.is_sorted(), "seed {seed}: {rejections:?}");
+        counts[rejections.partition_point(|rejected| !rejected)] += 1;
+    }
+    assert!(!counts.contains(&0), "{counts:?}");
+}
+
 fn compare(histories: u64) {
     let mut checkers = SPECS.map(|name| Checker::new(&shipped(name)).unwrap());
     let mut counts = [0; 5];

@@ -126,6 +126,32 @@ fn only_a_commit_makes_statements_count() {
 }
 
 #[test]
+fn the_reads_of_an_unknown_commit_count_after_a_read_has_seen_its_write() {
+    for level in ["SnapshotIsolation", "StrongSnapshots", "Transactions"] {
+        let api = shipped(level);
+        for (start, correct, wrong) in [
+            ("a?x b+x1 b. a+x2 a~", "c?x1 c.", "c?x12 c."),
+            ("a:y9 a=x1 a~", "c:x1 c~ d:x d.", "c:x1 c."),
+            ("a?z9 a+x1 a~ b?x1 b+y2 b~", "c?y c.", "c?y2 c."),
+        ] {
+            let [start, correct, wrong] = [start, correct, wrong].map(statements);
+            assert_ends(&api, &start, &correct, &wrong);
+        }
+
+        // The commit may be late, and another transaction may have written the same value.
+        assert_accepts(&api, &statements("a?x a+x1 a~ a?x a. b?x1 b."));
+        assert_accepts(&api, &statements("a:y9 a=x1 a~ b=x1 b. c:x1 c."));
+    }
+}
+
+#[test]
+fn a_report_says_that_the_client_had_to_abort() {
+    let text = statements("a+x1 a+y2") + " -> !\n" + &statements("a. b?x1 b.");
+    let report = rejection(&shipped("Serializable"), &text).to_string();
+    assert!(report.contains("had to abort after the error"), "{report}");
+}
+
+#[test]
 fn an_error_of_a_statement_ends_its_transaction() {
     for outcome in ["?", "!"] {
         let start = statements("a+x1 a+y2") + " -> " + outcome + "\n" + &statements("a+x3 a.");
@@ -207,6 +233,40 @@ fn monotonic_reads_allow_read_skew_but_no_vanishing_transaction() {
 
     let cause = rejection(&api, &statements("a+x1 a+y2 a. b?x1 b?y b.")).cause();
     assert_eq!(cause, "observed transaction vanishes (OTV)");
+
+    // Only a list shows the writes before the write of the reader.
+    rejection(&api, &statements("a+x1 a+y2 a. b+x3 b?x13 b?y b."));
+    assert_accepts(&api, &statements("a=x1 a=y2 a. b=x3 b:x3 b:y b."));
+}
+
+#[test]
+fn strong_reads_see_all_earlier_commits() {
+    let mut api = shipped("StrongReads");
+    for text in [
+        "b?y a+x1 a+y2 a. b?x1 b+y3 b?y23 b.",
+        "b?y a+x1 a. b?x b.",
+        "a+x1 a~ b?x b. b?x1 b.",
+        "a=x1 a. a=x2 a. b:y a=x1 a. b:x1 b.",
+    ] {
+        assert_accepts(&api, &statements(text));
+    }
+
+    for text in ["a+x1 a. b?x b.", "c:y a+x1 a. a+x2 a. b?x1 b=y3 b. c."] {
+        assert_eq!(rejection(&api, &statements(text)).cause(), "stale read");
+    }
+
+    api.consistency = Consistency::Sequential;
+    let [start, other, same] = ["a+x1 a.", "b?x b.", "a?x a."].map(statements);
+    assert_ends(&api, &start, &other, &same);
+}
+
+#[test]
+fn a_level_with_old_reads_refuses_real_time() {
+    for level in ["ReadCommitted", "MonotonicReads"] {
+        let api = own(&format!("EXTENDS {level}\nRealTime == TRUE"));
+        let error = Checker::new(&api).unwrap_err().to_string();
+        assert!(error.contains("use StrongReads"), "{error}");
+    }
 }
 
 #[test]

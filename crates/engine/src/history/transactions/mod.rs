@@ -10,6 +10,8 @@ mod reduction;
 mod sessions;
 mod transaction;
 
+use std::collections::BTreeSet;
+
 use modelfuzz_adapter::operation::Operation;
 use modelfuzz_adapter::{Api, ApiSpec};
 
@@ -47,7 +49,7 @@ impl Checker {
                  help: record a call of `commit` at the end of each transaction",
             ));
         }
-        self.check_transactions(&transactions)
+        self.check_transactions(transactions)
     }
 
     /// Fails if the sessions of a target have no way to commit.
@@ -72,11 +74,19 @@ impl Checker {
     /// Checks the transactions so far.
     pub(super) fn check_transactions(
         &mut self,
-        transactions: &[Transaction],
+        mut transactions: Vec<Transaction>,
     ) -> Result<Verdict, ApiError> {
-        match self.order_transactions(transactions, self.limit)? {
+        // If the store has initial values, a read does not show who has written its value.
+        let seen = seen_commits(&transactions);
+        if !seen.is_empty() && self.starts_empty() {
+            for position in seen {
+                transactions[position].status = Status::Seen;
+            }
+        }
+
+        match self.order_transactions(&transactions, self.limit)? {
             Verdict::Rejected(explanation) => {
-                let explanation = self.find_anomaly(transactions, explanation);
+                let explanation = self.find_anomaly(&transactions, explanation);
                 Ok(Verdict::Rejected(explanation))
             }
             verdict => Ok(verdict),
@@ -210,6 +220,37 @@ impl Checker {
         }
         Some(explanation)
     }
+}
+
+/// Returns the positions of the transactions with reads and an unknown outcome that must have
+/// committed, because a committed transaction has seen their writes.
+fn seen_commits(all: &[Transaction]) -> BTreeSet<usize> {
+    let has_unchecked_reads = |transaction: &Transaction| {
+        transaction.status == Status::Unknown && transaction.steps.iter().any(Statement::is_read)
+    };
+
+    let mut seen = BTreeSet::new();
+    if !all.iter().any(has_unchecked_reads) {
+        return seen;
+    }
+    let Some(writers) = Writers::new(all) else {
+        return seen;
+    };
+
+    let mut readers = Vec::from_iter(all.iter().filter(|one| one.status == Status::Committed));
+    while let Some(reader) = readers.pop() {
+        for step in &reader.steps {
+            for value in step.seen() {
+                if let Some(writer) = writers.of(&step.key, value)
+                    && has_unchecked_reads(&all[writer])
+                    && seen.insert(writer)
+                {
+                    readers.push(&all[writer]);
+                }
+            }
+        }
+    }
+    seen
 }
 
 /// Gives the anomaly of a reduced history its kind and its facts.

@@ -167,6 +167,7 @@ impl<'h> Session<'h> {
         // After any error of a statement, the client must abort.
         transaction.status = match role {
             Role::Commit => status(call),
+            Role::Statement(_) => Status::Failed,
             _ => Status::Aborted,
         };
         transaction.returned = call.returned;

@@ -33,8 +33,12 @@ pub enum Status {
     Committed,
     /// The client has asked for a commit, and has no definite answer.
     Unknown,
+    /// The client has no definite answer, but a committed transaction has read one of the writes.
+    Seen,
     /// The client or the system has ended the transaction without a commit.
     Aborted,
+    /// A statement had an error, so the client had to abort.
+    Failed,
     /// The client has not asked for a commit. So the transaction can still abort.
     Running,
 }
@@ -66,7 +70,11 @@ pub enum Access {
 impl Status {
     /// Returns whether other transactions may see the writes.
     pub(super) fn may_commit(self) -> bool {
-        matches!(self, Status::Committed | Status::Unknown)
+        self.has_committed() || self == Status::Unknown
+    }
+
+    fn has_committed(self) -> bool {
+        matches!(self, Status::Committed | Status::Seen)
     }
 }
 
@@ -111,7 +119,7 @@ impl Transaction {
     /// may have aborted can have seen anything.
     pub(super) fn checked_reads(&self) -> impl Iterator<Item = (usize, &Statement)> {
         let steps = self.steps.iter().enumerate();
-        steps.filter(|(_, step)| self.status == Status::Committed && step.is_read())
+        steps.filter(|(_, step)| self.status.has_committed() && step.is_read())
     }
 
     /// Returns the call of an action of the spec, or `None` if the transaction has no effect on the
@@ -119,7 +127,9 @@ impl Transaction {
     pub(super) fn to_call(&self) -> Option<Call> {
         let has_writes = self.writes().next().is_some();
         let (steps, outcome): (Vec<&Statement>, _) = match self.status {
-            Status::Committed => (self.steps.iter().collect(), Outcome::Success(Value::NIL)),
+            Status::Committed | Status::Seen => {
+                (self.steps.iter().collect(), Outcome::Success(Value::NIL))
+            }
             Status::Unknown if has_writes => (self.writes().collect(), Outcome::Open),
             _ => return None,
         };
@@ -133,7 +143,8 @@ impl Transaction {
         Some(Call {
             client: self.client.clone(),
             arguments: vec![(STEPS.into(), Value::Seq(steps))],
-            returned: self.returned,
+            // A commit can take effect after the client has given up.
+            returned: self.returned.filter(|_| self.status != Status::Seen),
             outcome,
             ..Call::new(self.number, operation, self.called)
         })
@@ -155,7 +166,9 @@ impl Transaction {
             + match self.status {
                 Status::Committed => ": committed",
                 Status::Unknown => ": may have committed",
+                Status::Seen => ": committed, as a read of its write shows",
                 Status::Aborted => ": aborted",
+                Status::Failed => ": had to abort after the error of a statement",
                 Status::Running => ": has not committed",
             }
     }
