@@ -147,6 +147,15 @@ impl Checker {
         let groups = self.group(&calls)?;
         self.separate_keys = Some(groups.len()).filter(|count| *count > 1);
 
+        // A rejection counts even if the history lacks a required call.
+        let mut completeness = self.check_required(&calls, None);
+        for group in &groups {
+            let has_success = |call: &&Call| matches!(call.outcome, Outcome::Success(_));
+            if completeness.is_ok() && group.calls.iter().any(has_success) {
+                completeness = self.check_required(&group.calls, self.key_of(group));
+            }
+        }
+
         let mut hard = Vec::new();
         for group in groups {
             let is_long = group.calls.len() > MAX_CALLS_WITHOUT_GUESS;
@@ -158,13 +167,17 @@ impl Checker {
 
         let verdict = self.decide(hard, self.limit)?;
         if verdict == Verdict::Accepted {
-            self.check_required(&calls)?;
+            completeness?;
         }
         Ok(verdict)
     }
 
-    /// Fails if the history lacks a call without which the spec checks too little.
-    fn check_required(&mut self, calls: &[&Call]) -> Result<(), ApiError> {
+    /// Fails if the history or a key lacks a call without which the spec checks too little.
+    fn check_required(
+        &mut self,
+        calls: &[&Call],
+        key: Option<(String, Value)>,
+    ) -> Result<(), ApiError> {
         let mut missing = self.model.conventions.required.clone();
         for call in calls {
             if let (Outcome::Success(_), Some(operation)) = (&call.outcome, self.operation(call)?) {
@@ -172,11 +185,14 @@ impl Checker {
             }
         }
 
+        let place = key.map_or(String::new(), |(name, value)| {
+            format!(" with {name} = {value}")
+        });
         match missing.first() {
             None => Ok(()),
             Some(name) => Err(ApiError::new(format!(
-                "no call of the action `{name}` succeeded, so the history cannot show the bugs that \
-                 the spec looks for\n\
+                "no call of the action `{name}` succeeded{place}, so the history cannot show the \
+                 bugs that the spec looks for\n\
                  help: record such a call, or name its operation with --action=OPERATION={name}"
             ))),
         }
@@ -236,6 +252,13 @@ impl Checker {
             return None;
         }
         Some(self.model.convert(&*argument(call, name)?).fingerprint())
+    }
+
+    /// Returns the name and the value of the key that all calls of a group have.
+    fn key_of(&self, group: &Group<'_>) -> Option<(String, Value)> {
+        let independent = self.model.conventions.independent.as_ref();
+        let Independent { name, .. } = independent.filter(|_| group.has_key)?;
+        Some((name.clone(), argument(group.calls[0], name)?.into_owned()))
     }
 
     /// Returns a group for each key, or a single group if any call may depend on all keys.
@@ -374,7 +397,15 @@ impl Checker {
                 Some(result),
                 call.returned.or(Some(u64::MAX)),
             ),
-            _ => (&operation.unknown, None, None),
+            _ => {
+                let mut immediate = self.model.conventions.immediate.iter();
+                let is_immediate = immediate.any(|name| **name == *operation.unknown.name);
+                (
+                    &operation.unknown,
+                    None,
+                    is_immediate.then_some(call.called),
+                )
+            }
         };
 
         let mut later = None;
@@ -428,6 +459,7 @@ impl Checker {
         meaning: &[CallPart],
         longest: &Order,
     ) -> Explanation {
+        let key = self.key_of(group);
         let model = &mut self.model;
 
         let mut order = Vec::new();
@@ -443,16 +475,6 @@ impl Checker {
             let request = plan.request(*step);
             blocked.push(model.blocked(meaning[*step], longest.last_state(), request));
         }
-
-        let independent = model
-            .conventions
-            .independent
-            .as_ref()
-            .filter(|_| group.has_key);
-        let key = independent.and_then(|Independent { name, .. }| {
-            let value = argument(group.calls[0], name)?.into_owned();
-            Some((name.clone(), value))
-        });
 
         Explanation {
             consistency: self.consistency,

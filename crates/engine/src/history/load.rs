@@ -40,6 +40,8 @@ pub(super) struct Conventions {
     pub sets_as_sequences: Vec<String>,
     /// `RequiredActions`: the actions of which a run or a recorded history must have a success.
     pub required: Vec<String>,
+    /// `ImmediateActions`: the actions for unknown outcomes that take effect when their call begins.
+    pub immediate: Vec<String>,
     /// `JoinsTransactions`: whether the actions get whole transactions instead of calls.
     pub joins_transactions: bool,
     /// Whether the times of transactions do not restrict their order. `RealTime` turns this off.
@@ -138,6 +140,7 @@ impl Conventions {
             result_fields: names(spec, "ResultFields", r#"{"revision", "value"}"#)?,
             sets_as_sequences: actions("SetsAsSequences")?,
             required: actions("RequiredActions")?,
+            immediate: actions("ImmediateActions")?,
             joins_transactions,
             is_unordered: joins_transactions && !is_true("RealTime"),
         })

@@ -4,6 +4,8 @@ EXTENDS Sequences
 CONSTANT Nil
 VARIABLES waiting, delivered, result
 
+RequiredActions == {"Dequeue"}
+
 Init == waiting = <<>> /\ delivered = {} /\ result = Nil
 
 Enqueue(value) == waiting' = Append(waiting, value) /\ UNCHANGED delivered

@@ -2,6 +2,7 @@
 \* Transfers between accounts never change the sum of the balances. A read may be
 \* old, so a database with snapshot isolation satisfies this spec.
 EXTENDS Integers
+LOCAL INSTANCE Functions
 CONSTANT Nil
 VARIABLES total, result
 
@@ -11,14 +12,6 @@ Total == Nil
 \* Whether a balance may be negative.
 AllowsDebts == FALSE
 
-RECURSIVE SumOf(_, _)
-SumOf(balances, accounts) ==
-    IF accounts = {} THEN 0
-    ELSE LET account == CHOOSE any \in accounts : TRUE
-         IN  balances[account] + SumOf(balances, accounts \ {account})
-
-Sum(balances) == SumOf(balances, DOMAIN balances)
-
 RequiredActions == {"Read"}
 
 Init == total = Total /\ result = Nil
@@ -27,9 +20,11 @@ Transfer == UNCHANGED total
 
 \* Returns all balances, as a record or a sequence.
 Read ==
+    /\ DOMAIN result' # {}
+    /\ \A account \in DOMAIN result' : result'[account] # Nil
     /\ ~AllowsDebts => \A account \in DOMAIN result' : result'[account] >= 0
-    /\ total # Nil => Sum(result') = total
-    /\ total' = Sum(result')
+    /\ total # Nil => SumFunction(result') = total
+    /\ total' = SumFunction(result')
 
 ReadUnknown == UNCHANGED total
 ================================================================================

@@ -15,6 +15,8 @@ SetsAsSequences == {"Read", "FinalRead", "FinalReadReturns"}
 \* Only a final read can show that an element is lost.
 RequiredActions == {"FinalRead"}
 
+ImmediateActions == {"AddUnknown"}
+
 Elements(list) == {list[index] : index \in DOMAIN list}
 
 Init == confirmed = {} /\ possible = {} /\ result = Nil

@@ -4,6 +4,8 @@ EXTENDS Sequences
 CONSTANT Nil
 VARIABLES queue, result
 
+RequiredActions == {"Dequeue"}
+
 Init == queue = <<>> /\ result = Nil
 
 Enqueue(value) == queue' = Append(queue, value)

@@ -6,9 +6,10 @@
 \* read may end early. A final read has all records that were confirmed or read
 \* before it began.
 EXTENDS Integers, Sequences, TLC
+LOCAL INSTANCE FiniteSetsExt
 CONSTANT Nil
 VARIABLES
-    sent,       \* the pairs <<key, value>> that reads may see
+    sent,       \* the pairs <<key, value>> that reads may see, each with its lowest offset
     promised,   \* the pairs that a final read must see
     records,    \* the records whose offsets are known
     passed,     \* the pairs <<key, offset>> that a read has returned or passed
@@ -17,23 +18,31 @@ VARIABLES
 
 vars == <<sent, promised, records, passed, delivered>>
 
-\* The partitions. A transaction sends its value to each of them.
+\* The partitions to which a transaction sends its value.
 Keys == {0, 1}
 
 \* Only a final read can show that the last records are lost.
 RequiredActions == {"FinalRead"}
 
+ImmediateActions == {"SendUnknown", "TransactionUnknown"}
+
 ResultFields == {"key", "offset", "value"}
 
 Elements(list) == {list[index] : index \in DOMAIN list}
 Pairs(some) == {<<record.key, record.value>> : record \in some}
+Offsets(some, key) == {record.offset : record \in {any \in some : any.key = key}}
+
+\* The offset after the last known record of a partition.
+End(key) == Max({-1} \cup Offsets(records, key)) + 1
 
 Init ==
-    /\ sent = {} /\ promised = {} /\ records = {} /\ passed = {}
+    /\ sent = <<>> /\ promised = {} /\ records = {} /\ passed = {}
     /\ delivered = {}
     /\ result = Nil
 
-HasNoAbortedRead(new) == Pairs(new) \ sent = {}
+HasNoAbortedRead(new) == Pairs(new) \ DOMAIN sent = {}
+
+FollowsEarlierSends(new) == \A record \in new : record.offset >= sent[record.key, record.value]
 
 HasOneValueAtEachOffset(new) ==
     \A one \in new, other \in records \cup new :
@@ -53,11 +62,13 @@ Learn(new) ==
 
 Confirm(new) ==
     /\ Learn(new)
-    /\ sent' = sent \cup Pairs(new)
+    /\ sent' = sent @@ [pair \in Pairs(new) |-> 0]
     /\ promised' = promised \cup Pairs(new)
     /\ UNCHANGED <<passed, delivered>>
 
-MayAppear(pairs) == sent' = sent \cup pairs /\ UNCHANGED <<promised, records, passed, delivered>>
+MayAppear(pairs) ==
+    /\ sent' = sent @@ [pair \in pairs |-> End(pair[1])]
+    /\ UNCHANGED <<promised, records, passed, delivered>>
 
 \* Returns the offset.
 Send(key, value) ==
@@ -66,48 +77,52 @@ Send(key, value) ==
 SendUnknown(key, value) == MayAppear({<<key, value>>})
 
 \* Sends a value to all Keys, and commits. Returns the records. A transaction that the
-\* client aborts is a definite failure.
-Transaction(value) == Pairs(Elements(result')) = Keys \X {value} /\ Confirm(Elements(result'))
+\* client aborts is a definite failure. Other records can arrive before the commit.
+Transaction(value) ==
+    /\ Pairs(Elements(result')) = Keys \X {value}
+    /\ \A record \in Elements(result') : record.offset >= End(record.key)
+    /\ UNCHANGED vars
+TransactionReturns == Confirm(Elements(result'))
 TransactionUnknown(value) == MayAppear(Keys \X {value})
 
 IsInOrder(list) ==
     \A one, other \in DOMAIN list :
         (one < other /\ list[one].key = list[other].key) => list[one].offset < list[other].offset
 
-\* Checks the records that a consumer got. `first` has the first offset of each key.
-Consume(list, first) ==
+\* Checks the records that a consumer got. It began each partition at First(key).
+Consume(list, First(_)) ==
     LET new == Elements(list)
-        covered == UNION {{record.key} \X (first[record.key]..record.offset) : record \in new}
+        covered == UNION {{record.key} \X (First(record.key)..record.offset) : record \in new}
         skipped == {record \in records \ new : <<record.key, record.offset>> \in covered}
     IN  /\ IsInOrder(list)
         /\ Learn(new)
         /\ skipped = {}
         /\ HasNoAbortedRead(new)
+        /\ FollowsEarlierSends(new)
         /\ passed' = passed \cup covered
         \* One record of a transaction shows that the whole transaction has committed.
-        /\ promised' = promised \cup {pair \in sent : \E record \in new : record.value = pair[2]}
+        /\ promised' = promised \cup {pair \in DOMAIN sent : \E record \in new : record.value = pair[2]}
         /\ UNCHANGED sent
 
 \* Returns records of one partition, from an offset on.
 Read(key, offset) ==
     /\ \A record \in Elements(result') : record.key = key /\ record.offset >= offset
-    /\ Consume(result', key :> offset)
+    /\ Consume(result', LAMBDA any : offset)
     /\ UNCHANGED delivered
 
 \* Returns all records of all partitions. The consumer reaches their ends at different
 \* times, so other calls can take effect between the two steps.
 FinalRead == promised \ Pairs(Elements(result')) = {} /\ UNCHANGED vars
-FinalReadReturns == Consume(result', [key \in Keys |-> 0]) /\ UNCHANGED delivered
+FinalReadReturns == Consume(result', LAMBDA key : 0) /\ UNCHANGED delivered
 
 \* The offset after the last record that a group has got.
 Position(group, key) ==
-    LET next == {0} \cup {entry[3] + 1 : entry \in {some \in delivered : some[1] = group /\ some[2] = key}}
-    IN  CHOOSE offset \in next : \A other \in next : other <= offset
+    Max({0} \cup {entry[3] + 1 : entry \in {some \in delivered : some[1] = group /\ some[2] = key}})
 
 \* Returns the next records for a member of a group. A group may get a record again, but
 \* skips none. The client must commit only the records of polls that have succeeded.
 Poll(group) ==
-    /\ Consume(result', [key \in Keys |-> Position(group, key)])
+    /\ Consume(result', LAMBDA key : Min({Position(group, key)} \cup Offsets(Elements(result'), key)))
     /\ delivered' = delivered \cup {<<group, record.key, record.offset>> : record \in Elements(result')}
 
 ReadUnknown == UNCHANGED vars

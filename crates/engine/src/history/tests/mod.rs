@@ -226,7 +226,7 @@ fn the_verdict_at_the_limit_is_unknown() {
     let hard = "peek -> Nil;".to_owned() + &repeat("& enqueue(value = #)", 1..=12) + "peek -> 0";
     assert_eq!(checker.check(&history(&hard)), Ok(Verdict::Unknown));
     assert_eq!(
-        checker.check(&history("peek -> Nil")),
+        checker.check(&history("dequeue -> Nil")),
         Ok(Verdict::Accepted)
     );
 }

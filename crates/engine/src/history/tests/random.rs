@@ -328,7 +328,11 @@ fn the_verdicts_equal_those_of_a_search_through_all_orders() {
             ],
             &[&[]],
         ),
-        case(shipped("Queue"), &["enqueue", "dequeue"], &[&[]]),
+        case(
+            configured("EXTENDS Queue", "INIT Init CONSTANT RequiredActions = {}"),
+            &["enqueue", "dequeue"],
+            &[&[]],
+        ),
         case(shipped("Log"), &["append", "produce", "read"], &[&[]]),
         case(bag, &["insert", "offer", "take", "size"], &[&[], &[1]]),
         case(own(FEED), &["append", "subscribe"], &[&[]]),

@@ -108,12 +108,49 @@ fn eventual_set() {
         "final_read -> {1}",
         "read -> {3}; final_read -> {1}",
     );
+}
 
-    let error = check(&api, start).unwrap_err().to_string();
-    assert!(
-        error.contains("no call of the action `FinalRead` succeeded"),
-        "{error}"
-    );
+#[test]
+fn a_history_needs_the_calls_that_can_show_a_loss() {
+    for (spec, text, expected) in [
+        (
+            "EventualSet",
+            "add(value = 1); read -> {}",
+            "`FinalRead` succeeded,",
+        ),
+        (
+            "EventualSet",
+            "add(key = 2, value = 1); final_read(key = 1) -> {}",
+            "`FinalRead` succeeded with key = 2,",
+        ),
+        ("Queue", "enqueue(value = 1); dequeue -> !", "`Dequeue`"),
+        (
+            "AtLeastOnce",
+            "enqueue(value = 1); dequeue -> ?",
+            "`Dequeue`",
+        ),
+    ] {
+        let error = check(&shipped(spec), text).unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn many_unknown_outcomes_do_not_hide_a_loss() {
+    for (spec, write, all) in [
+        ("EventualSet", "add(", "{7, 0}".to_owned()),
+        ("Topic", "send(key = 0, ", records("0@0=7 0@1=0")),
+        ("Topic", "send(key = 2, ", records("2@1=0 2@2=7")),
+    ] {
+        let mut start = String::new();
+        for value in 1..100 {
+            start += &format!("{write}value = {value}) -> ?;");
+        }
+        start += &format!("{write}value = 0) -> 1");
+
+        let correct = format!("final_read -> {all}");
+        assert_ends(&shipped(spec), &start, &correct, "final_read -> <<>>");
+    }
 }
 
 #[test]
@@ -146,6 +183,10 @@ fn bank() {
     let minus = |rest| format!("read -> <<-1, {rest}>>");
     assert_ends(&debts, "", &minus(11), &minus(10));
     rejection(&api, &minus(11));
+
+    rejection(&api, "read -> <<5, Nil>>");
+    rejection(&api, "read -> <<>>");
+    assert_accepts(&api, &format!("read -> <<{}>>", ["1"; 3_000].join(", ")));
 }
 
 #[test]
@@ -189,12 +230,17 @@ fn topic() {
 
     for (wrong, guarantee) in [
         (last("0@0=1 0@4=4"), "promised \\ Pairs"),
-        (read(0, "0@0=1 0@2=3"), "Pairs(new) \\ sent"),
-        (last("0@0=1 0@4=4 1@2=4 1@3=3"), "Pairs(new) \\ sent"),
+        (read(0, "0@0=1 0@2=3"), "Pairs(new) \\ DOMAIN sent"),
+        (last("0@0=1 0@4=4 1@2=4 1@3=3"), "Pairs(new) \\ DOMAIN sent"),
         (
             "send(key = 0, value = 6) -> 3".to_owned(),
             "record.offset < result'",
         ),
+        (
+            format!("transaction(value = 6) -> {}", records("0@3=6 1@3=6")),
+            "record.offset >= End",
+        ),
+        (read(1, "0@3=5"), "record.offset >= sent"),
         (read(0, "0@0=2"), "one.value = other.value"),
         (read(0, "0@0=1 0@1=1"), "one.offset = other.offset"),
         (read(0, "0@4=4"), "skipped = {}"),
@@ -219,6 +265,28 @@ fn topic() {
     let start = format!("{start}; {}; {}", last(least), poll(1, "0@0=1"));
     let again = poll(1, "0@4=4") + &poll(1, "0@0=1");
     assert_ends(&api, &start, &again, &poll(2, "0@4=4"));
+
+    let start = start + &poll(1, "0@4=4 0@6=5");
+    assert_ends(
+        &api,
+        &start,
+        &poll(1, "0@4=4 0@6=5"),
+        &poll(1, "0@0=1 0@6=5"),
+    );
+}
+
+#[test]
+fn a_send_may_overtake_a_transaction_that_overlaps_it() {
+    let mut calls = history(&format!(
+        "send(key = 0, value = 1) -> 1; send(key = 1, value = 2) -> 0
+         2: transaction(value = 3) -> {}; final_read -> {}",
+        records("0@0=3 1@1=3"),
+        records("0@0=3 0@1=1 1@0=2 1@1=3")
+    ));
+    calls.calls[2].called = 0;
+
+    let verdict = Checker::new(&shipped("Topic")).unwrap().check(&calls);
+    assert_eq!(verdict, Ok(Verdict::Accepted));
 }
 
 #[test]
