@@ -215,6 +215,13 @@ fn an_anomaly_that_the_spec_allows_is_not_the_cause() {
     let api = own("EXTENDS SnapshotIsolation\nRealTime == TRUE");
     let explanation = rejection(&api, &statements("a?x a+y1 a. b?y b+x2 b."));
     assert_eq!(explanation.cause(), "stale read");
+
+    // The reader also loses an update of `y`.
+    for level in ["MonotonicReads", "StrongReads"] {
+        let text = statements("a+x1 a+y2 a. b?x1 b?y b+y3 b.");
+        let cause = rejection(&shipped(level), &text).cause();
+        assert_eq!(cause, "observed transaction vanishes (OTV)");
+    }
 }
 
 #[test]

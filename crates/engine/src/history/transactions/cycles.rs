@@ -41,12 +41,29 @@ struct Edge<'t> {
 /// The values of one key in their order, each with the position of its transaction.
 type Versions<'t> = Vec<(usize, &'t Value)>;
 
+/// The cycles that can be the reason for a rejection. The spec allows the other cycles.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Relevant {
+    All,
+    AllButLostUpdates,
+    WithTime,
+}
+
+impl Relevant {
+    fn contains(self, kind: AnomalyKind) -> bool {
+        match self {
+            Relevant::All => true,
+            Relevant::AllButLostUpdates => kind != AnomalyKind::LostUpdate,
+            Relevant::WithTime => kind >= AnomalyKind::StaleRead,
+        }
+    }
+}
+
 /// Returns the cycle that explains why the transactions are rejected. No single read may be wrong.
-/// With `needs_time`, only cycles with the times of transactions count.
 pub(super) fn find_cycle<'t>(
     transactions: &'t [Transaction],
     writers: &Writers<'_>,
-    needs_time: bool,
+    relevant: Relevant,
 ) -> Option<(AnomalyKind, Vec<Fact>)> {
     if transactions.len() > MAX_TRANSACTIONS {
         return None;
@@ -62,9 +79,7 @@ pub(super) fn find_cycle<'t>(
             let kind = classify(cycle);
             let is_worse =
                 |(known, other): &(_, Vec<_>)| (kind, cycle.len()) < (*known, other.len());
-            if (kind >= AnomalyKind::StaleRead || !needs_time)
-                && worst.as_ref().is_none_or(is_worse)
-            {
+            if relevant.contains(kind) && worst.as_ref().is_none_or(is_worse) {
                 worst = Some((kind, cycle.to_vec()));
             }
         };
@@ -74,7 +89,7 @@ pub(super) fn find_cycle<'t>(
 
         // An order can fail for another reason than time. Otherwise an order without a cycle shows
         // that the spec forbids something else.
-        if needs_time && worst.is_none() {
+        if relevant == Relevant::WithTime && worst.is_none() {
             continue;
         }
         let worst = worst?;

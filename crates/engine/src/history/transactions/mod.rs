@@ -13,6 +13,7 @@ mod transaction;
 use std::collections::BTreeSet;
 
 use modelfuzz_adapter::operation::Operation;
+use modelfuzz_adapter::trace::Value;
 use modelfuzz_adapter::{Api, ApiSpec};
 
 pub use anomaly::{Anomaly, AnomalyKind, Fact};
@@ -23,6 +24,7 @@ use super::checker::Group;
 use super::likely_order::Values;
 use super::search::Model;
 use super::{ApiError, Call, Checker, Explanation, Verdict};
+use cycles::Relevant;
 use reduction::{Writers, reduce, select};
 
 /// The shipped specs with the names of their levels. Each level forbids more than those before it.
@@ -209,8 +211,15 @@ impl Checker {
             return None;
         };
 
+        let relevant = if needs_time {
+            Relevant::WithTime
+        } else if self.allows(&lost_update()) == Some(true) {
+            Relevant::AllButLostUpdates
+        } else {
+            Relevant::All
+        };
         anomaly.transactions = kept.iter().map(|position| all[*position].clone()).collect();
-        name(&reduced, needs_time, anomaly);
+        name(&reduced, relevant, anomaly);
 
         // A long history can be too hard for a level that rejects a part of it.
         for (position, (_, verdict)) in anomaly.levels.iter_mut().enumerate() {
@@ -253,13 +262,34 @@ fn seen_commits(all: &[Transaction]) -> BTreeSet<usize> {
     seen
 }
 
+/// Returns two overlapping transactions that both read a missing key, and then write the key.
+fn lost_update() -> [Transaction; 2] {
+    let statement = |access, value| Statement {
+        access,
+        key: Value::Int(0),
+        value,
+    };
+
+    [1_u8, 2].map(|number| Transaction {
+        number: number.into(),
+        client: None,
+        called: 0,
+        returned: Some(1),
+        status: Status::Committed,
+        steps: vec![
+            statement(Access::Read, Value::NIL),
+            statement(Access::Write, Value::Int(number.into())),
+        ],
+    })
+}
+
 /// Gives the anomaly of a reduced history its kind and its facts.
-fn name(reduced: &[Transaction], needs_time: bool, anomaly: &mut Anomaly) {
+fn name(reduced: &[Transaction], relevant: Relevant, anomaly: &mut Anomaly) {
     let writers = Writers::new(reduced).expect("the whole history has no value twice");
 
     if let Some((kind, fact)) = reads::find_wrong_read(reduced, &writers) {
         (anomaly.kind, anomaly.facts) = (Some(kind), vec![fact]);
-    } else if let Some((kind, facts)) = cycles::find_cycle(reduced, &writers, needs_time) {
+    } else if let Some((kind, facts)) = cycles::find_cycle(reduced, &writers, relevant) {
         (anomaly.kind, anomaly.facts) = (Some(kind), facts);
     }
 }
