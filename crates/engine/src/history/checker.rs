@@ -147,15 +147,6 @@ impl Checker {
         let groups = self.group(&calls)?;
         self.separate_keys = Some(groups.len()).filter(|count| *count > 1);
 
-        // A rejection counts even if the history lacks a required call.
-        let mut completeness = self.check_required(&calls, None);
-        for group in &groups {
-            let has_success = |call: &&Call| matches!(call.outcome, Outcome::Success(_));
-            if completeness.is_ok() && group.calls.iter().any(has_success) {
-                completeness = self.check_required(&group.calls, self.key_of(group));
-            }
-        }
-
         let mut hard = Vec::new();
         for group in groups {
             let is_long = group.calls.len() > MAX_CALLS_WITHOUT_GUESS;
@@ -167,13 +158,30 @@ impl Checker {
 
         let verdict = self.decide(hard, self.limit)?;
         if verdict == Verdict::Accepted {
-            completeness?;
+            self.check_required(&calls)?;
         }
         Ok(verdict)
     }
 
     /// Fails if the history or a key lacks a call without which the spec checks too little.
-    fn check_required(
+    fn check_required(&mut self, calls: &[&Call]) -> Result<(), ApiError> {
+        if self.model.conventions.required.is_empty() {
+            return Ok(());
+        }
+        self.require_actions(calls, None)?;
+
+        // A key without a success has nothing that the system could lose.
+        let is_success = |call: &&Call| matches!(call.outcome, Outcome::Success(_));
+        for group in self.group(calls)? {
+            if group.has_key && group.calls.iter().any(is_success) {
+                self.require_actions(&group.calls, self.key_of(&group))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails unless the calls have a success of each required action. The error names the key.
+    fn require_actions(
         &mut self,
         calls: &[&Call],
         key: Option<(String, Value)>,
