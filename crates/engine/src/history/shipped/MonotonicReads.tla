@@ -3,6 +3,7 @@
 \* a transaction that has seen a write also sees the other writes of the same commit.
 \* This implies the monotonic atomic view of Bailis and others (2013).
 EXTENDS TransactionSteps
+LOCAL INSTANCE FiniteSetsExt
 VARIABLE stores \* all stores so far, oldest first
 
 vars == <<store, stores>>
@@ -30,10 +31,9 @@ SeesTime(steps, index, time) ==
 RECURSIVE SeeInOrder(_, _, _)
 SeeInOrder(steps, index, time) ==
     IF index > Len(steps) THEN TRUE
-    ELSE IF time > Len(stores) THEN FALSE
     ELSE IF ~IsRead(steps[index]) THEN SeeInOrder(steps, index + 1, time)
-    ELSE IF SeesTime(steps, index, time) THEN SeeInOrder(steps, index + 1, time)
-    ELSE SeeInOrder(steps, index, time + 1)
+    ELSE LET times == {later \in time..Len(stores) : SeesTime(steps, index, later)}
+         IN  times # {} /\ SeeInOrder(steps, index + 1, Min(times))
 
 Transaction(steps) ==
     /\ SeeInOrder(steps, 1, 1)

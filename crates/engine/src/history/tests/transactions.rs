@@ -247,6 +247,19 @@ fn monotonic_reads_allow_read_skew_but_no_vanishing_transaction() {
 }
 
 #[test]
+fn a_read_may_follow_many_commits() {
+    let writes = statements(&"a=x1 a. ".repeat(1_500));
+    let text = writes + "\n" + &statements("a=x2 a. a:x2 a.");
+
+    for level in ["ReadCommitted", "MonotonicReads", "StrongReads"] {
+        // Otherwise the search could move the last write to the start.
+        let mut api = shipped(level);
+        api.consistency = Consistency::Sequential;
+        assert_accepts(&api, &text);
+    }
+}
+
+#[test]
 fn strong_reads_see_all_earlier_commits() {
     let mut api = shipped("StrongReads");
     for text in [
