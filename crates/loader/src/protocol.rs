@@ -148,6 +148,10 @@ pub enum Command {
     Finished { connection: Connection },
     /// Says that the other end has closed the connection.
     Closed { connection: Connection },
+    /// Ends a connection with `ECONNRESET`.
+    Reset { connection: Connection },
+    /// Ends a connection, or an attempt to connect, with `ETIMEDOUT`.
+    TimedOut { connection: Connection },
     /// Delivers a datagram.
     Datagram {
         from: SocketAddr,
@@ -175,6 +179,8 @@ pub enum Command {
     EndPauses,
     /// Kills one of the children that [`Report::Waits`] has counted. The oldest has the index 0.
     Kill { index: u16 },
+    /// Sends SIGTERM to the main processes, and later to the processes that they leave behind.
+    Terminate,
 
     /// Copies the process. The frame carries the two sockets of the copy. The server does not run,
     /// and the answer is [`Report::Copied`]. The copy prepares for [`Command::Rewind`] if its used
@@ -185,6 +191,8 @@ pub enum Command {
     Rewind,
     /// Asks for [`Report::Disk`]. The server does not run.
     SendDisk,
+    /// Asks for [`Report::Resets`]. The server does not run.
+    ListResets,
     /// Selects the process for the next two commands. The oldest process has the index 0. The answer
     /// is [`Report::Selected`].
     Select { index: usize },
@@ -226,6 +234,15 @@ pub enum Report {
     Finishes { connection: Connection },
     /// The server has closed a connection.
     Closes { connection: Connection },
+    /// The server has closed a connection with an RST, for example because it had unread data.
+    Aborts { connection: Connection },
+    /// A connection has these timeouts. Until this report, it has the default ones.
+    SetsTimeouts {
+        connection: Connection,
+        timeouts: TcpTimeouts,
+    },
+    /// The connections that would end with an RST instead of a FIN if the server were killed now.
+    Resets { connections: Vec<Connection> },
     /// The server sends a datagram.
     Datagram {
         from: SocketAddr,
@@ -322,6 +339,35 @@ pub enum Ending {
     Crash,
 }
 
+/// The socket options that decide when TCP gives up on a silent peer. See tcp(7).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TcpTimeouts {
+    /// `SO_KEEPALIVE`.
+    pub has_keepalive: bool,
+    /// `TCP_KEEPIDLE`, in seconds.
+    pub idle: u32,
+    /// `TCP_KEEPINTVL`, in seconds.
+    pub interval: u32,
+    /// `TCP_KEEPCNT`.
+    pub probes: u32,
+    /// `TCP_SYNCNT`.
+    pub syn_retries: u32,
+    /// `TCP_USER_TIMEOUT`, in milliseconds. Zero turns it off.
+    pub user_timeout: u32,
+}
+
+impl TcpTimeouts {
+    /// Linux's defaults.
+    pub const DEFAULT: TcpTimeouts = TcpTimeouts {
+        has_keepalive: false,
+        idle: 7200,
+        interval: 75,
+        probes: 9,
+        syn_retries: 6,
+        user_timeout: 0,
+    };
+}
+
 /// The address of a socket that receives connections or datagrams.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Port {
@@ -409,6 +455,15 @@ encode_struct!(FilePart {
     start_in_huge_page
 });
 
+encode_struct!(TcpTimeouts {
+    has_keepalive,
+    idle,
+    interval,
+    probes,
+    syn_retries,
+    user_timeout
+});
+
 encode_struct!(Port {
     is_udp,
     address,
@@ -448,6 +503,10 @@ encode_enum!(Command {
     22 => EndPauses {},
     23 => Rewind {},
     24 => Preload { part },
+    25 => Reset { connection },
+    26 => TimedOut { connection },
+    27 => ListResets {},
+    28 => Terminate {},
     29 => Acknowledged { connection, count },
     30 => SendImage {},
     31 => SendMemory { start, end },
@@ -481,6 +540,9 @@ encode_enum!(Report {
     19 => Needs { part },
     20 => Preloaded {},
     21 => Asserts { bytes },
+    23 => Aborts { connection },
+    24 => SetsTimeouts { connection, timeouts },
+    25 => Resets { connections },
     26 => Acknowledges { connection, count },
     27 => LacksSpace { connection },
     28 => Lacks { feature },

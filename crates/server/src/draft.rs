@@ -152,7 +152,7 @@ fn observe(
     cluster.operate_until(TIMEOUT, listens, &mut Trace::new());
     let mut start_time = 0;
     if listens(cluster) {
-        start_time = (cluster.nodes[FIRST.index()].clock() - START) / MILLISECOND;
+        start_time = (cluster.now() - START) / MILLISECOND;
     }
 
     cluster.operate(SETTLE, &mut Trace::new());

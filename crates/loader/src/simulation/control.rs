@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::Node;
+use super::linux::{ECONNREFUSED, ECONNRESET, ETIMEDOUT};
 use super::machine::cpu;
 use super::machine::kernel::{self, Sockets};
 use super::machine::preload::Preloaded;
@@ -221,6 +222,10 @@ impl Node {
                         self.control.send(Report::Disk { part });
                     }
                 }
+                [Command::ListResets] => {
+                    let connections = self.connections_that_reset();
+                    self.control.send(Report::Resets { connections });
+                }
                 &[Command::Select { index }] => {
                     let pid = self.living().nth(index).map(|(pid, _)| pid);
                     self.switch_process(pid.unwrap_or(self.running));
@@ -298,8 +303,10 @@ impl Node {
                 from,
                 to,
             } => self.accept_connection(connection, from, to),
-            Command::Connected { connection } => self.finish_connect(connection, true),
-            Command::Refused { connection } => self.finish_connect(connection, false),
+            Command::Connected { connection } => self.finish_connect(connection),
+            Command::Refused { connection } => self.fail_connection(connection, ECONNREFUSED),
+            Command::Reset { connection } => self.fail_connection(connection, ECONNRESET),
+            Command::TimedOut { connection } => self.fail_connection(connection, ETIMEDOUT),
             Command::Deliver { connection, bytes } => self.receive_bytes(connection, &bytes),
             Command::Acknowledged { connection, count } => {
                 self.receive_acknowledgement(connection, count)
@@ -319,6 +326,7 @@ impl Node {
                 self.recompute_timeouts(|wait| wait == Wait::Disk);
             }
             Command::Kill { index } => self.kill_child(index),
+            Command::Terminate => self.terminate(),
             Command::Late { count } => self.scheduler.late_runs = count,
             Command::PauseThread { point, duration } => self.thread_pauses.plan(point, duration),
             Command::CountPoints { counts } => self.thread_pauses.ignores_points = !counts,
@@ -332,6 +340,7 @@ impl Node {
             | Command::Preload { .. }
             | Command::Rewind
             | Command::SendDisk
+            | Command::ListResets
             | Command::Select { .. }
             | Command::ReceiveDisk { .. }
             | Command::SendImage

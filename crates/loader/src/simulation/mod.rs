@@ -130,6 +130,8 @@ struct Node {
     loaded: Option<Pid>,
     /// The last id of a process or thread.
     last_id: Pid,
+    /// Whether a graceful shutdown has begun.
+    is_terminating: bool,
     scheduler: Scheduler,
     thread_pauses: ThreadPauses,
 }
@@ -184,6 +186,7 @@ impl Node {
             threads: alloc::vec![Thread::new(pid, pid)],
             loaded: None,
             last_id: pid,
+            is_terminating: false,
             scheduler: Scheduler::default(),
             thread_pauses: ThreadPauses::default(),
         }

@@ -56,6 +56,7 @@ impl Cluster {
         if let Some(sender) = self.network.peer(End::node(id, connection)) {
             let node = &mut self.nodes[sender.host.index()];
             node.acknowledgements.add(sender.id, count);
+            self.network.set_stalled(sender, false);
         }
     }
 
@@ -63,7 +64,8 @@ impl Cluster {
     pub(super) fn run_senders(&mut self, trace: &mut Trace) {
         for _ in 0..MAX_ANSWERS {
             let mut nodes = (0..).map(NodeId).zip(&self.nodes);
-            match nodes.find(|(_, node)| node.acknowledgements.are_awaited()) {
+            match nodes.find(|(id, node)| node.acknowledgements.are_awaited() && self.can_run(*id))
+            {
                 Some((id, _)) => self.run_alone(id, [], trace),
                 None => return,
             }

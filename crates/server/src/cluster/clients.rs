@@ -6,12 +6,14 @@ use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
 
 use super::Cluster;
-use super::time::MAX_OPERATIONS;
 use crate::config::port;
 use crate::workload::client::ClientFault;
 
 /// The time within which the client program must read a call.
 const READ_TIMEOUT: i64 = 2 * SECOND;
+
+/// The maximum number of requests and packets in one call of [`Cluster::serve_clients`].
+const MAX_OPERATIONS: usize = 50_000;
 
 impl Cluster {
     /// Tells the clients where a node listens now.
@@ -37,7 +39,7 @@ impl Cluster {
     }
 
     /// Delivers the requests of the clients, and all packets from and to the client program. No
-    /// time passes.
+    /// timer fires.
     pub(crate) fn serve_clients(&mut self, trace: &mut Trace) {
         for _ in 0..MAX_OPERATIONS {
             if self.send_request(trace) {
@@ -74,7 +76,7 @@ impl Cluster {
             "has closed its standard input or output".to_owned()
         } else if node
             .unread_since
-            .is_some_and(|since| node.clock - since > READ_TIMEOUT)
+            .is_some_and(|since| self.now - since > READ_TIMEOUT)
         {
             format!(
                 "hangs: it has not read its next call for {} seconds",
@@ -129,7 +131,8 @@ impl Cluster {
             ClientFault::Requests => self.network.delayed.insert((program, id)),
             ClientFault::Replies => self.network.delayed.insert((id, program)),
             ClientFault::Break => {
-                let ends = self.network.ends_between(program, id);
+                let mut ends = self.network.open_ends(program);
+                ends.retain(|end| self.network.destination(*end) == Some(id));
                 for end in &ends {
                     self.cut(*end, id, trace);
                 }

@@ -66,7 +66,7 @@ impl Cluster {
     /// Lets a server that has begun to report a crash run alone for a moment, so that the cause
     /// does not depend on the schedule. Returns the ending if the process ends.
     pub(super) fn await_end_of_report(&mut self, id: NodeId) -> Option<Ending> {
-        let start = self.nodes[id.index()].clock;
+        let start = self.now;
 
         for run in 1..=REPORT_RUNS {
             let now = start + run * REPORT_INTERVAL;

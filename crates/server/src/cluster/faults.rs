@@ -71,6 +71,8 @@ pub(crate) struct Faults {
     has_pause: bool,
     /// The time for which the node has gone on since the schedule has last killed one of its processes.
     since_kill: Option<i64>,
+    /// Whether the schedule has sent SIGTERM.
+    pub is_terminating: bool,
     /// Commands for the next run of the process.
     commands: Vec<Command>,
 }
@@ -199,6 +201,17 @@ impl Faults {
     pub(crate) fn explain(&self, ending: Ending) -> Option<Crash> {
         if ending == Ending::Crash {
             return Some(self.planned_crash.expect("only a planned crash happens"));
+        }
+
+        // No exit code is wrong: the JVM uses 143, and many servers use 1 for an interrupted start.
+        const TERM: u32 = libc::SIGTERM.cast_unsigned();
+        if self.is_terminating
+            && matches!(
+                ending,
+                Ending::Exit { .. } | Ending::Signal { signal: TERM }
+            )
+        {
+            return Some(Crash::Keep);
         }
 
         let (time, _) = self.last_reason(ending)?;

@@ -54,13 +54,12 @@ impl Cluster {
             Command::Deliver { connection, bytes },
         ];
 
-        let node = &mut self.nodes[id.index()];
         let Some(process) = &mut self.processes.0[id.index()] else {
             return Ok(Vec::new());
         };
         for _ in 0..REPLY_RUNS {
-            node.clock += REPLY_INTERVAL;
-            commands.push(Command::Time { now: node.clock });
+            self.now += REPLY_INTERVAL;
+            commands.push(Command::Time { now: self.now });
 
             for report in process.run(&commands)? {
                 if let Report::Sends {

@@ -55,7 +55,9 @@ impl Splitter {
 pub(crate) fn describe(packet: &Packet) -> Value {
     match packet {
         Packet::Connect { .. } => Value::str("connect"),
-        Packet::Finish | Packet::Close | Packet::Reset(_) => Value::str("close"),
+        Packet::Finish | Packet::Close => Value::str("close"),
+        Packet::Reset => Value::str("reset"),
+        Packet::Probe => Value::str("probe"),
         Packet::Data(bytes) | Packet::Datagram { bytes, .. } => {
             words(bytes).map_or(Value::str("data"), Value::from)
         }

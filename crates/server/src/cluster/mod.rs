@@ -13,7 +13,9 @@ pub(crate) mod missing_features;
 mod network;
 pub(crate) mod output;
 pub(crate) mod setup_errors;
-mod time;
+mod shutdown;
+mod skew;
+pub(crate) mod time;
 mod traffic;
 
 use std::collections::BTreeSet;
@@ -32,7 +34,7 @@ use failure::Failed;
 use missing_features::MissingFeatures;
 
 use crate::cluster::faults::{Crash, Faults, NewFaults};
-use crate::cluster::network::Network;
+use crate::cluster::network::{End, Network, Packet};
 use crate::cluster::output::Output;
 use crate::cluster::setup_errors::SetupErrors;
 use crate::process::restart::{GENERATIONS, Restarts};
@@ -49,11 +51,9 @@ const MAX_SAVED: u64 = 128 << 20;
 /// The state of a node outside of its process.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Node {
-    /// The time of the node, in nanoseconds since 1970.
-    clock: i64,
-    /// The difference between the wall clock of the node and `clock`.
+    /// The difference between the node's wall clock and the cluster's time.
     wall_offset: i64,
-    /// The time that the process knows. It is behind if time has passed without a timer.
+    /// The time at which the process last ran.
     known_time: i64,
     /// The time until which the process waits.
     next_timer: Option<i64>,
@@ -96,11 +96,15 @@ pub(crate) struct Cluster {
     /// The servers, and then the client program if there is one.
     pub nodes: Vec<Node>,
     processes: Processes,
+    /// The time, in nanoseconds since 1970.
+    now: i64,
+    /// The largest wall clock offset that any node has had.
+    max_wall_offset: i64,
     /// The number of servers.
     size: u8,
     /// The servers that only the choice `join` starts.
     pub new_nodes: Vec<NodeId>,
-    /// The sentences about lost data that each report of a failure needs.
+    /// What a failure report says about the faults, such as lost data and clock skew.
     pub notes: Vec<String>,
     pub network: Network,
     pub clients: Clients,
@@ -133,6 +137,8 @@ impl Cluster {
         Cluster {
             nodes: Vec::new(),
             processes: Processes::default(),
+            now: START,
+            max_wall_offset: 0,
             size,
             new_nodes: Vec::new(),
             notes: Vec::new(),
@@ -159,8 +165,8 @@ impl Cluster {
         trace: &mut Trace,
     ) -> io::Result<()> {
         for (launch, _) in &launches {
+            self.max_wall_offset = launch.wall_offset;
             self.nodes.push(Node {
-                clock: START,
                 has_run: true,
                 wall_offset: launch.wall_offset,
                 ..Node::default()
@@ -227,6 +233,10 @@ impl Cluster {
         self.processes.0[id.index()].is_some()
     }
 
+    fn can_run(&self, id: NodeId) -> bool {
+        self.is_up(id) && self.network.suspended != Some(id)
+    }
+
     /// Returns the current disk of a node.
     pub(crate) fn disk(&mut self, id: NodeId) -> io::Result<Disk> {
         match (
@@ -267,10 +277,14 @@ impl Cluster {
         }
 
         let node = &mut self.nodes[id.index()];
+        if self.network.suspended == Some(id) {
+            return node.answers.extend(new_commands);
+        }
+
         node.has_run = true;
         let mut commands = node.faults.take_commands();
-        if node.known_time < node.clock {
-            commands.push(Command::Time { now: node.clock });
+        if node.known_time < self.now {
+            commands.push(Command::Time { now: self.now });
         }
         node.acknowledgements.move_to(&mut commands);
         commands.append(&mut node.answers);
@@ -295,7 +309,12 @@ impl Cluster {
     }
 
     fn handle(&mut self, id: NodeId, reports: Vec<Report>, trace: &mut Trace) {
-        // The last report has the time of the faults.
+        // The last report has the time of the packets and the faults.
+        let start = self.now;
+        if let Some(Report::Waits { now, .. } | Report::Ended { now, .. }) = reports.last() {
+            self.now = start.max(*now);
+        }
+
         let new_faults = NewFaults::of(&reports);
         let mut has_exited = false;
         let had_failure = self.failure.is_some();
@@ -326,9 +345,25 @@ impl Cluster {
                 Report::Acknowledges { connection, count } => {
                     self.handle_acknowledgement(id, connection, count)
                 }
-                Report::LacksSpace { connection } => node.acknowledgements.await_next(connection),
-                Report::Finishes { connection } => self.handle_end(id, connection, false, trace),
-                Report::Closes { connection } => self.handle_end(id, connection, true, trace),
+                Report::LacksSpace { connection } => {
+                    node.acknowledgements.await_next(connection);
+                    self.network.set_stalled(End::node(id, connection), true);
+                }
+                Report::SetsTimeouts {
+                    connection,
+                    timeouts,
+                } => self
+                    .network
+                    .set_timeouts(End::node(id, connection), timeouts, self.now),
+                Report::Finishes { connection } => {
+                    self.handle_end(id, connection, Packet::Finish, trace)
+                }
+                Report::Closes { connection } => {
+                    self.handle_end(id, connection, Packet::Close, trace)
+                }
+                Report::Aborts { connection } => {
+                    self.handle_end(id, connection, Packet::Reset, trace)
+                }
                 Report::Datagram { from, to, bytes } => self.handle_datagram(id, from, to, bytes),
 
                 Report::Prints { bytes } => self.output.print(id, &bytes, trace),
@@ -354,18 +389,19 @@ impl Cluster {
                     children,
                     has_unread_input,
                 } => {
-                    node.finish_run(now, new_faults);
+                    node.finish_run(start, now, new_faults);
                     node.next_timer = until;
                     node.children = children;
                     node.unread_since = has_unread_input.then(|| node.unread_since.unwrap_or(now));
                     self.add_to_hash((id.0, digest));
                 }
                 Report::Ended { now, ending } => {
-                    node.finish_run(now, new_faults);
+                    node.finish_run(start, now, new_faults);
                     self.handle_ending(id, ending, trace);
                 }
                 Report::Paused { .. }
                 | Report::Uses { .. }
+                | Report::Resets { .. }
                 | Report::Selected { .. }
                 | Report::Image { .. }
                 | Report::Memory { .. }
@@ -472,10 +508,11 @@ impl Cluster {
         trace.push(crash.event(id));
     }
 
-    /// Ends the process of a node, keeps its disk and closes its connections. The real process
+    /// Ends the process of a node, keeps its disk and ends its connections. The real process
     /// lives until the result is dropped.
     fn stop(&mut self, id: NodeId, crash: Crash) -> Option<Process> {
-        let mut disk = match self.disk(id) {
+        let disk = self.end_connections(id, crash).and_then(|()| self.disk(id));
+        let mut disk = match disk {
             Ok(disk) => disk,
             Err(error) => {
                 self.lose_control(id, &error);
@@ -485,7 +522,7 @@ impl Cluster {
         let process = self.processes.0[id.index()].take();
 
         let node = &mut self.nodes[id.index()];
-        disk.set_time(node.clock, node.clock + node.wall_offset);
+        disk.set_time(self.now, self.now + node.wall_offset);
         match crash {
             Crash::Keep => {}
             Crash::Tear { variant } => disk.tear(variant),
@@ -508,7 +545,6 @@ impl Cluster {
         self.output.end_process(id);
         self.sdk_output.end_process(id);
         self.clients.lose_node(id);
-        self.network.crash(id);
         process
     }
 
@@ -531,16 +567,17 @@ impl Cluster {
         // Later restarts use the same paused servers again, but must not repeat their numbers.
         let seed = u64::from(node.restarts / GENERATIONS);
         node.restarts += 1;
-        node.known_time = node.clock;
 
         // No real restart is instant. Redis relies on this, and names files after its process ID
         // and the millisecond.
-        node.wall_offset += MILLISECOND;
+        self.now += MILLISECOND;
+        node.known_time = self.now;
+        self.network.power_on(id);
 
         // Packets for the connections of earlier processes may still be on their way.
         let commands = [
             Command::Resume {
-                now: node.clock,
+                now: self.now,
                 first_connection: u64::from(node.restarts) << 32,
                 seed,
             },

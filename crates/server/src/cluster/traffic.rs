@@ -1,5 +1,6 @@
 //! Passes packets from the processes to the network, and back.
 
+use std::io;
 use std::net::SocketAddr;
 
 use modelfuzz_adapter::cluster::{Moved, Movement};
@@ -8,6 +9,8 @@ use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_OUTPUT};
 
 use super::Cluster;
+use super::faults::Crash;
+use super::time::STEP;
 use crate::cluster::message::{self, MessageStage};
 use crate::cluster::network::{End, Packet};
 
@@ -33,11 +36,11 @@ impl Cluster {
         to: SocketAddr,
     ) {
         match self.receiver(id, false, to) {
-            Some(receiver) => self.send(
-                End::node(id, connection),
-                receiver,
-                Packet::Connect { from, to },
-            ),
+            Some(receiver) => {
+                let end = End::node(id, connection);
+                self.network.open(end, receiver, self.now);
+                self.send(end, receiver, Packet::Connect { from, to });
+            }
             None => self.nodes[id.index()]
                 .answers
                 .push(Command::Refused { connection }),
@@ -99,28 +102,52 @@ impl Cluster {
         &mut self,
         id: NodeId,
         connection: Connection,
-        is_closed: bool,
+        packet: Packet,
         trace: &mut Trace,
     ) {
         if self.clients.has_connection(connection) {
             return self.clients.receive_end(id, connection, trace);
         }
 
-        let from = End::node(id, connection);
-        if let Some(to) = self.network.destination(from) {
-            let packet = if is_closed {
-                Packet::Close
-            } else {
-                Packet::Finish
-            };
+        self.send_end(End::node(id, connection), packet);
+    }
+
+    fn send_end(&mut self, from: End, packet: Packet) {
+        let to = if packet == Packet::Finish {
+            self.network.destination(from)
+        } else {
+            self.network.close(from, &packet, self.now)
+        };
+
+        if let Some(to) = to {
             self.send(from, to, packet);
         }
+    }
+
+    /// Ends the connections of a node that is crashing. Its process must still exist.
+    pub(super) fn end_connections(&mut self, id: NodeId, crash: Crash) -> io::Result<()> {
+        if crash != Crash::Keep {
+            self.network.power_off(id, self.now);
+            return Ok(());
+        }
+
+        let process = self.processes.0[id.index()].as_mut();
+        let resets = process.expect("only a running node crashes").resets()?;
+        for end in self.network.open_ends(id) {
+            let packet = if resets.contains(&end.id) {
+                Packet::Reset
+            } else {
+                Packet::Close
+            };
+            self.send_end(end, packet);
+        }
+        Ok(())
     }
 
     fn send(&mut self, from: End, to: NodeId, packet: Packet) {
         let is_recorded = self.movements.is_some();
         let described = is_recorded.then(|| (message::describe(&packet), message::label(&packet)));
-        let number = self.network.send(from, to, packet);
+        let number = self.network.send(from, to, packet, self.now);
 
         if let Some((content, label)) = described {
             self.record_movement(
@@ -152,7 +179,8 @@ impl Cluster {
     /// Delivers the next packet from one node to another. The link must have a packet.
     pub(crate) fn deliver(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) {
         let next = self.network.take(from, to);
-        let (end, number, packet) = next.expect("the link has a packet");
+        let (end, sent) = next.expect("the link has a packet");
+        self.now += STEP;
 
         // Without a spec of the user, deliveries are the events that measure coverage.
         let is_visible = self.are_servers(from, to);
@@ -160,12 +188,12 @@ impl Cluster {
             let event = Event::new("Deliver")
                 .with("i", Value::Node(from))
                 .with("j", Value::Node(to))
-                .with("m", message::describe(&packet));
+                .with("m", message::describe(&sent.packet));
             trace.push(event);
         }
         let arrives = self.is_up(to);
         self.record_movement(
-            number,
+            sent.number,
             from,
             to,
             if arrives {
@@ -175,7 +203,8 @@ impl Cluster {
             },
         );
 
-        let command = match (packet, self.network.peer(end).map(|peer| peer.id)) {
+        let connection = self.network.arrive(end, to, &sent, self.now);
+        let command = match (sent.packet, connection) {
             (
                 Packet::Connect {
                     from: source,
@@ -194,13 +223,10 @@ impl Cluster {
                 Command::Deliver { connection, bytes }
             }
             (Packet::Finish, Some(connection)) => Command::Finished { connection },
-            (Packet::Close, Some(connection)) => {
-                self.network.remove(end);
-                Command::Closed { connection }
-            }
-            (Packet::Reset(connection), _) => Command::Closed { connection },
-            // The connection was closed while the packet was on its way.
-            (_, None) => return,
+            (Packet::Close, Some(connection)) => Command::Closed { connection },
+            (Packet::Reset, Some(connection)) => Command::Reset { connection },
+            // The kernel handles these packets without the process.
+            (Packet::Probe, _) | (_, None) => return,
         };
         self.run(to, [command], trace);
     }
@@ -215,13 +241,12 @@ impl Cluster {
         to: SocketAddr,
         trace: &mut Trace,
     ) {
+        let end = End::node(caller, connection);
         if !self.listens(id, false, to) {
-            return self.run(caller, [Command::Refused { connection }], trace);
+            return self.refuse(end, trace);
         }
 
-        let accepted = self.network.new_connection();
-        self.network
-            .establish(End::node(caller, connection), End::node(id, accepted));
+        let accepted = self.network.establish(end, self.now);
         self.run(
             id,
             [Command::Accept {
@@ -232,6 +257,17 @@ impl Cluster {
             trace,
         );
         self.run(caller, [Command::Connected { connection }], trace);
+    }
+
+    fn refuse(&mut self, caller: End, trace: &mut Trace) {
+        self.network.discard(caller, self.now);
+        self.run(
+            caller.host,
+            [Command::Refused {
+                connection: caller.id,
+            }],
+            trace,
+        );
     }
 
     /// Loses the next datagram from one node to another, or breaks the connection that would
@@ -246,11 +282,10 @@ impl Cluster {
 
     /// Breaks the connection from an end to a node.
     pub(super) fn cut(&mut self, end: End, to: NodeId, trace: &mut Trace) {
-        let from = end.host;
-        for (message, packet) in self.network.cut(end) {
-            self.record_movement(message, from, to, Moved::Lost);
-            if let Packet::Connect { .. } = packet {
-                self.run(from, [Command::Refused { connection: end.id }], trace);
+        for lost in self.network.cut(end, self.now) {
+            self.record_movement(lost.number, end.host, to, Moved::Lost);
+            if let Packet::Connect { .. } = lost.packet {
+                self.refuse(end, trace);
             }
         }
     }

@@ -8,12 +8,9 @@ use std::sync::LazyLock;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_loader::protocol::{LIBRARY_CACHE, Launch, Role, START};
 
+use crate::cluster::time::STEP;
 use crate::config::{ClusterFile, here};
 use crate::process::{environment, path_search};
-
-/// The difference between the wall clocks of two nodes, in nanoseconds. Many servers seed their
-/// random numbers with the time.
-const CLOCK_SKEW: i64 = 1009;
 
 /// The cache of the dynamic linker at the start of the run. Each installed package changes the real
 /// file. Zeros round up the size, because the size determines the addresses of libraries.
@@ -73,8 +70,8 @@ pub(crate) fn describe(
         environment,
         library_cache: FIRST_LIBRARY_CACHE.clone(),
         probes,
-        now: START,
-        wall_offset: file.start_date() - START + CLOCK_SKEW * i64::from(id.0),
+        now: START + STEP * i64::from(id.0),
+        wall_offset: file.start_date() - START,
         first_connection: 1,
         role: if id.0 == nodes {
             Role::Client

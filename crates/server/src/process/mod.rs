@@ -25,7 +25,7 @@ use std::time::Duration;
 use modelfuzz_loader::disk::{Disk, Transfer};
 use modelfuzz_loader::image::Image;
 use modelfuzz_loader::protocol::{
-    Command, FRAME_HEADER, HANG_SECONDS, Launch, Report, decode_frame, encode_frame,
+    Command, Connection, FRAME_HEADER, HANG_SECONDS, Launch, Report, decode_frame, encode_frame,
 };
 
 use crate::debug::Stack;
@@ -353,6 +353,14 @@ impl Process {
         match self.run(&[Command::Select { index }])?.pop() {
             Some(Report::Selected { pid }) => Ok(pid),
             _ => Err(io::Error::other("its process did not list its children")),
+        }
+    }
+
+    /// Lists the connections that end with an RST if the server is killed now.
+    pub(crate) fn resets(&mut self) -> io::Result<Vec<Connection>> {
+        match self.run(&[Command::ListResets])?.pop() {
+            Some(Report::Resets { connections }) => Ok(connections),
+            _ => Err(io::Error::other("its process did not list its connections")),
         }
     }
 

@@ -62,7 +62,7 @@ impl Servers {
         possible: impl Fn(NodeId, NodeId) -> bool,
     ) -> Option<(NodeId, NodeId)> {
         link.resolve(self.nodes(), |from, to| {
-            self.has_packets(from, to) && possible(from, to)
+            self.cluster.network.has_packets(from, to) && possible(from, to)
         })
     }
 
@@ -78,7 +78,7 @@ impl Servers {
         let (from, to) = self.pick_link(link, |_, _| true)?;
 
         let mut delivered = 0;
-        while delivered < count && self.has_packets(from, to) {
+        while delivered < count && self.cluster.network.has_packets(from, to) {
             self.cluster.deliver(from, to, trace);
             delivered += 1;
         }
@@ -122,7 +122,7 @@ impl Servers {
         })
     }
 
-    /// Advances the clock of one node, while the clocks of the other nodes stand still.
+    /// Suspends one node for long enough that its timers expire.
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
 
@@ -130,9 +130,8 @@ impl Servers {
         if !self.cluster.output.has_events() {
             trace.push(Event::new("Timeout").with("i", Value::Node(id)));
         }
-        let clock = self.cluster.nodes[id.index()].clock();
-        let time = clock + i64::from(self.file.timeout) * MILLISECOND;
-        self.cluster.pass_time(id, time, time, trace);
+        let duration = i64::from(self.file.timeout) * MILLISECOND;
+        self.cluster.suspend(id, duration, trace);
 
         Some(Choice::Timeout {
             node: NodeRef::to(id),
@@ -214,6 +213,7 @@ impl Servers {
                 has_effect = true;
             }
         }
+        has_effect |= self.cluster.remove_skew(trace);
 
         if has_effect { Some(Choice::Heal) } else { None }
     }

@@ -63,7 +63,7 @@ pub(super) fn crash_at(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
     choices
 }
 
-pub(super) fn tear(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
+pub(super) fn after_write(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
     if rng.percent(WRITE_PERCENT) {
         vec![write(fault.node, 1), Choice::Fault(fault)]
     } else {

@@ -19,9 +19,10 @@
 //! lose-names n1         crash n1, and also lose the names whose folder was not synced
 //! join n4               start the new node n4
 //! await n1 4            let the cluster work for 4 ticks, or until n1 prints a new kind of line
+//! stop n1               send SIGTERM to n1, and SIGKILL if it still runs after the grace period
 //! ```
 //!
-//! `heal` also cancels each `crash-at`, `slow` and `pause`.
+//! `heal` also cancels each `crash-at`, `slow` and `pause`, and removes clock skew.
 
 use std::sync::LazyLock;
 
@@ -30,7 +31,6 @@ use modelfuzz_adapter::schedule::fault::{Fault, FaultKind, FaultTable, Number, R
 use modelfuzz_adapter::schedule::{NodeRef, Unsynced};
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_loader::disk::Damage;
-use modelfuzz_loader::protocol::SECOND;
 
 use super::{Servers, fault_draws};
 use crate::cluster::faults::{Crash, DiskFault};
@@ -84,7 +84,7 @@ const ROWS: &[Row] = &[
                 is_delayed: false,
                 counts_as: &[Unsynced::Lost],
             },
-            draw: fault_draws::tear,
+            draw: fault_draws::after_write,
             ..FaultKind::new("tear")
         },
         Servers::tear,
@@ -166,7 +166,7 @@ const ROWS: &[Row] = &[
                 is_delayed: false,
                 counts_as: &[Unsynced::Lost],
             },
-            draw: fault_draws::tear,
+            draw: fault_draws::after_write,
             ..FaultKind::new("lose-names")
         },
         Servers::lose_names,
@@ -179,6 +179,18 @@ const ROWS: &[Row] = &[
             ..FaultKind::new("await")
         },
         Servers::await_line,
+    ),
+    (
+        FaultKind {
+            role: Role::Crash {
+                weight: Role::ORDINARY_WEIGHT,
+                is_delayed: false,
+                counts_as: &[Unsynced::Kept],
+            },
+            draw: fault_draws::after_write,
+            ..FaultKind::new("stop")
+        },
+        Servers::shut_down,
     ),
 ];
 
@@ -258,7 +270,7 @@ impl Servers {
         let id = self.pick_node(fault.node, |_| true)?;
         let seconds = i64::from(fault.number.signum()) * 4_i64.pow(u32::from(count(fault)) - 1);
 
-        self.cluster.jump(id, seconds * SECOND, trace);
+        self.cluster.jump(id, seconds, trace);
         Some(on_node(fault, id))
     }
 
@@ -299,6 +311,12 @@ impl Servers {
     fn lose_names(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
         let node = self.crash(fault.node, Crash::LoseNames, trace)?;
         Some(Fault { node, ..fault })
+    }
+
+    fn shut_down(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
+        let id = self.pick_node(fault.node, |id| self.cluster.is_up(id))?;
+        self.cluster.shut_down(id, trace);
+        Some(on_node(fault, id))
     }
 
     fn join(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {

@@ -72,7 +72,7 @@ fn repeat(
     setup_errors: &SetupErrors,
     trace: &mut Trace,
 ) -> Result<(), String> {
-    let deadline = cluster.nodes[id.index()].clock() + TIMEOUT;
+    let deadline = cluster.now() + TIMEOUT;
     let (place, request) = (&step.plan.place, &step.plan.name);
 
     loop {
@@ -94,7 +94,7 @@ fn repeat(
             return Ok(());
         };
 
-        if cluster.nodes[id.index()].clock() >= deadline {
+        if cluster.now() >= deadline {
             return Err(format!(
                 "{place}: the request `{request}` failed on {id} for {} seconds: {reason}\n\
                  help: correct the request, or add an earlier step that prepares it{}",

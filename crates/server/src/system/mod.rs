@@ -91,12 +91,6 @@ impl Servers {
             affinity: Affinity::current(),
         })
     }
-
-    /// Returns whether a link can deliver: it has packets, and no partition cuts it.
-    fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
-        let network = &self.cluster.network;
-        network.has_packets(from, to) && !network.is_cut(from, to)
-    }
 }
 
 /// Prints a warning, unless it was printed before. `check-target` starts the cluster many times.
@@ -155,10 +149,7 @@ impl System for Servers {
     }
 
     fn elapsed(&self) -> Duration {
-        let mut nanoseconds = 0;
-        for (node, at_start) in self.cluster.nodes.iter().zip(&self.start.formed.nodes) {
-            nanoseconds = nanoseconds.max(node.clock() - at_start.clock());
-        }
+        let nanoseconds = self.cluster.now() - self.start.formed.now();
         Duration::from_nanos(nanoseconds.cast_unsigned())
     }
 
@@ -228,7 +219,7 @@ impl System for Servers {
         let network = &self.cluster.network;
         for from in self.cluster.ids() {
             for to in self.cluster.ids() {
-                if from != to && self.has_packets(from, to) {
+                if from != to && network.has_packets(from, to) {
                     links.push(from, to, network.numbers(from, to));
                 }
             }

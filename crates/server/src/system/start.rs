@@ -125,8 +125,8 @@ pub(crate) fn start(
     for id in formed.ids() {
         disks.push(formed.disk(id).map_err(describe_lost_control)?);
     }
-    for ((id, _), launch) in &mut launches {
-        launch.now = formed.nodes[id.index()].clock();
+    for launch in launches.values_mut() {
+        launch.now += formed.now() - START;
     }
 
     // The files of the upgrade must be known from the start, so that a change of them is noticed.

@@ -10,6 +10,7 @@ mod busy_waits;
 mod cases;
 mod client_programs;
 mod cluster_files;
+mod clusters;
 mod crash_reports;
 mod debugging;
 mod differential;

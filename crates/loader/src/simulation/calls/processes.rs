@@ -110,13 +110,17 @@ impl Node {
             }
         );
         let is_main = self.process().is_main;
-        let may_detach = ending == (Ending::Exit { code: 0 }) && self.living().count() > 1;
+        let is_orderly = self.is_terminating || ending == (Ending::Exit { code: 0 });
+        let may_detach = is_orderly && self.living().count() > 1;
         if is_crash || (is_main && !may_detach) {
             self.end(ending);
         }
 
         self.remove_process(ending);
-        if is_main {
+        if is_main && self.is_terminating {
+            // A start script without `exec` dies at once, and leaves the server behind.
+            self.terminate_where(|process| process.parent == INIT && !process.is_main);
+        } else if is_main {
             for process in self.processes.values_mut() {
                 process.is_main = process.parent == INIT;
             }
@@ -185,6 +189,26 @@ impl Node {
         self.control.report(Report::Killed { pid, title });
         self.switch_process(pid);
         self.remove_process(Ending::Signal { signal: SIGKILL });
+    }
+
+    /// Begins a graceful shutdown. The node ends with its last process.
+    pub(in crate::simulation) fn terminate(&mut self) {
+        self.is_terminating = true;
+        self.terminate_where(|process| process.is_main);
+    }
+
+    fn terminate_where(&mut self, is_selected: impl Fn(&Process) -> bool) {
+        let mut receivers = Vec::new();
+        for (&pid, process) in &mut self.processes {
+            if is_selected(process) {
+                process.is_main = true;
+                receivers.push(pid);
+            }
+        }
+
+        for pid in receivers {
+            self.send_to_process(pid, Info::sent_by(INIT, SIGTERM, SI_USER));
+        }
     }
 
     pub(super) fn wait4(&mut self, pid: i32, status: u64, options: u32, usage: u64) -> Outcome {

@@ -49,7 +49,7 @@ impl From<Fault> for Info {
 }
 
 impl Info {
-    fn sent_by(pid: Pid, signal: u32, code: u32) -> Info {
+    pub(super) fn sent_by(pid: Pid, signal: u32, code: u32) -> Info {
         // The ids of the sender share their place with the address of a fault.
         let address = u64::from(pid) | u64::from(USER) << 32;
         Info::from(Fault {

@@ -309,6 +309,7 @@ pub(crate) const SIGKILL: u32 = 9;
 pub(crate) const SIGSEGV: u32 = 11;
 pub(crate) const SIGPIPE: u32 = 13;
 pub(crate) const SIGALRM: u32 = 14;
+pub(crate) const SIGTERM: u32 = 15;
 pub(crate) const SIGCHLD: u32 = 17;
 pub(crate) const SIGCONT: u32 = 18;
 pub(crate) const SIGSTOP: u32 = 19;
@@ -357,6 +358,11 @@ pub(crate) const SS_ONSTACK: u32 = 1;
 pub(crate) const SS_DISABLE: u32 = 2;
 
 pub(crate) const TCP_NODELAY: u32 = 1;
+pub(crate) const TCP_KEEPIDLE: u32 = 4;
+pub(crate) const TCP_KEEPINTVL: u32 = 5;
+pub(crate) const TCP_KEEPCNT: u32 = 6;
+pub(crate) const TCP_SYNCNT: u32 = 7;
+pub(crate) const TCP_USER_TIMEOUT: u32 = 18;
 
 pub(crate) const TCP_ESTABLISHED: u32 = 1;
 pub(crate) const TCP_SYN_SENT: u32 = 2;

@@ -1,5 +1,7 @@
 //! Shuts down, resets and closes connections.
 
+use alloc::vec::Vec;
+
 use super::{BOTH, Peer, State};
 use crate::protocol::{Connection, Report};
 use crate::simulation::linux::*;
@@ -115,6 +117,13 @@ impl Node {
         }
     }
 
+    /// Ends a connection to another node with an error.
+    pub(in crate::simulation) fn fail_connection(&mut self, connection: Connection, error: Errno) {
+        if let Some(id) = self.network.connections.remove(&connection) {
+            self.fail(id, error);
+        }
+    }
+
     /// Ends a connection with an error.
     pub(super) fn fail(&mut self, id: FileId, error: Errno) {
         let socket = self.socket_mut(id);
@@ -127,7 +136,7 @@ impl Node {
             socket.state = State::Ended;
         }
         // After the end of the stream, a reset matters only to writes.
-        socket.error = Some(if socket.has_received_end {
+        socket.error = Some(if socket.has_received_end && error != ETIMEDOUT {
             EPIPE
         } else {
             error
@@ -143,7 +152,7 @@ impl Node {
         if socket.is_datagram() {
             self.notify_senders(id);
             self.disconnect_senders(id);
-        } else if socket.has_input() || socket.resets_on_close() {
+        } else if socket.resets_on_close() {
             self.abort_connection(id);
         } else {
             self.close_connection(id);
@@ -151,13 +160,30 @@ impl Node {
         self.drop_passed_files(id, u64::MAX);
     }
 
-    /// Resets the connection if its other end is a socket of this node, and otherwise closes it.
-    pub(super) fn abort_connection(&mut self, id: FileId) {
-        if let Peer::Local(peer) = self.socket_ref(id).peer {
-            self.socket_mut(id).peer = Peer::None;
-            self.fail(peer, ECONNRESET);
+    /// Lists the connections to other nodes that Linux would reset if all processes died.
+    pub(in crate::simulation) fn connections_that_reset(&self) -> Vec<Connection> {
+        let mut connections = Vec::new();
+        for (&connection, id) in &self.network.connections {
+            let listener = self.find_socket(
+                |socket| matches!(&socket.state, State::Listening(queue) if queue.contains(id)),
+            );
+            if listener.is_some() || self.socket_ref(*id).resets_on_close() {
+                connections.push(connection);
+            }
         }
-        self.close_connection(id);
+        connections
+    }
+
+    /// Closes a connection with an RST.
+    pub(super) fn abort_connection(&mut self, id: FileId) {
+        match core::mem::take(&mut self.socket_mut(id).peer) {
+            Peer::Local(peer) => self.fail(peer, ECONNRESET),
+            Peer::Remote(connection) => {
+                self.network.connections.remove(&connection);
+                self.control.report(Report::Aborts { connection });
+            }
+            Peer::None => {}
+        }
     }
 
     pub(super) fn close_connection(&mut self, id: FileId) {

@@ -4,7 +4,7 @@ use alloc::collections::VecDeque;
 use core::net::SocketAddr;
 
 use super::{Address, BOTH, Peer, Socket, State};
-use crate::protocol::{Connection, Report};
+use crate::protocol::{Connection, Report, TcpTimeouts};
 use crate::simulation::linux::*;
 use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, Stop, require, require_flags};
@@ -93,7 +93,10 @@ impl Node {
         match socket.state {
             State::Connecting => {
                 require(self.can_wait(id, 0), EALREADY)?;
-                Err(self.wait_for_file(id, None))
+                match self.wait_for_socket(id, 0, SO_SNDTIMEO) {
+                    Stop::Error(EAGAIN) => Err(EINPROGRESS.into()),
+                    wait => Err(wait),
+                }
             }
             State::Ended => {
                 // After the error, the socket can try again.
@@ -154,6 +157,7 @@ impl Node {
                 from,
                 to,
             });
+            self.report_timeouts(id, TcpTimeouts::DEFAULT);
         } else {
             self.fail(id, ECONNREFUSED);
         }
@@ -244,13 +248,14 @@ impl Node {
         to: SocketAddr,
     ) {
         let Some(listener) = self.receiver(false, to) else {
-            return self.control.report(Report::Closes { connection });
+            return self.control.report(Report::Aborts { connection });
         };
 
         let id = self.enqueue(listener, Some(Address::Internet(to)));
         let socket = self.socket_mut(id);
         (socket.state, socket.remote) = (State::Connected, Some(Address::Internet(from)));
         self.join_remote(id, connection);
+        self.report_timeouts(id, TcpTimeouts::DEFAULT);
     }
 
     /// Returns the socket of a connection, unless the server has closed it in the meantime.
@@ -263,21 +268,10 @@ impl Node {
         socket.is_some_and(|socket| !socket.bytes.is_empty())
     }
 
-    pub(in crate::simulation) fn finish_connect(
-        &mut self,
-        connection: Connection,
-        is_accepted: bool,
-    ) {
-        let Some(id) = self.socket_for(connection) else {
-            return;
-        };
-
-        if is_accepted {
+    pub(in crate::simulation) fn finish_connect(&mut self, connection: Connection) {
+        if let Some(id) = self.socket_for(connection) {
             self.socket_mut(id).state = State::Connected;
             self.files.notify(id, BOTH);
-        } else {
-            self.network.connections.remove(&connection);
-            self.fail(id, ECONNREFUSED);
         }
     }
 

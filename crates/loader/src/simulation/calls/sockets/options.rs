@@ -2,11 +2,12 @@
 
 use alloc::vec;
 
-use super::Socket;
 use super::passing::credentials;
-use crate::protocol::SECOND;
+use super::{Peer, Socket};
+use crate::protocol::{Report, SECOND, TcpTimeouts};
 use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
+use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, require};
 
 /// The maximum size of the value of an option, in bytes.
@@ -28,8 +29,12 @@ impl Socket {
         }
     }
 
-    /// Returns whether `SO_LINGER` is on with a time of zero.
+    /// Returns whether the socket has unread data, or `SO_LINGER` with a time of zero.
     pub(super) fn resets_on_close(&self) -> bool {
+        if self.has_input() {
+            return true;
+        }
+
         let value = self.options.get(&(SOL_SOCKET, SO_LINGER));
         let linger = value.and_then(|value| Linger::read_from(value));
         self.protocol() == IPPROTO_TCP
@@ -43,9 +48,53 @@ impl Socket {
         let microseconds = time.microseconds.clamp(0, 1 << 30);
         Some(seconds * SECOND + microseconds * 1000).filter(|&timeout| timeout > 0)
     }
+
+    fn tcp_timeouts(&self) -> TcpTimeouts {
+        let option = |name| u32::read_from(self.options.get(&(IPPROTO_TCP, name))?);
+        let default = TcpTimeouts::DEFAULT;
+
+        TcpTimeouts {
+            has_keepalive: self.is_on(SOL_SOCKET, SO_KEEPALIVE),
+            idle: option(TCP_KEEPIDLE).unwrap_or(default.idle),
+            interval: option(TCP_KEEPINTVL).unwrap_or(default.interval),
+            probes: option(TCP_KEEPCNT).unwrap_or(default.probes),
+            syn_retries: option(TCP_SYNCNT).unwrap_or(default.syn_retries),
+            user_timeout: option(TCP_USER_TIMEOUT).unwrap_or(default.user_timeout),
+        }
+    }
+}
+
+/// Fails if Linux would refuse the value of a TCP option.
+fn check_tcp_option(name: u32, value: &[u8]) -> Outcome<()> {
+    let range = match name {
+        TCP_KEEPIDLE | TCP_KEEPINTVL => 1..=32_767,
+        TCP_KEEPCNT | TCP_SYNCNT => 1..=127,
+        TCP_USER_TIMEOUT => 0..=i32::MAX.cast_unsigned(),
+        _ => return Ok(()),
+    };
+    require(
+        range.contains(&u32::read_from(value).ok_or(EINVAL)?),
+        EINVAL,
+    )
 }
 
 impl Node {
+    /// Reports the timeouts of a connection if they differ from the `known` ones. The controller
+    /// runs TCP's timers, because only it knows which packets arrive.
+    pub(super) fn report_timeouts(&mut self, id: FileId, known: TcpTimeouts) {
+        let socket = self.socket_ref(id);
+        let timeouts = socket.tcp_timeouts();
+
+        if let Peer::Remote(connection) = socket.peer
+            && timeouts != known
+        {
+            self.control.report(Report::SetsTimeouts {
+                connection,
+                timeouts,
+            });
+        }
+    }
+
     pub(in crate::simulation::calls) fn setsockopt(
         &mut self,
         fd: i32,
@@ -65,6 +114,9 @@ impl Node {
             ENOPROTOOPT,
         )?;
         require(level != IPPROTO_TCP || !socket.is_datagram(), ENOPROTOOPT)?;
+        if level == IPPROTO_TCP {
+            check_tcp_option(name, &value)?;
+        }
 
         if level == SOL_SOCKET
             && matches!(
@@ -74,7 +126,9 @@ impl Node {
         {
             self.set_buffer_size(id, name, u32::read_from(&value).ok_or(EINVAL)?);
         } else {
+            let known = socket.tcp_timeouts();
             socket.options.insert((level, name), value);
+            self.report_timeouts(id, known);
         }
         Ok(0)
     }
@@ -101,6 +155,10 @@ impl Node {
             (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => number(socket.buffer_size(name) as u32),
             (SOL_SOCKET, SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST)
             | (IPPROTO_TCP, TCP_NODELAY) => number(socket.is_on(level, name).into()),
+            (IPPROTO_TCP, TCP_KEEPIDLE) => number(socket.tcp_timeouts().idle),
+            (IPPROTO_TCP, TCP_KEEPINTVL) => number(socket.tcp_timeouts().interval),
+            (IPPROTO_TCP, TCP_KEEPCNT) => number(socket.tcp_timeouts().probes),
+            (IPPROTO_TCP, TCP_SYNCNT) => number(socket.tcp_timeouts().syn_retries),
             (SOL_SOCKET, SO_PEERCRED) => credentials(socket.peer_process),
             _ => match socket.options.get(&(level, name)) {
                 Some(value) => value.clone(),

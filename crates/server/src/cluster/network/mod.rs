@@ -1,10 +1,15 @@
-//! The network between processes: connections, and the bytes that are on their way.
+//! The network between processes: its links, and the packets in flight.
+
+mod tcp;
+mod timers;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_loader::protocol::{Connection, Port, node_of};
+
+use tcp::Socket;
 
 /// One end of a connection: a host, and the number that it uses for the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,36 +41,44 @@ pub(crate) enum Packet {
     Finish,
     /// The sender closed the connection.
     Close,
-    /// The connection broke. The network has forgotten it, so the packet has the number that the
-    /// receiver uses.
-    Reset(Connection),
+    /// An RST: the connection no longer exists.
+    Reset,
+    /// A retransmission or a window probe. It only finds out whether the peer still exists.
+    Probe,
 }
 
-/// The packets that one end of a connection sent, oldest first, with their numbers.
+/// A packet that was sent and has not arrived.
+#[derive(Clone, Debug)]
+pub(crate) struct InFlight {
+    pub number: u64,
+    pub packet: Packet,
+    /// The receiver's number for the connection, if the connection was established.
+    receiver: Option<Connection>,
+    sent_at: i64,
+}
+
+/// The packets that one end of a connection sent, oldest first. A stream is never empty.
 #[derive(Clone, Debug)]
 struct Stream {
     to: NodeId,
-    packets: VecDeque<(u64, Packet)>,
+    packets: VecDeque<InFlight>,
 }
 
 impl Stream {
-    /// Returns the number of the oldest packet. The network removes streams without packets.
     fn oldest(&self) -> u64 {
-        self.packets[0].0
-    }
-
-    /// Returns whether the stream reports a broken connection. No fault may lose this report. The
-    /// receiver would otherwise write to the connection for ever, which TCP does not allow.
-    fn is_reset(&self) -> bool {
-        matches!(self.packets[0], (_, Packet::Reset(_)))
+        self.packets[0].number
     }
 }
 
 /// The network. Packets of one connection stay in order, those of different connections do not.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Network {
-    /// The other end of each established connection.
-    peers: BTreeMap<End, End>,
+    /// The TCP sockets that the hosts' kernels know.
+    sockets: BTreeMap<End, Socket>,
+    /// The hosts that have had a power failure and have not restarted.
+    powered_off: BTreeSet<NodeId>,
+    /// The host that is suspended. Packets for it wait.
+    pub suspended: Option<NodeId>,
     /// The packets on their way, by sender.
     streams: BTreeMap<End, Stream>,
     /// The nodes that have ever listened on a port, by the number and whether it is UDP.
@@ -94,9 +107,13 @@ impl Network {
         }
     }
 
-    /// Returns whether a `cut` or a partition stops the packets from one node to another.
+    /// Returns whether a `cut`, a partition or a power failure stops the packets from one node to
+    /// another.
     pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        if self.cut_links.contains(&(from, to)) {
+        if from.max(to).0 >= self.servers {
+            return false;
+        }
+        if self.cut_links.contains(&(from, to)) || self.powered_off.contains(&to) {
             return true;
         }
         let Some(sides) = self.sides else {
@@ -105,7 +122,18 @@ impl Network {
 
         // There are only eight bits, so the ninth node is on the side of the first node.
         let side = |id: NodeId| (sides >> (id.0 % 8)) & 1;
-        from.max(to).0 < self.servers && side(from) != side(to)
+        side(from) != side(to)
+    }
+
+    /// Returns whether a packet from one node would reach another node now.
+    fn reaches(&self, from: NodeId, to: NodeId) -> bool {
+        !self.is_cut(from, to) && !self.delayed.contains(&(from, to)) && self.suspended != Some(to)
+    }
+
+    fn can_deliver(&self, from: NodeId, stream: &Stream) -> bool {
+        // A handshake needs both directions.
+        let is_handshake = matches!(stream.packets[0].packet, Packet::Connect { .. });
+        self.reaches(from, stream.to) && !(is_handshake && self.is_cut(stream.to, from))
     }
 
     /// Ends the partition and each `cut`. Returns whether there was one.
@@ -149,56 +177,41 @@ impl Network {
         1 << 63 | self.connections
     }
 
-    /// Connects two ends.
-    pub(crate) fn establish(&mut self, one: End, other: End) {
-        self.peers.insert(one, other);
-        self.peers.insert(other, one);
-    }
-
-    /// Returns the other end of a connection.
-    pub(crate) fn peer(&self, end: End) -> Option<End> {
-        self.peers.get(&end).copied()
-    }
-
-    /// Removes an established connection, for example when one side learns that it is closed.
-    pub(crate) fn remove(&mut self, end: End) {
-        if let Some(other) = self.peers.remove(&end) {
-            self.peers.remove(&other);
-        }
-    }
-
     /// Puts a packet into the network, and returns its number.
-    pub(crate) fn send(&mut self, from: End, to: NodeId, packet: Packet) -> u64 {
+    pub(crate) fn send(&mut self, from: End, to: NodeId, packet: Packet, now: i64) -> u64 {
+        let receiver = self.sockets.get(&from).and_then(|socket| socket.peer);
+        self.enqueue(from, to, receiver, packet, now)
+    }
+
+    fn enqueue(
+        &mut self,
+        from: End,
+        to: NodeId,
+        receiver: Option<Connection>,
+        packet: Packet,
+        sent_at: i64,
+    ) -> u64 {
         self.packets += 1;
+        let number = self.packets;
+
         let stream = self.streams.entry(from).or_insert_with(|| Stream {
             to,
             packets: VecDeque::new(),
         });
-        stream.packets.push_back((self.packets, packet));
-        self.packets
-    }
-
-    /// Returns the host to which an end sends its packets, unless the connection no longer exists.
-    pub(crate) fn destination(&self, from: End) -> Option<NodeId> {
-        // A packet follows earlier ones, even if the connection is not established yet.
-        match self.streams.get(&from) {
-            Some(stream) => Some(stream.to),
-            None => self.peer(from).map(|peer| peer.host),
-        }
-    }
-
-    /// Tells the other end of an established connection that this end is closed.
-    fn close(&mut self, end: End) {
-        if let Some(peer) = self.peer(end) {
-            self.send(end, peer.host, Packet::Close);
-        }
+        stream.packets.push_back(InFlight {
+            number,
+            packet,
+            receiver,
+            sent_at,
+        });
+        number
     }
 
     /// Returns the numbers of the packets from one host to another, oldest first.
     pub(crate) fn numbers(&self, from: NodeId, to: NodeId) -> Vec<u64> {
         let streams = self.streams_between(from, to);
         let mut numbers: Vec<u64> = streams
-            .flat_map(|(_, stream)| stream.packets.iter().map(|(n, _)| *n))
+            .flat_map(|(_, stream)| stream.packets.iter().map(|sent| sent.number))
             .collect();
         numbers.sort_unstable();
         numbers
@@ -212,6 +225,7 @@ impl Network {
         streams.into_iter().map(|(end, _)| *end).collect()
     }
 
+    /// Lists the streams from one host to another that can deliver a packet.
     fn streams_between(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = (&End, &Stream)> {
         // The map is sorted by host first, so this range contains all streams of the sender.
         let first = End { host: from, id: 0 };
@@ -221,10 +235,10 @@ impl Network {
         };
         self.streams
             .range(first..=last)
-            .filter(move |(_, stream)| stream.to == to)
+            .filter(move |(_, stream)| stream.to == to && self.can_deliver(from, stream))
     }
 
-    /// Returns whether packets from one host to another are on their way.
+    /// Returns whether a packet from one host to another can be delivered.
     pub(crate) fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
         self.streams_between(from, to).next().is_some()
     }
@@ -242,26 +256,26 @@ impl Network {
     /// Returns the connection that delivers the next packet from one host to another.
     pub(crate) fn next_end(&self, from: NodeId, to: NodeId) -> Option<End> {
         if let Some(end) = self.preferred
-            && end.host == from
-            && self.streams.get(&end).is_some_and(|stream| stream.to == to)
+            && self
+                .streams_between(from, to)
+                .any(|(ready, _)| *ready == end)
         {
             return Some(end);
         }
         self.ready(from, to).first().copied()
     }
 
-    /// Takes the next packet from one host to another out of the network. Returns the sending end,
-    /// the number of the packet, and the packet.
-    pub(crate) fn take(&mut self, from: NodeId, to: NodeId) -> Option<(End, u64, Packet)> {
+    /// Takes the next packet from one host to another out of the network. Also returns its sender.
+    pub(crate) fn take(&mut self, from: NodeId, to: NodeId) -> Option<(End, InFlight)> {
         let end = self.next_end(from, to)?;
         self.preferred = None;
 
         let stream = self.streams.get_mut(&end).expect("the end has a stream");
-        let (number, packet) = stream.packets.pop_front().expect("no stream is empty");
+        let sent = stream.packets.pop_front().expect("no stream is empty");
         if stream.packets.is_empty() {
             self.streams.remove(&end);
         }
-        Some((end, number, packet))
+        Some((end, sent))
     }
 
     /// Returns the sender and receiver of the oldest packet between two nodes whose link works,
@@ -274,75 +288,12 @@ impl Network {
         let mut oldest = u64::MAX;
         for (end, stream) in &self.streams {
             let (from, to) = (end.host, stream.to);
-            if !self.is_cut(from, to)
-                && !self.delayed.contains(&(from, to))
-                && counts(from, to)
-                && stream.oldest() < oldest
-            {
+            if stream.oldest() < oldest && self.can_deliver(from, stream) && counts(from, to) {
                 oldest = stream.oldest();
                 link = Some((from, to));
             }
         }
         link
-    }
-
-    /// Breaks a connection: its packets are lost, and both ends learn that it is closed. Returns
-    /// the lost packets with their numbers.
-    pub(crate) fn cut(&mut self, end: End) -> Vec<(u64, Packet)> {
-        if self.streams.get(&end).is_some_and(Stream::is_reset) {
-            return Vec::new();
-        }
-
-        let peer = self.peer(end);
-        self.remove(end);
-
-        let mut lost = Vec::new();
-        for (from, to) in [(Some(end), peer), (peer, Some(end))] {
-            if let Some(stream) = from.and_then(|from| self.streams.remove(&from)) {
-                lost.extend(stream.packets);
-            }
-            if let (Some(from), Some(to)) = (from, to) {
-                self.send(from, to.host, Packet::Reset(to.id));
-            }
-        }
-        lost
-    }
-
-    /// Lists the ends at one host of its connections to another host, also of those that the first
-    /// host is still opening.
-    pub(crate) fn ends_between(&self, one: NodeId, other: NodeId) -> BTreeSet<End> {
-        let mut ends = BTreeSet::from_iter(self.ready(one, other));
-        for (end, peer) in &self.peers {
-            if (end.host, peer.host) == (one, other) {
-                ends.insert(*end);
-            }
-        }
-        ends
-    }
-
-    /// Loses all packets that a host has sent.
-    pub(crate) fn lose_packets(&mut self, host: NodeId) {
-        self.streams
-            .retain(|end, stream| end.host != host || stream.is_reset());
-    }
-
-    /// Closes all connections of a host that crashed.
-    pub(crate) fn crash(&mut self, host: NodeId) {
-        // Nobody would complete or close a connection that the host has only begun to open.
-        self.streams.retain(|end, stream| {
-            let is_opening = matches!(stream.packets[0], (_, Packet::Connect { .. }));
-            end.host != host || !is_opening
-        });
-
-        let ends: Vec<End> = self
-            .peers
-            .keys()
-            .filter(|end| end.host == host)
-            .copied()
-            .collect();
-        for end in ends {
-            self.close(end);
-        }
     }
 }
 
@@ -353,82 +304,19 @@ mod tests {
     const A: NodeId = NodeId(0);
     const B: NodeId = NodeId(1);
 
-    /// Two connections from the first node to the second.
-    fn network() -> (Network, End, End) {
-        let mut network = Network::new(2);
-        let ends = [1, 2].map(|id| End { host: A, id });
-        for end in ends {
-            let id = network.new_connection();
-            network.establish(end, End { host: B, id });
-        }
-        (network, ends[0], ends[1])
-    }
-
-    fn data(text: &str) -> Packet {
-        Packet::Data(text.as_bytes().to_vec())
-    }
-
     #[test]
     fn packets_arrive_in_order_unless_another_connection_is_preferred() {
-        let (mut network, first, second) = network();
-        network.send(first, B, data("a"));
-        network.send(second, B, data("b"));
-        network.send(first, B, data("c"));
+        let mut network = Network::new(2);
+        for id in [1, 2, 1] {
+            network.send(End::node(A, id), B, Packet::Data(vec![0]), 0);
+        }
         assert_eq!(network.busy_connections(A, B), 2);
 
         network.prefer(A, B, 1);
-        let order: Vec<Packet> = std::iter::from_fn(|| network.take(A, B))
-            .map(|(_, _, packet)| packet)
+        let order: Vec<u64> = std::iter::from_fn(|| network.take(A, B))
+            .map(|(_, sent)| sent.number)
             .collect();
-        assert_eq!(order, [data("b"), data("a"), data("c")]);
-    }
-
-    #[test]
-    fn both_ends_learn_that_a_connection_broke() {
-        let (mut network, first, _) = network();
-        network.send(first, B, data("lost"));
-
-        let peer = network.peer(first).unwrap();
-        assert_eq!(network.cut(first).len(), 1);
-        assert_eq!(network.take(A, B).unwrap().2, Packet::Reset(peer.id));
-        assert_eq!(network.take(B, A).unwrap().2, Packet::Reset(first.id));
-    }
-
-    #[test]
-    fn no_fault_loses_the_notice_that_a_connection_broke() {
-        let (mut network, first, _) = network();
-        let peer = network.peer(first).unwrap();
-        network.cut(first);
-
-        assert_eq!(network.cut(peer), []);
-        network.lose_packets(A);
-        assert_eq!(network.take(A, B).unwrap().2, Packet::Reset(peer.id));
-        assert_eq!(network.take(B, A).unwrap().2, Packet::Reset(first.id));
-    }
-
-    #[test]
-    fn a_killed_process_has_sent_its_bytes_and_a_dead_machine_has_not() {
-        for loses_packets in [false, true] {
-            let (mut network, first, second) = network();
-            network.send(first, B, data("sent"));
-            if loses_packets {
-                network.lose_packets(A);
-            }
-            network.crash(A);
-
-            let arrived: Vec<Packet> = std::iter::from_fn(|| network.take(A, B))
-                .map(|(_, _, packet)| packet)
-                .collect();
-            assert_eq!(arrived.contains(&data("sent")), !loses_packets);
-            assert_eq!(
-                arrived
-                    .iter()
-                    .filter(|packet| **packet == Packet::Close)
-                    .count(),
-                2
-            );
-            assert!(network.peer(second).is_some());
-        }
+        assert_eq!(order, [2, 1, 3]);
     }
 
     #[test]
