@@ -18,8 +18,9 @@ pub(crate) const STEP: i64 = 1009;
 /// repeat a request until a timer fires.
 const FAST_DELIVERIES: usize = 500;
 
-/// The time by which a burst of deliveries can delay a timer, in nanoseconds.
-const TIMER_SLACK: i64 = MILLISECOND;
+/// The time by which other nodes or a burst of deliveries can delay a timer, in nanoseconds. This
+/// is less than a scheduler tick on Linux, and it halves the process switches for etcd.
+const TIMER_SLACK: i64 = 2 * MILLISECOND;
 
 impl Node {
     /// Notes that the process has run from `start` until `now`, and then waited or ended.
@@ -137,9 +138,9 @@ impl Cluster {
         if let Some((time, id)) = self.wake_ups().min().filter(|(time, _)| *time <= limit) {
             self.now = self.now.max(time);
 
-            // A silent node saves process switches by running alone until another node is due.
+            // A silent node saves process switches by running alone until another node is overdue.
             let others = self.wake_ups().filter(|(_, other)| *other != id);
-            let until = others.fold(limit, |until, (time, _)| until.min(time));
+            let until = others.fold(limit, |until, (time, _)| until.min(time + TIMER_SLACK));
             let runs_ahead = until > self.now && watched != Some(id);
             self.run(
                 id,
