@@ -12,6 +12,30 @@ use crate::python::python;
 use crate::workloads::outcomes;
 use crate::{Setup, events, output};
 
+/// Replays the schedule of a folder in `tests/cases`, and returns its failure.
+fn replay(case: &str, cluster: &str) -> Option<String> {
+    let folder = format!("{}/tests/cases/{case}", env!("CARGO_MANIFEST_DIR"));
+    let mut setup = Setup::new();
+    setup.set_option("cluster", &format!("{folder}/{cluster}"));
+
+    let text = fs::read_to_string(format!("{folder}/schedule.txt")).unwrap();
+    failure(&Server, &text.parse().unwrap(), &setup.options)
+}
+
+#[test]
+fn correct_heartbeats_leases_and_failovers_are_not_blamed() {
+    for case in ["late_clock", "lasting_skew", "keepalive"] {
+        assert_eq!(replay(case, "cluster.toml"), None, "{case}");
+    }
+}
+
+#[test]
+fn a_subscriber_needs_keepalive_to_survive_a_power_failure() {
+    let cause = replay("half_open", "cluster.toml");
+    assert_eq!(cause.unwrap(), "liveness: a node does not serve get");
+    assert_eq!(replay("half_open", "fixed.toml"), None);
+}
+
 const REDIS: &str = "'redis-server', '--port', '{port}', '--bind', '127.0.0.1'";
 
 const SIX_MASTERS: &str = "nodes = 6

@@ -32,8 +32,10 @@ mod python;
 mod rewinds;
 mod runtimes;
 mod schedules;
+mod shutdown;
 mod snapshots;
 mod sockets_and_pipes;
+mod timeline;
 mod workloads;
 
 use std::fs;

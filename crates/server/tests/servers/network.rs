@@ -181,7 +181,10 @@ fn create_certificate(setup: &Setup) {
 fn both_servers_learn_that_their_connection_has_broken() {
     let code = "
         def wait_for_end(connection):
-            print('ended with', connection.recv(100))
+            try:
+                connection.recv(100)
+            except ConnectionResetError:
+                print('reset')
 
         def write():
             connection = socket.create_connection(('n2', 5000))
@@ -201,7 +204,7 @@ fn both_servers_learn_that_their_connection_has_broken() {
             &format!("call n1 write\ndeliver n1->n2\ndrop n1->n2\n{end}"),
         );
         lines.sort();
-        assert_eq!(lines, ["n1: ended with b''", "n2: ended with b''"]);
+        assert_eq!(lines, ["n1: reset", "n2: reset"]);
     }
 }
 
@@ -222,8 +225,9 @@ fn a_cut_stops_one_direction_until_the_network_heals() {
 
     for (before, after, expected) in [
         ("", "", "n1: bytes, n1: datagram, n2: bytes, n2: datagram"),
-        ("cut n1->n2", "", "n1: bytes, n1: datagram"),
-        ("cut n2->n1", "", "n2: bytes, n2: datagram"),
+        // A handshake needs both directions.
+        ("cut n1->n2", "", "n1: datagram"),
+        ("cut n2->n1", "", "n2: datagram"),
         ("cut n1->n2", "heal", "n1: bytes, n1: datagram, n2: bytes"),
         // The second choice selects the only link that is not cut.
         ("cut n1->n2\ncut n1->n2", "", ""),

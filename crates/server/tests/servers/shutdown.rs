@@ -1,0 +1,66 @@
+//! Tests the choice `stop`. The scenarios in `tests/clusters` test what other nodes see of it.
+
+use modelfuzz_adapter::node::NodeId;
+
+use crate::python::python;
+use crate::{Setup, assert_contains, events, output};
+
+/// Returns a server that evaluates an expression one second after SIGTERM.
+fn on_sigterm(expression: &str) -> Setup {
+    let code = format!(
+        "import signal, time\n\
+         signal.signal(signal.SIGTERM, lambda *_: (time.sleep(1), print('stopping'), {expression}))\n\
+         read = lambda: os._exit(0)"
+    );
+    python(1, "", &code)
+}
+
+#[test]
+fn only_the_process_that_got_sigterm_may_exit() {
+    let mut system = on_sigterm("os._exit(143)").start();
+
+    assert_eq!(output(&mut *system, "stop n1"), ["n1: stopping"]);
+    assert_eq!(system.status().down, [NodeId(0)]);
+    assert_eq!(system.elapsed().as_secs(), 1);
+
+    events(&mut *system, "stop n1\nrestart n1\ncall n1 read");
+    assert_contains(&system.check().unwrap_err().to_string(), "exited");
+}
+
+#[test]
+fn a_crash_during_the_shutdown_is_a_failure() {
+    let mut system = on_sigterm("os.abort()").start();
+
+    events(&mut *system, "stop n1");
+    assert_contains(&system.check().unwrap_err().to_string(), "SIGABRT");
+}
+
+#[test]
+fn a_report_says_that_the_grace_period_ran_out() {
+    let mut system = on_sigterm("None").start();
+
+    output(&mut *system, "stop n1");
+    assert_eq!(system.status().down, [NodeId(0)]);
+    assert_contains(&system.processes().unwrap().notes().join("\n"), "SIGKILL");
+}
+
+#[test]
+fn the_servers_behind_a_start_script_get_their_grace_period() {
+    let setup = on_sigterm("os._exit(0)");
+    let server = "/usr/bin/python3 -S /here/serve.py {port} n1 /here/code.py";
+
+    for script in [format!("{server}; true"), format!("sleep 999 & {server} &")] {
+        setup.write(
+            "cluster.toml",
+            format!("nodes = 1\ncommand = ['sh', '-c', '{script}']"),
+        );
+        let mut system = setup.start();
+
+        assert_eq!(
+            output(&mut *system, "stop n1"),
+            ["n1: stopping"],
+            "{script}"
+        );
+        assert_eq!(system.elapsed().as_secs(), 1);
+    }
+}
