@@ -21,6 +21,8 @@ pub(super) struct DiskFaults {
     pub slow_sync: Option<i64>,
     /// The threads that are in a slow sync, with the time of its end.
     held: alloc::collections::BTreeMap<Pid, i64>,
+    /// The time at which the last slow sync of Linux AIO ends.
+    slow_aio_end: Option<i64>,
 }
 
 impl Node {
@@ -74,6 +76,33 @@ impl Node {
             Some(&end) if end > self.clock.now => Err(Stop::Wait(Wait::Disk, Some(end))),
             _ => Ok(()),
         }
+    }
+
+    /// Announces a sync that holds no thread. Returns whether it is slow.
+    pub(super) fn begin_slow_aio(&mut self, inode: InodeId) -> bool {
+        if Disk::is_in_memory(inode) {
+            return false;
+        }
+        let Some(duration) = self.disk_faults.slow_sync.take() else {
+            return false;
+        };
+
+        self.disk_faults.slow_aio_end = Some(self.clock.now + duration);
+        true
+    }
+
+    /// Returns the time at which the delayed AIO requests complete, if it is in the future.
+    pub(super) fn end_of_slow_aio(&self) -> Option<i64> {
+        self.disk_faults
+            .slow_aio_end
+            .filter(|&end| end > self.clock.now)
+    }
+
+    pub(super) fn wait_for_slow_aio(&self) -> Stop {
+        Stop::Wait(
+            Wait::Disk,
+            Some(self.end_of_slow_aio().unwrap_or(self.clock.now)),
+        )
     }
 
     pub(super) fn update_disk_time(&mut self) {

@@ -26,10 +26,22 @@ const MAX_NAME: usize = 15;
 /// The features that every x86_64 processor has, as `cpuid` reports them in edx.
 const HARDWARE_FEATURES: u64 = 0x078b_fbff;
 
+/// The stack space that a signal frame needs, in bytes. Without this number, glibc would derive the
+/// size of signal stacks from the host's processor.
+const SIGNAL_FRAME_SIZE: u64 = 3584;
+
 /// An ELF file that is ready to be loaded.
 struct Program {
     file: Place,
     elf: Elf,
+}
+
+/// Joins strings, with a zero after each of them.
+fn join_with_zeros(texts: &[Vec<u8>]) -> Vec<u8> {
+    texts
+        .iter()
+        .flat_map(|text| text.iter().copied().chain([0]))
+        .collect()
 }
 
 impl Node {
@@ -112,10 +124,8 @@ impl Node {
         self.process_mut().program = self.path_of(&program.file)?;
         let name = path.rsplit(|&byte| byte == b'/').next().unwrap_or(path);
         self.process_mut().name = name[..name.len().min(MAX_NAME)].to_vec();
-        self.process_mut().command_line = arguments
-            .iter()
-            .flat_map(|text| text.iter().copied().chain([0]))
-            .collect();
+        self.process_mut().command_line = join_with_zeros(&arguments);
+        self.process_mut().environment = join_with_zeros(environment);
 
         if self
             .load(&program, linker.as_ref(), &arguments, environment)
@@ -229,6 +239,7 @@ impl Node {
             (AT_PAGESZ, PAGE),
             (AT_CLKTCK, 100),
             (AT_HWCAP, HARDWARE_FEATURES),
+            (AT_MINSIGSTKSZ, SIGNAL_FRAME_SIZE),
             (AT_SECURE, 0),
             (AT_UID, USER.into()),
             (AT_EUID, USER.into()),

@@ -27,6 +27,7 @@ mod process_files;
 mod rewind;
 mod scheduler;
 mod spin;
+mod system_files;
 mod thread;
 mod thread_pause;
 mod vdso;
@@ -35,6 +36,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use calls::aio::Aio;
 use calls::locks::Lock;
 use calls::sockets::Network;
 use calls::system_v::SystemV;
@@ -111,6 +113,9 @@ struct Node {
     /// The files of which some bytes have had several shared mappings.
     files_mapped_twice: BTreeSet<InodeId>,
     locks: Vec<Lock>,
+    aio: Aio,
+    /// The content of `/proc/sys/kernel/random/boot_id`, once the server has asked for it.
+    boot_id: Option<String>,
     outside: Outside,
     /// The real files that the real process has open, by their real path.
     real_files: BTreeMap<Vec<u8>, Descriptor>,
@@ -173,6 +178,8 @@ impl Node {
             mapped_files: BTreeSet::new(),
             files_mapped_twice: BTreeSet::new(),
             locks: Vec::new(),
+            aio: Aio::default(),
+            boot_id: None,
             outside: Outside::new(launch.mounts.clone(), launch.library_cache.clone()),
             real_files: BTreeMap::new(),
             preloaded,

@@ -1,22 +1,19 @@
 //! The files outside of the disk of a node. A server can only read them.
 //!
-//! Most of these files are real. Files that describe the machine or its user
-//! have a fixed text or do not exist.
+//! Most of these files are real. Those that describe the machine or its user are
+//! [simulated](super::system_files), or do not exist.
 
-use alloc::borrow::ToOwned;
 use alloc::collections::BTreeMap;
-use alloc::format;
 use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::Write;
 
 use super::linux::*;
 use super::machine::kernel::{self, Descriptor};
 use super::open_files::FileId;
 use super::paths::join;
-use super::{Node, Outcome};
-use crate::protocol::{ASSERTIONS, LIBRARY_CACHE, SECOND, START, address_of};
+use super::{Node, Outcome, system_files};
+use crate::protocol::{LIBRARY_CACHE, SECOND, START};
 
 /// The maximum number of real files that a process keeps open.
 const MAX_OPEN: usize = 200;
@@ -24,48 +21,20 @@ const MAX_OPEN: usize = 200;
 /// The folders whose real content the server never sees.
 const HIDDEN: [&str; 4] = ["/proc", "/sys", "/dev", "/run"];
 
-const TEXTS: &[(&str, &str)] = &[
-    ("/etc/group", "root:x:0:\nserver:x:1000:\n"),
-    ("/etc/host.conf", ""),
-    ("/etc/inetrc", "{lookup, [file]}.\n"),
-    ("/etc/machine-id", "00000000000000000000000000000001\n"),
-    (
-        "/etc/nsswitch.conf",
-        "passwd: files\ngroup: files\nhosts: files\n",
-    ),
-    (
-        "/etc/passwd",
-        "root:x:0:0::/root:/bin/sh\nserver:x:1000:1000::/node:/bin/sh\n",
-    ),
-    ("/etc/resolv.conf", ""),
-    ("/etc/timezone", "UTC\n"),
-    ("/proc/cpuinfo", "processor\t: 0\n\n"),
-    ("/proc/loadavg", "0.00 0.00 0.00 1/100 1000\n"),
-    (
-        "/proc/meminfo",
-        "MemTotal: 8388608 kB\nMemFree: 4194304 kB\nMemAvailable: 6291456 kB\nBuffers: 0 kB\n\
-         Cached: 2097152 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n",
-    ),
-    (
-        "/proc/net/if_inet6",
-        "00000000000000000000000000000001 01 80 10 80       lo\n",
-    ),
-    ("/proc/sys/net/core/somaxconn", "4096\n"),
-    ("/proc/sys/vm/overcommit_memory", "1\n"),
-    ("/proc/uptime", "1000.00 1000.00\n"),
-    ("/sys/devices/system/cpu/online", "0\n"),
-    ("/sys/devices/system/cpu/possible", "0\n"),
-];
-
-const LINKS: [(&str, &str); 8] = [
-    ("/dev/fd", "/proc/self/fd"),
-    ("/dev/stdin", "/proc/self/fd/0"),
-    ("/dev/stdout", "/proc/self/fd/1"),
-    ("/dev/stderr", "/proc/self/fd/2"),
-    ("/etc/localtime", "/usr/share/zoneinfo/UTC"),
-    ("/var/lock", "/run/lock"),
-    ("/var/run", "/run"),
-    ("/var/tmp", "/tmp"),
+/// The files that would tell a server about the host. MinIO, for example, refuses loopback
+/// addresses if it finds that it runs in a container.
+const HOST_MARKERS: [&str; 11] = [
+    "/.dockerenv",
+    "/.dockerinit",
+    "/.flatpak-info",
+    "/.singularity.d",
+    "/etc/debian_chroot",
+    "/etc/gai.conf",
+    "/etc/hostid",
+    "/etc/ld.so.preload",
+    "/etc/machine-info",
+    "/etc/wsl.conf",
+    "/var/lib/dbus/machine-id",
 ];
 
 /// A file, folder or link outside of the disk.
@@ -90,7 +59,7 @@ pub(super) enum Source {
     Text(Vec<u8>),
     Link(Vec<u8>),
     Device(Device),
-    /// A folder that lists only the [files of processes](super::process_files).
+    /// A folder that lists only simulated files.
     Folder,
     /// An open file that has no path, such as a pipe. `readlink` returns the text.
     Descriptor {
@@ -108,7 +77,7 @@ pub(super) enum Device {
     Random,
     /// The standard output and standard error of the server.
     Output,
-    /// The file [`ASSERTIONS`].
+    /// The file [`ASSERTIONS`](crate::protocol::ASSERTIONS).
     Assertions,
 }
 
@@ -218,10 +187,14 @@ impl Node {
 
         let is_hidden = HIDDEN
             .iter()
+            .chain(&HOST_MARKERS)
             .any(|folder| below(path, folder.as_bytes()).is_some());
         let may_be_fixed = is_hidden || path.starts_with(b"/etc/") || path.starts_with(b"/var/");
         let source = match str::from_utf8(path) {
-            Ok(path) if may_be_fixed => self.process_file(path).or_else(|| self.fixed_source(path)),
+            Ok(path) if may_be_fixed => match self.process_file(path) {
+                Some(source) => Some(source),
+                None => self.system_file(path)?,
+            },
             _ => None,
         };
 
@@ -253,55 +226,9 @@ impl Node {
         })))
     }
 
-    fn fixed_source(&self, path: &str) -> Option<Source> {
-        let text = |text: String| Some(Source::Text(text.into_bytes()));
-        if let Some((_, content)) = TEXTS.iter().find(|(name, _)| *name == path) {
-            return text((*content).to_owned());
-        }
-        if let Some((_, target)) = LINKS.iter().find(|(name, _)| *name == path) {
-            return Some(Source::Link(target.as_bytes().to_vec()));
-        }
-
-        match path {
-            "/dev/null" => Some(Source::Device(Device::Null)),
-            "/dev/zero" => Some(Source::Device(Device::Zero)),
-            "/dev/random" | "/dev/urandom" => Some(Source::Device(Device::Random)),
-            ASSERTIONS => Some(Source::Device(Device::Assertions)),
-            "/etc/hostname" | "/proc/sys/kernel/hostname" => {
-                text(format!("{}\n", self.host_name()))
-            }
-            _ if path.starts_with("/proc/net/") => text(self.socket_table(path)?),
-            "/etc/hosts" => text(self.hosts_file()),
-            "/proc/stat" => {
-                let boot = (self.clock.wall() - self.clock.monotonic()) / SECOND;
-                text(format!(
-                    "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime {boot}\n"
-                ))
-            }
-            "/dev" => Some(Source::Folder),
-            _ => {
-                let is_parent =
-                    |(name, _): &(&str, _)| below(name.as_bytes(), path.as_bytes()).is_some();
-                (TEXTS.iter().any(is_parent) || path == "/proc/sys/kernel")
-                    .then_some(Source::Folder)
-            }
-        }
-    }
-
-    pub(super) fn host_name(&self) -> &str {
-        &self.hosts[usize::from(self.index)]
-    }
-
-    fn hosts_file(&self) -> String {
-        let mut text = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
-        for (index, host) in (0..).zip(&self.hosts) {
-            let _ = writeln!(text, "{} {host}", address_of(index));
-        }
-        text
-    }
-
     /// Returns the entries of a folder with their names, sorted by name.
     pub(super) fn list_outside(&mut self, folder: &Entry) -> Outcome<Vec<(Vec<u8>, Rc<Entry>)>> {
+        let path = String::from_utf8_lossy(&folder.path);
         let mut names = match &folder.source {
             Source::Real(path) => {
                 let descriptor = Descriptor::open(path)?;
@@ -310,12 +237,15 @@ impl Node {
                 names?
             }
             _ => {
-                let names = self.list_process_files(&String::from_utf8_lossy(&folder.path));
+                let names = self.list_process_files(&path);
                 names.into_iter().map(String::into_bytes).collect()
             }
         };
+
+        names.extend(system_files::names_in(&path).into_iter().map(Vec::from));
         names.retain(|name| name != b"." && name != b"..");
         names.sort_unstable();
+        names.dedup();
 
         let mut entries = Vec::new();
         for name in names {

@@ -46,6 +46,8 @@ pub(super) struct Process {
     pub name: Vec<u8>,
     /// The arguments at the start, each with a zero at its end.
     pub command_line: Vec<u8>,
+    /// The environment at the start, in the same form.
+    pub environment: Vec<u8>,
     /// The addresses of the arguments and the environment. Servers write their title there.
     pub strings: Range<u64>,
     /// The kinds and values of the facts that the program got at its start.
@@ -87,6 +89,7 @@ impl Process {
             program: Vec::new(),
             name: Vec::new(),
             command_line: Vec::new(),
+            environment: Vec::new(),
             strings: 0..0,
             auxiliary_vector: Vec::new(),
             space: Space::default(),

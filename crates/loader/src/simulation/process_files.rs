@@ -11,13 +11,56 @@ use super::machine::memory::{Backing, Region};
 use super::open_files::Object;
 use super::outside::{Device, Source};
 use super::process::Pid;
-use super::{Node, USER};
+use super::{Node, USER, system_files};
 use crate::protocol::SECOND;
 
 /// The entries of the folder of a process.
-const NAMES: [&str; 13] = [
-    "cmdline", "comm", "cwd", "exe", "fd", "io", "maps", "net", "root", "smaps", "stat", "statm",
+const NAMES: [&str; 19] = [
+    "cgroup",
+    "cmdline",
+    "comm",
+    "cwd",
+    "environ",
+    "exe",
+    "fd",
+    "io",
+    "limits",
+    "maps",
+    "mountinfo",
+    "mounts",
+    "net",
+    "root",
+    "smaps",
+    "stat",
+    "statm",
     "status",
+    "task",
+];
+
+/// The entries of the folder of a thread.
+const THREAD_NAMES: [&str; 3] = ["comm", "stat", "status"];
+
+const IO_STATISTICS: &str = "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\n\
+                             cancelled_write_bytes: 0\n";
+
+/// The name and the unit of each resource limit, in the order of their numbers.
+const LIMITS: [(&str, &str); 16] = [
+    ("cpu time", "seconds"),
+    ("file size", "bytes"),
+    ("data size", "bytes"),
+    ("stack size", "bytes"),
+    ("core file size", "bytes"),
+    ("resident set", "bytes"),
+    ("processes", "processes"),
+    ("open files", "files"),
+    ("locked memory", "bytes"),
+    ("address space", "bytes"),
+    ("file locks", "locks"),
+    ("pending signals", "signals"),
+    ("msgqueue size", "bytes"),
+    ("nice priority", ""),
+    ("realtime priority", ""),
+    ("realtime timeout", "us"),
 ];
 
 impl Region {
@@ -50,22 +93,46 @@ impl Node {
         let is_alive = process.ending.is_none();
 
         Some(match name {
-            "" | "fd" => Source::Folder,
-            "stat" => Source::Text(self.stat_file(pid).into()),
-            "status" => Source::Text(self.status_file(pid).into()),
+            "" | "fd" | "task" => Source::Folder,
+            "stat" => Source::Text(self.stat_file(pid, pid).into()),
+            "status" => Source::Text(self.status_file(pid, pid).into()),
             "statm" => Source::Text("16384 4096 1024 256 0 2048 0\n".into()),
             "comm" => Source::Text([&process.name, &b"\n"[..]].concat()),
             "cmdline" if is_alive => Source::Text(self.title(pid)),
             "maps" if is_alive => {
                 Source::Text(self.as_process(pid, |node| node.maps_file()).into())
             }
-            "cmdline" | "maps" | "smaps" | "io" => Source::Text(Vec::new()),
+            "environ" if is_alive => Source::Text(process.environment.clone()),
+            "cmdline" | "environ" | "maps" | "smaps" => Source::Text(Vec::new()),
+            "cgroup" => Source::Text("0::/\n".into()),
+            "io" => Source::Text(IO_STATISTICS.into()),
+            "limits" => Source::Text(self.limits_file(pid).into()),
+            "mountinfo" => Source::Text(system_files::mount_info().into()),
+            "mounts" => Source::Text(system_files::mount_table().into()),
             "exe" if is_alive => Source::Link(process.program.clone()),
             "cwd" if is_alive => Source::Link(self.path_of(&process.folder).ok()?),
             "root" => Source::Link("/".into()),
             "net" => Source::Link("/proc/net".into()),
-            _ => self.descriptor_file(pid, name.strip_prefix("fd/")?.parse().ok()?)?,
+            _ => match name.split_once('/')? {
+                ("fd", fd) => self.descriptor_file(pid, fd.parse().ok()?)?,
+                ("task", rest) => self.thread_file(pid, rest)?,
+                _ => return None,
+            },
         })
+    }
+
+    /// Returns the content of a path below `/proc/PID/task`.
+    fn thread_file(&mut self, pid: Pid, path: &str) -> Option<Source> {
+        let (folder, name) = path.split_once('/').unwrap_or((path, ""));
+        let id = self.thread_ids(pid).find(|&id| folder.parse() == Ok(id))?;
+
+        match name {
+            "" => Some(Source::Folder),
+            "comm" => self.process_file(&format!("/proc/{pid}/comm")),
+            "stat" => Some(Source::Text(self.stat_file(pid, id).into())),
+            "status" => Some(Source::Text(self.status_file(pid, id).into())),
+            _ => None,
+        }
     }
 
     /// Returns the names in a folder that belong to processes.
@@ -80,6 +147,8 @@ impl Node {
                 let descriptors = self.processes[&pid].descriptors.keys();
                 descriptors.map(i32::to_string).collect()
             }
+            Some((pid, "task")) => self.thread_ids(pid).map(|id| id.to_string()).collect(),
+            Some((_, name)) if name.starts_with("task/") => THREAD_NAMES.map(String::from).into(),
             _ => Vec::new(),
         }
     }
@@ -130,16 +199,41 @@ impl Node {
         }
     }
 
-    fn thread_count(&self, pid: Pid) -> usize {
-        let threads = self.threads.iter().filter(|thread| thread.process == pid);
-        threads.count().max(1)
+    fn thread_ids(&self, pid: Pid) -> impl Iterator<Item = Pid> {
+        let threads = self
+            .threads
+            .iter()
+            .filter(move |thread| thread.process == pid);
+        threads.map(|thread| thread.id)
     }
 
-    fn stat_file(&self, pid: Pid) -> String {
+    fn thread_count(&self, pid: Pid) -> usize {
+        self.thread_ids(pid).count().max(1)
+    }
+
+    fn limits_file(&self, pid: Pid) -> String {
+        let line = |name: &str, soft: &str, hard: &str, unit: &str| {
+            format!("{name:26}{soft:21}{hard:21}{unit:10}\n")
+        };
+        let show = |value| match value {
+            u64::MAX => "unlimited".into(),
+            _ => value.to_string(),
+        };
+
+        let mut text = line("Limit", "Soft Limit", "Hard Limit", "Units");
+        for (resource, (name, unit)) in (0..).zip(LIMITS) {
+            let Limit { soft, hard } = self.processes[&pid].limit(resource);
+            text += &line(&format!("Max {name}"), &show(soft), &show(hard), unit);
+        }
+        text
+    }
+
+    fn stat_file(&self, pid: Pid, thread: Pid) -> String {
         let process = &self.processes[&pid];
         format!(
-            "{pid} ({name}) {state} {parent} {group} {session} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 \
-             {started} 67108864 4096 18446744073709551615 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0\n",
+            "{thread} ({name}) {state} {parent} {group} {session} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 \
+             {started} 67108864 4096 18446744073709551615 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 \
+             0 0 0 0 0 0 0 0\n",
             name = String::from_utf8_lossy(&process.name),
             state = &self.process_state(pid)[..1],
             parent = process.parent,
@@ -150,11 +244,11 @@ impl Node {
         )
     }
 
-    fn status_file(&self, pid: Pid) -> String {
+    fn status_file(&self, pid: Pid, thread: Pid) -> String {
         let process = &self.processes[&pid];
         let ids = format!("\t{USER}").repeat(4);
         format!(
-            "Name:\t{name}\nState:\t{state}\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n\
+            "Name:\t{name}\nState:\t{state}\nTgid:\t{pid}\nPid:\t{thread}\nPPid:\t{parent}\n\
              TracerPid:\t0\nUid:{ids}\nGid:{ids}\nVmSize:\t65536 kB\nVmRSS:\t16384 kB\n\
              Threads:\t{threads}\n",
             name = String::from_utf8_lossy(&process.name),

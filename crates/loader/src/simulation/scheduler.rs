@@ -79,6 +79,7 @@ impl Node {
 
     /// Makes the next thread the current thread. The controller may have its turn first.
     fn select_thread(&mut self) {
+        self.complete_delayed_aio();
         self.signal_owners();
         let yields = core::mem::take(&mut self.scheduler.yields);
         self.scheduler.current += usize::from(yields);
@@ -95,6 +96,7 @@ impl Node {
                 return self.switch_thread(index);
             }
             self.idle();
+            self.complete_delayed_aio();
             self.signal_owners();
         }
     }

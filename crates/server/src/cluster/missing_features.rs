@@ -1,4 +1,4 @@
-//! The optional features of Linux that the loader refuses: io_uring and Linux AIO.
+//! The optional features of Linux that the loader refuses: io_uring, and polling with Linux AIO.
 //!
 //! Most servers then use ordinary calls, so a refusal alone is no error.
 

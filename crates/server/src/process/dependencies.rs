@@ -17,6 +17,10 @@ const BLOCK_SIZE: u64 = 1 << 18;
 /// The version of a dependency that cannot be read.
 const UNKNOWN: &str = "unknown";
 
+/// The CPU flags by which common runtimes select their code or their clock.
+const RELEVANT_FLAGS: &str =
+    "aes amx_tile avx avx2 avx512f bmi2 erms fma nonstop_tsc pclmulqdq rdrand rdseed sha_ni";
+
 /// The things outside of the cluster file on which executions depend.
 #[derive(Debug)]
 pub(crate) struct Dependencies {
@@ -63,7 +67,8 @@ impl Dependencies {
         let hash = others.map(|hashes| combine(&hashes));
         list.push(("set of libraries and files".to_owned(), version(hash)));
 
-        let processor = processor().unwrap_or_else(|| UNKNOWN.to_owned());
+        let cpu_info = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+        let processor = processor(&cpu_info).unwrap_or_else(|| UNKNOWN.to_owned());
         list.push(("processor".to_owned(), processor));
         list
     }
@@ -110,9 +115,8 @@ fn hash_copied_files(cluster: &ClusterFile, nodes: u8) -> Vec<Option<u64>> {
     hashes
 }
 
-/// Returns the model of the processor. Servers select their code by the features of the processor.
-fn processor() -> Option<String> {
-    let text = fs::read_to_string("/proc/cpuinfo").ok()?;
+/// Returns the model and the relevant flags of the processor in the text of `/proc/cpuinfo`.
+fn processor(text: &str) -> Option<String> {
     let field = |wanted: &str| {
         let mut pairs = text.lines().filter_map(|line| line.split_once(':'));
         pairs
@@ -120,11 +124,31 @@ fn processor() -> Option<String> {
             .map(|(_, value)| value.trim())
     };
 
-    // Virtual machines give many models the same name.
+    // Virtual machines give many models the same name, and can hide features of a model.
+    let present: Vec<&str> = field("flags")?.split(' ').collect();
+    let mut flags: Vec<&str> = RELEVANT_FLAGS.split(' ').collect();
+    flags.retain(|flag| present.contains(flag));
+
     Some(format!(
-        "{} (family {}, model {})",
+        "{} (family {}, model {}, flags {})",
         field("model name")?,
         field("cpu family")?,
-        field("model")?
+        field("model")?,
+        flags.join(" ")
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_processor_has_only_its_relevant_flags() {
+        let text =
+            "cpu family\t: 6\nmodel\t: 85\nmodel name\t: Xeon\nflags\t: fpu nonstop_tsc avx2\n";
+        assert_eq!(
+            processor(text).unwrap(),
+            "Xeon (family 6, model 85, flags avx2 nonstop_tsc)"
+        );
+    }
 }

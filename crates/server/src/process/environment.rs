@@ -23,6 +23,13 @@ const VARIABLES: &[(&str, &str)] = &[
     ("GOMEMLIMIT", "1GiB"),
     // With one arena of glibc, a copy of the process touches fewer pages.
     ("MALLOC_ARENA_MAX", "1"),
+    // The dynamic linker would search more folders on a host with AVX-512.
+    (
+        "GLIBC_TUNABLES",
+        "glibc.cpu.hwcaps=-AVX512F,-AVX512CD,-AVX512BW,-AVX512DQ,-AVX512VL,-RTM",
+    ),
+    // OpenSSL and its forks must not get real random numbers from `rdrand` and `rdseed`.
+    ("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000"),
     // Python would write compiled modules beside their sources.
     ("PYTHONDONTWRITEBYTECODE", "1"),
     // The output of Python must appear at the choice that has caused it.

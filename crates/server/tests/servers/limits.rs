@@ -21,6 +21,7 @@ pub(crate) fn misbehaving_server() -> Setup {
 pub(crate) fn cluster(moment: &str, action: &str) -> String {
     format!(
         "nodes = 2\n\
+         timeout = 3600000\n\
          command = ['{{here}}/misbehave', 'never', 'nothing']\n\
          commands.n2 = ['{{here}}/misbehave', '{moment}', '{action}']\n"
     )
@@ -124,7 +125,7 @@ fn assert_hang(action: &str) {
     assert_eq!(system.setup_error(), None);
     assert_contains(&system.check().unwrap_err().to_string(), "did not wait");
 
-    events(&mut *system, "timeout n1");
+    events(&mut *system, "tick 1");
     assert_eq!(system.check(), Ok(()));
 }
 
@@ -147,7 +148,8 @@ fn a_counting_loop_is_a_hang_only_if_no_other_thread_ends_it() {
     setup.compile("count_rounds", &[]);
 
     for mode in ["set", "never"] {
-        let cluster = format!("nodes = 1\ncommand = ['{{here}}/count_rounds', '{mode}']");
+        let cluster =
+            format!("nodes = 1\ntimeout = 3600000\ncommand = ['{{here}}/count_rounds', '{mode}']");
         setup.write("cluster.toml", cluster);
         let mut system = setup.start();
         events(&mut *system, "timeout n1");

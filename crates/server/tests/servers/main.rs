@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
+mod aio;
 mod antithesis;
 mod awaited_lines;
 mod buffers;
@@ -35,6 +36,7 @@ mod schedules;
 mod shutdown;
 mod snapshots;
 mod sockets_and_pipes;
+mod system_files;
 mod timeline;
 mod workloads;
 

@@ -1,10 +1,11 @@
-//! Tests servers that ask for io_uring or Linux AIO.
+//! Tests servers that ask for io_uring.
 
 use crate::python::python;
 use crate::{Setup, assert_contains, events, output};
 
-/// Returns a cluster whose code can call `ask()` to get the error of a system call.
-fn asking(call: libc::c_long, code: &str) -> Setup {
+/// Returns a cluster whose code can call `ask()` to get the error of `io_uring_setup`.
+fn asking(code: &str) -> Setup {
+    let call = libc::SYS_io_uring_setup;
     let code = format!(
         "
         import ctypes, time
@@ -21,29 +22,26 @@ fn asking(call: libc::c_long, code: &str) -> Setup {
 #[test]
 fn a_server_that_needs_io_uring_reaches_a_limit() {
     let advice = "needs io_uring, this is a limit of modelfuzz";
-    let call = libc::SYS_io_uring_setup;
 
     for code in [
         "sys.exit(ask())",
         "ask(); time.sleep(0.1); sys.exit(1)",
         "def write(): sys.exit(ask())",
     ] {
-        assert_contains(&asking(call, code).start_error(), advice);
+        assert_contains(&asking(code).start_error(), advice);
     }
 }
 
 #[test]
 fn a_server_that_works_without_a_feature_has_ordinary_results() {
-    for call in [libc::SYS_io_uring_setup, libc::SYS_io_setup] {
-        let code = "ask(); read = lambda: print(ask()); write = lambda: sys.exit(ask())";
-        let mut system = asking(call, code).start();
-        assert_eq!(
-            output(&mut *system, "call n1 read"),
-            ["n1: Function not implemented"]
-        );
+    let code = "ask(); read = lambda: print(ask()); write = lambda: sys.exit(ask())";
+    let mut system = asking(code).start();
+    assert_eq!(
+        output(&mut *system, "call n1 read"),
+        ["n1: Function not implemented"]
+    );
 
-        events(&mut *system, "call n1 write");
-        assert_eq!(system.setup_error(), None);
-        assert!(system.check().is_err());
-    }
+    events(&mut *system, "call n1 write");
+    assert_eq!(system.setup_error(), None);
+    assert!(system.check().is_err());
 }

@@ -83,6 +83,15 @@ impl Node {
         Ok(8)
     }
 
+    /// Adds one to an event on behalf of the kernel, which never waits.
+    pub(super) fn increment_event(&mut self, id: FileId) {
+        let Object::Event(event) = &mut self.files[id].object else {
+            panic!("the caller has checked the kind of the file");
+        };
+        event.count = event.count.saturating_add(1);
+        self.files.notify(id, EPOLLIN);
+    }
+
     pub(super) fn timerfd_create(&mut self, clock: u32, flags: u32) -> Outcome {
         require_flags(flags, O_CLOEXEC | O_NONBLOCK)?;
         self.add_file(
@@ -149,7 +158,8 @@ impl Node {
             .collect();
 
         let now = self.clock.now;
-        self.files.next_timer = self.update_alarms();
+        let next_alarm = self.update_alarms();
+        self.files.next_timer = next_alarm.into_iter().chain(self.end_of_slow_aio()).min();
         for id in timers {
             let Object::Timer(timer) = &mut self.files[id].object else {
                 continue;

@@ -210,19 +210,31 @@ impl Node {
             return Ok(0);
         }
 
-        let syncs = flags & O_DSYNC != 0;
-        if syncs {
+        if flags & O_DSYNC != 0 {
             self.hold_file_of_call(id);
             self.wait_for_slow_disk(inode)?;
         }
+
+        let end = self.write_without_waiting(inode, &bytes, offset.unwrap_or(position), flags)?;
+        if offset.is_none() {
+            self.file_mut(id).position = end;
+        }
+        Ok(bytes.len() as u64)
+    }
+
+    /// Writes to a file, even if the disk is slow. `flags` are those of `open`. Returns the offset
+    /// after the last written byte.
+    pub(super) fn write_without_waiting(
+        &mut self,
+        inode: InodeId,
+        bytes: &[u8],
+        offset: u64,
+        flags: u32,
+    ) -> Outcome {
         self.begin_disk_write(inode)?;
 
         let size = self.disk.content(inode).size();
-        let start = if flags & O_APPEND != 0 {
-            size
-        } else {
-            offset.unwrap_or(position)
-        };
+        let start = if flags & O_APPEND != 0 { size } else { offset };
         let end = start + bytes.len() as u64;
         require(end <= MAX_SIZE, EFBIG)?;
         if end > size {
@@ -230,16 +242,12 @@ impl Node {
         }
 
         self.save_mappings(inode);
-        self.disk.write(inode, start, &bytes);
+        self.disk.write(inode, start, bytes);
         self.load_mappings(inode, start..end);
-        if syncs {
+        if flags & O_DSYNC != 0 {
             self.disk.sync(inode);
         }
-
-        if offset.is_none() {
-            self.file_mut(id).position = end;
-        }
-        Ok(end - start)
+        Ok(end)
     }
 
     pub(super) fn lseek(&mut self, fd: i32, offset: i64, whence: u32) -> Outcome {
@@ -375,6 +383,11 @@ impl Node {
 
     pub(super) fn sync_inode(&mut self, inode: InodeId) -> Outcome {
         self.wait_for_slow_disk(inode)?;
+        self.sync_without_waiting(inode)
+    }
+
+    /// Syncs a file, even if the disk is slow.
+    pub(super) fn sync_without_waiting(&mut self, inode: InodeId) -> Outcome {
         self.begin_disk_write(inode)?;
 
         self.save_mappings(inode);

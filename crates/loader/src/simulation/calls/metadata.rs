@@ -10,6 +10,7 @@ use crate::simulation::linux::*;
 use crate::simulation::open_files::Object;
 use crate::simulation::outside::{Device, Source};
 use crate::simulation::paths::Place;
+use crate::simulation::system_files::{DISK_DEVICE, MEMORY_DEVICE, ROOT_DEVICE};
 use crate::simulation::{Node, Outcome, USER, require, require_flags};
 
 /// The fields of `struct stat` that differ between files.
@@ -95,7 +96,7 @@ impl Node {
 
     fn stat_place(&mut self, place: &Place, buffer: u64) -> Outcome {
         let mut status = Status {
-            device: 1,
+            device: ROOT_DEVICE,
             number: place.number(),
             links: 1,
             mode: self.mode(place),
@@ -118,7 +119,11 @@ impl Node {
                 }
                 let inode = self.disk.inode(*id);
                 status = Status {
-                    device: if Disk::is_in_memory(*id) { 4 } else { 2 },
+                    device: if Disk::is_in_memory(*id) {
+                        MEMORY_DEVICE
+                    } else {
+                        DISK_DEVICE
+                    },
                     links: inode.links.into(),
                     owner: USER,
                     modified: inode.modified,

@@ -1,5 +1,6 @@
 //! The system calls. Each function has the name and the arguments of the call that it carries out.
 
+pub(super) mod aio;
 pub(super) mod alarms;
 pub(super) mod channels;
 mod descriptors;
@@ -28,7 +29,7 @@ mod transfer;
 use super::linux::*;
 use super::patch::{self, SYSCALL_SIZE};
 use super::thread::Call;
-use super::{Node, Outcome, Stop};
+use super::{Node, Stop};
 use crate::protocol::Report;
 
 /// The calls that the kernel repeats after a handler with `SA_RESTART`, as signal(7) lists them.
@@ -175,10 +176,10 @@ impl Node {
     }
 
     /// Answers like a kernel that was built without a feature.
-    fn refuse_feature(&mut self, name: &str) -> Outcome {
+    fn refuse_feature(&mut self, name: &str, error: Errno) -> Stop {
         let feature = name.into();
         self.control.report(Report::Lacks { feature });
-        Err(ENOSYS.into())
+        error.into()
     }
 }
 

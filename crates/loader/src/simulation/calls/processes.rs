@@ -80,6 +80,8 @@ impl Node {
 
     /// Gives the running process an empty address space. A parent in `vfork` then continues.
     pub(in crate::simulation) fn release_memory(&mut self) {
+        self.remove_aio_contexts();
+
         let (pid, space) = (self.running, self.process().space);
         for thread in &mut self.threads {
             if thread.waiting == Some((Wait::Vfork { child: pid }, None)) {

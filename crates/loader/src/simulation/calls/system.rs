@@ -1,14 +1,32 @@
 //! Describes the simulated machine: one processor, 8 GiB of memory, and one user.
 
 use super::signals::SIGNALS;
+use crate::protocol::SECOND;
 use crate::simulation::exec::STACK_SIZE;
 use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::MAX_DESCRIPTORS;
+use crate::simulation::process::Process;
 use crate::simulation::{Node, Outcome, USER, require};
 
 /// The maximum number of random bytes in one call.
 const MAX_RANDOM: u64 = 1 << 25;
+
+impl Process {
+    /// Returns a resource limit, as `getrlimit` does.
+    pub(in crate::simulation) fn limit(&self, resource: u32) -> Limit {
+        let default = match resource {
+            RLIMIT_STACK => Limit {
+                soft: STACK_SIZE,
+                hard: u64::MAX,
+            },
+            RLIMIT_NOFILE => Limit::fixed(MAX_DESCRIPTORS as u64),
+            RLIMIT_CORE => Limit::fixed(0),
+            _ => Limit::fixed(u64::MAX),
+        };
+        self.limits.get(&resource).copied().unwrap_or(default)
+    }
+}
 
 impl Node {
     /// Finishes a call by writing a value, unless the pointer is null.
@@ -38,7 +56,7 @@ impl Node {
 
     pub(super) fn sysinfo(&mut self, result: u64) -> Outcome {
         let info = SystemInfo {
-            uptime_seconds: 1000,
+            uptime_seconds: self.clock.monotonic() / SECOND,
             total_memory: 8 << 30,
             free_memory: 4 << 30,
             processes: 100,
@@ -70,21 +88,7 @@ impl Node {
     }
 
     pub(super) fn prlimit(&mut self, resource: u32, new: u64, old: u64) -> Outcome {
-        let default = match resource {
-            RLIMIT_STACK => Limit {
-                soft: STACK_SIZE,
-                hard: u64::MAX,
-            },
-            RLIMIT_NOFILE => Limit::fixed(MAX_DESCRIPTORS as u64),
-            RLIMIT_CORE => Limit::fixed(0),
-            _ => Limit::fixed(u64::MAX),
-        };
-        let limit = self
-            .process()
-            .limits
-            .get(&resource)
-            .copied()
-            .unwrap_or(default);
+        let limit = self.process().limit(resource);
 
         if let Some(new) = self.memory.get_optional::<Limit>(new)? {
             require(new.soft <= new.hard, EINVAL)?;

@@ -50,6 +50,15 @@ impl Node {
             SYS_SYNC | SYS_SYNCFS => self.sync(),
             SYS_SYNC_FILE_RANGE | SYS_FADVISE64 | SYS_READAHEAD => self.file(fd).map(|_| 0),
 
+            // Linux AIO
+            SYS_IO_SETUP => self.io_setup(a as u32, b),
+            SYS_IO_DESTROY => self.io_destroy(a),
+            SYS_IO_SUBMIT => self.io_submit(a, b as i64, c),
+            SYS_IO_GETEVENTS => self.io_pgetevents(a, [b, c], d, e, 0),
+            SYS_IO_PGETEVENTS => self.io_pgetevents(a, [b, c], d, e, f),
+            // Linux cannot cancel a request for a file either.
+            SYS_IO_CANCEL => Err(EINVAL.into()),
+
             // Names
             SYS_GETDENTS64 => self.getdents64(fd, b, c),
             SYS_GETCWD => self.getcwd(a, b),
@@ -168,6 +177,7 @@ impl Node {
             SYS_SET_TID_ADDRESS => self.set_tid_address(a),
             SYS_ARCH_PRCTL => self.arch_prctl(a as u32, b),
             SYS_SET_ROBUST_LIST => self.set_robust_list(a),
+            SYS_GET_ROBUST_LIST => self.get_robust_list(a as u32, b, c),
             SYS_MEMBARRIER => Ok(0),
             SYS_MANY_LOCKS => self.yield_after_locks(),
             SYS_PROBE_RETURNS => self.finish_probe(a),
@@ -241,8 +251,7 @@ impl Node {
             SYS_CLONE3 | SYS_STATX | SYS_RSEQ | SYS_OPENAT2 | SYS_PREADV2 | SYS_PWRITEV2
             | SYS_COPY_FILE_RANGE | SYS_MEMFD_CREATE | SYS_PIDFD_OPEN
             | SYS_GET_MEMPOLICY | SYS_SET_MEMPOLICY | SYS_MBIND | SYS_PKEY_ALLOC => Err(ENOSYS.into()),
-            SYS_IO_URING_SETUP => self.refuse_feature("io_uring"),
-            SYS_IO_SETUP => self.refuse_feature("Linux AIO"),
+            SYS_IO_URING_SETUP => Err(self.refuse_feature("io_uring", ENOSYS)),
             // Go copies the bytes itself after this error.
             SYS_SPLICE => Err(EINVAL.into()),
 

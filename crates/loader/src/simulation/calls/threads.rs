@@ -98,6 +98,19 @@ impl Node {
         Ok(0)
     }
 
+    pub(super) fn get_robust_list(&mut self, id: u32, list: u64, size: u64) -> Outcome {
+        /// The size of `struct robust_list_head`, in bytes.
+        const HEAD_SIZE: u64 = 24;
+
+        let id = if id == 0 { self.thread().id } else { id };
+        let thread = self.threads.iter().find(|thread| thread.id == id);
+        let address = thread.ok_or(ESRCH)?.robust_list;
+
+        self.memory.put(size, HEAD_SIZE)?;
+        self.memory.put(list, address)?;
+        Ok(0)
+    }
+
     pub(super) fn arch_prctl(&mut self, operation: u32, address: u64) -> Outcome {
         self.unload_thread();
         match operation {

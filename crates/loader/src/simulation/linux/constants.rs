@@ -26,6 +26,7 @@ pub(crate) const AT_SECURE: u32 = 23;
 pub(crate) const AT_RANDOM: u32 = 25;
 pub(crate) const AT_EXECFN: u32 = 31;
 pub(crate) const AT_SYSINFO_EHDR: u32 = 33;
+pub(crate) const AT_MINSIGSTKSZ: u32 = 51;
 
 pub(crate) const AT_FDCWD: i32 = -100;
 pub(crate) const AT_SYMLINK_NOFOLLOW: u32 = 0x100;

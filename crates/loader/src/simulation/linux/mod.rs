@@ -1,5 +1,6 @@
 //! The interface of Linux on x86_64. The loader cannot use the crate `libc`: see `build.rs`.
 
+mod aio;
 mod calls;
 mod constants;
 mod elf_structures;
@@ -10,6 +11,7 @@ mod system_v;
 #[cfg(test)]
 mod tests;
 
+pub(super) use aio::*;
 pub(super) use calls::*;
 pub(super) use constants::*;
 pub(super) use elf_structures::*;

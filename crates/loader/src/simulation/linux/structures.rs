@@ -172,7 +172,7 @@ structure! {
 
     /// `struct sysinfo`.
     struct SystemInfo {
-        uptime_seconds: u64,
+        uptime_seconds: i64,
         loads: [u64; 3],
         total_memory: u64,
         free_memory: u64,
