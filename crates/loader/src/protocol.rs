@@ -45,6 +45,12 @@ pub const FRAME_HEADER: usize = 4;
 /// The number of the variant [`Report::Broken`].
 pub const BROKEN: u8 = 15;
 
+/// The number of the variant [`Report::HostRefuses`].
+pub const HOST_REFUSES: u8 = 90;
+
+/// The maximum size of the writable memory of a node, in bytes.
+pub const MAX_MEMORY: u64 = 32 << 30;
+
 /// The number with which a node names its end of a TCP connection.
 pub type Connection = u64;
 
@@ -203,6 +209,9 @@ pub enum Command {
     /// After a hang, lets the thread run briefly, at most up to an instruction. The answer is
     /// [`Report::Continued`], unless the server ends.
     RunTo { address: u64 },
+    /// Selects a thread that has not waited for about a second, which changes the order of the
+    /// threads. The answer is [`Report::Selected`], with the ID of the thread.
+    SelectSpinning,
     /// After a hang, sends `SIGQUIT` if the server has a handler, and lets all threads run briefly.
     /// The answer is [`Report::Continued`], unless the server ends.
     Quit,
@@ -312,6 +321,9 @@ pub enum Report {
     Continued { has_arrived: bool },
     /// The loader itself has failed, and its process ends.
     Broken { reason: String },
+    /// The host lacks a resource for a real system call. `size` is the call's second argument. The
+    /// process gives this answer to all further commands.
+    HostRefuses { call: u64, error: u16, size: u64 },
 }
 
 /// A large part of a real file, which a server maps only for reading.
@@ -511,6 +523,7 @@ encode_enum!(Command {
     30 => SendImage {},
     31 => SendMemory { start, end },
     32 => RunTo { address },
+    90 => SelectSpinning {},
     33 => Quit {},
     50 => Kill { index },
     51 => Select { index },
@@ -534,6 +547,7 @@ encode_enum!(Report {
     14 => Disk { part },
     56 => DiskReceived {},
     15 => Broken { reason },
+    90 => HostRefuses { call, error, size },
     16 => DiskFailed {},
     17 => CannotStart { message },
     18 => Rewound { is_done },

@@ -241,6 +241,14 @@ pub trait Processes {
     /// last node stands for the client.
     fn take_output(&mut self) -> Vec<(NodeId, String)>;
 
+    /// Looks for a thread that still spins after the stable phase, and adds its stack to the
+    /// [notes](Processes::notes). Without a failure to report, the system prints a warning.
+    ///
+    /// The execution cannot continue afterwards.
+    fn report_spinning_thread(&mut self, has_failed: bool) {
+        let _ = has_failed;
+    }
+
     /// Returns sentences for the report of a failure, such as the name of a damaged file.
     fn notes(&self) -> Vec<String> {
         Vec::new()

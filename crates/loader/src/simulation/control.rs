@@ -231,6 +231,10 @@ impl Node {
                     self.switch_process(pid.unwrap_or(self.running));
                     self.control.send(Report::Selected { pid });
                 }
+                [Command::SelectSpinning] => {
+                    let pid = self.select_spinning_thread();
+                    self.control.send(Report::Selected { pid });
+                }
                 [Command::ReceiveDisk { part }] => self.control.receive_disk(part.clone()),
                 [Command::SendImage] => {
                     let image = Box::new(self.image());
@@ -342,6 +346,7 @@ impl Node {
             | Command::SendDisk
             | Command::ListResets
             | Command::Select { .. }
+            | Command::SelectSpinning
             | Command::ReceiveDisk { .. }
             | Command::SendImage
             | Command::SendMemory { .. }

@@ -208,6 +208,10 @@ impl Node {
         self.scheduler.late_runs = 0;
         self.scheduler.yields = true;
 
+        for thread in &mut self.threads {
+            thread.busy_runs += u32::from(thread.waiting.is_none());
+        }
+
         let times = self.threads.iter().filter_map(|thread| thread.waiting?.1);
         let times = times.chain(self.files.next_timer);
         self.end_run(times.chain([self.clock.now + delay]).min());

@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use super::Node;
 use super::linux::ENOSYS;
 use super::machine::cpu::{self, Registers, TICKS_PER_SECOND, Trap};
+use super::process::Pid;
 use super::thread::{Thread, Wait};
 use crate::protocol::{Ending, GRACE, HANG_SECONDS, Report, SECOND};
 
@@ -22,6 +23,9 @@ const LONG_LOOP: usize = 50_000;
 /// The number of equal rounds that make a loop endless. A counter in memory changes the flags
 /// within fewer rounds.
 const ROUNDS: usize = 8;
+
+/// The number of [busy](super::polling) runs that take about a second.
+const BUSY_RUNS_PER_SECOND: u32 = 400;
 
 /// An endless loop in which a thread waits.
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +52,18 @@ pub(super) fn max_loop(interruptions: usize) -> usize {
 }
 
 impl Node {
+    /// Switches to a thread that has been in a loop for a second, with or without system calls.
+    /// Returns its ID.
+    pub(super) fn select_spinning_thread(&mut self) -> Option<Pid> {
+        let is_old = |spin: Spin| self.clock.now - spin.since >= SECOND;
+        let index = self.threads.iter().position(|thread| {
+            thread.busy_runs >= BUSY_RUNS_PER_SECOND || thread.spin.is_some_and(is_old)
+        })?;
+
+        self.switch_thread(index);
+        Some(self.thread().id)
+    }
+
     /// Returns the length of the loops to look for when a spinning thread gets its next turn.
     pub(super) fn length_of_last_loop(&self) -> usize {
         let spin = self.thread().spin.expect("the thread was spinning");

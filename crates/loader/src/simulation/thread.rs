@@ -28,6 +28,8 @@ pub(super) struct Thread {
     pub robust_list: u64,
     /// The loop that the thread was in since its last call.
     pub spin: Option<Spin>,
+    /// The number of [busy](super::polling) runs since a call of the thread last had to wait.
+    pub busy_runs: u32,
 }
 
 impl Thread {
@@ -43,6 +45,7 @@ impl Thread {
             clear_at_exit: 0,
             robust_list: 0,
             spin: None,
+            busy_runs: 0,
         }
     }
 }

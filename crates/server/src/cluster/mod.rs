@@ -15,6 +15,7 @@ pub(crate) mod output;
 pub(crate) mod setup_errors;
 mod shutdown;
 mod skew;
+pub(crate) mod spinning;
 pub(crate) mod time;
 mod traffic;
 
@@ -412,6 +413,7 @@ impl Cluster {
                 | Report::Rewound { .. }
                 | Report::Disk { .. }
                 | Report::DiskReceived
+                | Report::HostRefuses { .. }
                 | Report::Broken { .. } => {
                     return self
                         .lose_control(id, &io::Error::other("its process sends a wrong report"));

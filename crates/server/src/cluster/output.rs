@@ -385,6 +385,7 @@ impl Output {
         let ending = match ending {
             Ending::Exit { code } => format!("exited with code {code}"),
             Ending::Signal { signal } => {
+                let signal = stack.first_signal.unwrap_or(signal);
                 format!("was killed by signal {signal}{}", signal_name(signal))
             }
             Ending::Hang => format!("did not wait for anything within {HANG_SECONDS} seconds"),
@@ -401,7 +402,10 @@ impl Output {
         let summary = match (&cause, &stack.failed_function) {
             (Some(cause), None) if cause.is_guess && is_hang => String::new(),
             (Some(cause), None) => format!(": {}", cause.text),
-            (Some(cause), Some(_)) if !cause.is_guess => format!(": {}", cause.text),
+            // If the crash handler has aborted, the output has the handler's own assertion.
+            (Some(cause), Some(_)) if !cause.is_guess && stack.first_signal.is_none() => {
+                format!(": {}", cause.text)
+            }
             (_, Some(function)) => format!(" in {function}"),
             (None, None) => String::new(),
         };

@@ -1,9 +1,10 @@
 //! Setup errors: reasons why the executions say nothing about the servers.
 
 use std::cell::RefCell;
-use std::fmt::Display;
+use std::io;
 use std::rc::Rc;
 
+use crate::process::host;
 use crate::process::used_files::UsedFiles;
 
 /// Something that a program has tried and that the loader does not simulate.
@@ -50,7 +51,7 @@ impl SetupErrors {
     }
 
     /// Records the error of a [`Process`](crate::process::Process).
-    pub(crate) fn add_lost_control(&self, error: impl Display) {
+    pub(crate) fn add_lost_control(&self, error: impl std::borrow::Borrow<io::Error>) {
         self.add_error(describe_lost_control(error));
     }
 
@@ -86,6 +87,8 @@ impl SetupErrors {
 }
 
 /// Returns the message for the error of a [`Process`](crate::process::Process).
-pub(crate) fn describe_lost_control(error: impl Display) -> String {
-    format!("modelfuzz has lost control of a server: {error}")
+pub(crate) fn describe_lost_control(error: impl std::borrow::Borrow<io::Error>) -> String {
+    let error = error.borrow();
+    host::describe_limit(error)
+        .unwrap_or_else(|| format!("modelfuzz has lost control of a server: {error}"))
 }

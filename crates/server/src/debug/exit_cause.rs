@@ -93,12 +93,27 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
     let text = message.as_deref().unwrap_or(lines[line]);
 
     // The line can contain ports or counts, which must not make equal causes different.
-    let text = text.trim_start_matches(|c: char| !c.is_alphabetic());
+    let text = without_timestamp(text).trim_start_matches(|c: char| !c.is_alphabetic());
     Some(Cause {
         line,
         text: without_hashes(text).replace(|c: char| c.is_ascii_digit(), "#"),
         is_guess: true,
     })
+}
+
+/// Removes the start of a log line up to the end of its timestamp, unless words come before it.
+fn without_timestamp(line: &str) -> &str {
+    // A single letter is the `T` of ISO 8601, a level of glog or a role of Redis.
+    const PATTERN: &str = concat!(
+        r"^([^A-Za-z]|[A-Z][^A-Za-z]|time=|ts=|Mon|Tue|Wed|Thu|Fri|Sat|Sun",
+        r"|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)*?",
+        r"\d:\d\d:\d\d([.,]\d+)?(Z| UTC| GMT| AM\b| PM\b)?",
+    );
+
+    let timestamp = Regex::new(PATTERN).expect("the pattern is valid");
+    timestamp
+        .find(line)
+        .map_or(line, |found| &line[found.end()..])
 }
 
 /// Returns whether the mark at a byte offset of a line reports a failure.
@@ -430,6 +445,22 @@ ERROR: the watch has ended";
 
         let with_details = r#"{"msg":"Failed","attr":{"file":"log"}}"#;
         assert_cause(with_details, 0, &with_details[2..]);
+    }
+
+    #[test]
+    fn a_cause_does_not_begin_with_a_timestamp() {
+        for timestamp in [
+            "    2023-11-14T22:13:20.123Z",
+            "2023-11-14T22:13:20+01:00",
+            "2023-11-14 22:13:20.123 UTC [1100]",
+            "1100:M 14 Nov 2023 22:13:20.123 #",
+            "Tue Nov 14 22:13:20 2023",
+            "F1114 22:13:20.123456",
+            "time=\"2023-11-14T22:13:20Z\"",
+        ] {
+            assert_cause(&format!("{timestamp} no node ID"), 0, "no node ID");
+        }
+        assert_cause("lease ended at 22:13:20", 0, "lease ended at ##:##:##");
     }
 
     #[test]

@@ -8,6 +8,9 @@ use crate::process::Process;
 /// The maximum number of frames in a report.
 const MAX_FRAMES: usize = 30;
 
+/// The maximum number of frames in which to look for the first fault. Crash handlers can be deep.
+const MAX_SEARCHED_FRAMES: usize = 200;
+
 /// The maximum number of functions that a thread leaves on the way to its endless loop.
 const MAX_RETURNS: usize = 200;
 
@@ -21,6 +24,8 @@ pub(crate) struct Stack {
     pub lines: Vec<String>,
     /// The function in which an instruction has failed, or which has the endless loop.
     pub failed_function: Option<String>,
+    /// The signal that began the crash, if its handler has died of a different signal.
+    pub first_signal: Option<u32>,
 }
 
 impl Stack {
@@ -29,7 +34,7 @@ impl Stack {
         let frames = Unwinder::new(process).frames(MAX_FRAMES);
         Stack {
             lines: lines(&frames.unwrap_or_default()),
-            failed_function: None,
+            ..Stack::default()
         }
     }
 
@@ -40,11 +45,13 @@ impl Stack {
         let mut unwinder = Unwinder::new(process);
         match ending {
             Ending::Signal { signal } => {
-                let frames = unwinder.frames(MAX_FRAMES).unwrap_or_default();
-                let is_fault = FAULTS.contains(&signal.cast_signed());
+                let frames = unwinder.frames(MAX_SEARCHED_FRAMES).unwrap_or_default();
+                let (index, first) = first_fault(&frames).unwrap_or((0, signal));
+                let is_fault = FAULTS.contains(&first.cast_signed());
                 Stack {
-                    lines: lines(&frames),
+                    lines: lines(&frames[..frames.len().min(index + MAX_FRAMES)]),
                     failed_function: failed_function(&frames).filter(|_| is_fault),
+                    first_signal: (first != signal).then_some(first),
                 }
             }
             Ending::Hang => {
@@ -57,6 +64,7 @@ impl Stack {
                 Stack {
                     lines,
                     failed_function: failed_function(&frames),
+                    first_signal: None,
                 }
             }
             Ending::Exit { .. } | Ending::Crash => Stack::default(),
@@ -86,7 +94,7 @@ fn frames_of_loop(unwinder: &mut Unwinder<'_>) -> Option<Vec<Frame>> {
 fn lines(frames: &[Frame]) -> Vec<String> {
     let mut lines = Vec::new();
     for frame in frames {
-        if frame.is_interrupted {
+        if frame.signal.is_some() {
             lines.push("(a signal arrives)".to_owned());
         }
 
@@ -110,13 +118,26 @@ fn function_name(frame: &Frame) -> String {
     }
 }
 
+/// Returns the index of the frame in which a crash began, and its signal, if a crash handler runs.
+///
+/// Many servers print a report in a handler, and then send the signal again. The handler works on
+/// broken data, so it may also crash itself.
+fn first_fault(frames: &[Frame]) -> Option<(usize, u32)> {
+    let is_crash = |signal| signal == libc::SIGABRT || FAULTS.contains(&signal);
+
+    for (index, frame) in frames.iter().enumerate().rev() {
+        if let Some(signal) = frame.signal
+            && is_crash(signal.cast_signed())
+        {
+            return Some((index, signal));
+        }
+    }
+    None
+}
+
 /// Returns the function that is to blame for a failed instruction or a hang.
 fn failed_function(frames: &[Frame]) -> Option<String> {
-    // Many servers print a report in a handler, and then send the signal again.
-    let handler_frames = frames
-        .iter()
-        .position(|frame| frame.is_interrupted)
-        .unwrap_or(0);
+    let handler_frames = first_fault(frames).map_or(0, |(index, _)| index);
 
     // Functions such as `memcpy` fail because of their callers.
     let is_own = |frame: &&Frame| {

@@ -33,6 +33,9 @@ const SIGNAL_RETURN: [u8; 9] = [0x48, 0xc7, 0xc0, 0x0f, 0, 0, 0, 0x0f, 0x05];
 /// The offset of the registers in `ucontext_t`.
 const CONTEXT_REGISTERS: u64 = 40;
 
+/// The size of the kernel's `ucontext_t`. The signal number follows it on the stack.
+const CONTEXT_SIZE: u64 = 304;
+
 /// The size in bytes up to which a function without a symbol may lack a frame pointer.
 const MAX_LEAF_SIZE: u64 = 1024;
 
@@ -43,8 +46,8 @@ type Bytes<'a> = EndianSlice<'a, LittleEndian>;
 pub(super) struct Frame {
     /// The address at which the function continues.
     pub next_instruction: u64,
-    /// Whether a signal handler has interrupted the function.
-    pub is_interrupted: bool,
+    /// The signal whose handler has interrupted the function.
+    pub signal: Option<u32>,
     /// The name of the file with the code. Generated code has no file.
     pub file: Option<String>,
     /// The address of the current instruction: in the file if there is one, and else in memory.
@@ -82,16 +85,16 @@ impl<'a> Unwinder<'a> {
 
         let mut registers = threads.first()?.registers;
         let mut frames = Vec::new();
-        let mut is_interrupted = false;
+        let mut signal = None;
         while frames.len() < limit {
             // A return address can already belong to the next line or function.
-            let is_return = !frames.is_empty() && !is_interrupted;
+            let is_return = !frames.is_empty() && signal.is_none();
             let instruction = registers[RIP] - u64::from(is_return);
             let code = self.code(instruction);
 
             let frame = Frame {
                 next_instruction: registers[RIP],
-                is_interrupted,
+                signal,
                 ..self.describe(instruction, code.as_ref())
             };
             let caller = match code
@@ -109,7 +112,9 @@ impl<'a> Unwinder<'a> {
                 break;
             };
             let interrupted = self.interrupted_registers(&caller);
-            is_interrupted = interrupted.is_some();
+            signal = interrupted
+                .and_then(|_| self.bytes(caller[RSP].wrapping_add(CONTEXT_SIZE)))
+                .map(u32::from_le_bytes);
             registers = interrupted.unwrap_or(caller);
         }
         Some(frames)

@@ -138,10 +138,8 @@ fn mounts<'a>(folder: &Path, texts: impl Iterator<Item = &'a String>) -> BTreeMa
         mounts.insert(here(levels), ancestor.display().to_string());
     }
 
-    for word in texts.flat_map(|text| text.split([' ', ':', '=', ','])) {
-        let Some(rest) = word.strip_prefix("/tmp/") else {
-            continue;
-        };
+    for word in texts.flat_map(|text| possible_tmp_paths(text)) {
+        let rest = &word["/tmp/".len()..];
         let name = rest.split_once('/').map_or(rest, |(name, _)| name);
         let path = format!("/tmp/{name}");
         if !name.is_empty() && Path::new(word).exists() {
@@ -149,4 +147,20 @@ fn mounts<'a>(folder: &Path, texts: impl Iterator<Item = &'a String>) -> BTreeMa
         }
     }
     mounts
+}
+
+/// Lists the parts of an argument that may be paths below `/tmp`. A separator may end a path, or be a
+/// part of its name.
+fn possible_tmp_paths(text: &str) -> Vec<&str> {
+    const SEPARATORS: [char; 4] = [' ', ':', '=', ','];
+
+    let mut paths = Vec::new();
+    for (start, _) in text.match_indices("/tmp/") {
+        let (before, rest) = text.split_at(start);
+        if before.is_empty() || before.ends_with(SEPARATORS) {
+            paths.extend(rest.match_indices(SEPARATORS).map(|(end, _)| &rest[..end]));
+            paths.push(rest);
+        }
+    }
+    paths
 }

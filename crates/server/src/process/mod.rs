@@ -4,6 +4,7 @@
 pub(crate) mod affinity;
 pub(crate) mod dependencies;
 mod environment;
+pub(crate) mod host;
 pub(crate) mod launch;
 mod path_search;
 pub(crate) mod restart;
@@ -237,6 +238,9 @@ impl Process {
         match reports.last() {
             Some(Report::Broken { reason }) => {
                 Err(io::Error::other(format!("the loader failed: {reason}")))
+            }
+            Some(&Report::HostRefuses { call, error, size }) => {
+                Err(host::refusal(self.pid, call, error.into(), size))
             }
             _ => Ok(reports),
         }

@@ -16,6 +16,7 @@ use modelfuzz_validate::EventReader;
 
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
+use crate::cluster::spinning::SpinCheck;
 use crate::config::ClusterFile;
 use crate::process::affinity::Affinity;
 use crate::process::dependencies::Dependencies;
@@ -50,6 +51,7 @@ pub(crate) struct Servers {
     setup_errors: SetupErrors,
     dependencies: Dependencies,
     affinity: Option<Affinity>,
+    spin_check: SpinCheck,
 }
 
 impl Servers {
@@ -89,6 +91,7 @@ impl Servers {
             dependencies: Dependencies::new(&setup_errors.used_files),
             setup_errors,
             affinity: Affinity::current(),
+            spin_check: SpinCheck::default(),
         })
     }
 }
@@ -250,6 +253,26 @@ impl Processes for Servers {
 
     fn start_output(&self) -> &[(NodeId, String)] {
         &self.start.output
+    }
+
+    fn report_spinning_thread(&mut self, has_failed: bool) {
+        let check = &mut self.spin_check;
+        if self.cluster.failure.is_some() || (check.has_warned && !has_failed) {
+            return;
+        }
+
+        match check.describe(&mut self.cluster, &mut self.start.formed) {
+            Ok(Some(text)) => {
+                if !has_failed {
+                    check.has_warned = true;
+                    // The parent of a job passes on single lines with this prefix.
+                    let _ = writeln!(io::stderr(), "modelfuzz: warning: {text}");
+                }
+                self.cluster.notes.push(text);
+            }
+            Ok(None) => {}
+            Err(error) => self.setup_errors.add_lost_control(error),
+        }
     }
 
     fn notes(&self) -> Vec<String> {

@@ -18,6 +18,7 @@ use crate::config::ClusterFile;
 use crate::config::initial_files;
 use crate::debug::Stack;
 use crate::process::Loader;
+use crate::process::host;
 use crate::process::launch;
 use crate::process::restart::Restarts;
 use crate::system::form::form;
@@ -47,6 +48,7 @@ pub(crate) fn start(
     reader: Option<EventReader>,
     setup_errors: &SetupErrors,
 ) -> Result<Start, String> {
+    host::check_processor()?;
     let loader = Loader::new(setup_errors.used_files.clone())
         .map_err(|error| format!("could not prepare the loader: {error}"))?;
 

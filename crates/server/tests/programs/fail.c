@@ -47,6 +47,23 @@ SEPARATE static void report_crash(int number) {
     raise(number);
 }
 
+SEPARATE static void crash_in_handler(int number) {
+    struct sigaction action = {.sa_handler = report_crash, .sa_flags = SA_NODEFER};
+    sigaction(SIGSEGV, &action, NULL);
+    *nothing = number;
+}
+
+SEPARATE static void assert_in_handler(int number) {
+    assert(number == 0);
+}
+
+static void install_broken_handlers(void) {
+    struct sigaction action = {.sa_handler = crash_in_handler, .sa_flags = SA_NODEFER};
+    sigaction(SIGSEGV, &action, NULL);
+    sigaction(SIGABRT, &action, NULL);
+    sigaction(SIGALRM, &action, NULL);
+}
+
 static void report_quit(int number) {
     dprintf(STDERR_FILENO, "got signal %d\n", number);
 }
@@ -76,9 +93,15 @@ static void write_files(void) {
 SEPARATE static void answer(const char *request) {
     if (strstr(request, "handled"))
         signal(SIGSEGV, report_crash);
+    else if (strstr(request, "asserting"))
+        signal(SIGSEGV, assert_in_handler);
+    else if (strstr(request, "broken"))
+        install_broken_handlers();
 
     if (strstr(request, "abort"))
         give_up();
+    else if (strstr(request, "alarm"))
+        raise(SIGALRM);
     else if (strstr(request, "store"))
         store_entry();
     else if (strstr(request, "parse"))

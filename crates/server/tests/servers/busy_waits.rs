@@ -1,7 +1,10 @@
 //! Tests threads that wait in a loop. None of them is a failure.
 
+use modelfuzz_engine::runner::Runner;
+use modelfuzz_server::Server;
+
 use crate::python::python;
-use crate::{Running, Setup, assert_contains, events, output};
+use crate::{Running, Setup, assert_contains, events, output, text_format, write_and_read};
 
 fn start(setup: &Setup, kind: &str) -> Running {
     let command = format!("['{{here}}/busy_wait', '{{node}}', '{{port.n1}}', '{kind}']");
@@ -56,4 +59,46 @@ fn time_passes_for_a_server_that_always_polls() {
 
     let lines = output(&mut *python(1, "", code).start(), "call n1 write\ntick 6");
     assert_eq!(lines, ["n1: second"; 3]);
+}
+
+#[test]
+fn a_spinning_thread_is_reported_unless_it_stops_or_polls_by_design() {
+    let mut setup = Setup::new();
+    setup.options.oracles = "conformance,liveness".parse().unwrap();
+    setup.compile("busy_thread", &[]);
+
+    for (mode, is_reported) in [
+        ("read", true),
+        ("lock", true),
+        ("brief", false),
+        ("design", false),
+    ] {
+        let command = format!("command = ['{{here}}/busy_thread', '{{port}}', '{mode}']");
+        let operations = write_and_read("SET", "GET");
+        setup.write(
+            "cluster.toml",
+            format!(
+                "nodes = 1\nprotocol = 'lines'\nstable_calls = ['read']\n{command}\n{operations}"
+            ),
+        );
+
+        let schedule = text_format()
+            .parse("call n1 read\nclient n1 break\ntick 4")
+            .unwrap();
+        let mut runner = Runner::new(&Server, &setup.options).unwrap();
+        assert!(runner.run(&schedule, &mut ()).unwrap().is_none(), "{mode}");
+
+        let processes = runner.execution_mut().system_mut().processes().unwrap();
+        let notes = processes.notes().concat();
+        assert_eq!(
+            notes.contains("still spins"),
+            is_reported,
+            "{mode}: {notes}"
+        );
+        assert_eq!(
+            notes.contains("serve (busy_thread+"),
+            is_reported,
+            "{notes}"
+        );
+    }
 }

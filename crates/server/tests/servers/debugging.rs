@@ -96,6 +96,21 @@ fn a_segmentation_fault_is_blamed_on_a_function_of_the_server() {
 }
 
 #[test]
+fn a_crash_is_named_after_its_first_fault() {
+    let setup = failing("");
+    for (request, cause) in [
+        ("broken store", "(SIGSEGV) in store_entry"),
+        ("asserting store", "(SIGSEGV) in store_entry"),
+        ("broken abort", "(SIGABRT): fatal: no quorum"),
+        ("broken alarm", "(SIGSEGV) in crash_in_handler"),
+    ] {
+        describe(&setup, "command = ['{here}/fail', '{port}']", request);
+        let text = failure(&mut *setup.start());
+        assert!(text.lines().next().unwrap().ends_with(cause), "{text}");
+    }
+}
+
+#[test]
 fn static_and_copied_programs_have_stacks() {
     let setup = Setup::new();
     setup.compile("fail", &["-O2", "-static"]);

@@ -210,6 +210,16 @@ fn no_server_runs_without_seccomp() {
     });
 }
 
+#[test]
+fn a_seccomp_profile_without_close_range_is_named() {
+    let setup = Setup::new();
+    setup.write("cluster.toml", "command = ['true']");
+
+    with_denied_call(libc::SYS_close_range, || {
+        assert_contains(&setup.start_error(), "`close_range`. Allow it");
+    });
+}
+
 /// Runs a test in a thread for which the kernel refuses a system call. Servers inherit this.
 fn with_denied_call(call: libc::c_long, test: impl FnOnce() + Send) {
     let instruction = |code: u32, k: u32, jf: u8| libc::sock_filter {

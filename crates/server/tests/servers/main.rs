@@ -19,6 +19,7 @@ mod disks;
 mod drafts;
 mod escapes;
 mod fault_table;
+mod host_limits;
 mod leftovers;
 mod limits;
 mod machines;

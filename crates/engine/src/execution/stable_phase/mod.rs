@@ -105,8 +105,13 @@ impl Execution {
             links: PendingLinks::default(),
         };
 
+        let result = phase.run();
+        if let Some(processes) = phase.execution.system.processes() {
+            processes.report_spinning_thread(result.is_err());
+        }
+
         // Failures name the last choice of the schedule, because the later choices are not stored.
-        phase.run().map_err(|failure| Failure {
+        result.map_err(|failure| Failure {
             choice: count.checked_sub(1),
             is_in_stable_phase: true,
             ..phase.execution.with_notes(failure)

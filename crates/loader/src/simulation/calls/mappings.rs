@@ -2,10 +2,12 @@
 //!
 //! All real memory is private, so that a copy of the node shares nothing with the original.
 
-use alloc::vec;
+use alloc::string::String;
+use alloc::{format, vec};
 use core::ops::Range;
 
 use crate::disk::PAGE;
+use crate::protocol::Report;
 use crate::simulation::linux::*;
 use crate::simulation::machine::memory::{Backing, Region, TOP};
 use crate::simulation::machine::preload::{Pages, Preloaded};
@@ -116,7 +118,17 @@ impl Node {
         if let Some(pages) = self.preloaded_pages(path, &region) {
             return Ok(self.memory.map_pages(region, pages)?);
         }
-        self.memory.map(region.clone(), Some(file))?;
+
+        let result = self.memory.map(region.clone(), Some(file));
+        if matches!(result, Err(EPERM | EACCES)) && protection & PROT_EXEC != 0 {
+            let message = format!(
+                "this machine does not allow executing {}\n\
+                 help: move the file to a file system that is mounted without `noexec`",
+                String::from_utf8_lossy(path)
+            );
+            self.control.report(Report::CannotStart { message });
+        }
+        result?;
 
         // The loader copies whole regions, and an access after the end of the file would end it.
         let end = range.start + entry.size.saturating_sub(offset).next_multiple_of(PAGE);

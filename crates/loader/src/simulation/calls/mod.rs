@@ -107,6 +107,7 @@ impl Node {
                     let thread = self.thread_mut();
                     thread.waiting = Some((wait, until));
                     thread.call.has_waited = true;
+                    thread.busy_runs = 0;
                     return false;
                 }
             }

@@ -37,6 +37,7 @@ impl Node {
         thread.id = id;
         thread.call = Call::default();
         thread.robust_list = 0;
+        thread.busy_runs = 0;
         thread.clear_at_exit = if flags & CLONE_CHILD_CLEARTID != 0 {
             child_id
         } else {

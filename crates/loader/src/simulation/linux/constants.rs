@@ -159,6 +159,7 @@ pub(crate) const LOCK_UN: u32 = 8;
 pub(crate) const MADV_DONTNEED: u32 = 4;
 pub(crate) const MADV_FREE: u32 = 8;
 pub(crate) const MADV_HUGEPAGE: u32 = 14;
+pub(crate) const MADV_NOHUGEPAGE: u32 = 15;
 pub(crate) const MADV_REMOVE: u32 = 9;
 pub(crate) const MADV_WIPEONFORK: u32 = 18;
 pub(crate) const MADV_PAGEOUT: u32 = 21;

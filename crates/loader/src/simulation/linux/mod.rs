@@ -52,6 +52,7 @@ pub(super) const ENODEV: Errno = Errno(19);
 pub(super) const ENOTDIR: Errno = Errno(20);
 pub(super) const EISDIR: Errno = Errno(21);
 pub(super) const EINVAL: Errno = Errno(22);
+pub(super) const ENFILE: Errno = Errno(23);
 pub(super) const EMFILE: Errno = Errno(24);
 pub(super) const ENOTTY: Errno = Errno(25);
 pub(super) const EFBIG: Errno = Errno(27);

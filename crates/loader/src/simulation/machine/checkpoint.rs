@@ -8,7 +8,7 @@ use core::sync::atomic::Ordering::Relaxed;
 use core::sync::atomic::{AtomicBool, AtomicU64};
 use core::{ptr, slice};
 
-use super::kernel::{Descriptor, address, call};
+use super::kernel::{Descriptor, address, call, try_call};
 use super::{BACKUP, HEAP, heap};
 use crate::disk::PAGE;
 use crate::simulation::linux::*;
@@ -53,7 +53,7 @@ impl Backup {
 
         // SAFETY: the first call replaces no memory, and the advice changes no bytes.
         unsafe {
-            call(
+            try_call(
                 SYS_MMAP,
                 [BACKUP.start, length, protection, flags, u64::MAX, 0],
             )?;

@@ -9,10 +9,8 @@ use alloc::vec::Vec;
 
 use super::LOADER;
 use super::kernel::{self, COMMANDS, OPEN_FLAGS, REPORTS, address, call};
+use crate::protocol::MAX_MEMORY;
 use crate::simulation::linux::*;
-
-/// The maximum size of the memory that a server can write to, in bytes.
-const MAX_MEMORY: u64 = 32 << 30;
 
 // Offsets in `struct seccomp_data`.
 const NUMBER: u32 = 0;
@@ -31,6 +29,7 @@ const ALLOWED: &[(u64, &[(u32, u32)])] = &[
     (SYS_MREMAP, &[]),
     (SYS_MADVISE, &[(2, MADV_DONTNEED)]),
     (SYS_MADVISE, &[(2, MADV_HUGEPAGE)]),
+    (SYS_MADVISE, &[(2, MADV_NOHUGEPAGE)]),
     (SYS_OPEN, &[(1, OPEN_FLAGS)]),
     (SYS_PREAD64, &[]),
     (SYS_STAT, &[]),
@@ -122,7 +121,10 @@ pub(crate) fn confine() {
 
     // SAFETY: the kernel only reads its arguments. The loader owns no descriptor yet.
     unsafe {
-        call(SYS_CLOSE_RANGE, [3, u32::MAX.into()]).expect("modelfuzz needs Linux 5.9 or newer");
+        call(SYS_CLOSE_RANGE, [3, u32::MAX.into()]).expect(
+            "the kernel refuses the system call `close_range`. Allow it in the container's seccomp \
+             profile, or use `--security-opt seccomp=unconfined`",
+        );
 
         // Otherwise `top` would show the number of the descriptor from which the loader started.
         let name = address(c"modelfuzz-node".as_ptr());

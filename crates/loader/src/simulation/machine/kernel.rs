@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use core::arch::asm;
 
 use super::plain::{Plain, structure};
+use crate::protocol::HOST_REFUSES;
 use crate::simulation::linux::*;
 
 /// The descriptor of the socket on which commands arrive.
@@ -16,13 +17,50 @@ pub(super) const REPORTS: u64 = 1;
 /// The flags with which the loader opens real files. With these flags, `open` changes nothing.
 pub(super) const OPEN_FLAGS: u32 = O_RDONLY | O_NONBLOCK | O_NOCTTY;
 
-/// Makes a system call.
+/// Makes a system call. Stops the node if the host has run out of a resource, because the server would
+/// get the blame for what it does after such an error.
+///
+/// # Safety
+///
+/// See [`try_call`].
+pub(super) unsafe fn call<const N: usize>(number: u64, given: [u64; N]) -> Result<u64, Errno> {
+    // SAFETY: the caller meets the same conditions.
+    match unsafe { try_call(number, given) } {
+        Err(error @ (ENOMEM | EAGAIN | EMFILE | ENFILE)) => {
+            report_refusal(number, error, given.get(1).copied().unwrap_or(0))
+        }
+        result => result,
+    }
+}
+
+/// Answers all commands with `Report::HostRefuses`. The process stays alive, so that the controller
+/// can see which limit it has reached.
+fn report_refusal(number: u64, error: Errno, size: u64) -> ! {
+    // The heap may be missing, so this function encodes the frame itself.
+    let parts: [&[u8]; 4] = [
+        &[HOST_REFUSES],
+        &number.to_le_bytes(),
+        &error.0.to_le_bytes(),
+        &size.to_le_bytes(),
+    ];
+    let length: u32 = parts.iter().map(|part| part.len() as u32).sum();
+
+    loop {
+        send(&length.to_le_bytes());
+        for part in parts {
+            send(part);
+        }
+        receive(&mut [0; 1 << 16]);
+    }
+}
+
+/// Makes a system call, and returns any error.
 ///
 /// # Safety
 ///
 /// The call must not change or unmap memory that Rust uses, except through valid pointers in its
 /// arguments.
-pub(super) unsafe fn call<const N: usize>(number: u64, given: [u64; N]) -> Result<u64, Errno> {
+pub(super) unsafe fn try_call<const N: usize>(number: u64, given: [u64; N]) -> Result<u64, Errno> {
     let mut arguments = [0; 6];
     arguments[..N].copy_from_slice(&given);
 
@@ -53,6 +91,13 @@ pub(super) unsafe fn call<const N: usize>(number: u64, given: [u64; N]) -> Resul
 /// Returns the address of a value for a system call.
 pub(super) fn address<T: ?Sized>(value: *const T) -> u64 {
     value.cast::<u8>().expose_provenance() as u64
+}
+
+/// Keeps huge pages out of a mapping. A rewind would restore all bytes of a huge page. The kernel can
+/// also replace its cleared parts by a shared page, which does not look written.
+pub(super) fn forbid_huge_pages(start: u64, length: u64) {
+    // SAFETY: the advice changes no bytes. It fails if the kernel has no huge pages.
+    let _ = unsafe { call(SYS_MADVISE, [start, length, MADV_NOHUGEPAGE.into()]) };
 }
 
 pub(crate) fn exit() -> ! {
@@ -98,7 +143,7 @@ pub(crate) fn fork() -> Option<i32> {
 pub(crate) fn send(mut bytes: &[u8]) {
     while !bytes.is_empty() {
         // SAFETY: the kernel reads only the slice.
-        match unsafe { call(SYS_WRITE, [REPORTS, address(bytes), bytes.len() as u64]) } {
+        match unsafe { try_call(SYS_WRITE, [REPORTS, address(bytes), bytes.len() as u64]) } {
             Ok(count) => bytes = &bytes[count as usize..],
             Err(_) => exit(),
         }
@@ -128,8 +173,10 @@ pub(crate) fn receive(buffer: &mut [u8]) -> (usize, Option<Sockets>) {
     };
 
     // SAFETY: the kernel writes only to the buffer, the control data and the message.
-    match unsafe { call(SYS_RECVMSG, [COMMANDS, address(&raw mut message)]) } {
+    match unsafe { try_call(SYS_RECVMSG, [COMMANDS, address(&raw mut message)]) } {
         Ok(0) | Err(_) => exit(),
+        // The kernel drops the sockets for which the process has no descriptors left.
+        Ok(_) if message.flags & MSG_CTRUNC != 0 => report_refusal(SYS_RECVMSG, EMFILE, 0),
         Ok(count) => {
             let sockets = Sockets {
                 commands: Descriptor(control.commands.into()),

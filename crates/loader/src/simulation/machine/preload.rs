@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::PRELOADED;
-use super::kernel::{Descriptor, call};
+use super::kernel::{Descriptor, call, try_call};
 use crate::protocol::FilePart;
 use crate::simulation::linux::*;
 
@@ -86,7 +86,7 @@ impl Pages {
 
         // SAFETY: the first call replaces no memory, and the others change only the new memory.
         unsafe {
-            call(SYS_MMAP, [start, length, protection, flags, u64::MAX, 0])?;
+            try_call(SYS_MMAP, [start, length, protection, flags, u64::MAX, 0])?;
             // The advice fails if the kernel has no huge pages.
             let _ = call(SYS_MADVISE, [start, length, MADV_HUGEPAGE.into()]);
             call(SYS_PREAD64, [file.0, start, length, offset])?;

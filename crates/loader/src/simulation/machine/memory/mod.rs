@@ -17,10 +17,11 @@ pub(crate) use changes::Changes;
 use spaces::Users;
 pub(crate) use spaces::{MAX_SPACES, Space};
 
-use super::kernel::{Descriptor, call};
+use super::kernel::{Descriptor, call, forbid_huge_pages, try_call};
 use super::preload::Pages;
 use super::{BACKUP, HEAP, KERNEL_AREA, LOADER, PARKING, PRELOADED};
 use crate::disk::InodeId;
+use crate::protocol::MAX_MEMORY;
 use crate::simulation::linux::*;
 
 /// The address below which new mappings are placed. `brk` uses the addresses above it.
@@ -257,8 +258,8 @@ impl Memory {
         );
 
         let Range { start, end } = region.range;
-        // `MAP_STACK` prevents huge pages. A rewind would restore all bytes of a huge page. The
-        // kernel can also replace its cleared parts by a shared page, which does not look written.
+        // On recent kernels, `MAP_STACK` prevents huge pages, so the mapping can merge at once with
+        // neighbours that forbid them.
         let mut flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE | MAP_STACK;
 
         // The shadow has terabytes, but its used part is smaller than the other memory of the
@@ -288,7 +289,10 @@ impl Memory {
             unsafe { protect(&region.range, region.real_protection()) }?;
         } else {
             // SAFETY: the loader has nothing at these addresses.
-            unsafe { call(SYS_MMAP, arguments) }?;
+            unsafe { request_memory(SYS_MMAP, arguments) }?;
+            if file.is_none() {
+                forbid_huge_pages(start, end - start);
+            }
         }
 
         self.changes.add(&region.range);
@@ -425,10 +429,34 @@ fn pointer(address: u64) -> *mut u8 {
 unsafe fn protect(range: &Range<u64>, protection: u32) -> Result<(), Errno> {
     // SAFETY: the caller is responsible for the pages.
     unsafe {
-        call(
+        request_memory(
             SYS_MPROTECT,
             [range.start, range.end - range.start, protection.into()],
         )
     }?;
     Ok(())
+}
+
+/// Calls `mmap` or `mprotect`, whose arguments begin with an address, a length and a protection.
+///
+/// The server sees `ENOMEM` only for a request that no host would grant to a node. Such a request is
+/// its own mistake, for example with a length from a corrupt file.
+///
+/// # Safety
+///
+/// See [`try_call`].
+unsafe fn request_memory<const N: usize>(number: u64, arguments: [u64; N]) -> Result<u64, Errno> {
+    let (start, length, protection) = (arguments[0], arguments[1], arguments[2] as u32);
+    let is_absurd = protection & PROT_WRITE != 0
+        && length >= MAX_MEMORY - (HEAP.end - HEAP.start)
+        && (start..start + length) != SANITIZER_SHADOW;
+
+    // SAFETY: the caller meets the same conditions.
+    unsafe {
+        if is_absurd {
+            try_call(number, arguments)
+        } else {
+            call(number, arguments)
+        }
+    }
 }
