@@ -55,6 +55,9 @@ pub struct TargetOption {
     /// Whether the option changes only the failures that a run reports, and no execution. Schedules
     /// do not record such an option, and `replay` does not have it.
     pub is_filter: bool,
+    /// Whether the option can make the checks accept more executions. Only the command line, or a
+    /// schedule that the user names, may set such an option.
+    pub weakens_checks: bool,
     /// The values from which a schedule chooses. The list is empty unless the option varies.
     pub values: &'static [&'static str],
 }
@@ -69,6 +72,7 @@ impl TargetOption {
             schedule_may_set: false,
             is_list: false,
             is_filter: false,
+            weakens_checks: false,
             values: &[],
         }
     }
@@ -120,6 +124,13 @@ impl TargetOption {
     #[must_use]
     pub const fn filter(mut self) -> Self {
         self.is_filter = true;
+        self
+    }
+
+    /// Declares that the option can make the checks accept more executions.
+    #[must_use]
+    pub const fn weakening_checks(mut self) -> Self {
+        self.weakens_checks = true;
         self
     }
 }

@@ -77,9 +77,8 @@ fn dispatch(
         fmt::write(target, &line, Path::new(&path))?;
         return Ok(ExitCode::SUCCESS);
     }
-    if let Some(path) = &line.options_file {
-        let path = path.display();
-        print_message(format_args!("modelfuzz: using the options in {path}\n"));
+    if let Some(file) = &line.options_file {
+        print_message(file);
     }
 
     if line.jobs > 1 {

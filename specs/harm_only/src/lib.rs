@@ -9,7 +9,8 @@ use modelfuzz::{Options, TargetError, TargetOption};
 pub const OPTION: TargetOption = TargetOption::switch(
     "harm-only",
     "the spec allows the injected bug, so only its harm is a failure",
-);
+)
+.weakening_checks();
 
 /// Adds the replacements that allow the injected bug to a configuration.
 ///

@@ -13,6 +13,7 @@ pub const OPTION: TargetOption = TargetOption::new(
     "known bugs to ignore, separated by commas, or `nothing`",
 )
 .list()
+.weakening_checks()
 .allow_in_schedules();
 
 /// Adds the ignored bugs to the constant `KnownBugs` of a configuration. `known` contains the name

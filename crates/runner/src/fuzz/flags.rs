@@ -14,8 +14,7 @@ use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_report::{quoted, split_options};
 
 use crate::fuzz::artifacts::{Artifacts, Folders, missing_path};
-use crate::options::add_recorded_options;
-use crate::schedule_files::options_of_cargo_fuzz;
+use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::{
     CommandError, FuzzArgs, SearchArgs, Settings, add_own_options, parse_options, with_own_options,
 };
@@ -62,7 +61,7 @@ pub struct CommandLine {
     /// The dictionary of the mutator.
     pub dictionary: Option<PathBuf>,
     /// The text file whose options the run uses, if the run repeats one input.
-    pub options_file: Option<PathBuf>,
+    pub options_file: Option<OptionsFile>,
     /// A path that does not exist.
     pub missing: Option<PathBuf>,
 }
@@ -179,28 +178,6 @@ impl CommandLine {
     pub fn is_quiet(&self) -> bool {
         self.number("verbosity") == Some(0)
     }
-}
-
-/// Adds the options with which an input has failed, if the input is the only file. cargo-fuzz prints
-/// commands without these options. Returns the file that has the options.
-fn add_options_of_input(
-    target: &dyn Target,
-    inputs: &[PathBuf],
-    search: &mut SearchArgs,
-) -> Result<Option<PathBuf>, CommandError> {
-    let [input] = inputs else {
-        return Ok(None);
-    };
-    let Some((options, path)) = options_of_cargo_fuzz(target, input) else {
-        return Ok(None);
-    };
-
-    let recorded = add_recorded_options(target, &search.execution, &options).map_err(|error| {
-        let path = path.display();
-        CommandError::usage(format!("in the line '# options' of {path}: {error}"))
-    })?;
-    *search = search.clone().or(recorded);
-    Ok(Some(path))
 }
 
 /// Converts an error of clap. If the user has passed an option of other commands, the error names the flag

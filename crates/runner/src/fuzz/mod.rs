@@ -6,6 +6,7 @@ pub mod flags;
 mod job_warnings;
 pub mod jobs;
 pub mod keep_going;
+pub mod options_file;
 pub mod recorded_input;
 pub mod shutdown;
 pub mod signals;
