@@ -67,6 +67,9 @@ pub(crate) struct Driver {
     file: ReproFile,
     /// The hashes of the inputs that libFuzzer has read from files.
     loaded: Set<u128>,
+    /// Whether the user has named the input files. They then run as they are, as with `replay`.
+    runs_named_files: bool,
+    has_skipped_schedule: bool,
     /// Whether libFuzzer has loaded its corpus and asks for new inputs.
     is_searching: bool,
     start: Instant,
@@ -99,18 +102,14 @@ impl Driver {
             search.report_all_features();
         }
 
-        let mutator = search.mutator_mut();
-        mutator.mutate_bytes = Some(engine::mutate_bytes);
-        if let Some(path) = &line.dictionary {
-            mutator.dictionary = dictionary::read(path)?;
-        }
+        search.mutator_mut().mutate_bytes = Some(engine::mutate_bytes);
 
         let file = settings.repro_file(
             target,
             runner.execution_mut().system_mut(),
             &Schedule::default(),
         );
-        Ok(Driver {
+        let mut driver = Driver {
             search,
             runner,
             choices: settings.options.choices,
@@ -122,10 +121,39 @@ impl Driver {
             causes: Causes::new(target, line, &file),
             file,
             loaded: Set::default(),
+            runs_named_files: !line.artifacts.files().is_empty(),
+            has_skipped_schedule: false,
             is_searching: false,
             start: Instant::now(),
             next_folder_check: FOLDER_CHECK_INTERVAL,
-        })
+        };
+
+        if let Some(path) = &line.dictionary {
+            let mut entries = dictionary::read(path)?;
+            entries.retain(|entry| driver.admit(entry));
+            driver.search.mutator_mut().dictionary = entries;
+        }
+        Ok(driver)
+    }
+
+    /// Returns whether the run may use a stored schedule. Warns about the first one that it may not.
+    fn admit(&mut self, schedule: &Schedule) -> bool {
+        if self.runs_named_files {
+            return true;
+        }
+        let Some(choice) = self.search.disabled_choice(schedule) else {
+            return true;
+        };
+
+        if !std::mem::replace(&mut self.has_skipped_schedule, true) {
+            self.status.clear();
+            print_message(format_args!(
+                "modelfuzz: warning: skipping corpus inputs and dictionary entries with disabled \
+                 choices, such as `{}`\n",
+                self.file.text_format.show(choice)
+            ));
+        }
+        false
     }
 
     /// Returns whether the first failure ends the run, whatever its cause is.
@@ -146,6 +174,11 @@ impl Driver {
         let plan = input.take_plan();
         let is_loaded = plan.is_none();
         if is_loaded && !self.loaded.insert(stable128(input.bytes())) && self.is_searching {
+            return Ok(REJECT);
+        }
+
+        // A crossover can also take the choices beyond the limit of an execution.
+        if is_loaded && !self.admit(&Schedule::from_bytes(input.bytes(), usize::MAX)) {
             return Ok(REJECT);
         }
 

@@ -45,6 +45,15 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
         progress.count(index as u64, || format!("{index} of {total} schedules"));
 
         let schedule = read_schedule(target, path, &settings.options, console)?;
+        if let Some(choice) = search.disabled_choice(&schedule) {
+            let choice = runner.execution().text_format().show(choice);
+            writeln!(
+                console.err,
+                "{path} has the disabled choice `{choice}`, so it is left out"
+            )?;
+            continue;
+        }
+
         let failure =
             runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}))?;
         if let Some(failure) = failure {

@@ -98,6 +98,11 @@ impl Factory {
         }
     }
 
+    /// Returns whether a choice is turned off, but an execution would still apply it.
+    pub(crate) fn is_only_for_replay(&self, choice: Choice) -> bool {
+        self.is_turned_off(choice) && !self.left_out.contains(choice)
+    }
+
     /// Returns how many ordinary choices take as long as one choice of an algorithm. The search
     /// shortens the schedules of the algorithm by this factor.
     pub(crate) fn relative_cost(&self, algorithm: Algorithm) -> usize {

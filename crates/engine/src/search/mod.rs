@@ -271,6 +271,15 @@ impl Search {
         &mut self.mutator
     }
 
+    /// Returns the first choice that is a disabled fault, or calls an operation with weight 0.
+    ///
+    /// The system need not survive such a choice, so callers skip corpus inputs that have one.
+    /// Skipping only the choice would store failures that `replay` runs differently.
+    pub fn disabled_choice(&self, schedule: &Schedule) -> Option<Choice> {
+        let mut choices = schedule.0.iter().copied();
+        choices.find(|choice| self.mutator.factory.is_only_for_replay(*choice))
+    }
+
     /// Stops computing the features of views. They only help a search that has a corpus.
     pub fn skip_views(&mut self) {
         self.feedback.counts_views = false;

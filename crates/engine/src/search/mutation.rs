@@ -58,7 +58,7 @@ impl Mutation {
 /// The things that mutations need.
 #[derive(Debug)]
 pub struct Mutator {
-    factory: Factory,
+    pub(super) factory: Factory,
     /// The entries for [`Mutation::Dictionary`].
     pub dictionary: Vec<Schedule>,
     /// The other input for [`Mutation::CrossOver`].
