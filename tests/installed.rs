@@ -336,5 +336,5 @@ fn an_interrupted_run_waits_for_slow_servers_and_prints_its_totals() {
 
     let rest: String = lines.map(Result::unwrap).collect();
     assert_eq!(child.wait().unwrap().code(), Some(72), "{rest}");
-    assert_contains(&rest, "checked by the spec");
+    assert_contains(&rest, " executions, ");
 }

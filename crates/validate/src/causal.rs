@@ -226,7 +226,7 @@ impl Search {
     fn refuse(&mut self, stack: &[Frame], line: Position, refusal: Refusal) {
         let record = self.record(line);
         let error = || spec_error(&record.log, Some(record.line), &refusal.failure);
-        if refusal.failure.class.oracle == failure::SPEC {
+        if refusal.failure.class.oracle == failure::SPEC || refusal.failure.is_setup_error() {
             self.incomplete = Some(Verdict::Invalid(error()));
         } else if failures::is_ambiguous(&refusal.failure) {
             self.incomplete = Some(Verdict::Unknown(error()));

@@ -360,7 +360,7 @@ impl Follower<'_> {
     ) -> Result<Verdict, InputError> {
         // An error of the spec says nothing about the system.
         let failure = *refusal.failure;
-        if failure.class.oracle == failure::SPEC {
+        if failure.class.oracle == failure::SPEC || failure.is_setup_error() {
             return Err(spec_error(&record.log, Some(record.line), &failure));
         }
 

@@ -251,10 +251,14 @@ impl Output {
             .rfind(|line| line.starts_with("modelfuzz: ") && line.contains(" executions, "));
         let line = line.unwrap_or_else(|| panic!("no statistics: {self:#?}"));
 
-        let numbers: Vec<usize> = line
+        let mut numbers: Vec<usize> = line
             .split(' ')
             .filter_map(|word| word.parse().ok())
             .collect();
+        if !line.contains("checked by the spec") {
+            numbers.insert(1, 0);
+        }
+
         Statistics {
             executions: numbers[0],
             checked: numbers[1],

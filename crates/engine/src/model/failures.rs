@@ -1,6 +1,7 @@
 //! Failures that the model reports: events that the spec forbids, false invariants and errors of
 //! the spec.
 
+use super::MappingError;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
 use crate::failure::{Class, Failure, INVARIANT, SPEC, one_line, place};
 use modelfuzz_adapter::trace::Event;
@@ -118,6 +119,16 @@ pub fn unmapped(event: &Event, hint: &str) -> Failure {
         event.to_string(),
         reason,
     )
+}
+
+/// Reports an event whose fields cannot be passed to its action.
+pub(super) fn wrong_arguments(event: &Event, error: &MappingError) -> Failure {
+    match error {
+        MappingError::UnknownConstant(_) => {
+            Failure::from_setup_error(format!("{error}\nnote: the event is {event}"))
+        }
+        _ => unmapped(event, &error.to_string()),
+    }
 }
 
 /// Reports an event whose new states all differ from the state that the system reported.

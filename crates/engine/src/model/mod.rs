@@ -326,7 +326,7 @@ impl Model {
 
         // Internal steps clear the arguments, so the arguments are read after them.
         self.read_arguments(event, action)
-            .map_err(|error| failures::unmapped(event, &error.to_string()))?;
+            .map_err(|error| failures::wrong_arguments(event, &error))?;
 
         let id = self.mapping.action(action).id;
         self.find_next_states(event, id, observer)?;

@@ -111,7 +111,7 @@ pub type Recorder<'a> = dyn FnMut(usize, Choice) + 'a;
 pub struct Statistics {
     /// The number of schedules that ran.
     pub executions: u64,
-    /// The number of schedules that the spec checked.
+    /// The number of schedules that the user's spec checked.
     pub checked: u64,
     /// The number of schedules that the search has planned. The other schedules came from files.
     pub planned: u64,
@@ -574,7 +574,8 @@ impl Search {
     fn begin(&mut self, execution: &Execution, is_from_corpus: bool) {
         self.used_prefix = 0;
         self.executions += 1;
-        self.checked += u64::from(execution.model().is_some());
+        let has_spec = execution.model().is_some() && !execution.profile().has_generic_spec;
+        self.checked += u64::from(has_spec);
         self.feedback.begin(self.executions, is_from_corpus);
     }
 

@@ -97,11 +97,14 @@ impl Status {
             }
             None => String::new(),
         };
+        let checked = match statistics.checked {
+            0 => String::new(),
+            count => format!("{count} checked by the spec, "),
+        };
         print_message(format_args!(
-            "modelfuzz: {} executions, {} checked by the spec, {} features, {} of {SIZE} counters, \
+            "modelfuzz: {} executions, {checked}{} features, {} of {SIZE} counters, \
              {} s{selected}\n",
             statistics.executions,
-            statistics.checked,
             statistics.features,
             statistics.counters,
             self.start.elapsed().as_secs()

@@ -75,3 +75,14 @@ fn an_event_with_the_name_of_internal_steps_keeps_its_arguments() {
 
     assert_eq!(model.frontier().next().unwrap().values(), [Tla::Int(7)]);
 }
+
+#[test]
+fn an_undefined_node_or_constant_is_a_setup_error() {
+    for value in [Value::Node(NodeId(2)), Value::constant("Leader")] {
+        let event = Event::new("Store").with("value", value.clone());
+        let failure = register().step(event, &mut ()).unwrap_err();
+
+        assert!(failure.is_setup_error(), "{failure}");
+        assert!(failure.reason.contains(&format!("CONSTANT {value} =")));
+    }
+}
