@@ -272,6 +272,18 @@ impl ReproFile {
         changes
     }
 
+    /// Returns whether the processor has changed, but no program, library or spec.
+    pub fn differs_only_in_processor(&self, now: &ReproFile) -> bool {
+        let mut changed = self.dependencies.clone();
+        changed.retain(|dependency| !now.dependencies.contains(dependency));
+
+        !changed.is_empty()
+            && changed
+                .iter()
+                .all(|(name, _)| name.starts_with("processor"))
+            && self.changes(now).is_empty()
+    }
+
     /// Lists what has changed since the file was written: the spec, its configuration, the number
     /// of nodes.
     pub fn changes(&self, now: &ReproFile) -> Vec<String> {

@@ -104,10 +104,9 @@ fn render(
     let mut runner = input.runner(target, console)?;
     let explanation = explain(target, input, &mut runner)?;
     write!(console.err, "{}", notes(input, &explanation.failure))?;
-    Ok((
-        format(&explanation),
-        exit(explanation.failure.as_ref(), &runner),
-    ))
+
+    let exit = verdict(input, explanation.failure.as_ref(), &mut runner, console)?;
+    Ok((format(&explanation), exit))
 }
 
 fn notes(input: &Input, failure: &Option<Failure>) -> String {
@@ -124,6 +123,37 @@ pub(super) fn exit(failure: Option<&Failure>, runner: &Runner<'_>) -> Exit {
     } else {
         Exit::Success
     }
+}
+
+/// Works like [`exit`], but does not mistake a change of processor for a fix.
+fn verdict(
+    input: &Input,
+    failure: Option<&Failure>,
+    runner: &mut Runner<'_>,
+    console: &mut Console<'_>,
+) -> Outcome {
+    let exit = exit(failure, runner);
+    let Some(then) = input.text_file() else {
+        return Ok(exit);
+    };
+    if exit != Exit::Success || then.failure.is_none() {
+        return Ok(exit);
+    }
+
+    let target = runner.target();
+    let system = runner.execution_mut().system_mut();
+    let now = input.settings.repro_file(target, system, &input.schedule);
+    if !then.differs_only_in_processor(&now) {
+        return Ok(exit);
+    }
+
+    writeln!(
+        console.err,
+        "note: the recorded failure did not reproduce, but only the processor has changed, so the \
+         bug is probably still there\n\
+         help: replay on the recorded processor, or search again with `modelfuzz run`"
+    )?;
+    Ok(Exit::Differs)
 }
 
 /// Prints the events and a hash of everything that was observed, so that two processes can be
@@ -147,7 +177,10 @@ fn print_events(
         log.events().count(),
         log.hash()
     );
-    Ok((text, exit(failure.as_ref(), &runner)))
+    Ok((
+        text,
+        verdict(input, failure.as_ref(), &mut runner, console)?,
+    ))
 }
 
 /// Shows the execution step by step. Runs the schedule twice to see whether the system is
@@ -181,7 +214,7 @@ fn print_steps(
         return Ok((text, Exit::Differs));
     }
 
-    let exit = exit(failure.as_ref(), &runner);
+    let exit = verdict(input, failure.as_ref(), &mut runner, console)?;
     let Some(then) = &input.recorded else {
         return Ok((text, exit));
     };
@@ -208,7 +241,14 @@ fn print_steps(
                 "\nthe execution differs from the recorded one {}\n",
                 printable(&shorten(&difference))
             );
-            Ok((text, Exit::Differs))
+
+            // Another program or processor explains the difference, and the bug is still there.
+            let is_same_bug = now.failure.is_some() && now.failure == then.failure;
+            if is_same_bug && !then.changed_dependencies(&now).is_empty() {
+                Ok((text, Exit::Failure))
+            } else {
+                Ok((text, Exit::Differs))
+            }
         }
         None => Ok((text, exit)),
     }
@@ -269,5 +309,6 @@ fn write_trace_spec(
          To check it with TLC: cd {} && java -cp tla2tools.jar tlc2.TLC {TRACE_MODULE}",
         quoted(out)
     )?;
-    confirm(input, exit(explanation.failure.as_ref(), &runner))
+    let exit = verdict(input, explanation.failure.as_ref(), &mut runner, console)?;
+    confirm(input, exit)
 }

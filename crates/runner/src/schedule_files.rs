@@ -104,6 +104,11 @@ impl Input {
         })
     }
 
+    /// Returns the text file that says how the schedule was recorded.
+    pub(crate) fn text_file(&self) -> Option<&ReproFile> {
+        self.recorded.as_ref().or(self.beside.as_ref())
+    }
+
     /// Creates a runner for the schedule. Warns if the schedule was recorded with other programs or
     /// on another processor, or if some of its choices do not run.
     ///
@@ -121,7 +126,7 @@ impl Input {
         if let Some(left_out) = &self.left_out {
             writeln!(console.err, "warning: {}: {left_out}", self.path)?;
         }
-        if let Some(then) = self.recorded.as_ref().or(self.beside.as_ref()) {
+        if let Some(then) = self.text_file() {
             let now = ReproFile::default()
                 .with_dependencies(&dependencies(runner.execution_mut().system_mut()));
             for change in then.changed_dependencies(&now) {

@@ -85,7 +85,8 @@ impl Processes for Servers {
     }
 
     fn dependencies(&self) -> Vec<(String, String)> {
-        Vec::new()
+        let versions = [("program db", "v1"), ("processor", "Z80")];
+        Vec::from(versions.map(|(name, version)| (name.to_owned(), version.to_owned())))
     }
 
     fn propose_settings(&mut self) -> Vec<String> {
@@ -221,4 +222,47 @@ fn the_page_has_the_escaped_output() {
     let (page, _, _) = replay(SCHEDULE, "--format=html");
     let expected = "<summary>1 line of output</summary><pre>n6 | \u{fffd}[2J&lt;b&gt;    bye";
     assert!(page.contains(expected), "{page}");
+}
+
+/// Returns the text file of a failure, as it would be with this program and this processor.
+fn stored_failure(program: &str, processor: &str) -> String {
+    let folder = Folder::new();
+    let file = folder.file("schedule", b"read n1");
+    run_servers(&format!("minimize {file}"));
+
+    let text = fs::read_to_string(format!("{file}.min.txt")).unwrap();
+    text.replace("v1", program).replace("Z80", processor)
+}
+
+#[test]
+fn a_failure_that_vanishes_on_another_processor_is_not_fixed() {
+    for (program, processor, expected) in [
+        ("v1", "6502", Exit::Differs),
+        ("v0", "6502", Exit::Success),
+        ("v0", "Z80", Exit::Success),
+        ("v1", "Z80", Exit::Success),
+    ] {
+        let passing = stored_failure(program, processor).replace("read n1", "heal");
+        for format in ["text", "html", "events"] {
+            let (_, err, exit) = replay(&passing, &format!("--format={format}"));
+            assert_eq!(exit, expected, "{format}: {err}");
+        }
+    }
+}
+
+#[test]
+fn the_same_cause_is_a_failure_if_a_dependency_explains_the_different_execution() {
+    for (program, processor, expected) in [
+        ("v0", "Z80", Exit::Failure),
+        ("v1", "6502", Exit::Failure),
+        ("v1", "Z80", Exit::Differs),
+    ] {
+        let text = stored_failure(program, processor) + "#> Elected\n#= -\n";
+        let (out, _, exit) = replay(&text, "");
+        assert!(out.contains("differs from the recorded one"), "{out}");
+        assert_eq!(exit, expected, "{text}");
+
+        let other_cause = text.replace("# finding ", "# finding other ");
+        assert_eq!(replay(&other_cause, "").2, Exit::Differs);
+    }
 }
