@@ -27,7 +27,7 @@ pub struct History {
 /// One use of an operation.
 ///
 /// Only the order of times matters. Two calls overlap if one returns at the time at which the other
-/// begins.
+/// begins, unless they have the same client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
     /// A number that no other call of the history has.

@@ -6,14 +6,20 @@ use std::rc::Rc;
 use modelfuzz_adapter::trace::Value;
 use modelfuzz_adapter::{Api, Consistency};
 use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::value::Value as Tla;
 
 use super::actions::{Action, Actions, Operation, argument};
+use super::client_order::ClientOrder;
 use super::likely_order::Values;
 use super::load::{Conventions, Independent, load};
-use super::search::{DEFAULT_LIMIT, Decision, Model, Order, Plan, Request, TimedStep, decide};
+use super::search::{
+    DEFAULT_LIMIT, Decision, Model, Order, Plan, Request, TimedStep, WorkCounter, decide,
+};
 use super::spec_model::SpecModel;
 use super::transactions::{Role, session};
-use super::{ApiError, Call, CallPart, Explanation, History, Ordered, Outcome, Verdict};
+use super::{
+    AnomalyKind, ApiError, Call, CallPart, Explanation, History, Ordered, Outcome, Verdict,
+};
 
 /// The memory of the model above which the next history starts with a new model, in bytes.
 pub(super) const MAX_KEPT_BYTES: usize = 16 << 20;
@@ -29,6 +35,11 @@ pub struct Checker {
     pub(super) limit: u64,
     /// The checkers of the shipped levels of isolation that an explanation has needed so far.
     pub(super) levels: Vec<Checker>,
+    /// The anomalies that the spec allows, once an explanation has needed them.
+    pub(super) allowed_anomalies: Option<Vec<AnomalyKind>>,
+    pub(super) work: WorkCounter,
+    /// A number for each key of the current history.
+    pub(super) key_numbers: Map<Tla, u64>,
     /// The number of keys that the last history had, if they were checked separately.
     separate_keys: Option<usize>,
 }
@@ -60,12 +71,25 @@ impl Checker {
         let conventions = Rc::new(Conventions::new(&spec)?);
         let actions = Actions::new(&mut spec, api, conventions.clone())?;
 
+        // The calls are joined before the search, so the setting would silently have no effect.
+        if conventions.joins_transactions
+            && let Some(name) = api.linearizable.first()
+        {
+            return Err(ApiError::new(format!(
+                "an isolation level cannot make the single operation `{name}` linearizable\n\
+                 help: remove this setting; for real-time order, use a level such as Transactions"
+            )));
+        }
+
         Ok(Checker {
             model: SpecModel::new(Rc::new(spec), conventions, actions.ids())?,
             actions,
             consistency: api.consistency,
             limit: DEFAULT_LIMIT,
             levels: Vec::new(),
+            allowed_anomalies: None,
+            work: WorkCounter::default(),
+            key_numbers: Map::default(),
             separate_keys: None,
         })
     }
@@ -76,6 +100,11 @@ impl Checker {
     /// memory in proportion.
     pub fn set_limit(&mut self, steps: u64) {
         self.limit = steps;
+    }
+
+    /// Returns the counter to which all searches of this checker add their work.
+    pub fn work(&self) -> WorkCounter {
+        self.work.clone()
     }
 
     /// Returns the parameters of the action of an operation, or `None` if it has no usable action.
@@ -123,9 +152,10 @@ impl Checker {
     /// evaluate the spec for some step.
     pub fn check(&mut self, history: &History) -> Result<Verdict, ApiError> {
         self.separate_keys = None;
+        self.key_numbers.clear();
 
         let mut calls: Vec<&Call> = history.calls.iter().collect();
-        calls.sort_by_key(|call| call.called);
+        calls.sort_by_key(|call| (call.called, call.returned.unwrap_or(u64::MAX), call.number));
 
         // Without clients, sequential consistency allows every order.
         let has_sessions =
@@ -245,9 +275,8 @@ impl Checker {
         self.actions.of(call)
     }
 
-    /// Returns a hash of the key of a call, or `None` if the call may depend on all keys. If two
-    /// keys have the same hash, their calls are only checked together.
-    pub(super) fn key(&self, call: &Call, operation: &Operation) -> Option<u64> {
+    /// Returns a number for the key of a call, or `None` if the call may depend on all keys.
+    pub(super) fn key(&mut self, call: &Call, operation: &Operation) -> Option<u64> {
         let Independent { name, declaration } = self.model.conventions.independent.as_ref()?;
 
         // Sequential consistency of each key does not imply that of the whole history. And a module
@@ -259,7 +288,10 @@ impl Checker {
         {
             return None;
         }
-        Some(self.model.convert(&*argument(call, name)?).fingerprint())
+
+        let key = self.model.convert(&*argument(call, name)?);
+        let count = self.key_numbers.len() as u64;
+        Some(*self.key_numbers.entry(key).or_insert(count))
     }
 
     /// Returns the name and the value of the key that all calls of a group have.
@@ -301,13 +333,11 @@ impl Checker {
         let (mut plans, mut meanings) = (Vec::new(), Vec::new());
         for group in groups {
             let (steps, meaning) = self.steps(&group.calls)?;
-            let mut plan = Plan::new(steps);
-            plan.conditions = self.model.conventions.conditions();
-            plans.push(plan);
+            plans.push(self.plan(&group.calls, steps, &meaning));
             meanings.push(meaning);
         }
 
-        let (index, decision) = decide(&mut self.model, &plans, limit);
+        let (index, decision) = decide(&mut self.model, &plans, limit, &self.work);
         let (group, meaning) = (&groups[index], meanings.swap_remove(index));
 
         match decision {
@@ -324,6 +354,37 @@ impl Checker {
                 Err(self.model.error(call, &text, error.state, error.request))
             }
         }
+    }
+
+    /// Returns the plan for the [steps](Checker::steps) of some calls.
+    pub(super) fn plan(
+        &self,
+        calls: &[&Call],
+        steps: Vec<TimedStep>,
+        meaning: &[CallPart],
+    ) -> Plan {
+        let conventions = &self.model.conventions;
+        let mut follows = vec![Vec::new(); steps.len()];
+
+        if !conventions.is_unordered || self.consistency == Consistency::Sequential {
+            let mut last_steps = vec![0; calls.len()];
+            for (step, part) in meaning.iter().enumerate() {
+                if part.item.is_none() {
+                    last_steps[part.call] = step;
+                }
+            }
+
+            let has_sessions = conventions.joins_transactions;
+            let predecessors = ClientOrder { has_sessions }.predecessors(calls);
+            for (step, part) in meaning.iter().enumerate() {
+                let earlier_calls = predecessors[part.call].iter();
+                follows[step].extend(earlier_calls.map(|call| last_steps[*call]));
+            }
+        }
+
+        let mut plan = Plan::new(steps, follows);
+        plan.conditions = conventions.conditions();
+        plan
     }
 
     /// Returns the step that follows `first`, if the call has succeeded and takes two steps.

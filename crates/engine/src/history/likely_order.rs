@@ -13,7 +13,7 @@
 use modelfuzz_adapter::trace::Value;
 use modelfuzz_tla::hash::Map;
 
-use super::search::{Decision, Plan, decide};
+use super::search::{Decision, decide};
 use super::{ApiError, Call, Checker, Outcome};
 
 /// The work for each step after which the complete search takes over.
@@ -98,7 +98,7 @@ impl Checker {
 
         let sorted = Vec::from_iter(indices.iter().map(|index| calls[*index]));
         let (mut steps, meaning) = self.steps(&sorted)?;
-        for (step, part) in steps.iter_mut().zip(meaning) {
+        for (step, part) in steps.iter_mut().zip(&meaning) {
             step.is_sequential = false;
             if let (None, Sight::By(reader, _)) = (step.returned, sights[indices[part.call]]) {
                 step.returned = calls[reader].returned.filter(|end| *end >= step.called);
@@ -106,11 +106,10 @@ impl Checker {
         }
 
         let limit = limit.min(WORK_PER_STEP * (steps.len() as u64 + 1));
-        let mut plan = Plan::new(steps);
-        plan.conditions = self.model.conventions.conditions();
+        let mut plan = self.plan(&sorted, steps, &meaning);
         plan.needs_longest = false;
 
-        let (_, decision) = decide(&mut self.model, &[plan], limit);
+        let (_, decision) = decide(&mut self.model, &[plan], limit, &self.work);
         Ok(matches!(decision, Decision::Accepted(_)))
     }
 }

@@ -32,6 +32,7 @@ mod actions;
 mod calls;
 mod check;
 mod checker;
+mod client_order;
 mod diagnosis;
 mod error;
 mod explanation;
@@ -52,7 +53,7 @@ pub use checker::Checker;
 pub use error::ApiError;
 pub use explanation::{Blocked, CallPart, Condition, Explanation, Ordered, Variables};
 pub use modelfuzz_adapter::Consistency;
-pub use search::DEFAULT_LIMIT;
+pub use search::{DEFAULT_LIMIT, WorkCounter};
 pub use transactions::{Access, Anomaly, AnomalyKind, Fact, Statement, Status, Transaction};
 
 /// The result of checking a history.

@@ -29,7 +29,7 @@ struct Part {
 #[derive(Debug)]
 pub(crate) struct Monitor {
     checker: Checker,
-    /// The parts by the hashes of their keys. If the part `None` exists, it has all calls.
+    /// The parts by the numbers of their keys. If the part `None` exists, it has all calls.
     parts: Map<Option<u64>, Part>,
     successors: Vec<State>,
     /// The `RequiredActions` of the spec that have not succeeded in any execution.
@@ -50,6 +50,7 @@ impl Monitor {
     /// Forgets the last execution.
     pub fn begin(&mut self) {
         self.parts.clear();
+        self.checker.key_numbers.clear();
         self.checker.free_memory();
     }
 

@@ -63,6 +63,7 @@ impl Checker {
         }
 
         let (steps, _) = self.steps(&[call])?;
+        self.work.add(steps.len() as u64);
         for step in steps {
             let mut successors = Vec::new();
             self.model.successors(state, step.request, &mut successors);

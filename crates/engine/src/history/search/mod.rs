@@ -16,6 +16,8 @@ mod plan;
 mod walk;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 pub(crate) use plan::{Plan, TimedStep};
 use walk::Walk;
@@ -28,6 +30,22 @@ const MAX_BYTES: u64 = 256 << 20;
 
 /// The work after which another walk gets its turn. Tests need turns for small histories, too.
 const TURN: u64 = if cfg!(test) { 10 } else { 10_000 };
+
+/// Counts the work of all searches of a checker. Clones share the count, so another thread can show
+/// the progress.
+#[derive(Clone, Debug, Default)]
+pub struct WorkCounter(Arc<AtomicU64>);
+
+impl WorkCounter {
+    /// Returns the work so far.
+    pub fn get(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn add(&self, work: u64) {
+        self.0.fetch_add(work, Ordering::Relaxed);
+    }
+}
 
 /// The number of a state of a model.
 pub(crate) type State = u32;
@@ -91,7 +109,12 @@ pub(crate) enum Decision {
 /// that fails, or else the last plan that is accepted. There must be a plan.
 ///
 /// The plans take turns, so that a hard plan does not hide the failure of an easy plan.
-pub(crate) fn decide(model: &mut dyn Model, plans: &[Plan], limit: u64) -> (usize, Decision) {
+pub(crate) fn decide(
+    model: &mut dyn Model,
+    plans: &[Plan],
+    limit: u64,
+    counter: &WorkCounter,
+) -> (usize, Decision) {
     let max_bytes = MAX_BYTES.saturating_mul(limit.div_ceil(DEFAULT_LIMIT).max(1));
     let mut waiting: VecDeque<(usize, Option<Search>)> =
         (0..plans.len()).map(|index| (index, None)).collect();
@@ -108,6 +131,7 @@ pub(crate) fn decide(model: &mut dyn Model, plans: &[Plan], limit: u64) -> (usiz
         let mut search = search.unwrap_or_else(|| Search::new(plan));
         let (decision, used) = search.take_turn(plan, model, TURN.min(limit - work));
         work += used;
+        counter.add(used);
 
         match decision {
             Some(Decision::Accepted(_)) if !waiting.is_empty() => {}

@@ -60,6 +60,8 @@ pub(crate) struct Plan {
     pub(super) looks_ahead: bool,
     /// The number of remaining steps whose [`TimedStep::later`] each state must allow.
     pub conditions: usize,
+    /// For each step, further required steps that must come first.
+    pub(super) follows: Vec<Vec<usize>>,
     /// Whether a rejection needs the longest order. Otherwise the search ends each path as soon as a
     /// condition is false.
     pub needs_longest: bool,
@@ -67,7 +69,7 @@ pub(crate) struct Plan {
 
 impl Plan {
     /// Computes the constraints. The search tries earlier steps of the list first.
-    pub fn new(steps: Vec<TimedStep>) -> Plan {
+    pub fn new(steps: Vec<TimedStep>, follows: Vec<Vec<usize>>) -> Plan {
         let mut plan = Plan {
             queues: vec![Queue::default()],
             positions: vec![[0; 2]; steps.len()],
@@ -79,6 +81,7 @@ impl Plan {
             conditions: 1,
             needs_longest: true,
             steps,
+            follows,
         };
 
         plan.fill_queues();
@@ -89,6 +92,11 @@ impl Plan {
     /// Returns the request of a step.
     pub fn request(&self, step: usize) -> Request {
         self.steps[step].request
+    }
+
+    /// Returns whether a step still waits for one of the steps in [`Plan::follows`].
+    pub(super) fn must_wait(&self, step: usize, is_done: &[bool]) -> bool {
+        self.follows[step].iter().any(|earlier| !is_done[*earlier])
     }
 
     fn fill_queues(&mut self) {
@@ -133,7 +141,13 @@ impl Plan {
         optional.sort_unstable();
         let mut last = Map::default();
         for (index, (_, step, waits_for)) in optional.into_iter().enumerate() {
-            let twin = last.insert((self.steps[step].request, waits_for.0), index);
+            let kind = (self.steps[step].request, waits_for.0);
+            let twin = last.get(&kind).copied();
+
+            // With further predecessors, this step may not be possible when a later one is.
+            if self.follows[step].is_empty() {
+                last.insert(kind, index);
+            }
             self.optional.push(Optional {
                 step,
                 waits_for,

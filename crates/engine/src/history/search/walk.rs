@@ -10,6 +10,10 @@ const MAX_ERRORS: usize = 1_000;
 /// with few reads would take quadratic time.
 const MAX_LOOK_AHEAD: usize = 256;
 
+/// The work after which a walk follows a hopeless path only if it is the longest so far. Such paths
+/// just improve the explanation, and each of them can take quadratic time.
+const MAX_WORK_WITH_DETOURS: u64 = 100_000;
+
 /// A configuration on the current path.
 #[derive(Debug)]
 struct Frame {
@@ -182,7 +186,7 @@ impl Walk {
             .as_ref()
             .is_none_or(|(_, most)| self.required > *most)
         {
-            self.record_longest(ready);
+            self.record_longest(plan, ready);
         }
     }
 
@@ -233,7 +237,7 @@ impl Walk {
     }
 
     /// Copies the part of the current path that differs from the longest path.
-    fn record_longest(&mut self, ready: usize) {
+    fn record_longest(&mut self, plan: &Plan, ready: usize) {
         let (order, most) = self.longest.get_or_insert_default();
         *most = self.required;
 
@@ -247,6 +251,15 @@ impl Walk {
 
         order.ready.clear();
         order.ready.extend(&self.ready[ready..]);
+        order
+            .ready
+            .retain(|step| !plan.must_wait(*step, &self.is_done));
+    }
+
+    /// Returns whether the current path is worth following for the explanation alone.
+    fn may_explain(&self, plan: &Plan) -> bool {
+        let is_longest = matches!(self.longest, Some((_, most)) if most == self.required);
+        plan.needs_longest && (is_longest || self.work < MAX_WORK_WITH_DETOURS)
     }
 
     fn top(&self) -> &Frame {
@@ -260,7 +273,7 @@ impl Walk {
             Next::Nothing => return self.leave(plan),
             Next::Reads => {
                 self.look_ahead(plan, model);
-                if self.top().is_hopeless && !plan.needs_longest {
+                if self.top().is_hopeless && !self.may_explain(plan) {
                     return self.leave(plan);
                 }
 
@@ -312,6 +325,10 @@ impl Walk {
 
     /// Adds the children for a required step. Returns whether the step is possible.
     fn try_required(&mut self, plan: &Plan, model: &mut dyn Model, step: usize) -> bool {
+        if plan.must_wait(step, &self.is_done) {
+            return false;
+        }
+
         let parent = self.top().configuration;
         self.successors.clear();
         self.evaluate(model, step, plan.steps[step].request, parent.state);
@@ -353,6 +370,7 @@ impl Walk {
             let is_unused = |twin: usize| !self.is_done[plan.optional[twin].step];
             if self.is_done[step]
                 || self.fronts[queue] < count
+                || plan.must_wait(step, &self.is_done)
                 || optional.twin.is_some_and(is_unused)
             {
                 continue;

@@ -355,6 +355,67 @@ fn each_level_of_reads_allows_less_than_the_level_before_it() {
     assert!(!counts.contains(&0), "{counts:?}");
 }
 
+#[test]
+fn no_level_names_an_anomaly_that_it_allows() {
+    use AnomalyKind::*;
+    use Consistency::{Linearizable, Sequential};
+
+    let skews = [LostUpdate, ReadSkew, LongFork, WriteSkew];
+    let skews_and = |others: &[AnomalyKind]| [&skews, others].concat();
+
+    for (name, consistency, allowed) in [
+        (
+            "ReadCommitted",
+            Sequential,
+            skews_and(&[VanishingTransaction, StaleRead]),
+        ),
+        (
+            "MonotonicReads",
+            Linearizable,
+            skews_and(&[StaleRead, RealTime]),
+        ),
+        ("MonotonicReads", Sequential, skews_and(&[StaleRead])),
+        ("StrongReads", Linearizable, skews.to_vec()),
+        ("StrongSnapshots", Linearizable, vec![WriteSkew]),
+        ("SnapshotIsolation", Sequential, vec![WriteSkew]),
+        ("Serializable", Sequential, Vec::new()),
+    ] {
+        let mut api = shipped(name);
+        api.consistency = consistency;
+        let mut checker = Checker::new(&api).unwrap();
+        let (mut rejected, mut named) = (0, 0);
+
+        for seed in 0..500 {
+            let mut case = random_case(&mut Rng::new(seed));
+            case.txns[0].end = End::Committed;
+            let mut history = to_history(&case);
+            for call in &mut history.calls {
+                call.client = Some((call.number % 2).into());
+            }
+
+            let Verdict::Rejected(explanation) = checker.check(&history).unwrap() else {
+                continue;
+            };
+            rejected += 1;
+
+            let anomaly = explanation.anomaly.unwrap();
+            if let Some(kind) = anomaly.kind {
+                assert!(!allowed.contains(&kind), "{name}: {kind:?}\n{anomaly}");
+                named += 1;
+            }
+
+            // Sequential consistency does not order different clients.
+            let client = |position: usize| &anomaly.transactions[position].client;
+            for fact in &anomaly.facts {
+                if consistency == Sequential && fact.label == "time" {
+                    assert_eq!(client(fact.from), client(fact.to), "{name}\n{anomaly}");
+                }
+            }
+        }
+        assert!(5 * named > 4 * rejected, "{name}: {named} of {rejected}");
+    }
+}
+
 fn compare(histories: u64) {
     let mut checkers = SPECS.map(|name| Checker::new(&shipped(name)).unwrap());
     let mut counts = [0; 5];

@@ -128,3 +128,50 @@ fn an_anomaly_in_a_long_history_has_a_short_explanation() {
     assert_eq!(explanation.cause(), "stale read");
     assert_eq!(explanation.anomaly.unwrap().transactions.len(), 2);
 }
+
+/// Reads one of five lists and appends to another, but loses the 100th commit.
+fn lossy_lists(data: &mut Data, number: u64, rng: &mut Rng) -> (&'static str, Value, Value) {
+    data.resize(5, Vec::new());
+    let read = rng.below(5);
+    let written = (read + rng.within(1, 4)) % 5;
+
+    let step = |kind, key: usize, value| Value::Seq(vec![Value::str(kind), key.into(), value]);
+    let steps = Value::Seq(vec![
+        step("r", read, Value::Seq(data[read].clone())),
+        step("append", written, number.into()),
+    ]);
+    if number != 100 {
+        data[written].push(number.into());
+    }
+    ("txn", steps.clone(), steps)
+}
+
+#[test]
+fn a_lost_commit_in_a_long_history_is_rejected_with_little_work() {
+    let mut checker = Checker::new(&shipped("SnapshotIsolation")).unwrap();
+    checker.set_limit(100_000);
+
+    let verdict = checker.check(&record(lossy_lists, 200, 0, 0));
+    let Ok(Verdict::Rejected(explanation)) = verdict else {
+        panic!("{verdict:?}");
+    };
+
+    let shown = explanation.anomaly.unwrap().transactions;
+    assert!(shown.len() <= 8 && shown.iter().any(|one| one.number == 100));
+    assert!(checker.work().get() < 5_000_000, "{:?}", checker.work());
+}
+
+#[test]
+fn an_aborted_read_in_a_long_history_is_rejected_with_little_work() {
+    let mut history = record(lists, 200, 0, 0);
+    for call in &mut history.calls[100..104] {
+        call.outcome = Outcome::Failed("conflict".to_owned());
+    }
+
+    let mut checker = Checker::new(&shipped("SnapshotIsolation")).unwrap();
+    checker.set_limit(100_000);
+    let Ok(Verdict::Rejected(explanation)) = checker.check(&history) else {
+        panic!("later transactions read the aborted writes");
+    };
+    assert_eq!(explanation.cause(), "aborted read (G1a)");
+}

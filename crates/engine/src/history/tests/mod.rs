@@ -1,6 +1,7 @@
 //! Tests of the checker, with histories in a short notation.
 
 mod adya;
+mod client_order;
 mod conventions;
 mod errors;
 mod executions;

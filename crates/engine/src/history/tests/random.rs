@@ -136,8 +136,21 @@ fn has_order(api: &Api, calls: &[Call], data: &Data, done: &mut [usize]) -> bool
         let follows_all = api.consistency == Consistency::Linearizable
             || api.linearizable.contains(&*call.operation);
         let must_wait = (0..calls.len()).any(|other| {
-            due(other, done).is_some_and(|time| time < call.called)
-                && (follows_all || calls[other].client == call.client)
+            let is_own = calls[other].client == call.client;
+            let is_earlier = due(other, done).is_some_and(|time| time < call.called);
+
+            let rank = |call: &Call| {
+                (
+                    call.called,
+                    call.returned.unwrap_or(call.called),
+                    call.number,
+                )
+            };
+            let has_just_returned = done[other] == 0
+                && deadline(&calls[other], 0) == Some(call.called)
+                && rank(&calls[other]) < rank(call);
+
+            (is_earlier && (follows_all || is_own)) || (has_just_returned && is_own)
         });
         if position > call.items.len() || has_no_effect || must_wait {
             continue;
@@ -266,6 +279,18 @@ fn answer(call: &Call, states: &mut Vec<Data>, rng: &mut Rng) -> Observation {
     }
 }
 
+/// Makes many times equal. All calls get one key, because ties are broken for each key separately.
+fn use_coarse_clock(history: &mut History) {
+    for call in &mut history.calls {
+        call.arguments[0].1 = Value::Int(1);
+        call.called /= 3;
+        call.returned = call.returned.map(|time| time / 3);
+        for item in &mut call.items {
+            item.time /= 3;
+        }
+    }
+}
+
 /// Compares the verdicts. Returns the number of correct histories.
 fn compare(case: &Case, rng: &mut Rng) -> usize {
     let mut checker = Checker::new(&case.api).unwrap();
@@ -304,6 +329,13 @@ fn compare(case: &Case, rng: &mut Rng) -> usize {
             "{history:#?}"
         );
         correct += usize::from(is_correct);
+
+        use_coarse_clock(&mut history);
+        assert_eq!(
+            is_accepted(checker.check(&history)),
+            case.is_correct(&history),
+            "{history:#?}"
+        );
     }
     correct
 }

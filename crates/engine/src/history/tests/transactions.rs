@@ -8,7 +8,7 @@ use crate::history::monitor::Monitor;
 /// Expands statements such as `a+x1` (the session `a` appends 1 to `x`), `a=x1` (it writes),
 /// `a?x12` (it reads `<<1, 2>>`), `a:x1` (it reads 1), `a.` (it commits) and `a!` (it aborts).
 /// `a~` is a commit with an unknown outcome.
-fn statements(text: &str) -> String {
+pub(super) fn statements(text: &str) -> String {
     let mut lines = Vec::new();
     for word in text.split_whitespace() {
         let (session, rest) = word.split_at(1);
@@ -361,4 +361,28 @@ fn the_monitor_rejects_the_commit_that_completes_an_anomaly() {
         accepted.push(verdict == Ok(Verdict::Accepted));
     }
     assert_eq!(accepted, [true, true, true, true, true, false]);
+}
+
+#[test]
+fn the_order_of_set_elements_does_not_hide_the_writer_of_a_value() {
+    let mut history =
+        history("put(key = 1, value = {1, 2}); put(key = 1, value = {3}); get(key = 1)");
+    history.calls[2].outcome = Outcome::Success(Value::Set(vec![2.into(), 1.into()]));
+
+    let mut checker = Checker::new(&shipped("Transactions")).unwrap();
+    let Ok(Verdict::Rejected(explanation)) = checker.check(&history) else {
+        panic!("the read misses the second write");
+    };
+    assert_eq!(explanation.anomaly.unwrap().transactions.len(), 3);
+}
+
+#[test]
+fn an_exponential_number_of_cycles_does_not_delay_the_verdict() {
+    // Each session misses the write of the next one 30 times, which gives 30^8 cycles.
+    let mut text = String::new();
+    for (session, next) in "abcdefgh".chars().zip("bcdefgha".chars()) {
+        text += &format!("{session}?{next} ").repeat(30);
+        text += &format!("{session}+{session}1 {session}. ");
+    }
+    rejection(&shipped("Serializable"), &statements(&text));
 }

@@ -5,18 +5,24 @@
 
 use std::collections::BTreeMap;
 
+use modelfuzz_adapter::Consistency;
 use modelfuzz_adapter::trace::Value;
 
 use super::anomaly::{AnomalyKind, Fact};
 use super::reads::Read;
 use super::reduction::Writers;
 use super::transaction::{Access, Status, Transaction};
+use crate::history::client_order::ClientOrder;
 
 /// The maximum number of transactions. The search visits all cycles.
 const MAX_TRANSACTIONS: usize = 8;
 
 /// The maximum number of combinations of orders.
 const MAX_ORDERS: usize = 2_000;
+
+/// The maximum number of edges that the search looks at. Transactions that share many keys have an
+/// exponential number of cycles.
+const MAX_VISITS: usize = 20_000_000;
 
 /// The reason why a transaction must come before another transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,20 +48,22 @@ struct Edge<'t> {
 type Versions<'t> = Vec<(usize, &'t Value)>;
 
 /// The cycles that can be the reason for a rejection. The spec allows the other cycles.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Relevant {
-    All,
-    AllButLostUpdates,
-    WithTime,
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Relevant<'a> {
+    /// The anomalies that the spec allows.
+    pub allowed: &'a [AnomalyKind],
+    /// Whether the spec would accept the transactions if all of them overlapped.
+    pub needs_time: bool,
+    pub consistency: Consistency,
 }
 
-impl Relevant {
-    fn contains(self, kind: AnomalyKind) -> bool {
-        match self {
-            Relevant::All => true,
-            Relevant::AllButLostUpdates => kind != AnomalyKind::LostUpdate,
-            Relevant::WithTime => kind >= AnomalyKind::StaleRead,
+impl Relevant<'_> {
+    fn contains(self, kind: AnomalyKind, cycle: &[Edge<'_>]) -> bool {
+        // For example, real time does not make snapshot isolation forbid two missed writes in a row.
+        if kind == AnomalyKind::RealTime && self.allowed.contains(&classify_by_misses(cycle)) {
+            return false;
         }
+        !self.allowed.contains(&kind) && (kind >= AnomalyKind::StaleRead || !self.needs_time)
     }
 }
 
@@ -63,33 +71,43 @@ impl Relevant {
 pub(super) fn find_cycle<'t>(
     transactions: &'t [Transaction],
     writers: &Writers<'_>,
-    relevant: Relevant,
+    relevant: Relevant<'_>,
 ) -> Option<(AnomalyKind, Vec<Fact>)> {
     if transactions.len() > MAX_TRANSACTIONS {
         return None;
     }
 
     let reads = Read::all(transactions);
+    let time_edges = time_edges(transactions, relevant.consistency);
+    let mut visits_left = MAX_VISITS;
+
     let mut mildest: Option<(AnomalyKind, Vec<Edge<'_>>)> = None;
     for order in all_orders(transactions, writers, &reads)? {
-        let edges = edges(transactions, &reads, &order);
+        let mut edges = edges(transactions, &reads, &order);
+        edges.extend(&time_edges);
 
         let mut worst: Option<(AnomalyKind, Vec<Edge<'_>>)> = None;
         let mut keep_worst = |cycle: &[Edge<'t>]| {
             let kind = classify(cycle);
             let is_worse =
                 |(known, other): &(_, Vec<_>)| (kind, cycle.len()) < (*known, other.len());
-            if relevant.contains(kind) && worst.as_ref().is_none_or(is_worse) {
+            if relevant.contains(kind, cycle) && worst.as_ref().is_none_or(is_worse) {
                 worst = Some((kind, cycle.to_vec()));
             }
         };
         for start in 0..transactions.len() {
-            visit_cycles(&edges, start, &mut Vec::new(), &mut keep_worst);
+            visit_cycles(
+                &edges,
+                start,
+                &mut Vec::new(),
+                &mut visits_left,
+                &mut keep_worst,
+            )?;
         }
 
         // An order can fail for another reason than time. Otherwise an order without a cycle shows
         // that the spec forbids something else.
-        if relevant == Relevant::WithTime && worst.is_none() {
+        if relevant.needs_time && worst.is_none() {
             continue;
         }
         let worst = worst?;
@@ -216,12 +234,31 @@ fn edges<'t>(
             );
         }
     }
+    edges
+}
 
-    for (from, earlier) in transactions.iter().enumerate() {
-        for (to, later) in transactions.iter().enumerate() {
-            let is_before = earlier.returned.is_some_and(|end| end < later.called);
-            if is_before && earlier.status == Status::Committed && later.status.may_commit() {
-                add(from, to, Dependency::Time);
+/// Returns the dependencies that come from real time or from the order of a client.
+fn time_edges(transactions: &[Transaction], consistency: Consistency) -> Vec<Edge<'_>> {
+    let calls = Vec::from_iter(transactions.iter().map(Transaction::to_call));
+    let client_order = ClientOrder { has_sessions: true };
+
+    let mut edges = Vec::new();
+    for (from, earlier) in calls.iter().enumerate() {
+        for (to, later) in calls.iter().enumerate() {
+            let (Some(earlier), Some(later)) = (earlier, later) else {
+                continue;
+            };
+
+            let is_before_in_time = consistency == Consistency::Linearizable
+                && transactions[from].status == Status::Committed
+                && earlier.returned.is_some_and(|end| end < later.called);
+            if is_before_in_time || client_order.is_before(earlier, later) {
+                let dependency = Dependency::Time;
+                edges.push(Edge {
+                    from,
+                    to,
+                    dependency,
+                });
             }
         }
     }
@@ -229,13 +266,16 @@ fn edges<'t>(
 }
 
 /// Visits the cycles that continue a path from `start`.
-/// `start` is the first transaction of each of these cycles.
+/// `start` is the first transaction of each of these cycles. Returns `None` at the limit.
 fn visit_cycles<'t>(
     edges: &[Edge<'t>],
     start: usize,
     path: &mut Vec<Edge<'t>>,
+    visits_left: &mut usize,
     visit: &mut impl FnMut(&[Edge<'t>]),
-) {
+) -> Option<()> {
+    *visits_left = visits_left.checked_sub(edges.len())?;
+
     let end = path.last().map_or(start, |edge| edge.to);
     for edge in edges {
         if edge.from != end || edge.to < start || path.iter().any(|known| known.to == edge.to) {
@@ -246,10 +286,11 @@ fn visit_cycles<'t>(
         if edge.to == start {
             visit(path);
         } else {
-            visit_cycles(edges, start, path, visit);
+            visit_cycles(edges, start, path, visits_left, visit)?;
         }
         path.pop();
     }
+    Some(())
 }
 
 fn classify(cycle: &[Edge<'_>]) -> AnomalyKind {
@@ -269,30 +310,37 @@ fn classify(cycle: &[Edge<'_>]) -> AnomalyKind {
         }
     }
 
-    let count = |label| cycle.iter().filter(|edge| edge.label() == label).count();
-    let next = cycle.iter().cycle().skip(1);
-    let mut pairs = cycle
-        .iter()
-        .zip(next)
-        .map(|(one, other)| (one.dependency, other.dependency));
+    let kind = classify_by_misses(cycle);
+    if cycle.iter().all(|edge| edge.dependency != Time) {
+        kind
+    } else if kind == AnomalyKind::ReadSkew && has_neighbours(cycle, "time", "rw") {
+        AnomalyKind::StaleRead
+    } else {
+        AnomalyKind::RealTime
+    }
+}
 
-    if cycle.iter().any(|edge| edge.dependency == Time) {
-        if pairs.any(|pair| matches!(pair, (Time, Miss(..)))) && count("rw") == 1 {
-            AnomalyKind::StaleRead
-        } else {
-            AnomalyKind::RealTime
-        }
-    } else if count("ww") == cycle.len() {
+/// Names a cycle by the number and the positions of its missed writes.
+fn classify_by_misses(cycle: &[Edge<'_>]) -> AnomalyKind {
+    let count = |label| cycle.iter().filter(|edge| edge.label() == label).count();
+
+    if count("ww") == cycle.len() {
         AnomalyKind::DirtyWrite
     } else if count("rw") == 0 {
         AnomalyKind::CircularFlow
     } else if count("rw") == 1 {
         AnomalyKind::ReadSkew
-    } else if pairs.any(|pair| matches!(pair, (Miss(..), Miss(..)))) {
+    } else if has_neighbours(cycle, "rw", "rw") {
         AnomalyKind::WriteSkew
     } else {
         AnomalyKind::LongFork
     }
+}
+
+/// Returns whether an edge with the label `second` directly follows one with the label `first`.
+fn has_neighbours(cycle: &[Edge<'_>], first: &str, second: &str) -> bool {
+    let mut pairs = cycle.iter().zip(cycle.iter().cycle().skip(1));
+    pairs.any(|(one, next)| one.label() == first && next.label() == second)
 }
 
 impl Edge<'_> {

@@ -5,15 +5,16 @@
 
 mod anomaly;
 mod cycles;
+mod examples;
 mod reads;
 mod reduction;
 mod sessions;
+mod suspects;
 mod transaction;
 
 use std::collections::BTreeSet;
 
 use modelfuzz_adapter::operation::Operation;
-use modelfuzz_adapter::trace::Value;
 use modelfuzz_adapter::{Api, ApiSpec};
 
 pub use anomaly::{Anomaly, AnomalyKind, Fact};
@@ -35,8 +36,11 @@ const LEVELS: [(&str, &str); 4] = [
     ("Transactions", "strict serializability"),
 ];
 
-/// The limit of the work for each search that only helps to explain a rejection.
-const EXPLANATION_LIMIT: u64 = 1_000_000;
+/// The limit of the work for the first search, and for each search that explains a rejection.
+const SHORT_LIMIT: u64 = 1_000_000;
+
+/// The limit of the work for all searches that reduce a rejected history.
+const REDUCTION_LIMIT: u64 = 20 * SHORT_LIMIT;
 
 impl Checker {
     /// Checks a whole history. The calls must be sorted by their starts.
@@ -86,13 +90,22 @@ impl Checker {
             }
         }
 
-        match self.order_transactions(&transactions, self.limit)? {
-            Verdict::Rejected(explanation) => {
-                let explanation = self.find_anomaly(&transactions, explanation);
-                Ok(Verdict::Rejected(explanation))
-            }
-            verdict => Ok(verdict),
+        let mut verdict = self.order_transactions(&transactions, self.limit.min(SHORT_LIMIT))?;
+        if verdict == Verdict::Unknown
+            && let Some(explanation) = self.check_suspects(&transactions)
+        {
+            return Ok(Verdict::Rejected(explanation));
         }
+        if verdict == Verdict::Unknown && self.limit > SHORT_LIMIT {
+            verdict = self.order_transactions(&transactions, self.limit)?;
+        }
+
+        Ok(match verdict {
+            Verdict::Rejected(explanation) => {
+                Verdict::Rejected(self.find_anomaly(&transactions, explanation))
+            }
+            verdict => verdict,
+        })
     }
 
     fn order_transactions(&mut self, all: &[Transaction], limit: u64) -> Result<Verdict, ApiError> {
@@ -116,7 +129,7 @@ impl Checker {
 
     /// Returns whether the spec allows transactions, or `None` if a short search cannot tell.
     fn allows(&mut self, transactions: &[Transaction]) -> Option<bool> {
-        match self.order_transactions(transactions, EXPLANATION_LIMIT) {
+        match self.order_transactions(transactions, SHORT_LIMIT) {
             Ok(Verdict::Accepted) => Some(true),
             Ok(Verdict::Rejected(_)) => Some(false),
             Ok(Verdict::Unknown) | Err(_) => None,
@@ -127,7 +140,8 @@ impl Checker {
     fn level(&mut self, position: usize) -> &mut Checker {
         while self.levels.len() <= position {
             let api = Api::new(ApiSpec::shipped(LEVELS[self.levels.len()].0));
-            let checker = Checker::new(&api).expect("the shipped specs have no errors");
+            let mut checker = Checker::new(&api).expect("the shipped specs have no errors");
+            checker.work = self.work();
             self.levels.push(checker);
         }
         &mut self.levels[position]
@@ -151,8 +165,24 @@ impl Checker {
         let mut overlapping = all.to_vec();
         for transaction in &mut overlapping {
             (transaction.called, transaction.returned) = (0, Some(1));
+            transaction.is_in_session = false;
         }
         self.allows(&overlapping) == Some(true)
+    }
+
+    /// Returns the anomalies whose examples the spec accepts.
+    fn allowed_anomalies(&mut self) -> Vec<AnomalyKind> {
+        if let Some(known) = &self.allowed_anomalies {
+            return known.clone();
+        }
+
+        let mut allowed = Vec::new();
+        for (kind, example) in examples::all() {
+            if self.allows(&example) == Some(true) {
+                allowed.push(kind);
+            }
+        }
+        self.allowed_anomalies.insert(allowed).clone()
     }
 
     /// Returns whether the store is empty at first, as the levels and the names assume.
@@ -200,23 +230,26 @@ impl Checker {
         let mut verdicts = anomaly.levels.iter().map(|(_, verdict)| *verdict);
         let weakest = verdicts.position(|verdict| verdict == Some(false) && !needs_time);
 
+        let work_limit = self.work.get() + REDUCTION_LIMIT;
         let kept = reduce(all, &writers, |some| {
-            weakest.is_none_or(|level| self.level(level).allows(some) == Some(false))
-                && self.allows(some) == Some(false)
+            if self.work.get() > work_limit {
+                return None;
+            }
+
+            let keeps_worst =
+                weakest.is_none_or(|level| self.level(level).allows(some) == Some(false));
+            Some(keeps_worst && self.allows(some) == Some(false))
         });
         let reduced = select(all, &writers, &kept);
-        let Ok(Verdict::Rejected(explanation)) =
-            self.order_transactions(&reduced, EXPLANATION_LIMIT)
+        let Ok(Verdict::Rejected(explanation)) = self.order_transactions(&reduced, SHORT_LIMIT)
         else {
             return None;
         };
 
-        let relevant = if needs_time {
-            Relevant::WithTime
-        } else if self.allows(&lost_update()) == Some(true) {
-            Relevant::AllButLostUpdates
-        } else {
-            Relevant::All
+        let relevant = Relevant {
+            allowed: &self.allowed_anomalies(),
+            needs_time,
+            consistency: self.api().consistency,
         };
         anomaly.transactions = kept.iter().map(|position| all[*position].clone()).collect();
         name(&reduced, relevant, anomaly);
@@ -262,32 +295,11 @@ fn seen_commits(all: &[Transaction]) -> BTreeSet<usize> {
     seen
 }
 
-/// Returns two overlapping transactions that both read a missing key, and then write the key.
-fn lost_update() -> [Transaction; 2] {
-    let statement = |access, value| Statement {
-        access,
-        key: Value::Int(0),
-        value,
-    };
-
-    [1_u8, 2].map(|number| Transaction {
-        number: number.into(),
-        client: None,
-        called: 0,
-        returned: Some(1),
-        status: Status::Committed,
-        steps: vec![
-            statement(Access::Read, Value::NIL),
-            statement(Access::Write, Value::Int(number.into())),
-        ],
-    })
-}
-
 /// Gives the anomaly of a reduced history its kind and its facts.
-fn name(reduced: &[Transaction], relevant: Relevant, anomaly: &mut Anomaly) {
+fn name(reduced: &[Transaction], relevant: Relevant<'_>, anomaly: &mut Anomaly) {
     let writers = Writers::new(reduced).expect("the whole history has no value twice");
 
-    if let Some((kind, fact)) = reads::find_wrong_read(reduced, &writers) {
+    if let Some((kind, fact)) = reads::find_wrong_read(reduced, &writers, relevant.allowed) {
         (anomaly.kind, anomaly.facts) = (Some(kind), vec![fact]);
     } else if let Some((kind, facts)) = cycles::find_cycle(reduced, &writers, relevant) {
         (anomaly.kind, anomaly.facts) = (Some(kind), facts);

@@ -48,10 +48,11 @@ impl<'t> Read<'t> {
     }
 }
 
-/// Returns the most severe anomaly that needs no cycle.
+/// Returns the most severe anomaly that needs no cycle and is not `allowed`.
 pub(super) fn find_wrong_read(
     transactions: &[Transaction],
     writers: &Writers<'_>,
+    allowed: &[AnomalyKind],
 ) -> Option<(AnomalyKind, Fact)> {
     let reads = Read::all(transactions);
     let mut found = Vec::new();
@@ -62,6 +63,8 @@ pub(super) fn find_wrong_read(
             found.extend(compare(transactions, read, other));
         }
     }
+
+    found.retain(|(kind, _)| !allowed.contains(kind));
     found.into_iter().min_by_key(|(kind, _)| *kind)
 }
 

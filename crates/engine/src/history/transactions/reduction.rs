@@ -33,11 +33,11 @@ impl<'t> Writers<'t> {
 }
 
 /// Returns the sorted positions of transactions that are rejected together, and of which none can
-/// be left out.
+/// be left out. Stops early if `is_rejected` returns `None`.
 pub(super) fn reduce(
     all: &[Transaction],
     writers: &Writers<'_>,
-    mut is_rejected: impl FnMut(&[Transaction]) -> bool,
+    mut is_rejected: impl FnMut(&[Transaction]) -> Option<bool>,
 ) -> Vec<usize> {
     let mut kept = Vec::from_iter(0..all.len());
     let mut size = all.len();
@@ -51,8 +51,10 @@ pub(super) fn reduce(
         while end > 0 {
             let start = end.saturating_sub(size);
             let candidate = [&kept[..start], &kept[end..]].concat();
-            if is_rejected(&select(all, writers, &candidate)) {
-                kept = candidate;
+            match is_rejected(&select(all, writers, &candidate)) {
+                Some(true) => kept = candidate,
+                Some(false) => {}
+                None => return kept,
             }
             end = start;
         }

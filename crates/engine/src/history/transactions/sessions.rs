@@ -149,6 +149,7 @@ impl<'h> Session<'h> {
         let position = *self.running.get_or_insert_with(|| {
             transactions.push(Transaction {
                 client: Some(name.clone()),
+                is_in_session: true,
                 returned: None,
                 status: Status::Running,
                 ..whole(call, Vec::new())
@@ -180,7 +181,8 @@ impl<'h> Session<'h> {
 fn whole(call: &Call, steps: Vec<Statement>) -> Transaction {
     Transaction {
         number: call.number,
-        client: call.client.clone(),
+        client: session(call).or(call.client.as_ref()).cloned(),
+        is_in_session: false,
         called: call.called,
         returned: call.returned,
         status: status(call),
@@ -204,7 +206,7 @@ fn statement(call: &Call, access: Access) -> Result<Option<Statement>, ApiError>
         (_, Outcome::Success(result)) => result.clone(),
         _ => return Ok(None),
     };
-    Ok(Some(Statement { access, key, value }))
+    Ok(Some(Statement::new(access, key, value)))
 }
 
 /// Returns the statements of a call that is a whole transaction.
@@ -253,18 +255,18 @@ fn parse_step(step: &Value) -> Option<Statement> {
     let Value::Seq(parts) = step else {
         return None;
     };
-    let [Value::Str(kind), key, value] = parts.as_slice() else {
+    let [Value::Str(kind) | Value::Constant(kind), key, value] = parts.as_slice() else {
         return None;
     };
 
-    let access = match &**kind {
+    // An EDN keyword keeps its colon if the history also has a string with the same text.
+    let access = match kind.trim_start_matches(':') {
         "r" | "read" => Access::Read,
         "w" | "write" => Access::Write,
         "append" => Access::Append,
         _ => return None,
     };
-    let (key, value) = (key.clone(), value.clone());
-    Some(Statement { access, key, value })
+    Some(Statement::new(access, key.clone(), value.clone()))
 }
 
 /// Marks the reads of keys that are lists, and replaces empty lists by `Nil`.

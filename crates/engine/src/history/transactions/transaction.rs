@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use modelfuzz_adapter::operation::SESSION;
 use modelfuzz_adapter::trace::Value;
 
 use crate::history::{Call, Outcome};
@@ -16,6 +17,8 @@ pub struct Transaction {
     pub number: u64,
     /// The session or the client.
     pub client: Option<Value>,
+    /// Whether the transaction belongs to a session, which runs one transaction at a time.
+    pub is_in_session: bool,
     /// The time at which its first call began.
     pub called: u64,
     /// The time at which the client learned the outcome.
@@ -79,6 +82,12 @@ impl Status {
 }
 
 impl Statement {
+    pub(super) fn new(access: Access, mut key: Value, mut value: Value) -> Statement {
+        normalize(&mut key);
+        normalize(&mut value);
+        Statement { access, key, value }
+    }
+
     pub(super) fn is_read(&self) -> bool {
         matches!(self.access, Access::Read | Access::List)
     }
@@ -106,6 +115,32 @@ impl Statement {
             ("key".into(), self.key.clone()),
             ("value".into(), self.value.clone()),
         ])
+    }
+}
+
+/// Sorts sets and record fields. The spec ignores their order, so the search for the writer of a
+/// value must ignore it, too.
+fn normalize(value: &mut Value) {
+    match value {
+        Value::Seq(items) => {
+            for item in items {
+                normalize(item);
+            }
+        }
+        Value::Set(items) => {
+            for item in items.iter_mut() {
+                normalize(item);
+            }
+            items.sort();
+            items.dedup();
+        }
+        Value::Record(fields) => {
+            for (_, field) in fields.iter_mut() {
+                normalize(field);
+            }
+            fields.sort();
+        }
+        _ => {}
     }
 }
 
@@ -140,9 +175,14 @@ impl Transaction {
             "read_only"
         };
         let steps = steps.into_iter().map(Statement::to_record).collect();
+        let mut arguments = vec![(STEPS.into(), Value::Seq(steps))];
+        if self.is_in_session {
+            arguments.extend(self.client.clone().map(|name| (SESSION.into(), name)));
+        }
+
         Some(Call {
             client: self.client.clone(),
-            arguments: vec![(STEPS.into(), Value::Seq(steps))],
+            arguments,
             // A commit can take effect after the client has given up.
             returned: self.returned.filter(|_| self.status != Status::Seen),
             outcome,
