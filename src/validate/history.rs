@@ -1,17 +1,27 @@
 //! `modelfuzz validate --history`: checks the calls of clients against an API spec.
 
 use std::path::Path;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
 
 use clap::Args;
 use modelfuzz_adapter::{Api, ApiSpec, Consistency};
 use modelfuzz_engine::history::shipped;
-use modelfuzz_runner::{CommandError, Console};
-use modelfuzz_validate::{HistorySettings, HistoryValidator};
+use modelfuzz_report::printable;
+use modelfuzz_runner::{CommandError, Console, Progress};
+use modelfuzz_validate::{HistorySettings, HistoryValidator, Log, LogReport};
 
 use super::logs::{check_paths, open};
 use super::output::Results;
 use super::{Checker, ValidateArgs, check_each};
 use crate::Ended;
+
+/// The time before the first progress line, and between updates in a terminal.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The longest time between two progress lines in other output.
+const MAX_PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Arguments of `validate` for histories.
 #[derive(Args, Clone, Debug)]
@@ -88,7 +98,9 @@ pub(super) fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
                  operation"
             )));
         }
-        Ok(Box::new(move |path| Ok(validator.check(open(path)?))))
+        Ok(Box::new(move |path| {
+            Ok(check_with_progress(&mut validator, open(path)?))
+        }))
     };
 
     check_paths(&args.input.logs)?;
@@ -99,6 +111,34 @@ pub(super) fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 
     results.finish(|_| Vec::new(), console)?;
     Ok(results.exit().into())
+}
+
+/// Checks a history. Another thread shows the progress, because a single step of a spec can be slow.
+fn check_with_progress(validator: &mut HistoryValidator, log: Log<'_>) -> LogReport {
+    let name = printable(&log.name).to_string();
+    let work = validator.work();
+    let earlier_work = work.get();
+
+    thread::scope(|scope| {
+        // Dropping the sender ends the thread, even after a panic.
+        let (_sender, receiver) = mpsc::channel::<()>();
+
+        scope.spawn(move || {
+            let mut progress = Progress::new();
+            let mut interval = PROGRESS_INTERVAL;
+            while receiver.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
+                let steps = work.get() - earlier_work;
+                progress.update(&format!(
+                    "{name}: still checking, {steps} search steps so far"
+                ));
+
+                if !progress.is_terminal() {
+                    interval = MAX_PROGRESS_INTERVAL.min(2 * interval);
+                }
+            }
+        });
+        validator.check(log)
+    })
 }
 
 /// Returns the spec in a file, or the shipped spec with this name.

@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use modelfuzz_adapter::lossless_text;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Text, Value};
 
@@ -105,7 +106,7 @@ impl Input<'_> {
                 return Text::Borrowed(name);
             }
 
-            let name = String::from_utf8_lossy(bytes).into_owned();
+            let name = lossless_text(bytes);
             // Another text has the same hash, or the map is full.
             if known.is_some() || names.len() >= MAX_NAMES {
                 return Text::Owned(name);

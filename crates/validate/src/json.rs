@@ -1,38 +1,63 @@
 //! Reads JSON whose values are only compared, such as the results of calls.
 
-use std::borrow::Cow;
-use std::sync::LazyLock;
-
 use modelfuzz_adapter::trace::Value;
-use regex_lite::{Captures, Regex};
-use serde_json::Value as Json;
+use serde_json::{Number, Value as Json};
 
-/// The number of digits from which an integer may need more than 64 bits.
-const LONG_DIGITS: usize = 19;
+use crate::decimal::number_text;
 
-/// Turns the integers of a JSON text into strings if they need more than 64 bits.
+/// Turns the numbers of a JSON text into strings, unless they are 64-bit integers.
 ///
 /// `serde_json` would round them, so two different values could count as equal. Its feature
 /// `arbitrary_precision` would also change the code of the system under test.
-pub fn quote_long_integers(text: &str) -> Cow<'_, str> {
-    static STRING_OR_NUMBER: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#""(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*"#).expect("the pattern is valid")
-    });
+pub fn quote_inexact_numbers(text: &str) -> String {
+    let mut quoted = String::with_capacity(text.len());
+    let mut rest = text;
 
-    let mut numbers = text.as_bytes().split(|byte| !byte.is_ascii_digit());
-    if numbers.all(|digits| digits.len() < LONG_DIGITS) {
-        return text.into();
+    while !rest.is_empty() {
+        let (token, after) = rest.split_at(token_length(rest.as_bytes()));
+        rest = after;
+
+        if is_inexact_number(token) {
+            let exact = number_text(token).unwrap_or_else(|| token.to_owned());
+            quoted += &format!("\"{exact}\"");
+        } else {
+            quoted += token;
+        }
+    }
+    quoted
+}
+
+fn is_inexact_number(token: &str) -> bool {
+    if !starts_number(token.as_bytes()[0]) || token.parse::<i64>().is_ok() {
+        return false;
     }
 
-    STRING_OR_NUMBER.replace_all(text, |found: &Captures<'_>| {
-        let token = &found[0];
-        let is_integer = token.bytes().skip(1).all(|byte| byte.is_ascii_digit());
-        if is_integer && token.parse::<i64>().is_err() {
-            format!("\"{token}\"")
-        } else {
-            token.to_owned()
+    // An integer can be too large even for a float.
+    let is_integer = token.len() > 1 && token.bytes().skip(1).all(|byte| byte.is_ascii_digit());
+    is_integer || token.parse::<Number>().is_ok()
+}
+
+fn starts_number(byte: u8) -> bool {
+    matches!(byte, b'-' | b'0'..=b'9')
+}
+
+/// Returns the length of the first string or number, or else of the text before it.
+fn token_length(bytes: &[u8]) -> usize {
+    if bytes[0] == b'"' {
+        let mut end = 1;
+        while end < bytes.len() && bytes[end] != b'"' {
+            end += if bytes[end] == b'\\' { 2 } else { 1 };
         }
-    })
+        return bytes.len().min(end + 1);
+    }
+
+    let mut all = bytes.iter().copied();
+    let end = if starts_number(bytes[0]) {
+        all.position(|byte| !starts_number(byte) && !matches!(byte, b'.' | b'e' | b'E' | b'+'))
+    } else {
+        all.position(|byte| starts_number(byte) || byte == b'"')
+    };
+    end.unwrap_or(bytes.len())
 }
 
 /// Converts JSON to the value of an event. `null` becomes `Nil`.
@@ -61,12 +86,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_integers_beyond_64_bits_get_quotes() {
-        let others =
-            r#""\" 99999999999999999999", "", 1.99999999999999999999, 9223372036854775807"#;
+    fn only_numbers_that_could_be_rounded_get_quotes() {
+        let others = r#""\" 99999999999999999999", "ä\\", true, 1.2.3, 9223372036854775807"#;
         assert_eq!(
-            quote_long_integers(&format!("[{others}, -9223372036854775809]")),
-            format!("[{others}, \"-9223372036854775809\"]")
+            quote_inexact_numbers(&format!("[{others}, -9223372036854775809, 0.50]")),
+            format!(r#"[{others}, "-9223372036854775809", "0.5"]"#)
         );
     }
 }

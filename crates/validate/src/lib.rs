@@ -35,6 +35,7 @@
 //! ```
 
 mod causal;
+mod decimal;
 mod depth_first;
 mod entry;
 mod event_reader;
@@ -60,7 +61,7 @@ pub use event_reader::EventReader;
 pub use format::{FormatError, LogFormat};
 pub use history::{HistorySettings, HistoryValidator};
 pub use itf::check_itf;
-pub use json::{from_json, quote_long_integers};
+pub use json::{from_json, quote_inexact_numbers};
 pub use line_reader::{LineReader, LogLine};
 pub use lines::{InputError, LineError};
 pub use names::{NODE_PARAMETER, prefixed_operator};

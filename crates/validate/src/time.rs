@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use serde_json::Value as Json;
 
+use crate::decimal::Decimal;
 use crate::lines::LineError;
 
 /// The number of parts of a second, or of another unit of time.
@@ -30,15 +31,7 @@ pub(crate) fn parse_time(value: &Json) -> Result<i128, LineError> {
 
 fn parse_number(text: &str) -> Option<i128> {
     // A float would round a time in nanoseconds.
-    if let Ok(integer) = text.parse::<i64>() {
-        return Some(i128::from(integer) * PARTS);
-    }
-
-    let number: f64 = text.parse().ok()?;
-    if !number.is_finite() {
-        return None;
-    }
-    Some((number * PARTS as f64) as i128)
+    Decimal::parse(text)?.scaled(PARTS.ilog10())
 }
 
 /// Parses a date with a time, as nanoseconds in UTC.

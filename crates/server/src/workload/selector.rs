@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use modelfuzz_adapter::lossless_text;
 use modelfuzz_adapter::trace::{Fields, Value};
 use regex_lite::{Captures, Regex};
 
@@ -210,9 +211,7 @@ impl Filter {
             (Filter::Json, Value::Str(text)) => values::parse_json(text).unwrap_or(value),
             (Filter::Unbase64, Value::Str(text)) => {
                 let bytes = BASE64_STANDARD.decode(text.as_bytes()).ok();
-                bytes
-                    .and_then(|bytes| String::from_utf8(bytes).ok())
-                    .map_or(value, Value::from)
+                bytes.map_or(value, |bytes| lossless_text(&bytes).into())
             }
             _ => value,
         }
@@ -285,6 +284,7 @@ mod tests {
             (".kvs[0].v | unbase64", "7"),
             (".kvs[-1].v | unbase64", r#""!""#),
             (".kvs[].v | unbase64 | is 7", "<<TRUE, FALSE>>"),
+            (r#".no | or "1234" | unbase64 | is 1234"#, "FALSE"),
             ("lacks kvs | {a: .kvs}", "Nil"),
             ("lacks other | .kvs[0].v | unbase64 | is 7", "TRUE"),
             (".missing[] | .v", "<<>>"),

@@ -3,10 +3,10 @@
 use modelfuzz_adapter::trace::Value;
 use serde_json::Value as Json;
 
-pub(crate) use modelfuzz_validate::{from_json, quote_long_integers};
+pub(crate) use modelfuzz_validate::{from_json, quote_inexact_numbers};
 
 pub(crate) fn parse_json(text: &str) -> Option<Value> {
-    serde_json::from_str(&quote_long_integers(text))
+    serde_json::from_str(&quote_inexact_numbers(text))
         .ok()
         .map(from_json)
 }

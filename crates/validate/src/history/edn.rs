@@ -1,9 +1,13 @@
 //! Reads EDN, the notation of Jepsen's histories.
 //!
-//! Keywords, symbols, characters and numbers that are no 64-bit integers become strings. Lists
-//! become sequences, and maps become records. Tags such as `#inst` have no effect.
+//! Keywords, symbols, characters, tagged strings and numbers other than 64-bit integers become
+//! constants with their [spelling](super::spellings). Lists become sequences, and maps become
+//! records. A tag on any other value has no effect.
 
 use modelfuzz_adapter::trace::{Text, Value};
+
+use super::spellings::spelling;
+use crate::decimal::number_text;
 
 /// The maximum depth of nested values. Deeper values could overflow the stack.
 const MAX_DEPTH: usize = 100;
@@ -49,15 +53,24 @@ fn read_nested(text: &mut &str, depth: usize) -> Result<Value, SyntaxError> {
         Ok(Value::Set(read_items(text, "}", depth)?))
     } else if eat(text, "{") {
         record(read_items(text, "}", depth)?)
-    } else if eat(text, "\"") || eat(text, "#\"") {
+    } else if eat(text, "\"") {
         read_string(text)
+    } else if eat(text, "#\"") {
+        Ok(tagged("regex", read_string(text)?))
     } else if eat(text, "\\") {
         read_character(text)
     } else if !text.starts_with("##") && eat(text, "#") {
-        read_word(text)?;
-        read_nested(text, depth + 1)
+        let tag = read_word(text)?;
+        Ok(tagged(tag, read_nested(text, depth + 1)?))
     } else {
         Ok(scalar(read_word(text)?))
+    }
+}
+
+fn tagged(tag: &str, value: Value) -> Value {
+    match value {
+        Value::Str(_) => Value::constant(format!("#{tag} {}", spelling(&value))),
+        other => other,
     }
 }
 
@@ -94,10 +107,7 @@ fn record(items: Vec<Value>) -> Result<Value, SyntaxError> {
     let mut fields: Vec<(Text, Value)> = Vec::with_capacity(items.len() / 2);
     let mut items = items.into_iter();
     while let Some(key) = items.next() {
-        let name = match key {
-            Value::Str(name) => name,
-            other => other.to_string().into(),
-        };
+        let name = spelling(&key);
         let Some(value) = items.next() else {
             let message = format!("the key `{name}` of a map has no value");
             return Err(SyntaxError::Invalid(message));
@@ -127,6 +137,11 @@ fn read_string(text: &mut &str) -> Result<Value, SyntaxError> {
             return Ok(string.into());
         }
         eat(text, "\\");
+
+        // An unknown escape, such as `\d` in a regular expression, keeps its backslash.
+        if !text.starts_with(['n', 'r', 't', 'b', 'f', 'u', '"', '\\']) {
+            string.push('\\');
+        }
         string.push(read_escape(text)?);
     }
 }
@@ -157,7 +172,7 @@ fn read_escape(text: &mut &str) -> Result<char, SyntaxError> {
 fn read_character(text: &mut &str) -> Result<Value, SyntaxError> {
     let first = read_char(text)?;
     let rest = read_word(text).unwrap_or_default();
-    Ok(format!("{first}{rest}").into())
+    Ok(Value::constant(format!("\\{first}{rest}")))
 }
 
 fn read_char(text: &mut &str) -> Result<char, SyntaxError> {
@@ -194,17 +209,24 @@ fn scalar(word: &str) -> Value {
         "nil" => Value::NIL,
         "true" => Value::Bool(true),
         "false" => Value::Bool(false),
-        // Clojure marks its integers of any size with N.
-        _ => match word.strip_suffix('N').unwrap_or(word).parse() {
-            Ok(number) => Value::Int(number),
-            Err(_) => word.strip_prefix(':').unwrap_or(word).to_owned().into(),
-        },
+        _ if word.starts_with(':') => Value::constant(word),
+        _ => number(word).unwrap_or_else(|| Value::constant(format!("'{word}"))),
+    }
+}
+
+fn number(word: &str) -> Option<Value> {
+    // Clojure marks its integers of any size with N.
+    let digits = word.strip_suffix('N').unwrap_or(word);
+    match digits.parse() {
+        Ok(integer) => Some(Value::Int(integer)),
+        Err(_) => number_text(digits).map(Value::constant),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::history::spellings::simplify;
 
     #[test]
     fn values_become_values_of_tla() {
@@ -221,7 +243,9 @@ mod tests {
                 r#"[f |-> "r", 1 |-> "x"]"#,
             ),
         ] {
-            assert_eq!(read(&mut { edn }).unwrap().to_string(), expected);
+            let mut value = read(&mut { edn }).unwrap();
+            simplify(&mut value, &Default::default());
+            assert_eq!(value.to_string(), expected);
         }
     }
 

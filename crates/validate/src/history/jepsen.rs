@@ -8,6 +8,7 @@ use modelfuzz_adapter::trace::{Text, Value};
 use modelfuzz_engine::history::{Call, Outcome};
 
 use super::records::{FORMATS, Record};
+use super::spellings::is_nemesis;
 use super::{Calls, KEY, error_text};
 use crate::lines::LineError;
 
@@ -69,7 +70,7 @@ impl Jepsen {
 
         let kind = record.take_name("type")?;
         let client = record.take("process");
-        if client == Some(Value::str("nemesis")) {
+        if client.as_ref().is_some_and(is_nemesis) {
             calls.ignored += 1;
             return Ok(());
         }
@@ -198,7 +199,17 @@ impl Jepsen {
         // Some tests return a whole set without its key.
         let is_list = matches!(&value, Some(Value::Seq(items)) if items.len() > 2);
         if self.is_independent && !is_list {
-            value = Some(split_key(value)?.1);
+            let (key, rest) = split_key(value)?;
+            if call.argument(KEY) != Some(&key) {
+                return Err(LineError::new(
+                    format!(
+                        "{caller} completes a call on the key {key}, but it invoked {}",
+                        call.request()
+                    ),
+                    "repeat the key of the invocation in its completion",
+                ));
+            }
+            value = Some(rest);
         }
         if COMPARE_AND_SET.contains(&&*call.operation) && value == invocation.value {
             value = Some(Value::Bool(true));

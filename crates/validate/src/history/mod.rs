@@ -3,6 +3,7 @@
 mod edn;
 mod jepsen;
 mod records;
+mod spellings;
 #[cfg(test)]
 mod tests;
 mod whole_calls;
@@ -11,7 +12,9 @@ use std::collections::BTreeMap;
 
 use modelfuzz_adapter::Api;
 use modelfuzz_adapter::trace::Value;
-use modelfuzz_engine::history::{self, ApiError, Call, Checker, Explanation, History, Outcome};
+use modelfuzz_engine::history::{
+    self, ApiError, Call, Checker, Explanation, History, Outcome, WorkCounter,
+};
 
 use crate::format::LogFormat;
 use crate::lines::{InputError, LineError, Lines};
@@ -57,6 +60,11 @@ impl HistoryValidator {
     /// Returns whether the spec has an action for an operation.
     pub fn has_action(&self, operation: &str) -> bool {
         self.checker.parameters(operation).is_some()
+    }
+
+    /// Returns the counter to which all checks add their work.
+    pub fn work(&self) -> WorkCounter {
+        self.checker.work()
     }
 
     /// Reads a history and checks it.
@@ -122,6 +130,7 @@ impl HistoryValidator {
         if has_whole_calls {
             whole_calls.finish(&mut calls.list);
         }
+        spellings::separate_empty_maps(&mut calls.list);
         report.ignored = calls.ignored;
         Ok((calls.list, calls.lines))
     }

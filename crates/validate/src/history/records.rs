@@ -1,12 +1,12 @@
 //! Splits the file of a history into records: EDN maps, JSON objects or lines of Jepsen's log.
 
-use std::borrow::Cow;
-
 use modelfuzz_adapter::trace::{Text, Value};
+use serde_json::Value as Json;
 
 use super::edn::{self, SyntaxError, eat, skip_space};
+use super::spellings;
 use crate::fields::without_place;
-use crate::json::{from_json, quote_long_integers};
+use crate::json::{from_json, quote_inexact_numbers};
 use crate::lines::{InputError, LineError, Lines};
 
 /// A part of a history: an invocation, a completion or a whole call.
@@ -66,7 +66,10 @@ pub(super) fn read(mut lines: Lines<'_>) -> Result<Vec<Record>, InputError> {
     } else {
         reader.read_log()
     };
-    records.map_err(|error| error.at(&lines.log, reader.line))
+
+    let mut records = records.map_err(|error| error.at(&lines.log, reader.line))?;
+    spellings::resolve(&mut records, &lines.log)?;
+    Ok(records)
 }
 
 /// Returns the whole text. Each line keeps its number.
@@ -189,7 +192,7 @@ fn log_line(text: &str) -> Result<Vec<(Text, Value)>, LineError> {
     fields.push(("type".into(), edn::read(&mut rest).map_err(explain)?));
 
     // The nemesis prints its values as plain text.
-    if fields[0].1 == Value::str("nemesis") {
+    if spellings::is_nemesis(&fields[0].1) {
         return Ok(fields);
     }
 
@@ -228,16 +231,42 @@ fn unclosed(close: &str) -> LineError {
 fn read_json(text: &mut &str) -> Result<Value, SyntaxError> {
     let mut values = serde_json::Deserializer::from_str(text).into_iter();
     match values.next() {
-        Some(Ok(mut json)) => {
+        Some(Ok(json)) => {
             let (record, rest) = text.split_at(values.byte_offset());
-            if let Cow::Owned(exact) = quote_long_integers(record) {
-                json = serde_json::from_str(&exact).expect("quotes keep the record valid");
-            }
-
             *text = rest;
-            Ok(from_json(json))
+
+            let quoted = quote_inexact_numbers(record);
+            if quoted == record {
+                return Ok(with_spellings(&json, &json));
+            }
+            let exact = serde_json::from_str(&quoted).expect("quotes keep the record valid");
+            Ok(with_spellings(&json, &exact))
         }
         Some(Err(error)) if !error.is_eof() => Err(SyntaxError::Invalid(without_place(&error))),
         _ => Err(SyntaxError::Truncated),
+    }
+}
+
+/// Converts JSON. `exact` is the same value, with strings in place of the rounded numbers.
+fn with_spellings(json: &Json, exact: &Json) -> Value {
+    match (json, exact) {
+        (Json::Number(_), Json::String(digits)) => Value::constant(digits),
+        (Json::Array(items), Json::Array(exact)) => {
+            let pairs = items.iter().zip(exact);
+            Value::Seq(
+                pairs
+                    .map(|(item, exact)| with_spellings(item, exact))
+                    .collect(),
+            )
+        }
+        (Json::Object(object), _) => {
+            let mut fields = Vec::new();
+            for (name, field) in object {
+                let key = spellings::spelling(&name.clone().into());
+                fields.push((key, with_spellings(field, &exact[name])));
+            }
+            Value::Record(fields)
+        }
+        _ => from_json(json.clone()),
     }
 }

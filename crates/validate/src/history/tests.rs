@@ -372,3 +372,90 @@ fn a_result_or_outcome_with_another_name_is_an_error() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+/// Checks that a register which stores one of the values may return only this value. `history`
+/// has the placeholders `WRITTEN` and `READ`.
+fn assert_all_differ(history: &str, values: &[&str]) {
+    let mut validator = validator("Register", HistorySettings::default());
+    for written in values {
+        for read in values {
+            let text = history.replace("WRITTEN", written).replace("READ", read);
+            let verdict = validator.check(log(&text)).verdict;
+            assert_eq!(verdict == Verdict::Accepted, written == read, "{text}");
+        }
+    }
+}
+
+#[test]
+fn different_values_are_never_equal() {
+    let common = r#"1 "1" 1.0 "1.0" 0.1 0.10000000000000000001 0.0 1e-400 2e-400 9007199254740992.0
+                    9007199254740993.0 18446744073709551617 "18446744073709551617" true "true" "Nil"
+                    "" [] {} [[]] [{}] [0.1] ["0.1"] "a""#;
+    let values = |more: &[&'static str]| {
+        Vec::from_iter(common.split_whitespace().chain(more.iter().copied()))
+    };
+
+    let json = values(&["null", r#"{"a": 1}"#, r#"{":a": 1}"#, r#"{"1": 1}"#, "[1]"]);
+    for history in [
+        r#"{"operation": "write", "value": WRITTEN, "start": 1, "end": 2}
+           {"operation": "read", "result": READ, "start": 3, "end": 4}"#,
+        r#"{"type": "invoke", "f": "write", "value": WRITTEN} {"type": "ok", "f": "write"}
+           {"type": "invoke", "f": "read"} {"type": "ok", "f": "read", "value": READ}"#,
+    ] {
+        assert_all_differ(history, &json);
+    }
+
+    let edn = values(&[
+        "nil",
+        "Nil",
+        ":a",
+        "a",
+        r"\a",
+        r#"":a""#,
+        r#""\a""#,
+        r#"#uuid "a""#,
+        r#"#inst "a""#,
+        r#"#"a""#,
+        "#{}",
+        "{:a 1}",
+        r#"{"a" 1}"#,
+        "{1 1}",
+        r#"{"1" 1}"#,
+    ]);
+    for history in [
+        "{:type :invoke, :f :write, :value WRITTEN} {:type :ok, :f :write}
+         {:type :invoke, :f :read} {:type :ok, :f :read, :value READ}",
+        "0 :invoke :write WRITTEN\n0 :ok :write nil\n0 :invoke :read nil\n0 :ok :read READ\n",
+    ] {
+        assert_all_differ(history, &edn);
+    }
+}
+
+#[test]
+fn a_keyword_and_a_string_are_different_keys() {
+    let steps = r#"[[:w :r 1] [:r "r" nil] [:r :r 1]]"#;
+    let text = format!("0 :invoke :txn {steps}\n0 :ok :txn {steps}\n");
+    assert_eq!(check("Transactions", &text).verdict, Verdict::Accepted);
+}
+
+#[test]
+fn a_completion_must_have_the_key_of_its_invocation() {
+    let text = "0 :invoke :read [1 nil]\n0 :ok :read [2 nil]\n";
+    let error = invalid(validator("Register", independent()).check(log(text)));
+    assert!(error.message.contains("on the key 2"), "{error}");
+}
+
+#[test]
+fn times_keep_their_nanoseconds_and_clients_keep_their_order() {
+    let is_accepted = |client: &str, nanosecond: u8| {
+        let text = format!(
+            r#"{{"client": {client}, "operation": "read", "result": null, "start": 1714564800.00000000{nanosecond}, "end": 2e9}}
+               {{"client": {client}, "operation": "write", "value": 1, "start": 0, "end": 1714564800.000000001}}"#
+        );
+        check("Register", &text).verdict == Verdict::Accepted
+    };
+
+    assert!(is_accepted("null", 1));
+    assert!(!is_accepted("null", 2));
+    assert!(!is_accepted("7", 1));
+}

@@ -37,7 +37,7 @@ impl WholeCalls {
         });
 
         let mut call = Call::new(0, operation, start);
-        call.client = record.take("client");
+        call.client = record.take("client").filter(|client| *client != Value::NIL);
         if let Some(end) = record.take("end").filter(|end| *end != Value::NIL) {
             call.returned = Some(self.time_after(Some(end), "end", start)?);
         }
@@ -82,7 +82,7 @@ impl WholeCalls {
     fn time(&mut self, value: Option<Value>, name: &str) -> Result<u64, LineError> {
         let time = match &value {
             Some(Value::Int(number)) => parse_time(&Json::from(*number)).ok(),
-            Some(Value::Str(text)) => parse_time(&Json::from(&**text)).ok(),
+            Some(Value::Str(text) | Value::Constant(text)) => parse_time(&Json::from(&**text)).ok(),
             _ => None,
         };
         let Some(time) = time else {

@@ -7,6 +7,7 @@
 use std::fmt;
 
 use crate::interned::permanent;
+use crate::lossless_text;
 use crate::node::NodeId;
 use crate::observation;
 use crate::operation::Declaration;
@@ -276,7 +277,7 @@ impl<'a> Reader<'a> {
         self.words = rest;
 
         let bytes = Vec::from_iter(words.iter().flat_map(|word| word.to_ne_bytes()));
-        Ok(String::from_utf8_lossy(&bytes[..length]).into_owned())
+        Ok(lossless_text(&bytes[..length]))
     }
 
     /// Decodes the next value, which is nested in `depth` others.

@@ -74,7 +74,7 @@ pub(super) fn split_request(text: &str) -> Result<(&str, Arguments), String> {
 impl Answer {
     /// Parses a line, or returns the reason why the line is wrong.
     pub(super) fn parse(line: &str) -> Result<Answer, String> {
-        let line = values::quote_long_integers(line);
+        let line = values::quote_inexact_numbers(line);
         let Ok(Json::Object(mut fields)) = serde_json::from_str(&line) else {
             return Err("it is not an object of JSON".to_owned());
         };

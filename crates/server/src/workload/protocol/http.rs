@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use httparse::Status;
+use modelfuzz_adapter::lossless_text;
 
 use super::{Redirect, Reply, line};
 use crate::workload::values;
@@ -153,7 +154,7 @@ impl Reader {
         if response.rest != Rest::Bytes(0) && !(response.rest == Rest::UntilClosed && is_closed) {
             return Ok(None);
         }
-        let reply = response.reply(&String::from_utf8_lossy(&response.body));
+        let reply = response.reply(&lossless_text(&response.body));
         self.current = None;
         Ok(Some(reply))
     }

@@ -5,6 +5,7 @@ mod resp;
 
 use std::collections::BTreeMap;
 
+use modelfuzz_adapter::lossless_text;
 use modelfuzz_adapter::trace::Value;
 use serde::Deserialize;
 
@@ -197,11 +198,12 @@ impl Reader {
 fn line(bytes: &[u8]) -> Option<(String, usize)> {
     let end = bytes.iter().position(|byte| *byte == b'\n')?;
 
-    let line = String::from_utf8_lossy(&bytes[..end]);
-    Some((line.trim_end_matches('\r').to_owned(), end + 1))
+    let line = &bytes[..end];
+    let line = line.strip_suffix(b"\r").unwrap_or(line);
+    Some((lossless_text(line), end + 1))
 }
 
-/// Returns the first frame and its length. Binary data becomes hexadecimal digits.
+/// Returns the first frame and its length. The text of a binary frame is hexadecimal.
 fn frame(bytes: &[u8]) -> Option<(Reply, usize)> {
     let (length, rest) = bytes.split_first_chunk::<4>()?;
     let length = u32::from_be_bytes(*length) as usize;
@@ -211,7 +213,13 @@ fn frame(bytes: &[u8]) -> Option<(Reply, usize)> {
         Ok(text) if !text.contains(|c: char| c.is_control() && c != '\n') => text.to_owned(),
         _ => content.iter().map(|byte| format!("{byte:02x}")).collect(),
     };
-    Some((Reply::from_text(text), length + 4))
+
+    // As a value, the byte 0x12 must differ from the text `12`.
+    let reply = Reply {
+        value: lossless_text(content).into(),
+        ..Reply::from_text(text)
+    };
+    Some((reply, length + 4))
 }
 
 #[cfg(test)]
@@ -255,5 +263,44 @@ mod tests {
             replies(Protocol::Lines, b"ok\nError: full\r\nmo", false),
             [Reply::new("ok".into()), Reply::error("Error: full".into())]
         );
+    }
+
+    #[test]
+    fn different_replies_have_different_values() {
+        let bodies: [&[u8]; 7] = [
+            b"\xfe",
+            b"\xff",
+            b"ff",
+            b"\x12",
+            b"12",
+            b"0.1",
+            b"0.10000000000000000001",
+        ];
+
+        for protocol in [
+            Protocol::Redis,
+            Protocol::Lines,
+            Protocol::Frames,
+            Protocol::Http,
+        ] {
+            let mut seen = Vec::new();
+            for body in bodies {
+                let length = body.len();
+                let (head, tail) = match protocol {
+                    Protocol::Redis => (format!("${length}\r\n"), "\r\n"),
+                    Protocol::Lines => (String::new(), "\n"),
+                    Protocol::Frames => (format!("\0\0\0{}", length as u8 as char), ""),
+                    Protocol::Http => (
+                        format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n"),
+                        "",
+                    ),
+                };
+
+                let bytes = [head.as_bytes(), body, tail.as_bytes()].concat();
+                let value = replies(protocol, &bytes, false).remove(0).value;
+                assert!(!seen.contains(&value), "{protocol:?}: {value}");
+                seen.push(value);
+            }
+        }
     }
 }

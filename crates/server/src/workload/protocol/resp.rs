@@ -1,5 +1,6 @@
 //! Parses RESP, the protocol of Redis, in versions 2 and 3.
 
+use modelfuzz_adapter::lossless_text;
 use modelfuzz_adapter::trace::Value;
 
 use super::{Redirect, Reply, line};
@@ -67,7 +68,7 @@ fn parse(bytes: &[u8], depth: usize) -> Option<(Reply, usize)> {
 /// Parses `length` bytes from `start` on.
 fn string(kind: u8, bytes: &[u8], start: usize, length: usize) -> Option<(Reply, usize)> {
     let mut end = start + length;
-    let text = String::from_utf8_lossy(bytes.get(start..end)?).into_owned();
+    let text = lossless_text(bytes.get(start..end)?);
 
     // No line ends after a snapshot that a server sends to its replicas.
     if bytes.get(end..end + 2)? == b"\r\n" {
