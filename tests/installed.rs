@@ -338,3 +338,68 @@ fn an_interrupted_run_waits_for_slow_servers_and_prints_its_totals() {
     assert_eq!(child.wait().unwrap().code(), Some(72), "{rest}");
     assert_contains(&rest, " executions, ");
 }
+
+#[test]
+fn a_slow_history_check_shows_its_progress() {
+    let home = Home::new();
+    let mut validate = home.command("validate Register - --history");
+    let validate = validate.stdin(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = validate.spawn().unwrap();
+
+    // The check cannot end before `wait` closes its input.
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert_contains(&lines.next().unwrap().unwrap(), "still checking");
+    assert_eq!(child.wait().unwrap().code(), Some(2));
+}
+
+/// Creates a cluster with one register that ignores disk errors. The corpus `old` has a schedule in
+/// which the register loses a write, but `c.toml` does not enable disk faults.
+#[cfg(target_arch = "x86_64")]
+fn home_with_old_corpus() -> Home {
+    let home = Home::new();
+    home.write("server.c", include_str!("servers/careless_register.c"));
+    home.compile(&["-pthread", "server.c", "-o", "server"]);
+    home.write("c.toml", include_str!("servers/careless_register.toml"));
+
+    home.write("loss", "disk n1 fails\ncall n1 write\ncall n1 read\n");
+    home.run("minimize server loss --cluster=c.toml", 0);
+    fs::create_dir(home.current.join("old")).unwrap();
+    fs::copy(home.current.join("loss.min"), home.current.join("old/loss")).unwrap();
+    home
+}
+
+#[test]
+#[cfg(target_arch = "x86_64")]
+fn a_corpus_cannot_bring_back_a_disabled_fault() {
+    let home = home_with_old_corpus();
+    let run = |line: &str, code| home.run(&format!("{line} --cluster=c.toml"), code);
+
+    let fuzzed = run("run server old -seed=1 -runs=30", 0);
+    assert_contains(&fuzzed, "disabled choices, such as `disk n1");
+    assert!(!fuzzed.contains("checked by the spec"), "{fuzzed}");
+
+    // The inputs that the run has added to the corpus are all usable.
+    let merged = run("merge server new old", 0);
+    assert_eq!(merged.matches("disabled choice").count(), 1, "{merged}");
+
+    run("replay server loss --format=dictionary --out=loss.dict", 0);
+    let fuzzed = run("run server -dict=loss.dict -seed=1 -runs=30", 0);
+    assert_contains(&fuzzed, "disabled choices");
+
+    run("replay server old/loss", 1);
+    run("run server old/loss", 77);
+
+    home.write("disk.toml", "extends = 'c.toml'\nchoices = ['disk']");
+    home.run("run server old -runs=0 --cluster=disk.toml", 77);
+}
+
+#[test]
+#[cfg(target_arch = "x86_64")]
+fn a_text_file_cannot_hide_the_failure_of_an_input() {
+    let home = home_with_old_corpus();
+    let text = "# modelfuzz schedule, format 1\n# target server\n# options --oracles=none\n";
+    home.write("old/text/loss.txt", text);
+
+    let found = home.run("run server old/loss --cluster=c.toml", 77);
+    assert_contains(&found, "cannot turn checks off with '--oracles'");
+}

@@ -22,6 +22,7 @@ const IGNORE_BUG: TargetOption = TargetOption::new(
     NOTHING,
     "the known bug to ignore: decided_goes_back or `nothing`",
 )
+.weakening_checks()
 .allow_in_schedules();
 
 /// Returns the target `omnipaxos_early`.

@@ -24,7 +24,7 @@ pub struct ExecutionArgs {
     #[arg(long)]
     pub no_model: bool,
 
-    /// Checks to apply, separated by commas, or `all` [default: conformance]
+    /// Checks to apply, separated by commas, or `all` [default: conformance,liveness]
     #[arg(long, value_name = "NAMES")]
     pub oracles: Option<String>,
 

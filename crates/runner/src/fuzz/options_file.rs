@@ -174,7 +174,7 @@ mod tests {
         assert_eq!(options("input", "", harmless), harmless);
 
         let oracles = options("input", "", "--oracles=agreement");
-        assert_eq!(oracles, "--oracles=conformance,agreement");
+        assert_eq!(oracles, "--oracles=conformance,agreement,liveness");
     }
 
     #[test]
