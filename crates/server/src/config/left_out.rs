@@ -140,10 +140,13 @@ mod tests {
     fn entries_are_kinds_or_variants() {
         for (entries, expected) in [
             (&["crash lose", "timeout"][..], "timeout, crash lose"),
-            (&["crash", "tear"], "crash, crash-at, tear, lose-names"),
+            (
+                &["crash", "tear"],
+                "crash, crash-at, tear, lose-names, stop",
+            ),
             (
                 &["crash lose", "crash keep"],
-                "crash, crash-at, tear, lose-names",
+                "crash, crash-at, tear, lose-names, stop",
             ),
             (&["client", "disk full"], "client, disk full"),
         ] {

@@ -111,7 +111,10 @@ fn a_report_of_a_sanitizer_is_a_failure_also_after_an_error_of_the_disk() {
     ] {
         let setup = Setup::new();
         setup.compile("sanitized", &["-g", flag]);
-        setup.write("cluster.toml", "nodes = 1\ncommand = ['{here}/sanitized']");
+        setup.write(
+            "cluster.toml",
+            "nodes = 1\ntimeout = 3600000\ncommand = ['{here}/sanitized']",
+        );
         let mut system = setup.start();
 
         for schedule in ["timeout n1", "disk n1 fails\ntimeout n1"] {

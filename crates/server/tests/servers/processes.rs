@@ -48,7 +48,10 @@ fn file_locks_end_with_their_process() {
 #[test]
 fn a_thread_that_spins_lets_the_owner_of_the_lock_run() {
     let setup = Setup::new();
-    setup.write("cluster.toml", "nodes = 1\ncommand = ['{here}/spin_lock']");
+    setup.write(
+        "cluster.toml",
+        "nodes = 1\ntimeout = 3600000\ncommand = ['{here}/spin_lock']",
+    );
 
     for flags in [&[][..], &["-static"]] {
         setup.compile("spin_lock", flags);

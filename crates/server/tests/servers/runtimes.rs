@@ -185,7 +185,7 @@ fn the_monotonic_clocks_of_the_nodes_differ() {
         start = time.monotonic()
 
         def read():
-            print(start)";
+            print(round(start, 3))";
 
     assert_eq!(
         output(
