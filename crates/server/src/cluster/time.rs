@@ -18,6 +18,9 @@ pub(crate) const STEP: i64 = 1009;
 /// repeat a request until a timer fires.
 const FAST_DELIVERIES: usize = 500;
 
+/// The same limit for a whole tick, because short sleeps can interrupt such a message storm.
+const FAST_DELIVERIES_PER_TICK: usize = 50_000;
+
 /// The time by which other nodes or a burst of deliveries can delay a timer, in nanoseconds. This
 /// is less than a scheduler tick on Linux, and it halves the process switches for etcd.
 const TIMER_SLACK: i64 = 2 * MILLISECOND;
@@ -96,7 +99,7 @@ impl Cluster {
         trace: &mut Trace,
     ) {
         let end = self.now + duration;
-        let mut deliveries = 0;
+        let (mut in_a_row, mut total) = (0, 0);
         self.network.deliver_late_acknowledgements(self.now);
 
         while self.failure.is_none() && !is_done(self) {
@@ -105,7 +108,7 @@ impl Cluster {
             }
 
             let Some((from, to)) = self.network.oldest(|_, _| true) else {
-                deliveries = 0;
+                in_a_row = 0;
                 if self.fire_next_timer(end, watched, trace) {
                     continue;
                 }
@@ -114,8 +117,11 @@ impl Cluster {
             };
 
             self.deliver(from, to, trace);
-            deliveries += 1;
-            if deliveries > FAST_DELIVERIES {
+            in_a_row += 1;
+            total += 1;
+
+            let is_storm = in_a_row > FAST_DELIVERIES || total > FAST_DELIVERIES_PER_TICK;
+            if is_storm {
                 if self.now >= end {
                     return;
                 }
@@ -124,7 +130,7 @@ impl Cluster {
 
             // TCP's timers take seconds, so a short burst need not look for them.
             let overdue = end.min(self.now - TIMER_SLACK);
-            if deliveries > FAST_DELIVERIES || self.wake_ups().any(|(time, _)| time <= overdue) {
+            if is_storm || self.wake_ups().any(|(time, _)| time <= overdue) {
                 while self.fire_next_timer(overdue, watched, trace) {}
             }
         }
