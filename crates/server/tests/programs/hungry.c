@@ -1,4 +1,4 @@
-/* A correct program that needs a resource of the host, five seconds after its start.
+/* A correct program that needs a resource of the host, after the trial run at the start.
  *
  *   hungry memory     allocates 4 GiB, and uses one page
  *   hungry heaps      does so ten times
@@ -58,8 +58,10 @@ static void use_sparse_pages(void) {
 int main(int count, char **arguments) {
     assert(count == 2);
     const char *mode = arguments[1];
-    sleep(5);
+    if (strcmp(mode, "sparse") == 0)
+        use_sparse_pages();
 
+    sleep(100);
     if (strcmp(mode, "memory") == 0)
         allocate(1);
     else if (strcmp(mode, "heaps") == 0)
@@ -70,8 +72,6 @@ int main(int count, char **arguments) {
         read_files();
     else if (strcmp(mode, "mappings") == 0)
         start_workers();
-    else if (strcmp(mode, "sparse") == 0)
-        use_sparse_pages();
 
     dprintf(1, "ok\n");
     pause();

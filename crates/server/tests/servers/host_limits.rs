@@ -10,13 +10,16 @@ fn hungry(mode: &str) -> Setup {
     let setup = Setup::new();
     setup.compile("hungry", &[]);
     let command = format!("command = ['{{here}}/hungry', '{mode}']");
-    setup.write("cluster.toml", format!("nodes = 1\nsettle = 0\n{command}"));
+    setup.write(
+        "cluster.toml",
+        format!("nodes = 1\ntick = 60000\n{command}"),
+    );
     setup
 }
 
 fn error_of_execution(mode: &str) -> String {
     let mut system = hungry(mode).start();
-    events(&mut *system, "tick 12");
+    events(&mut *system, "tick 2");
 
     assert_eq!(system.check(), Ok(()));
     system.setup_error().unwrap()
@@ -80,7 +83,7 @@ fn many_mappings_work_or_are_a_setup_error() {
         assert_contains(&error_of_execution("mappings"), "`vm.max_map_count` is");
     } else {
         assert_eq!(
-            output(&mut *hungry("mappings").start(), "tick 12"),
+            output(&mut *hungry("mappings").start(), "tick 2"),
             ["n1: ok"]
         );
     }
@@ -89,7 +92,7 @@ fn many_mappings_work_or_are_a_setup_error() {
 #[test]
 fn a_server_sees_only_the_refusal_of_an_absurd_allocation() {
     assert_eq!(
-        output(&mut *hungry("terabyte").start(), "tick 12"),
+        output(&mut *hungry("terabyte").start(), "tick 2"),
         ["n1: ok"]
     );
     assert_contains(&error_of_execution("heaps"), "a node may map 32 GiB");
@@ -102,7 +105,7 @@ fn a_program_below_tmp_can_have_a_space_in_its_path() {
     let program = folder.path().join("my server");
     fs::copy(setup.path("hungry"), &program).unwrap();
 
-    let cluster = format!("nodes = 1\nsettle = 0\ncommand = [{program:?}, 'nothing']");
+    let cluster = format!("nodes = 1\ntick = 60000\ncommand = [{program:?}, 'nothing']");
     setup.write("cluster.toml", cluster);
-    assert_eq!(output(&mut *setup.start(), "tick 12"), ["n1: ok"]);
+    assert_eq!(output(&mut *setup.start(), "tick 2"), ["n1: ok"]);
 }
