@@ -1,7 +1,10 @@
 """Runs a script that has three steps. The second step fails before its last command."""
 
+import re
 import subprocess
 from pathlib import Path
+
+import pytest
 
 SCRIPT = """
 set -euo pipefail
@@ -13,9 +16,26 @@ step_last() { echo ran last; }
 run_steps "$@"
 """
 
+# Opening a named pipe waits for the other end, so the last two steps must run side by side.
+TWO_LANES = """
+set -euo pipefail
+source "$0"
+steps=(setup reader writer)
+second_lane=(writer)
+step_setup() { mkfifo pipe; }
+step_reader() { timeout 60 cat pipe; }
+step_writer() { echo ran both | timeout 60 tee pipe; (exit 7); echo ran after the error; }
+run_steps "$@"
+"""
 
-def run(*arguments: str) -> subprocess.CompletedProcess:
-    command = ["bash", "-c", SCRIPT, Path(__file__).with_name("steps"), *arguments]
+
+@pytest.fixture(autouse=True)
+def empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def run(*arguments: str, script: str = SCRIPT) -> subprocess.CompletedProcess:
+    command = ["bash", "-c", script, Path(__file__).with_name("steps"), *arguments]
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
@@ -33,7 +53,15 @@ def test_a_failure_ends_only_its_own_step():
         ("first", "passed"),
         ("bad-step", "FAILED with exit code 7"),
         ("last", "passed"),
+        ("total", ""),
     ]
+    assert Path("target/step-times/steps.txt").read_text().splitlines() == summary
+
+
+def test_the_second_lane_runs_beside_the_first_and_can_fail():
+    done = run(script=TWO_LANES)
+    assert (done.returncode, ran(done)) == (1, ["ran both", "ran both"])
+    assert (done.stdout.count("passed"), done.stdout.count("FAILED with exit code 7")) == (2, 1)
 
 
 def test_a_step_runs_alone():
@@ -49,3 +77,12 @@ def test_an_unknown_name_runs_no_step():
 
 def test_the_list_has_all_steps():
     assert run("--list").stdout.split() == ["first", "bad-step", "last"]
+
+
+def test_the_github_jobs_cover_all_steps():
+    root = Path(__file__).parent.parent
+    workflow = (root / ".github/workflows/ci.yml").read_text()
+    in_jobs = " ".join(re.findall(r"command: \.ci/run (.*)", workflow))
+
+    steps = subprocess.check_output([root / ".ci/run", "--list"], text=True)
+    assert set(in_jobs.split()) == set(steps.split())

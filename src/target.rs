@@ -83,9 +83,14 @@ pub fn forward(matches: &ArgMatches, console: &mut Console<'_>) -> Ended {
     replace_process(binary.command.arg(name).args(rest))
 }
 
+/// Returns the definition of `run`, whose options the binary of a target parses.
+pub fn run_command() -> clap::Command {
+    FuzzArgs::augment_args(clap::Command::new("run")).about("Fuzz a target")
+}
+
 /// Fuzzes a target.
 pub fn run(args: ForwardedArgs, console: &mut Console<'_>) -> Ended {
-    let command = FuzzArgs::augment_args(clap::Command::new("run")).about("Fuzz a target");
+    let command = run_command();
     let Some((target, rest)) = split(command, " [-LIBFUZZER_FLAG=VALUE]...", args, console)? else {
         return Ok(Exit::Success.into());
     };

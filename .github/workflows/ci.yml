@@ -7,15 +7,50 @@ on:
 permissions:
   contents: read
 jobs:
-  run:
+  check:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # .ci/test_steps.py checks that these jobs cover all steps of .ci/run.
+        include:
+          - name: lint
+            command: .ci/run setup lint rustdoc scripts package
+          - name: tests
+            command: .ci/run setup tests
+          - name: documents
+            command: .ci/run setup documents
+          - name: servers
+            command: .ci/run setup installed workflows servers
+          # These steps are too slow for .ci/run, but on their own machine they delay nothing.
+          - name: other-builds
+            command: .ci/setup systems && .ci/nightly go-runtime tracing
     runs-on: ubuntu-latest
     # The stored failures of servers need the versions of Debian 12. Some tests create namespaces.
     container:
       image: rust:1-bookworm
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
       # A test clones the checkout, which belongs to another user.
       - run: git config --global --add safe.directory '*'
-      - run: .ci/run
+      - id: rust
+        run: echo "version=$(rustc --version | cut -d ' ' -f 2)" >>"$GITHUB_OUTPUT"
+      # The checkout is newer than the cache, so cargo reuses only the dependencies.
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /usr/local/cargo/registry
+            ~/.cache/go-build
+            ~/go/pkg/mod
+            target/debug
+            target/release
+            target/tools
+          key: ${{ matrix.name }}-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.ci/setup') }}
+      - run: ${{ matrix.command }}
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: step-times-${{ matrix.name }}-${{ github.run_attempt }}
+          path: target/step-times

@@ -13,7 +13,7 @@ jobs:
     container:
       image: rust:1-bookworm
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
-    timeout-minutes: 300
+    timeout-minutes: 350
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"
@@ -22,6 +22,11 @@ jobs:
         with:
           init-shell: none
       - run: .ci/nightly
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: step-times-${{ github.run_attempt }}
+          path: target/step-times
   advisories:
     runs-on: ubuntu-latest
     steps:

@@ -71,7 +71,7 @@ fn with_spec(script: Script) -> Simulation<Logger> {
 
 /// Returns whether the compiler has removed the events, and checks the error for this case.
 ///
-/// The target `openraft` removes them from each build of the whole workspace. So `.ci/run` also runs
+/// The target `openraft` removes them from each build of the whole workspace. `.ci/nightly` runs
 /// these tests alone.
 fn lacks_events() -> bool {
     if STATIC_MAX_LEVEL == LevelFilter::TRACE {

@@ -1,7 +1,7 @@
 //! The systems of this repository: random schedules and fuzz runs find no unknown bug, and find the
 //! bugs that are known or injected.
 //!
-//! Each test needs the feature of its system. Only the first test runs by default.
+//! Each test needs the feature of its system. The slow tests run in `.ci/nightly`.
 
 #![cfg_attr(
     not(feature = "all"),
@@ -363,20 +363,25 @@ fn etcd_raft() {
 
 #[cfg(feature = "redis_raft")]
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow, and needs REDIS_RAFT_DIR"]
 fn redis_raft() {
+    check(
+        "redis_raft",
+        "--oracles=all --ignore-bug=commit_past_request,next_index_not_above_match",
+    );
+}
+
+#[cfg(feature = "redis_raft")]
+#[test]
+fn a_target_without_its_library_says_how_to_provide_it() {
     if redis_raft_target::IS_BUILT {
-        check(
-            "redis_raft",
-            "--oracles=all --ignore-bug=commit_past_request,next_index_not_above_match",
-        );
-    } else {
-        modelfuzz_testkit::skip_optional("set REDIS_RAFT_DIR to test redis_raft");
-        check_missing(
-            "redis_raft",
-            "set the environment variable REDIS_RAFT_DIR to a folder that contains its raft.h",
-        );
+        return modelfuzz_testkit::skip_optional("unset REDIS_RAFT_DIR to test the error message");
     }
+
+    check_missing(
+        "redis_raft",
+        "set the environment variable REDIS_RAFT_DIR to a folder that contains its raft.h",
+    );
 }
 
 /// Checks the target of a system that is not in the build.

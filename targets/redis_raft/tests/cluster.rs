@@ -1,46 +1,33 @@
-//! Tests of simulated clusters. They are skipped if the build does not contain the library.
+//! Tests of simulated clusters. They are ignored if the build does not contain the library. Each
+//! name contains `redis_raft`, so that `.ci/nightly` can skip them when it runs the ignored tests.
 
-use modelfuzz_testkit::{
-    check_determinism, check_sizes, failure, options, recorded_schedule, skip_optional,
-};
-use redis_raft_target::{IS_BUILT, simulation};
-
-/// Returns whether the tests can run. CI skips them, because only users can provide the library.
-fn is_built() -> bool {
-    if !IS_BUILT {
-        skip_optional("set REDIS_RAFT_DIR to test redis_raft");
-    }
-    IS_BUILT
-}
+use modelfuzz_testkit::{check_determinism, check_sizes, failure, options, recorded_schedule};
+use redis_raft_target::simulation;
 
 #[test]
 #[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
-fn the_system_is_deterministic() {
-    if is_built() {
-        check_determinism(&simulation(), &options(&simulation(), &[]));
-    }
+fn redis_raft_is_deterministic() {
+    check_determinism(&simulation(), &options(&simulation(), &[]));
 }
 
 /// Checks the failure in a recorded schedule, and that there is none if the bug with the name of
 /// the file is ignored.
 #[track_caller]
 fn check(file: &str, expected: &str) {
-    if is_built() {
-        let class = |changes: &[&str]| {
-            failure(
-                &simulation(),
-                &recorded_schedule(&simulation(), file),
-                &options(&simulation(), changes),
-            )
-        };
-        assert_eq!(class(&[]).as_deref(), Some(expected));
-        assert_eq!(class(&[&format!("ignore-bug={file}")]), None);
-    }
+    let class = |changes: &[&str]| {
+        failure(
+            &simulation(),
+            &recorded_schedule(&simulation(), file),
+            &options(&simulation(), changes),
+        )
+    };
+    assert_eq!(class(&[]).as_deref(), Some(expected));
+    assert_eq!(class(&[&format!("ignore-bug={file}")]), None);
 }
 
 #[test]
 #[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
-fn commit_past_request() {
+fn redis_raft_commits_past_the_request() {
     check(
         "commit_past_request",
         "conformance: ReceiveAppendRequest needs Attaches(m) => commit <= RedisCommitAfter(m)",
@@ -49,7 +36,7 @@ fn commit_past_request() {
 
 #[test]
 #[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
-fn next_index_not_above_match() {
+fn redis_raft_lowers_the_next_index_too_far() {
     check(
         "next_index_not_above_match",
         "conformance: HandleAppendResponse needs next > match",
@@ -58,12 +45,10 @@ fn next_index_not_above_match() {
 
 #[test]
 #[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
-fn small_and_large_clusters_work() {
-    if is_built() {
-        check_sizes(
-            &simulation(),
-            &["ignore-bug=next_index_not_above_match,commit_past_request"],
-            2..=16,
-        );
-    }
+fn redis_raft_works_in_small_and_large_clusters() {
+    check_sizes(
+        &simulation(),
+        &["ignore-bug=next_index_not_above_match,commit_past_request"],
+        2..=16,
+    );
 }

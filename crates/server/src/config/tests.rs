@@ -44,6 +44,44 @@ fn weights(file: &ClusterFile) -> Vec<String> {
     Vec::from_iter(operations.map(|found| format!("{} {}", found.name, found.weight)))
 }
 
+/// Most examples show only a few keys, so they extend a minimal file.
+#[test]
+fn the_examples_in_the_guides_are_valid() {
+    let mut examples = 0;
+
+    for guide in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs")).unwrap() {
+        let path = guide.unwrap().path();
+        if path.extension().is_none_or(|extension| extension != "md") {
+            continue;
+        }
+
+        let text = fs::read_to_string(&path).unwrap();
+        for rest in text.split("```toml cluster\n").skip(1) {
+            let mut example = rest.split_once("```").unwrap().0.to_owned();
+            if !example.starts_with("extends") {
+                example.insert_str(0, "extends = 'cluster.toml'\n");
+            }
+
+            let is_http = example.contains("GET /") || example.contains("POST /");
+            let protocol = if is_http { "http" } else { "redis" };
+            let base = format!(
+                "command = ['server']
+                 protocol = '{protocol}'
+                 arguments.to = 'node'
+                 form = [{{ send = 'all GET /id', save = 'id' }}]
+                 operations.put = 'PUT /{{to}}'"
+            );
+
+            if let Err(error) = read(&[("example.toml", &example), ("cluster.toml", &base)], &[]) {
+                panic!("{}: {error}\n{example}", path.display());
+            }
+            examples += 1;
+        }
+    }
+
+    assert!(examples > 10, "only {examples} examples");
+}
+
 #[test]
 fn placeholders_are_replaced() {
     let mut file = parse("command = ['server']").unwrap();
