@@ -1,12 +1,14 @@
 //! Connections between nodes, for systems with [`Links::Connections`](super::Links::Connections).
 //!
 //! A connection is the pair of links between two nodes. If a connection loses a message, it loses
-//! all its messages, and both nodes learn that a new connection begins.
+//! all its messages, and both nodes learn that a new connection begins. Async nodes simulate TCP
+//! themselves, and only need to know which machines they can reach.
 
 use super::network::Route;
 use super::node::{Boot, Node};
 use super::simulation::Cluster;
 use crate::node::NodeId;
+use crate::schedule::Choice;
 use crate::trace::Trace;
 
 impl<N: Node> Cluster<N> {
@@ -62,6 +64,23 @@ impl<N: Node> Cluster<N> {
     fn open(&mut self, one: NodeId, other: NodeId, trace: &mut Trace) {
         self.call(one, trace, |node, cx| node.connected(other, cx));
         self.call(other, trace, |node, cx| node.connected(one, cx));
+    }
+
+    /// Calls [`Node::network_changed`] if a choice may have changed which machines are reachable.
+    pub(super) fn announce_network_change(&mut self, choice: Choice, trace: &mut Trace) {
+        let is_change = matches!(
+            choice,
+            Choice::Crash { .. } | Choice::Restart { .. } | Choice::Partition { .. } | Choice::Heal
+        );
+        if !N::HAS_KERNEL || !is_change {
+            return;
+        }
+
+        for from in self.running_ids() {
+            let all = (0..self.size()).map(NodeId);
+            let cut_off = Vec::from_iter(all.filter(|&to| self.network.is_cut(Route { from, to })));
+            self.call(from, trace, |node, cx| node.network_changed(&cut_off, cx));
+        }
     }
 
     pub(super) fn running_ids(&self) -> Vec<NodeId> {

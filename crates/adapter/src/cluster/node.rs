@@ -298,6 +298,11 @@ pub trait Node: Sized {
     #[doc(hidden)]
     const SKIPS_SILENT_TIMERS: bool = false;
 
+    /// Whether the node simulates TCP. It then gets [`Node::network_changed`], and can close its
+    /// connections in [`Node::crash`]. Only async nodes change it.
+    #[doc(hidden)]
+    const HAS_KERNEL: bool = false;
+
     /// Starts a node from the contents of its disk, `cx.disk.contents()`.
     fn start(
         id: NodeId,
@@ -330,6 +335,13 @@ pub trait Node: Sized {
     #[doc(hidden)]
     fn peer_restarts(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
         let _ = (peer, cx);
+    }
+
+    /// Tells the node that a partition has changed, or that a node has crashed or restarted.
+    /// `cut_off` lists the nodes behind the partition. Only async nodes use this method.
+    #[doc(hidden)]
+    fn network_changed(&mut self, cut_off: &[NodeId], cx: &mut Context<'_, Self>) {
+        let _ = (cut_off, cx);
     }
 
     /// Returns whether the network may clone a message. Only async nodes use this method.

@@ -230,9 +230,12 @@ impl<N: Node> Cluster<N> {
         N::OWNER.run(|| node.crash(unsynced, &mut cx));
         callback.end(trace);
 
-        // A node that crashes may still report events, but it cannot write or send.
+        // A node that crashes may still report events, but it cannot write. Only its kernel sends.
         host.disk.lose_unsynced();
         host.faults.end();
+        if N::HAS_KERNEL {
+            self.send_messages(id);
+        }
         self.sent.clear();
         N::OWNER.run(|| self.clock.cancel_all(id));
 
@@ -409,6 +412,7 @@ impl<N: Node> System for Cluster<N> {
         let Some(resolved) = self.try_apply(choice, trace) else {
             return Applied::Skipped;
         };
+        self.announce_network_change(resolved, trace);
 
         if !self.workload.operations().is_empty() {
             self.record_outcomes(&trace[first_event..]);

@@ -1,7 +1,7 @@
 //! Connects the runtime of an async node to the simulated cluster.
 
 use std::any::Any;
-use std::cell::{Cell, OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
@@ -13,7 +13,7 @@ use modelfuzz_adapter::cluster::{callback, environment};
 use super::channel::Envelope;
 use super::disk::{Cache, Contents};
 use super::runtime::Stop;
-use super::sockets::{self, Packet, Sockets};
+use super::sockets::{self, Machine, Packet, Sockets};
 use super::{Error, Host, Refused, Runtime, decisions};
 use crate::{
     AdapterError, Boot, CheckError, Context, Node, NodeId, Options, Request, TargetError,
@@ -68,6 +68,7 @@ pub(super) struct Settings {
     options: Arc<Options>,
     seed: u8,
     restarts: Vec<Cell<u64>>,
+    machines: Rc<[Cell<Machine>]>,
 }
 
 impl Settings {
@@ -80,6 +81,7 @@ impl Settings {
             functions: Rc::clone(functions),
             options: Arc::new(options.clone()),
             restarts: vec![Cell::new(0); options.nodes.into()],
+            machines: vec![Cell::new(Machine::Running); options.nodes.into()].into(),
         })
     }
 }
@@ -100,6 +102,8 @@ pub(super) struct AsyncNode {
     started: Rc<OnceCell<Result<Handle, Error>>>,
     outcomes: Rc<RefCell<Vec<Outcome>>>,
     timer: Option<Timer>,
+    /// The timer for TCP timeouts and keepalive probes.
+    tcp_timer: Option<Timer>,
     until_yield: Cell<usize>,
     /// Whether the schedule has stopped the node while tasks were ready.
     pub is_interrupted: bool,
@@ -148,8 +152,7 @@ impl AsyncNode {
             cx.report_setup_error(STUCK_CONDITION);
         }
 
-        self.sockets
-            .borrow_mut()
+        self.sockets_at(cx.now())
             .begin_input(decisions::take_splits(cx));
         let interrupt = decisions::take_interrupt(cx);
         let polls = interrupt.unwrap_or(MAX_POLLS);
@@ -169,15 +172,13 @@ impl AsyncNode {
         self.timer = delay.map(|delay| cx.set_timer(delay.min(MAX_WAIT), AsyncNode::step));
     }
 
-    fn pass_on_effects(&self, cx: &mut Context<'_, Self>) {
+    fn pass_on_effects(&mut self, cx: &mut Context<'_, Self>) {
         self.host.state().disk.flush(cx.disk);
 
         for (to, envelope) in self.host.state().mailboxes.outbox.drain(..) {
             cx.send(to, Message::Typed(envelope));
         }
-        for (to, packet) in self.sockets.borrow_mut().outbox.drain(..) {
-            cx.send(to, Message::Packet(packet));
-        }
+        self.flush_sockets(cx);
 
         for (call, outcome) in self.outcomes.take() {
             match outcome {
@@ -187,6 +188,38 @@ impl AsyncNode {
                 Err(error) => cx.give_up(call, error),
             }
         }
+    }
+
+    /// Returns the sockets, after their timers have caught up with the clock.
+    fn sockets_at(&self, now: Duration) -> RefMut<'_, Sockets> {
+        let mut sockets = self.sockets.borrow_mut();
+        sockets.advance_to(now);
+        sockets
+    }
+
+    /// Tells the sockets about a fault. The tasks run only if a connection has broken.
+    fn notify_sockets(&mut self, cx: &mut Context<'_, Self>, notify: impl FnOnce(&mut Sockets)) {
+        notify(&mut self.sockets_at(cx.now()));
+
+        if self.sockets.borrow().has_new_error {
+            self.step(cx);
+        } else {
+            self.flush_sockets(cx);
+        }
+    }
+
+    /// Sends the waiting packets, and sets the TCP timer.
+    fn flush_sockets(&mut self, cx: &mut Context<'_, Self>) {
+        let mut sockets = self.sockets.borrow_mut();
+        for (to, packet) in sockets.outbox.drain(..) {
+            cx.send(to, Message::Packet(packet));
+        }
+
+        if let Some(timer) = self.tcp_timer.take() {
+            cx.cancel_timer(timer);
+        }
+        let delay = sockets.start_timers();
+        self.tcp_timer = delay.map(|delay| cx.set_timer(delay.min(MAX_WAIT), AsyncNode::step));
     }
 
     fn spawn(&mut self, task: impl Future<Output = ()> + 'static, cx: &mut Context<'_, Self>) {
@@ -203,6 +236,7 @@ impl Node for AsyncNode {
     type Options = Settings;
 
     const SKIPS_SILENT_TIMERS: bool = true;
+    const HAS_KERNEL: bool = true;
 
     fn start(
         id: NodeId,
@@ -224,14 +258,16 @@ impl Node for AsyncNode {
         }
 
         let options = Arc::clone(&settings.options);
+        let sockets = Sockets::new(id, nodes, restarts, Rc::clone(&settings.machines));
         let mut node = AsyncNode {
             host: Host::new(id, restarts, options, Cache::new(cx.disk)),
             functions: Rc::clone(&settings.functions),
             runtime: runtime.ok(),
-            sockets: Rc::new(RefCell::new(Sockets::new(id, nodes, restarts))),
+            sockets: Rc::new(RefCell::new(sockets)),
             started: Rc::default(),
             outcomes: Rc::default(),
             timer: None,
+            tcp_timer: None,
             until_yield: Cell::new(0),
             is_interrupted: false,
             stuck_conditions: Cell::new(0),
@@ -246,27 +282,32 @@ impl Node for AsyncNode {
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match message {
             Message::Typed(envelope) => self.host.state().mailboxes.receive(from, envelope),
-            Message::Packet(packet) => self.sockets.borrow_mut().receive(from, packet),
+            Message::Packet(packet) => self.sockets_at(cx.now()).receive(from, packet),
         }
         self.step(cx);
     }
 
     fn lost(&mut self, message: &Message, cx: &mut Context<'_, Self>) {
-        let is_affected = match message {
-            Message::Typed(envelope) => self.host.state().mailboxes.lose(envelope),
-            Message::Packet(packet) => self.sockets.borrow_mut().lose(packet),
-        };
-        if is_affected {
-            self.step(cx);
+        match message {
+            Message::Typed(envelope) => {
+                let had_request = self.host.state().mailboxes.lose(envelope);
+                if had_request {
+                    self.step(cx);
+                }
+            }
+            Message::Packet(packet) => self.notify_sockets(cx, |sockets| sockets.lose(packet)),
         }
     }
 
     fn peer_restarts(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
         let had_requests = self.host.state().mailboxes.disconnect(peer);
-        let had_connections = self.sockets.borrow_mut().disconnect(peer);
-        if had_requests || had_connections {
+        if had_requests {
             self.step(cx);
         }
+    }
+
+    fn network_changed(&mut self, cut_off: &[NodeId], cx: &mut Context<'_, Self>) {
+        self.notify_sockets(cx, |sockets| sockets.update_network(cut_off));
     }
 
     fn accepts_call(&self, _: &str) -> bool {
@@ -303,7 +344,13 @@ impl Node for AsyncNode {
         Err(format!("the function of a node returns an error\n{id}: {error:#}").into())
     }
 
-    fn crash(self, _: Unsynced, _: &mut Context<'_, Self>) {
+    fn crash(mut self, unsynced: Unsynced, cx: &mut Context<'_, Self>) {
+        match unsynced {
+            Unsynced::Kept => self.sockets_at(cx.now()).kill(),
+            Unsynced::Lost => self.sockets_at(cx.now()).power_off(),
+        }
+        self.flush_sockets(cx);
+
         // A real crash runs no destructors, so their events do not count.
         drop(self);
         callback::discard();

@@ -6,6 +6,7 @@ mod channels;
 mod operations;
 mod sockets;
 mod tasks;
+mod tcp_failures;
 
 use std::fmt::Display;
 

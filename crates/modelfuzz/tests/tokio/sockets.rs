@@ -5,10 +5,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use modelfuzz::Simulation;
-use modelfuzz::tokio::{Host, address};
+use modelfuzz::tokio::{Host, Tokio, address};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream, UdpSocket, UnixDatagram, UnixStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket, UnixDatagram, UnixStream};
 
+use crate::tcp_failures::{FAST_KEEPALIVE, Setting, configure};
 use crate::{N1, N2, pair, replay, say, search, setup_error};
 
 /// Uses sockets on one machine, and returns all results.
@@ -46,6 +47,31 @@ async fn use_loopback() -> io::Result<Vec<String>> {
         client.read(&mut buffer).await,
     ));
     note(&(client.write(b"x").await, client.peer_addr()));
+
+    // Options have limits, and a socket with a linger time of zero resets its connection.
+    let mut client = TcpStream::connect(port).await?;
+    let (server, _) = listener.accept().await?;
+    for name in [
+        libc::TCP_KEEPIDLE,
+        libc::TCP_KEEPINTVL,
+        libc::TCP_KEEPCNT,
+        libc::TCP_SYNCNT,
+        libc::TCP_USER_TIMEOUT,
+    ] {
+        for value in [-1, 0, 127, 128, 32767, 32768] {
+            note(&configure(&server, &[(libc::IPPROTO_TCP, name, value)]));
+        }
+    }
+    note(&(server.set_zero_linger(), server.linger()));
+    drop(server);
+    note(&client.read(&mut buffer).await);
+
+    let socket = TcpSocket::new_v4()?;
+    note(&(
+        socket.keepalive(),
+        socket.set_keepalive(true),
+        socket.keepalive(),
+    ));
 
     // A listener closes before it has accepted a connection.
     let mut client = TcpStream::connect(port).await?;
@@ -109,14 +135,19 @@ fn datagrams_can_be_lost_duplicated_and_reordered() {
 async fn echo(listener: TcpListener) {
     while let Ok((mut stream, _)) = listener.accept().await {
         tokio::spawn(async move {
+            // A power failure can strike between the request and the reply.
+            tokio::time::sleep(Duration::from_millis(1)).await;
+
             let (mut reader, mut writer) = stream.split();
             tokio::io::copy(&mut reader, &mut writer).await
         });
     }
 }
 
-async fn exchange(server: SocketAddr) -> io::Result<()> {
+async fn exchange(server: SocketAddr, settings: &[Setting]) -> io::Result<()> {
     let mut stream = TcpStream::connect(server).await?;
+    configure(&stream, settings)?;
+
     for byte in 1..=3 {
         stream.write_u8(byte).await?;
     }
@@ -127,13 +158,12 @@ async fn exchange(server: SocketAddr) -> io::Result<()> {
 }
 
 /// The client has no timeout. So it finishes only if it learns of each broken connection.
-#[test]
-fn a_connection_keeps_its_order_or_breaks() {
-    let start = async |host: Host| {
+fn echo_cluster(settings: &'static [Setting]) -> Simulation<Tokio<()>> {
+    let start = async move |host: Host| {
         tokio::spawn(echo(TcpListener::bind("0.0.0.0:7").await?));
 
         for peer in host.peers() {
-            while let Err(error) = exchange(address(peer, 7)).await {
+            while let Err(error) = exchange(address(peer, 7), settings).await {
                 modelfuzz::assert_sometimes!(
                     error.kind() == io::ErrorKind::ConnectionReset,
                     "reset"
@@ -144,8 +174,26 @@ fn a_connection_keeps_its_order_or_breaks() {
         Ok(())
     };
 
-    let simulation = Simulation::tokio("echo", start).choices(60);
-    search(&simulation.require(&["reset"]), 300).unwrap();
+    Simulation::tokio("echo", start).choices(60)
+}
+
+#[test]
+fn a_connection_keeps_its_order_or_breaks() {
+    search(&echo_cluster(&FAST_KEEPALIVE).require(&["reset"]), 300).unwrap();
+}
+
+#[test]
+fn the_stable_phase_of_an_idle_cluster_waits_for_the_default_keepalive() {
+    search(
+        &echo_cluster(&[(libc::SOL_SOCKET, libc::SO_KEEPALIVE, 1)]),
+        100,
+    )
+    .unwrap();
+}
+
+#[test]
+fn a_client_without_keepalive_hangs_on_a_half_open_connection() {
+    modelfuzz::test(&echo_cluster(&[])).expect_failure("the function of each node returns");
 }
 
 #[test]

@@ -107,7 +107,11 @@ replace! {
         length: *mut socklen_t,
     ) -> c_int {
         if (level, name) != (libc::SOL_SOCKET, libc::SO_ERROR) {
-            return None;
+            let option = simulated_option(descriptor, level, name)?;
+
+            // SAFETY: the caller provides the memory for the value.
+            unsafe { address::write_value(option, value.cast(), length) };
+            return Some(0);
         }
 
         command(descriptor, |sockets, id| {
@@ -117,6 +121,33 @@ replace! {
             unsafe { address::write_value(error.unwrap_or(0), value.cast(), length) };
             Ok(())
         })
+    }
+
+    fn setsockopt(
+        descriptor: c_int,
+        level: c_int,
+        name: c_int,
+        value: *const c_void,
+        length: socklen_t,
+    ) -> c_int {
+        if (level, name) == (libc::SOL_SOCKET, libc::SO_LINGER) {
+            // SAFETY: the caller passes `length` bytes.
+            let linger: libc::linger = unsafe { read_value(value, length) }?;
+            command(descriptor, |sockets, id| {
+                let options = &mut sockets.get(id).options;
+                options.resets_on_close = linger.l_onoff != 0 && linger.l_linger == 0;
+                Ok(())
+            });
+
+            // The original stores the value for `getsockopt`.
+            return None;
+        }
+
+        simulated_option(descriptor, level, name)?;
+
+        // SAFETY: the caller passes `length` bytes.
+        let value = unsafe { read_value(value, length) }?;
+        command(descriptor, |sockets, id| sockets.set_option(id, level, name, value))
     }
 
     fn epoll_ctl(epoll: c_int, action: c_int, descriptor: c_int, event: *mut epoll_event) -> c_int {
@@ -288,6 +319,31 @@ fn refuse<T: From<i8>>(descriptor: c_int, action: &'static str) -> Option<T> {
         // After any other error, the caller might try again at once.
         Err(libc::EAGAIN)
     })
+}
+
+/// Returns the value of an integer option of a TCP socket, unless the real descriptor stores it.
+fn simulated_option(descriptor: c_int, level: c_int, name: c_int) -> Option<c_int> {
+    with_sockets(|sockets| {
+        let socket = sockets.get(*sockets.descriptors.get(&descriptor)?);
+        if socket.is_udp() {
+            return None;
+        }
+
+        let (value, _) = socket.options.integer(level, name)?;
+        Some(*value)
+    })
+}
+
+/// Reads the value of an option. Returns `None` if it is missing or too short.
+///
+/// # Safety
+///
+/// `value` must be null or point to `length` bytes, and any bytes must be a valid `T`.
+unsafe fn read_value<T>(value: *const c_void, length: socklen_t) -> Option<T> {
+    let is_complete = !value.is_null() && length as usize >= size_of::<T>();
+
+    // SAFETY: the caller guarantees this.
+    is_complete.then(|| unsafe { value.cast::<T>().read_unaligned() })
 }
 
 fn is_blocking(descriptor: c_int) -> bool {

@@ -4,20 +4,28 @@
 //! never sees its addresses or its data.
 
 mod address;
+mod failures;
 mod functions;
+mod options;
 mod tcp;
+mod timers;
 mod udp;
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ffi::c_int;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::rc::Rc;
+use std::time::Duration;
 
 pub use address::{address, node_at};
+pub(super) use failures::Machine;
 pub(crate) use functions::open_socket;
 pub(super) use functions::{enter, write_events};
 
 use super::{decisions, describe};
 use crate::{NodeId, Value};
+use options::Options;
 use tcp::{Segment, Stream};
 use udp::Datagram;
 
@@ -53,6 +61,7 @@ struct Socket {
     peer: Option<SocketAddr>,
     /// The value with which tokio has registered the socket.
     token: Option<u64>,
+    options: Options,
 }
 
 enum Kind {
@@ -97,7 +106,14 @@ impl Socket {
 pub(super) struct Sockets {
     node: NodeId,
     nodes: u8,
-    restarts: u64,
+    /// The state of each machine, which all nodes share.
+    machines: Rc<[Cell<Machine>]>,
+    /// The machines that have no power, or are behind a partition.
+    unreachable: Vec<NodeId>,
+    /// The time up to which the TCP timers have fired.
+    now: Duration,
+    /// Whether a timer or a loss has broken a connection since the tasks last ran.
+    pub has_new_error: bool,
     by_id: BTreeMap<SocketId, Socket>,
     descriptors: BTreeMap<c_int, SocketId>,
     last_id: SocketId,
@@ -114,11 +130,16 @@ pub(super) struct Sockets {
 }
 
 impl Sockets {
-    pub fn new(node: NodeId, nodes: u8, restarts: u64) -> Sockets {
+    pub fn new(node: NodeId, nodes: u8, restarts: u64, machines: Rc<[Cell<Machine>]>) -> Sockets {
+        machines[node.index()].set(Machine::Running);
+
         Sockets {
             node,
             nodes,
-            restarts,
+            machines,
+            unreachable: Vec::new(),
+            now: Duration::ZERO,
+            has_new_error: false,
             by_id: BTreeMap::new(),
             descriptors: BTreeMap::new(),
             last_id: 0,
@@ -135,6 +156,7 @@ impl Sockets {
     pub fn begin_input(&mut self, new_splits: usize) {
         self.splits += new_splits;
         self.written = 0;
+        self.has_new_error = false;
     }
 
     pub fn receive(&mut self, from: NodeId, packet: Packet) {
@@ -175,6 +197,7 @@ impl Sockets {
             local,
             peer: None,
             token: None,
+            options: Options::LINUX_DEFAULTS,
         };
 
         self.last_id += 1;

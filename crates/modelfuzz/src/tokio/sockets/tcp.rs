@@ -1,14 +1,18 @@
 //! TCP. Each write is one message of the simulated network.
 //!
-//! Nothing is sent again, because a late message has the same effect. If the network loses a
-//! message, its connection breaks at both ends.
+//! A late message has the same effect as a retransmission. [`failures`](super::failures) handles
+//! the messages that never arrive.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
 use std::ffi::c_int;
 use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
 
 use modelfuzz_adapter::cluster::environment;
 
+use super::timers::Timers;
 use super::{Errno, Kind, Packet, SocketId, Sockets, describe};
 use crate::{NodeId, Value};
 
@@ -16,20 +20,32 @@ use crate::{NodeId, Value};
 /// waits for a full buffer would use all memory.
 const MAX_WRITTEN: usize = 8 << 20;
 
-/// The client of a connection, the number of its restarts, and its socket.
-type ConnectionId = (NodeId, u64, SocketId);
+/// The state that both ends of a connection share, in place of the packets that we do not simulate.
+#[derive(Default)]
+pub(super) struct Connection {
+    /// The number of acknowledged segments to the server, and to the client.
+    acknowledged: [Cell<u64>; 2],
+    /// The time at which one end vanished silently, in a power failure or a timeout.
+    pub forgotten_at: Cell<Option<Duration>>,
+}
+
+impl Connection {
+    pub fn forget(&self, now: Duration) {
+        self.forgotten_at.set(self.forgotten_at.get().or(Some(now)));
+    }
+}
 
 #[derive(Clone)]
 pub(in crate::tokio) struct Segment {
-    connection: ConnectionId,
-    is_for_client: bool,
+    connection: Rc<Connection>,
+    pub(super) is_for_client: bool,
     /// The number of earlier segments in the same direction.
     number: u64,
     content: Content,
 }
 
 #[derive(Clone)]
-enum Content {
+pub(super) enum Content {
     Connect { from: SocketAddr, to: SocketAddr },
     Accept,
     Data(Vec<u8>),
@@ -38,6 +54,20 @@ enum Content {
 }
 
 impl Segment {
+    /// Returns whether a machine answers with a reset if no process has the connection.
+    pub(super) fn provokes_reset(&self) -> bool {
+        match self.content {
+            Content::Reset => false,
+            // After an orderly close, the kernel still expects the peer's FIN.
+            Content::Close => self.connection.forgotten_at.get().is_some(),
+            _ => true,
+        }
+    }
+
+    pub(super) fn acknowledge(&self) {
+        self.connection.acknowledged[usize::from(self.is_for_client)].update(|count| count + 1);
+    }
+
     pub fn describe(&self) -> Value {
         match &self.content {
             Content::Connect { to, .. } => format!("connect to port {}", to.port()).into(),
@@ -51,9 +81,12 @@ impl Segment {
 
 /// One end of a connection.
 pub(super) struct Stream {
-    connection: ConnectionId,
-    is_client: bool,
-    peer: NodeId,
+    pub connection: Rc<Connection>,
+    pub is_client: bool,
+    pub peer: NodeId,
+    pub timers: Timers,
+    /// The first segment that was lost because the peer had no power.
+    pub to_retransmit: Option<Segment>,
     sent: u64,
     received: u64,
     /// The segments that have overtaken an earlier segment.
@@ -61,17 +94,19 @@ pub(super) struct Stream {
     inbox: VecDeque<u8>,
     is_read_closed: bool,
     is_write_closed: bool,
-    is_broken: bool,
+    pub is_broken: bool,
     /// The reason why the connection broke. As on Linux, only one call returns it.
     pub error: Option<Errno>,
 }
 
 impl Stream {
-    fn new(connection: ConnectionId, is_client: bool, peer: NodeId) -> Stream {
+    fn new(connection: Rc<Connection>, is_client: bool, peer: NodeId) -> Stream {
         Stream {
             connection,
             is_client,
             peer,
+            timers: Timers::default(),
+            to_retransmit: None,
             sent: 0,
             // The server has already received `Connect`.
             received: u64::from(!is_client),
@@ -86,6 +121,15 @@ impl Stream {
 
     pub fn is_connected(&self) -> bool {
         self.received > 0 && !self.is_broken
+    }
+
+    pub fn carries(&self, segment: &Segment) -> bool {
+        Rc::ptr_eq(&self.connection, &segment.connection)
+    }
+
+    pub fn awaits_acknowledgement(&self) -> bool {
+        let acknowledged = &self.connection.acknowledged[usize::from(!self.is_client)];
+        self.received == 0 || acknowledged.get() < self.sent
     }
 
     pub fn readiness(&self) -> c_int {
@@ -128,6 +172,7 @@ impl Stream {
             return self.reset();
         }
 
+        segment.acknowledge();
         self.early.insert(segment.number, segment.content);
         while let Some(content) = self.early.remove(&self.received) {
             self.received += 1;
@@ -139,41 +184,22 @@ impl Stream {
         }
     }
 
-    fn reset(&mut self) {
-        self.error = Some(match self.received {
+    pub fn reset(&mut self) {
+        self.fail(match self.received {
             0 => libc::ECONNREFUSED,
             _ if self.is_read_closed => libc::EPIPE,
             _ => libc::ECONNRESET,
         });
+    }
+
+    pub fn fail(&mut self, error: Errno) {
+        self.error = Some(error);
         self.is_broken = true;
     }
 }
 
 impl Sockets {
-    /// Breaks the connection of a lost packet. Returns whether this node had the connection.
-    pub fn lose(&mut self, packet: &Packet) -> bool {
-        match packet {
-            Packet::Udp(_) => false,
-            Packet::Tcp(lost) => self.reset_all(|stream| stream.connection == lost.connection),
-        }
-    }
-
-    /// Breaks all connections to a peer. Returns whether there was such a connection.
-    pub fn disconnect(&mut self, peer: NodeId) -> bool {
-        self.reset_all(|stream| stream.peer == peer)
-    }
-
-    fn reset_all(&mut self, condition: impl Fn(&Stream) -> bool) -> bool {
-        let mut has_reset = false;
-        while let Some((id, stream)) = self.intact_stream(&condition) {
-            stream.reset();
-            self.changed.insert(id);
-            has_reset = true;
-        }
-        has_reset
-    }
-
-    fn intact_stream(
+    pub(super) fn intact_stream(
         &mut self,
         condition: impl Fn(&Stream) -> bool,
     ) -> Option<(SocketId, &mut Stream)> {
@@ -223,8 +249,7 @@ impl Sockets {
     ) -> Result<(), Errno> {
         let peer = self.owner_of(to).ok_or(libc::EHOSTUNREACH)?;
 
-        let connection = (self.node, self.restarts, id);
-        self.get(id).kind = Kind::Stream(Stream::new(connection, true, peer));
+        self.get(id).kind = Kind::Stream(Stream::new(Rc::default(), true, peer));
         self.send_segment(id, Content::Connect { from, to });
         Err(libc::EINPROGRESS)
     }
@@ -273,6 +298,8 @@ impl Sockets {
 
     /// Tells the peers of a socket that the socket is closed.
     pub(super) fn close_tcp(&mut self, id: SocketId) {
+        let resets_on_close = self.get(id).options.resets_on_close;
+
         match &mut self.get(id).kind {
             Kind::Listener(waiting) => {
                 for stream in std::mem::take(waiting) {
@@ -282,7 +309,7 @@ impl Sockets {
             }
             Kind::Stream(stream) if stream.is_connected() => {
                 // Linux resets a connection whose data nobody has read.
-                if !stream.inbox.is_empty() {
+                if resets_on_close || !stream.inbox.is_empty() {
                     self.send_segment(id, Content::Reset);
                 } else if !stream.is_write_closed {
                     self.send_segment(id, Content::Close);
@@ -292,25 +319,30 @@ impl Sockets {
         }
     }
 
-    fn send_segment(&mut self, id: SocketId, content: Content) {
+    pub(super) fn send_segment(&mut self, id: SocketId, content: Content) {
+        let now = self.now;
         let stream = self.stream(id).expect("only streams send segments");
         let segment = Segment {
-            connection: stream.connection,
+            connection: Rc::clone(&stream.connection),
             is_for_client: !stream.is_client,
             number: stream.sent,
             content,
         };
         stream.sent += 1;
 
+        // Either an acknowledgement follows, or the retransmission timer takes over.
+        stream.timers.restart_keepalive(now);
+
         let peer = stream.peer;
         self.post(peer, Packet::Tcp(segment));
     }
 
     pub(super) fn receive_segment(&mut self, peer: NodeId, segment: Segment) {
-        let is_receiver = |stream: &Stream| {
-            stream.connection == segment.connection && stream.is_client == segment.is_for_client
-        };
+        let now = self.now;
+        let is_receiver =
+            |stream: &Stream| stream.carries(&segment) && stream.is_client == segment.is_for_client;
         if let Some((id, stream)) = self.intact_stream(is_receiver) {
+            stream.timers.restart_keepalive(now);
             stream.receive(segment);
             self.changed.insert(id);
             return;
@@ -319,17 +351,20 @@ impl Sockets {
         if let Content::Connect { from, to } = segment.content
             && let Some(listener) = self.listener_at(to)
         {
+            segment.acknowledge();
             let stream = Stream::new(segment.connection, false, peer);
             return self.add_connection(listener, stream, from, to);
         }
 
-        if !matches!(segment.content, Content::Close | Content::Reset) {
+        if segment.provokes_reset() {
             let reset = Segment {
                 is_for_client: !segment.is_for_client,
                 content: Content::Reset,
                 ..segment
             };
             self.post(peer, Packet::Tcp(reset));
+        } else {
+            segment.acknowledge();
         }
     }
 
@@ -346,6 +381,7 @@ impl Sockets {
     ) {
         let is_v6 = self.get(listener).is_v6;
         let id = self.add(Kind::Stream(stream), is_v6);
+        self.get(id).options = self.get(listener).options;
         self.get(id).local = to;
         self.get(id).peer = Some(from);
         self.send_segment(id, Content::Accept);

@@ -1,0 +1,172 @@
+//! The effects of crashes, partitions and lost messages on TCP connections.
+//!
+//! The kernel of a killed process closes its sockets, and answers later segments with a reset. A
+//! machine without power and a partition are both silent, so only [timers](super::timers) detect them.
+
+use std::time::Duration;
+
+use super::tcp::{Content, Stream};
+use super::timers::Peer;
+use super::{Kind, Packet, SocketId, Sockets};
+use crate::NodeId;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::tokio) enum Machine {
+    Running,
+    /// The process is dead, but the kernel still answers.
+    Killed,
+    PoweredOff,
+}
+
+impl Sockets {
+    /// Closes all sockets, as the kernel does for a process that is killed.
+    pub fn kill(&mut self) {
+        self.machines[self.node.index()].set(Machine::Killed);
+
+        for id in Vec::from_iter(self.by_id.keys().copied()) {
+            // A listener takes its waiting connections with it.
+            if self.by_id.contains_key(&id) {
+                self.close_tcp(id);
+            }
+        }
+    }
+
+    /// Leaves the other end of each connection half-open.
+    pub fn power_off(&mut self) {
+        self.machines[self.node.index()].set(Machine::PoweredOff);
+
+        let now = self.now;
+        for id in self.intact_streams() {
+            self.known_stream(id).connection.forget(now);
+        }
+    }
+
+    /// Handles a packet that the network has dropped, or whose receiver is down.
+    pub fn lose(&mut self, packet: &Packet) {
+        let Packet::Tcp(segment) = packet else { return };
+        let machines = self.machines.clone();
+        let Some((id, stream)) = self.intact_stream(|stream| stream.carries(segment)) else {
+            return;
+        };
+
+        let is_sender = stream.is_client != segment.is_for_client;
+        match machines[stream.peer.index()].get() {
+            // One segment is enough to connect, or to provoke a reset.
+            Machine::PoweredOff if is_sender => {
+                stream.to_retransmit.get_or_insert_with(|| segment.clone());
+            }
+            Machine::Killed if is_sender && !segment.provokes_reset() => segment.acknowledge(),
+            _ => {
+                stream.reset();
+                self.mark_broken(id);
+            }
+        }
+    }
+
+    /// Updates the reachable machines. `cut_off` lists those on the other side of a partition.
+    pub fn update_network(&mut self, cut_off: &[NodeId]) {
+        self.unreachable.clear();
+        for peer in (0..self.nodes).map(NodeId) {
+            if cut_off.contains(&peer) || self.machines[peer.index()].get() == Machine::PoweredOff {
+                self.unreachable.push(peer);
+            }
+        }
+
+        let now = self.now;
+        for id in self.intact_streams() {
+            if !self.peer_state(id).is_reachable {
+                continue;
+            }
+
+            let stream = self.known_stream(id);
+            if stream.timers.retransmits_since.take().is_some() {
+                stream.timers.restart_keepalive(now);
+            }
+            if let Some(segment) = stream.to_retransmit.take() {
+                let peer = stream.peer;
+                self.post(peer, Packet::Tcp(segment));
+            }
+        }
+    }
+
+    /// Fires the timers up to `now`. The kernel's timers are never late, so this must come before
+    /// each input and each change of the network.
+    pub fn advance_to(&mut self, now: Duration) {
+        if std::mem::replace(&mut self.now, now) == now {
+            return;
+        }
+
+        for id in self.intact_streams() {
+            let (options, peer) = (self.get(id).options, self.peer_state(id));
+            let stream = self.known_stream(id);
+            let Some((error, time)) = stream.timers.fire(now, &options, peer) else {
+                continue;
+            };
+
+            stream.fail(error);
+            stream.connection.forget(time);
+            self.mark_broken(id);
+
+            // The peer has come back after the last probe.
+            if error == libc::ETIMEDOUT && peer.is_reachable {
+                self.send_segment(id, Content::Reset);
+            }
+        }
+    }
+
+    /// Starts the timers for unreachable peers. Returns the delay of the first timer that could break
+    /// a connection.
+    pub fn start_timers(&mut self) -> Option<Duration> {
+        let now = self.now;
+        let mut deadlines = Vec::new();
+
+        for id in self.intact_streams() {
+            let (options, peer) = (self.get(id).options, self.peer_state(id));
+            let stream = self.known_stream(id);
+
+            if !peer.is_reachable {
+                stream.timers.may_be_half_open = true;
+                if stream.awaits_acknowledgement() {
+                    stream.timers.retransmits_since.get_or_insert(now);
+                }
+            }
+            if stream.timers.may_be_half_open {
+                deadlines.extend(stream.timers.deadline(&options, peer.has_accepted));
+            }
+        }
+
+        // A new option may have moved a deadline into the past. As on Linux, it fires a moment later.
+        let delay = deadlines.into_iter().min()?.saturating_sub(now);
+        Some(delay.max(Duration::from_millis(1)))
+    }
+
+    fn mark_broken(&mut self, id: SocketId) {
+        self.changed.insert(id);
+        self.has_new_error = true;
+    }
+
+    fn peer_state(&mut self, id: SocketId) -> Peer {
+        let stream = self.known_stream(id);
+        let node = stream.peer;
+
+        Peer {
+            has_accepted: stream.is_connected(),
+            forgot_at: stream.connection.forgotten_at.get(),
+            is_reachable: !self.unreachable.contains(&node),
+        }
+    }
+
+    fn intact_streams(&self) -> Vec<SocketId> {
+        let mut ids = Vec::new();
+        for (id, socket) in &self.by_id {
+            if matches!(&socket.kind, Kind::Stream(stream) if !stream.is_broken) {
+                ids.push(*id);
+            }
+        }
+        ids
+    }
+
+    fn known_stream(&mut self, id: SocketId) -> &mut Stream {
+        self.stream(id).expect("the socket is a stream")
+    }
+}
