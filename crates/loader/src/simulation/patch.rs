@@ -112,6 +112,8 @@ impl Node {
                 let stub = [&[0xb8, *a, *b, *c, *d][..], &call_code(next, 0)].concat();
                 (next - SYSCALL_SIZE - 5, stub, None)
             }
+            // A signal has restarted a call whose `mov` is already patched. That stub returns to `cmp`.
+            ([.., 0xe9, _, _, _, _, _, _], _) => return Err(EINVAL.into()),
             (_, [0x48, 0x3d, low, 0xf0, 0xff, 0xff, ..]) if !has_jump_to(code, before.len()) => {
                 let operand = u32::from_le_bytes([*low, 0xf0, 0xff, 0xff]);
                 (next - SYSCALL_SIZE, call_code(next, operand), Some(operand))

@@ -217,7 +217,20 @@ impl Node {
         };
 
         if process.ending.is_none() {
-            process.signals.pending.entry(signal).or_insert(info);
+            // Linux prefers the main thread, which may be waiting for the signal in `pause`.
+            let is_alone = !self
+                .threads
+                .iter()
+                .any(|thread| thread.process == pid && thread.id != pid);
+            let main = self.threads.iter_mut().find(|thread| thread.id == pid);
+            let pending = match main {
+                Some(main) if !is_alone && main.signals.blocked & bit(signal) == 0 => {
+                    &mut main.signals.pending
+                }
+                _ => &mut process.signals.pending,
+            };
+            pending.entry(signal).or_insert(info);
+
             self.update_signals(pid);
             self.announce_signal(pid, signal);
         }
