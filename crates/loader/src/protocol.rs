@@ -237,6 +237,12 @@ pub enum Report {
     },
     /// This number of further bytes has found space in the receive buffer of a connection.
     Acknowledges { connection: Connection, count: u64 },
+    /// The receive window has become full, so a real sender would still hold some of the delivered
+    /// bytes, or it has opened again.
+    Window {
+        connection: Connection,
+        is_full: bool,
+    },
     /// The send buffer is nearly full, so the server may wait for [`Command::Acknowledged`].
     LacksSpace { connection: Connection },
     /// The server will send no more bytes, but still receives.
@@ -559,6 +565,7 @@ encode_enum!(Report {
     25 => Resets { connections },
     26 => Acknowledges { connection, count },
     27 => LacksSpace { connection },
+    70 => Window { connection, is_full },
     28 => Lacks { feature },
     30 => Uses { path, is_program },
     31 => Image { image },

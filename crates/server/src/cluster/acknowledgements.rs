@@ -56,7 +56,6 @@ impl Cluster {
         if let Some(sender) = self.network.peer(End::node(id, connection)) {
             let node = &mut self.nodes[sender.host.index()];
             node.acknowledgements.add(sender.id, count);
-            self.network.set_stalled(sender, false);
         }
     }
 

@@ -203,17 +203,6 @@ impl Faults {
             return Some(self.planned_crash.expect("only a planned crash happens"));
         }
 
-        // No exit code is wrong: the JVM uses 143, and many servers use 1 for an interrupted start.
-        const TERM: u32 = libc::SIGTERM.cast_unsigned();
-        if self.is_terminating
-            && matches!(
-                ending,
-                Ending::Exit { .. } | Ending::Signal { signal: TERM }
-            )
-        {
-            return Some(Crash::Keep);
-        }
-
         let (time, _) = self.last_reason(ending)?;
         (time <= EXIT_TIME).then_some(Crash::Keep)
     }

@@ -346,9 +346,14 @@ impl Cluster {
                 Report::Acknowledges { connection, count } => {
                     self.handle_acknowledgement(id, connection, count)
                 }
-                Report::LacksSpace { connection } => {
-                    node.acknowledgements.await_next(connection);
-                    self.network.set_stalled(End::node(id, connection), true);
+                Report::LacksSpace { connection } => node.acknowledgements.await_next(connection),
+                Report::Window {
+                    connection,
+                    is_full,
+                } => {
+                    if let Some(sender) = self.network.peer(End::node(id, connection)) {
+                        self.network.set_stalled(sender, is_full);
+                    }
                 }
                 Report::SetsTimeouts {
                     connection,
@@ -467,7 +472,7 @@ impl Cluster {
             return self.fail_with_report(id, Some(ending));
         }
 
-        let is_allowed = self.output.allows(id, ending);
+        let is_allowed = self.output.allows(id, ending) || self.completes_shutdown(id, ending);
         let node = &mut self.nodes[id.index()];
         let by_fault = node
             .faults

@@ -250,7 +250,7 @@ impl Output {
     }
 
     /// Returns the text of the current process of a node.
-    fn text_of_process(&self, id: NodeId) -> Cow<'_, str> {
+    pub(super) fn text_of_process(&self, id: NodeId) -> Cow<'_, str> {
         let text = self.texts.get(&id);
         String::from_utf8_lossy(text.map_or(&[], |text| &text.bytes[text.process_start..]))
     }

@@ -2,10 +2,11 @@
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
-use modelfuzz_loader::protocol::{Command, SECOND};
+use modelfuzz_loader::protocol::{Command, Ending, SECOND};
 
 use super::Cluster;
 use super::faults::Crash;
+use crate::debug::exit_cause;
 
 /// The default grace period of Kubernetes.
 const GRACE_PERIOD: i64 = 30 * SECOND;
@@ -23,6 +24,30 @@ impl Cluster {
                 GRACE_PERIOD / SECOND
             ));
             self.crash(id, Crash::Keep, trace);
+        }
+    }
+
+    /// Returns whether an ending is a server's answer to SIGTERM, rather than a crash.
+    pub(super) fn completes_shutdown(&self, id: NodeId, ending: Ending) -> bool {
+        if !self.nodes[id.index()].faults.is_terminating {
+            return false;
+        }
+
+        match ending {
+            // Many servers exit with 1 on purpose, so only the output tells this from a crash.
+            Ending::Exit { code: 1 | 2 } => {
+                let printed = self.output.text_of_process(id);
+                !exit_cause::is_uncaught_error(&Vec::from_iter(printed.lines()))
+            }
+            Ending::Exit { .. } => true,
+            // In `server | logger`, the logger may end first.
+            Ending::Signal { signal } => {
+                matches!(
+                    signal.cast_signed(),
+                    libc::SIGTERM | libc::SIGKILL | libc::SIGPIPE
+                )
+            }
+            Ending::Hang | Ending::Crash => false,
         }
     }
 }

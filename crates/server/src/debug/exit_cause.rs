@@ -53,8 +53,7 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
     };
 
     // The stacks that follow these lines of Go contain words such as `panic`, so they come first.
-    let is_go = |line: &&str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
-    if let Some(line) = lines.iter().rposition(is_go) {
+    if let Some(line) = lines.iter().rposition(|line| is_go_panic(line)) {
         let message = without_numbers(lines[line]);
         let function = go_function(&lines[line..]);
         return Some(known(line, in_function(message, function)));
@@ -99,6 +98,15 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
         text: without_hashes(text).replace(|c: char| c.is_ascii_digit(), "#"),
         is_guess: true,
     })
+}
+
+/// Returns whether the lines show a Go panic, or end with a Python traceback.
+pub(crate) fn is_uncaught_error(lines: &[&str]) -> bool {
+    lines.iter().any(|line| is_go_panic(line)) || python_exception(lines).is_some()
+}
+
+fn is_go_panic(line: &str) -> bool {
+    line.starts_with("panic: ") || line.starts_with("fatal error: ")
 }
 
 /// Removes the start of a log line up to the end of its timestamp, unless words come before it.

@@ -29,10 +29,44 @@ fn only_the_process_that_got_sigterm_may_exit() {
 
 #[test]
 fn a_crash_during_the_shutdown_is_a_failure() {
-    let mut system = on_sigterm("os.abort()").start();
+    for (expression, cause) in [
+        ("os.abort()", "SIGABRT"),
+        ("1 / 0", "ZeroDivisionError"),
+        (
+            "print('panic: close of closed channel'), os._exit(2)",
+            "closed channel",
+        ),
+    ] {
+        let mut system = on_sigterm(expression).start();
 
-    events(&mut *system, "stop n1");
-    assert_contains(&system.check().unwrap_err().to_string(), "SIGABRT");
+        events(&mut *system, "stop n1");
+        assert_contains(&system.check().unwrap_err().to_string(), cause);
+    }
+}
+
+#[test]
+fn a_server_may_end_its_shutdown_abruptly() {
+    for expression in [
+        "os._exit(1)",
+        "os.kill(os.getpid(), signal.SIGKILL)",
+        "signal.signal(signal.SIGPIPE, signal.SIG_DFL), signal.raise_signal(signal.SIGPIPE)",
+    ] {
+        let mut system = on_sigterm(expression).start();
+
+        output(&mut *system, "stop n1");
+        assert_eq!(system.elapsed().as_secs(), 1, "{expression}");
+    }
+}
+
+#[test]
+fn sigterm_wakes_the_main_thread_and_restarted_calls_still_work() {
+    let setup = Setup::new();
+    setup.write("cluster.toml", "nodes = 1\ncommand = ['{here}/graceful']");
+
+    for flags in [&[][..], &["-static"]] {
+        setup.compile("graceful", flags);
+        assert_eq!(output(&mut *setup.start(), "stop n1"), ["n1: accepted"; 3]);
+    }
 }
 
 #[test]

@@ -112,7 +112,12 @@ impl Node {
             }
         );
         let is_main = self.process().is_main;
-        let is_orderly = self.is_terminating || ending == (Ending::Exit { code: 0 });
+        let is_orderly = match ending {
+            Ending::Exit { code: 0 } => true,
+            // Higher codes stand for signals.
+            Ending::Exit { code: 1..128 } => false,
+            _ => self.is_terminating,
+        };
         let may_detach = is_orderly && self.living().count() > 1;
         if is_crash || (is_main && !may_detach) {
             self.end(ending);

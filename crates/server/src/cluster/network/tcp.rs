@@ -144,6 +144,7 @@ impl Network {
         let is_acknowledged = self.reaches(to, from.host);
         if let Some(sender) = self.sockets.get_mut(&from) {
             if is_acknowledged {
+                sender.unacknowledged_since = None;
                 sender.restart_keepalive(now);
             } else {
                 sender.unacknowledged_since.get_or_insert(sent.sent_at);
@@ -317,6 +318,22 @@ mod tests {
 
         network.power_on(A);
         assert_eq!(received(&mut network), [(B, Packet::Reset)]);
+    }
+
+    #[test]
+    fn an_acknowledgement_covers_all_earlier_packets() {
+        let (mut network, a, _) = connected(2);
+        for is_cut in [true, false] {
+            network.heal();
+            if is_cut {
+                network.cut_links.insert((B, A));
+            }
+            network.send(a, B, Packet::Data(vec![0]), 0);
+            received(&mut network);
+
+            network.cut_links.insert((B, A));
+            assert_eq!(network.next_timer().is_some(), is_cut);
+        }
     }
 
     #[test]

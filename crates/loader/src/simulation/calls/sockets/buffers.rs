@@ -35,6 +35,8 @@ const BATCH: usize = 32 << 10;
 pub(super) struct Unacknowledged {
     pub sent: usize,
     pub received: usize,
+    /// Whether some of the received bytes exceed the receive window.
+    is_window_full: bool,
 }
 
 impl Socket {
@@ -164,6 +166,18 @@ impl Node {
         let excess = socket.bytes.len().saturating_sub(space.max(awaited));
         let count = socket.unacknowledged.received.saturating_sub(excess);
 
+        let is_full = is_tcp && excess > 0;
+        let was_full = core::mem::replace(&mut socket.unacknowledged.is_window_full, is_full);
+        if let Peer::Remote(connection) = socket.peer
+            && is_full != was_full
+        {
+            self.control.report(Report::Window {
+                connection,
+                is_full,
+            });
+        }
+
+        let socket = self.socket_mut(id);
         match socket.peer {
             Peer::Local(peer) if count > 0 => {
                 socket.unacknowledged.received -= count;
