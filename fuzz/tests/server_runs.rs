@@ -245,13 +245,14 @@ fn a_system_that_never_serves_a_call_gets_no_verdict() {
 
 #[test]
 fn a_cluster_file_can_require_actions() {
-    let run = "-runs=5 -seed=1";
+    // `Suspect` needs a long partition, which only some schedules have.
+    let run = "-runs=30 -seed=1";
     let forget = "Forget == suspects' = suspects";
 
     let missing = "modelfuzz: actions that never happened: Forget\n";
     with_spec(forget, "require = ['Trust']").run(run, SUCCESS, &[missing]);
 
-    let unknown = "unknown: these requirements never happened in 5 executions: \"Forget\"\n";
+    let unknown = "unknown: these requirements never happened in 30 executions: \"Forget\"\n";
     with_spec(forget, "require = ['Trust', 'Forget']").run(run, UNKNOWN, &[unknown]);
 }
 
