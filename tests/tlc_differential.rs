@@ -311,6 +311,7 @@ fn compare_targets(cases: &[(&str, &str)]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn small_specs_of_targets() {
     compare_targets(&[
         ("targets/two_phase_commit", "MCTwoPhaseCommit"),

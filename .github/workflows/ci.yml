@@ -24,7 +24,7 @@ jobs:
             command: .ci/run setup installed workflows servers
           # These steps are too slow for .ci/run, but on their own machine they delay nothing.
           - name: other-builds
-            command: .ci/setup systems && .ci/nightly go-runtime tracing
+            command: .ci/setup systems && .ci/nightly go-runtime automerge tracing
     runs-on: ubuntu-latest
     # The stored failures of servers need the versions of Debian 12. Some tests create namespaces.
     container:

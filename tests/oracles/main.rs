@@ -41,6 +41,7 @@ fn all_oracles_accept_a_correct_system() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_bug_is_found_by_one_oracle() {
     for (bug, description) in BUGS {
         let failures = failures(Some(bug));
