@@ -29,7 +29,11 @@ def test_a_quote_needs_whole_lines_in_order(quote, missing):
     [
         ("toml", "nodes = three", "invalid TOML"),
         ("text", "nodes = 3", "write `toml`"),
-        ("text", "modelfuzz run server --cluster=targets/etcd/gone.toml", "there is no file"),
+        (
+            "text",
+            "modelfuzz run server --cluster=targets/servers/etcd/gone.toml",
+            "there is no file",
+        ),
     ],
 )
 def test_blocks_that_do_not_run_are_checked(kind, body, problem):

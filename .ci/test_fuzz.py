@@ -21,16 +21,16 @@ FILES = {
         [fuzz.library]
         known = ["old bug"]
         [fuzz.store]
-        cluster = "targets/store/cluster.toml"
+        cluster = "targets/servers/store/cluster.toml"
         version = "2.0"
         [left_out]
         server = "It needs a cluster file."
         """,
     "fuzz/Cargo.toml": 'bin = [{ name = "library" }, { name = "server" }]',
-    "targets/library/Cargo.toml": "",
-    "targets/store/cluster.toml": 'command = ["store"]',
-    "targets/store/log.toml": "[patterns]",
-    "targets/store/install": "#!/bin/sh\necho program=store-$1",
+    "targets/libraries/library/Cargo.toml": "",
+    "targets/servers/store/cluster.toml": 'command = ["store"]',
+    "targets/servers/store/log.toml": "[patterns]",
+    "targets/servers/store/install": "#!/bin/sh\necho program=store-$1",
     "bin/modelfuzz": FAKE,
 }
 
@@ -69,8 +69,11 @@ def corpus(root: Path) -> list[str]:
 @pytest.mark.parametrize(
     ("files", "missing"),
     [
-        ({"targets/store/one.toml": 'extends = "cluster.toml"'}, "targets/store/one.toml"),
-        ({"targets/queue/README.md": ""}, "queue"),
+        (
+            {"targets/servers/store/one.toml": 'extends = "cluster.toml"'},
+            "targets/servers/store/one.toml",
+        ),
+        ({"targets/servers/queue/README.md": ""}, "queue"),
         ({"fuzz/Cargo.toml": 'bin = [{ name = "parser" }]'}, "parser"),
     ],
 )
@@ -84,7 +87,7 @@ def test_a_new_target_needs_an_entry(root, files, missing):
 
 @pytest.mark.parametrize(
     ("path", "names"),
-    [("targets/store/a", ["store"]), ("crates/a", ["library", "store"]), ("docs/a", [])],
+    [("targets/servers/store/a", ["store"]), ("crates/a", ["library", "store"]), ("docs/a", [])],
 )
 def test_a_change_selects_its_targets(root, path, names):
     write(root, {path: ""})

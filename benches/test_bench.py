@@ -173,7 +173,7 @@ def test_a_bug_without_any_find_is_a_tie():
 
 def test_the_list_of_findings_has_each_stored_failure():
     for target, entries in project.read_toml(causes.LIST).items():
-        files = (project.ROOT / "targets" / target / "findings").glob("*.txt")
+        files = (project.ROOT / "targets/servers" / target / "findings").glob("*.txt")
         assert {file.stem for file in files} == set(entries)
         assert {entry.get("bug", name) for name, entry in entries.items()} <= set(entries)
 

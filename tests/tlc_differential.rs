@@ -314,10 +314,10 @@ fn compare_targets(cases: &[(&str, &str)]) {
 #[ignore = "slow"]
 fn small_specs_of_targets() {
     compare_targets(&[
-        ("targets/two_phase_commit", "MCTwoPhaseCommit"),
-        ("targets/canary/spec", "Canary"),
-        ("targets/c_register", "MCRegister"),
-        ("targets/nats_server", "MCStream"),
+        ("targets/examples/two_phase_commit", "MCTwoPhaseCommit"),
+        ("targets/examples/canary/spec", "Canary"),
+        ("targets/examples/c_register", "MCRegister"),
+        ("targets/servers/nats_server", "MCStream"),
     ]);
 }
 
@@ -331,13 +331,13 @@ fn large_specs_of_targets() {
         ("specs/raft", "MCRaftMembership"),
         ("specs/raft", "MCRaftJoint"),
         ("specs/raft", "MCRaftSnapshots"),
-        ("targets/omnipaxos", "MCOmniPaxos"),
-        ("targets/micro_raft", "MCMicroRaft"),
-        ("targets/c_raft", "MCCRaft"),
-        ("targets/openraft", "MCOpenRaft"),
-        ("targets/redis_raft", "MCRedisRaft"),
-        ("targets/hashicorp_raft", "MCHashicorpRaft"),
-        ("targets/hashicorp_raft", "MCHashicorpRaftMembers"),
+        ("targets/libraries/omnipaxos", "MCOmniPaxos"),
+        ("targets/examples/micro_raft", "MCMicroRaft"),
+        ("targets/libraries/c_raft", "MCCRaft"),
+        ("targets/libraries/openraft", "MCOpenRaft"),
+        ("targets/libraries/redis_raft", "MCRedisRaft"),
+        ("targets/libraries/hashicorp_raft", "MCHashicorpRaft"),
+        ("targets/libraries/hashicorp_raft", "MCHashicorpRaftMembers"),
     ]);
 }
 

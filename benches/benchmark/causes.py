@@ -31,7 +31,7 @@ COLUMNS = [
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("targets", nargs="*", metavar="TARGET", help="folders in `targets` [default: all]")
+    add("targets", nargs="*", metavar="TARGET", help="folders in `targets/servers` [default: all]")
     add("--binaries", type=Path, metavar="FOLDER", help="use these binaries, and build nothing")
 
 
@@ -46,9 +46,9 @@ def run(args: argparse.Namespace) -> bool:
     for target in args.targets or table:
         failures = []
         for name, entry in table[target].items():
-            schedule = f"targets/{target}/findings/{name}.txt"
+            schedule = f"targets/servers/{target}/findings/{name}.txt"
             cause = replay(
-                binary, schedule, f"targets/{target}/{entry['cluster']}", entry["version"]
+                binary, schedule, f"targets/servers/{target}/{entry['cluster']}", entry["version"]
             )
             failures.append((entry.get("bug", name), cause))
 

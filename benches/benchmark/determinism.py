@@ -1,6 +1,6 @@
 """Checks that executions of servers do not depend on the user, the folder or the load.
 
-  sudo benches/bench.py determinism targets/etcd/cluster.toml --runs=1000
+  sudo benches/bench.py determinism targets/servers/etcd/cluster.toml --runs=1000
 
 The command runs the same random schedules twice. The second run is by the user `nobody`, in another
 folder, with another environment, and beside a busy process. Both runs must have the same events,

@@ -60,7 +60,7 @@ rm -f "$log"
 if program=$(command -v etcd); then
   add etcd "$built/server"
   mkdir -p "$OUT/etcd_files"
-  cp "$program" targets/etcd/*.{cfg,tla,toml} "$OUT/etcd_files"
+  cp "$program" targets/servers/etcd/*.{cfg,tla,toml} "$OUT/etcd_files"
 else
   echo "etcd is left out: its program is not installed"
 fi

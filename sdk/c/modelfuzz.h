@@ -3,7 +3,7 @@
  * A library contains the state machines of all nodes and the contents of their disks. It exports
  * the functions at the end of this file, as a shared library or as an archive. modelfuzz simulates
  * everything else: links, lost and duplicated messages, partitions, syncs of disks, and crashes.
- * targets/c_register is an example.
+ * targets/examples/c_register is an example.
  *
  * The library must be deterministic: the same steps give the same words in every run and on every
  * machine. It must not read files, clocks or random numbers other than mf_config.seed. It runs on

@@ -38,7 +38,7 @@ impl Example {
     fn files(self) -> Vec<(&'static str, &'static str)> {
         match self {
             Example::Sentinel => Vec::from(files!(
-                "../../targets/sentinel",
+                "../../targets/servers/sentinel",
                 [
                     "cluster.toml",
                     "sentinel.conf",
@@ -51,11 +51,11 @@ impl Example {
                 ]
             )),
             Example::Redis => Vec::from(files!(
-                "../../targets/redis",
+                "../../targets/servers/redis",
                 ["cluster.toml", "workload.toml"]
             )),
             Example::RedisCluster => Vec::from(files!(
-                "../../targets/redis_cluster",
+                "../../targets/servers/redis_cluster",
                 [
                     "cluster.toml",
                     "admin.toml",
@@ -73,7 +73,7 @@ impl Example {
                 ]
             )),
             Example::RedisraftServer => Vec::from(files!(
-                "../../targets/redisraft_server",
+                "../../targets/servers/redisraft_server",
                 [
                     "cluster.toml",
                     "joining.toml",
@@ -85,7 +85,7 @@ impl Example {
                 ]
             )),
             Example::Etcd => Vec::from(files!(
-                "../../targets/etcd",
+                "../../targets/servers/etcd",
                 [
                     "cluster.toml",
                     "one_node.toml",

@@ -12,7 +12,7 @@
 //! use modelfuzz_server::Server;
 //!
 //! let mut options = Server.defaults();
-//! options.extra.insert("cluster".into(), "targets/redis/cluster.toml".into());
+//! options.extra.insert("cluster".into(), "targets/servers/redis/cluster.toml".into());
 //! let mut system = Server.system(&options)?;
 //!
 //! let mut events = Vec::new();

@@ -79,10 +79,10 @@ fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
 #[test]
 fn a_correct_library_passes_and_its_injected_bug_is_found() {
     let folder = Folder::new();
-    compile(&folder, "targets/c_register/register.c", &[]);
+    compile(&folder, "targets/examples/c_register/register.c", &[]);
     for file in ["Register.tla", "Fuzz.cfg"] {
         std::fs::copy(
-            repository("targets/c_register").join(file),
+            repository("targets/examples/c_register").join(file),
             folder.path().join(file),
         )
         .unwrap();
@@ -135,7 +135,7 @@ fn libraries_that_cannot_be_used_are_rejected() {
 #[test]
 fn errors_name_the_option() {
     let folder = Folder::new();
-    compile(&folder, "targets/c_register/register.c", &[]);
+    compile(&folder, "targets/examples/c_register/register.c", &[]);
     folder.write("text.so", "no library");
 
     for (options, message) in [

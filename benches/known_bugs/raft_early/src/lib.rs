@@ -27,7 +27,7 @@ const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndex
 const MODULES: [(&str, &str); 2] = [
     (
         "EtcdRaft.tla",
-        include_str!("../../../../targets/etcd_raft/EtcdRaft.tla"),
+        include_str!("../../../../targets/libraries/etcd_raft/EtcdRaft.tla"),
     ),
     ("EarlyRaft.tla", include_str!("../EarlyRaft.tla")),
 ];

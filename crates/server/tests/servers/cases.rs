@@ -158,7 +158,7 @@ fn a_key_of_redis_cluster_survives_a_migration_and_a_failover() {
     let mut setup = Setup::new();
     let file = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../../targets/redis_cluster/cluster.toml"
+        "/../../targets/servers/redis_cluster/cluster.toml"
     );
     setup.set_option("cluster", file);
 

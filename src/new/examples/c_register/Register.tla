@@ -1,1 +1,1 @@
-../../../../targets/c_register/Register.tla
+../../../../targets/examples/c_register/Register.tla

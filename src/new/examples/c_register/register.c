@@ -1,1 +1,1 @@
-../../../../targets/c_register/register.c
+../../../../targets/examples/c_register/register.c

@@ -90,7 +90,7 @@ pub struct Functions {
 
 /// Returns the [`Library`](crate::cluster::foreign::Library) that is linked into the program.
 ///
-/// A build script compiles the library with `sdk/c/modelfuzz.h`. See `targets/c_register` for an
+/// A build script compiles the library with `sdk/c/modelfuzz.h`. See `targets/examples/c_register` for an
 /// example.
 ///
 /// # Errors

@@ -1,0 +1,26 @@
+//! Schedules that show the harm of injected bugs that a search rarely finds.
+
+use modelfuzz_testkit::check_bug;
+use two_phase_commit_target::simulation;
+
+#[test]
+fn a_cleared_log_loses_a_commit() {
+    check_bug(
+        &simulation(),
+        include_str!("../../../../benches/hard_bugs/schedules/end_clears_log.txt"),
+        &["nodes=7"],
+        &["inject=end_clears_log", "harm-only=on"],
+        "invariant: Agreement",
+    );
+}
+
+#[test]
+fn a_duplicate_acknowledgement_loses_a_commit() {
+    check_bug(
+        &simulation(),
+        include_str!("../../../../benches/hard_bugs/schedules/ack_for_oldest.txt"),
+        &["nodes=7"],
+        &["inject=ack_for_oldest", "harm-only=on"],
+        "invariant: Agreement",
+    );
+}

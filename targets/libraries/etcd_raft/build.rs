@@ -1,0 +1,117 @@
+//! Builds the system if Go is installed, and sets `cfg(go)`.
+//!
+//! The environment variable `ETCD_RAFT_VERSION` selects the release of the library. The default is
+//! the newest one. `cfg(contexts_name_reads)` is set for releases before 3.7. If cargo-fuzz builds
+//! with code coverage, the library registers its own counters with libFuzzer.
+
+#![allow(
+    clippy::disallowed_methods,
+    reason = "a build script reads its environment"
+)]
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// The environment variable that selects the release.
+const VARIABLE: &str = "ETCD_RAFT_VERSION";
+
+/// The module file and the build tag of a release, or `None` for the newest release.
+type Release = Option<(&'static str, &'static str)>;
+
+const RELEASES: [(&str, Release); 2] =
+    [("3.7.0", None), ("3.6.0", Some(("go.3_6.mod", "raft_3_6")))];
+
+fn main() {
+    println!("cargo:rerun-if-changed=go");
+    println!("cargo:rerun-if-changed=../../../sdk/c/modelfuzz.h");
+    println!("cargo:rerun-if-env-changed=PATH");
+    println!("cargo:rerun-if-env-changed={VARIABLE}");
+    println!("cargo:rustc-check-cfg=cfg(go)");
+    println!("cargo:rustc-check-cfg=cfg(contexts_name_reads)");
+
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
+    match build(&out) {
+        Ok(release) => {
+            println!("cargo:rustc-cfg=go");
+
+            // Only 3.6 has a module file of its own.
+            if release.is_some() {
+                println!("cargo:rustc-cfg=contexts_name_reads");
+            }
+            println!("cargo:rustc-link-search=native={}", out.display());
+            println!("cargo:rustc-link-lib=static=etcd_raft");
+        }
+        Err(why) => {
+            println!("cargo:warning=etcd_raft is left out: {why}");
+            println!("cargo:rustc-env=ETCD_RAFT_LEFT_OUT={why}");
+        }
+    }
+}
+
+fn selected_release() -> Result<Release, String> {
+    let wanted = std::env::var_os(VARIABLE).unwrap_or_default();
+    for (version, release) in RELEASES {
+        // Without the variable, the first release matches, which is the newest one.
+        if wanted.is_empty() || wanted == version {
+            return Ok(release);
+        }
+    }
+
+    let known = RELEASES.map(|(version, _)| version).join(" or ");
+    Err(format!(
+        "invalid value `{}` for {VARIABLE}: expected {known}",
+        wanted.display()
+    ))
+}
+
+/// Builds the selected release with the Go of this machine, or with the Go of `.ci/setup`.
+fn build(out: &Path) -> Result<Release, String> {
+    let release = selected_release()?;
+    let fallback = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/tools/go/bin/go");
+
+    if let Err(error) = build_with(Path::new("go"), release, out) {
+        if !fallback.is_file() {
+            return Err(error);
+        }
+        build_with(&fallback, release, out)?;
+    }
+    Ok(release)
+}
+
+fn build_with(program: &Path, release: Release, out: &Path) -> Result<(), String> {
+    let mut go = Command::new(program);
+    go.args(["build", "-buildmode=c-archive", "-trimpath"]);
+
+    let mut tags = Vec::new();
+    if let Some((file, tag)) = release {
+        go.args(["-modfile", file]);
+        tags.push(tag);
+    }
+
+    // cargo-fuzz links the program with libFuzzer, which needs the coverage counters. Only the raft
+    // library has counters, not the adapter.
+    if std::env::var_os("CARGO_CFG_FUZZING").is_some() {
+        go.arg("-gcflags=go.etcd.io/raft/v3/...=-d=libfuzzer");
+        tags.push("libfuzzer");
+    }
+
+    go.arg(format!("-tags={}", tags.join(",")));
+    go.arg("-o").arg(out.join("libetcd_raft.a")).arg(".");
+    go.current_dir("go").env("CGO_ENABLED", "1");
+
+    // Go's cache ignores headers outside the package, but it notices a change of the flags.
+    let mut header = DefaultHasher::new();
+    include_str!("../../../sdk/c/modelfuzz.h").hash(&mut header);
+    go.env("CGO_CPPFLAGS", format!("-DHEADER_HASH={}", header.finish()));
+
+    let output = go
+        .output()
+        .map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
+    if !output.status.success() {
+        // A warning of a build script has only one line.
+        let errors = String::from_utf8_lossy(&output.stderr);
+        return Err(format!("go build: {}", errors.trim().replace('\n', "; ")));
+    }
+    Ok(())
+}

@@ -1,0 +1,138 @@
+//! Schedules that show known bugs of the crate, former bugs of the adapter and injected bugs.
+
+#![allow(clippy::unwrap_used, reason = "tests panic to fail")]
+
+use modelfuzz_testkit::{failure, options, recorded_schedule};
+use raft_rs_target::simulation;
+
+/// Runs a schedule, whose choices are separated by line breaks or semicolons.
+fn class(schedule: &str, changes: &[&str]) -> Option<String> {
+    let schedule = schedule.replace("; ", "\n").parse().unwrap();
+    failure(&simulation(), &schedule, &options(&simulation(), changes))
+}
+
+/// tikv/raft-rs issue 555.
+#[test]
+fn next_index_not_above_match() {
+    let schedule = recorded_schedule(&simulation(), "next_index_not_above_match");
+    let expected = "conformance: HandleAppendResponse needs next > match";
+    assert_eq!(
+        failure(&simulation(), &schedule, &options(&simulation(), &[])).as_deref(),
+        Some(expected)
+    );
+
+    let ignored = options(&simulation(), &["ignore-bug=next_index_not_above_match"]);
+    assert_eq!(failure(&simulation(), &schedule, &ignored), None);
+}
+
+/// etcd issue 20418, which the crate has, too. Only clients that repeat reads are affected.
+#[test]
+fn an_old_heartbeat_response_confirms_a_read() {
+    let schedule = include_str!("../../../../benches/known_bugs/schedules/B4.txt");
+    assert_eq!(
+        class(schedule, &["retry-reads=on"]).as_deref(),
+        Some("invariant: ReadsAreFresh")
+    );
+
+    let without_spec = class(
+        schedule,
+        &["retry-reads=on", "model=off", "oracles=linearizability"],
+    );
+    assert_eq!(
+        without_spec.as_deref(),
+        Some("linearizability: the API spec needs result' = log")
+    );
+    assert_eq!(class(schedule, &[]), None);
+}
+
+/// FINDINGS.md describes these bugs.
+#[test]
+fn the_crate_fails_without_the_workarounds_of_the_adapter() {
+    for (bug, expected) in [
+        ("merge_into_empty", "conformance: MergeAppend needs"),
+        ("tick_during_snapshot", "crash: panic at raft.rs:1543"),
+    ] {
+        let schedule = recorded_schedule(&simulation(), &format!("{bug}.txt"));
+        let run = |changes| failure(&simulation(), &schedule, &options(&simulation(), changes));
+        assert_eq!(run(&[]), None);
+
+        let inject = format!("inject={bug}");
+        let options = options(&simulation(), &[&inject]);
+        let found = failure(&simulation(), &schedule, &options).unwrap();
+        assert!(found.starts_with(expected), "{found}");
+    }
+}
+
+/// The adapter must report the transfer before the entry that ends the joint consensus.
+#[test]
+fn one_response_completes_a_transfer_and_ends_a_joint_consensus() {
+    // n3 becomes the leader during a joint consensus. The third write asks for a transfer to n2,
+    // which then acknowledges the first entry of n3.
+    let schedule = "timeout n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; \
+                    deliver n2->n1; deliver n2->n3 3; timeout n1; deliver n1->n2 2; \
+                    deliver n2->n1; timeout n1; deliver n2->n1; deliver n1->n3 3; \
+                    deliver n3->n1 3; deliver n1->n2 3; deliver n1->n3; write n1 2; \
+                    deliver n3->n1; deliver n1->n3 2; deliver n3->n1 2; deliver n1->n3 2; \
+                    timeout n3; deliver n3->n2 4; deliver n2->n3; deliver n3->n2; deliver n2->n3; \
+                    timeout n3; deliver n3->n2 2; deliver n2->n3 2; deliver n3->n2 2; write n3; \
+                    deliver n2->n3 2";
+    let parts = [
+        "pre-vote=on",
+        "transfer=on",
+        "snapshots=on",
+        "membership=joint",
+    ];
+    assert_eq!(class(schedule, &parts), None);
+}
+
+/// Checks that a schedule fails with an injected bug, and only then.
+#[track_caller]
+fn check_injected(bug: &str, option: &str, schedule: &str, expected: &str) {
+    assert_eq!(class(schedule, &[option]), None);
+    assert_eq!(
+        class(schedule, &[option, &format!("inject={bug}")]).as_deref(),
+        Some(expected)
+    );
+}
+
+#[test]
+fn an_election_without_pre_votes() {
+    let expected = r"conformance: Timeout needs state[i] \in StandsFrom";
+    check_injected("skip_pre_vote", "pre-vote=on", "timeout n1", expected);
+}
+
+#[test]
+fn a_leadership_transfer_to_a_node_that_lacks_entries() {
+    // The third write asks for the transfer. n2 has not received the first two.
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; write n1 3";
+    let expected = "conformance: SendTimeoutNow needs matchIndex[i][j] = Len(log[i])";
+    check_injected("hasty_transfer", "transfer=on", schedule, expected);
+}
+
+#[test]
+fn a_snapshot_that_lacks_a_write() {
+    // n1 and n2 continue without n3, which then answers a heartbeat.
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; write n1 4; \
+                    deliver n1->n2 5; deliver n2->n1 5; deliver n1->n2 5; deliver n2->n1 5; \
+                    drop n1->n3 8; tick n1 3; deliver n1->n3; deliver n3->n1";
+    let expected = "conformance: SendSnapshot needs m = SnapshotRequest(i, m.mdest, m.mlastIndex)";
+    check_injected("lossy_snapshot", "snapshots=on", schedule, expected);
+}
+
+#[test]
+fn a_node_that_does_not_remove_a_member() {
+    // The fourth write removes n2. The leader commits and applies it.
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; \
+                    write n1 4; deliver n1->n2 8; deliver n2->n1 8";
+    let expected = "conformance: ApplyChange needs members = MembersAt(log[i], k)";
+    check_injected("wrong_change", "membership=on", schedule, expected);
+}
+
+#[test]
+fn a_change_of_members_without_joint_consensus() {
+    // The second write removes n1. The leader commits and applies it.
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; \
+                    write n1 2; deliver n1->n2 8; deliver n2->n1 8";
+    let expected = "conformance: ApplyChangeOfHalves needs outgoing = c.outgoing";
+    check_injected("skip_joint", "membership=joint", schedule, expected);
+}

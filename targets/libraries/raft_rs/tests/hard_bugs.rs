@@ -1,0 +1,30 @@
+//! Schedules that show the harm of injected bugs that a search rarely finds.
+
+use modelfuzz_testkit::check_bug;
+use raft_rs_target::simulation;
+
+#[test]
+fn lost_votes_elect_two_leaders() {
+    check_bug(
+        &simulation(),
+        include_str!("../../../../benches/hard_bugs/schedules/lone_vote_not_persisted.txt"),
+        &["nodes=5", "ignore-bug=next_index_not_above_match"],
+        &["inject=lone_vote_not_persisted", "harm-only=on"],
+        "invariant: ElectionSafety",
+    );
+}
+
+#[test]
+fn conflicting_entries_return_after_a_restart() {
+    check_bug(
+        &simulation(),
+        include_str!("../../../../benches/hard_bugs/schedules/restore_keeps_tail.txt"),
+        &[
+            "nodes=7",
+            "snapshots=on",
+            "ignore-bug=next_index_not_above_match",
+        ],
+        &["inject=restore_keeps_tail"],
+        "conformance: Restarted needs Len(log[i]) = last",
+    );
+}
