@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-use modelfuzz_adapter::{Options, SpecFiles};
+use modelfuzz_core::{Options, SpecFiles};
 use modelfuzz_engine::model::Model;
 use modelfuzz_tla::ast::{Expr, ExprKind, Quantifier};
 use modelfuzz_tla::loader::{Directories, Memory};

@@ -86,7 +86,7 @@ fn readme(outline: &Outline, name: &str, language: &Language) -> String {
 /// The lines of `src/lib.rs` for a language whose nodes have no clock by default.
 const NO_CLOCK: &str =
     "    // The nodes have no clock. Remove this line if your system accepts ticks.
-    let simulation = simulation.unused(&[modelfuzz::Kind::Tick]);
+    let simulation = simulation.unused(&[modelfuzz::ChoiceKind::Tick]);
 ";
 
 /// Returns `src/lib.rs`, which defines the simulation.

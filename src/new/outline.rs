@@ -8,7 +8,7 @@ pub mod tests;
 
 use std::path::{Path, PathBuf};
 
-use modelfuzz_adapter::Options;
+use modelfuzz_core::Options;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::values::node_value;
 use modelfuzz_quint::QuintSpec;

@@ -27,7 +27,7 @@ const GO_RUNTIME: [&str; 5] = [
 /// The packages of the library that a test compiles.
 const LIBRARY: [&str; 6] = [
     "modelfuzz",
-    "modelfuzz-adapter",
+    "modelfuzz-core",
     "modelfuzz-engine",
     "modelfuzz-report",
     "modelfuzz-syntax",

@@ -21,7 +21,7 @@ use super::{archive, c_files, crate_files, go_files, mapping, package};
 
 /// The lines of a target that disable crashes.
 pub const NO_CRASHES: &str = "    // TODO: remove this line when the spec describes crashes.
-    let simulation = simulation.leave_out(&[modelfuzz::Kind::Crash]);
+    let simulation = simulation.leave_out(&[modelfuzz::ChoiceKind::Crash]);
 ";
 
 /// The language of the system under test.
@@ -241,7 +241,7 @@ impl<'a> TargetFiles<'a> {
             System::C | System::Go => "src/lib.rs",
         };
         fs::read_to_string(self.folder().join(file))
-            .is_ok_and(|code| code.contains("Kind::Crash") || code.contains("\"Crash\""))
+            .is_ok_and(|code| code.contains("ChoiceKind::Crash") || code.contains("\"Crash\""))
     }
 
     /// Returns whether the cargo-fuzz package is a member of the user's workspace. The package then

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Args;
-use modelfuzz_adapter::{Api, ApiSpec, Consistency};
+use modelfuzz_core::{Api, ApiSpec, Consistency};
 use modelfuzz_engine::history::shipped;
 use modelfuzz_report::printable;
 use modelfuzz_runner::{CommandError, Console, Progress};

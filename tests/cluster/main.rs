@@ -6,11 +6,11 @@ mod toy;
 
 use std::fmt::Write;
 
-use modelfuzz_adapter::cluster::{Applied, Cluster, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::{Operation, Operations};
-use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
-use modelfuzz_adapter::trace::{Event, Trace};
+use modelfuzz_core::cluster::{Applied, Cluster, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::{Operation, Operations};
+use modelfuzz_core::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_engine::scheduler::Random;
 use proptest::prelude::*;
 use toy::Toy;
@@ -153,7 +153,7 @@ fn systems_without_ticks_skip_them() {
 #[test]
 fn invalid_counts_are_replaced_by_valid_ones() {
     let mut cluster = Ticking::new(2, ()).unwrap();
-    let node = modelfuzz_adapter::schedule::NodeRef(0);
+    let node = modelfuzz_core::schedule::NodeRef(0);
 
     for (count, expected) in [(0, 1), (200, 8)] {
         let applied = cluster.apply(Choice::Tick { node, count }, &mut Trace::new());

@@ -1,13 +1,13 @@
 //! Tests of executions with calls, and of the page that explains a rejected history.
 
-use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::trace::{Event, Value};
-use modelfuzz_adapter::{Api, ApiSpec};
+use modelfuzz_core::cluster::{Applied, Moved, Movement};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_core::{Api, ApiSpec};
 use modelfuzz_engine::execution::Observer;
-use modelfuzz_engine::failure::{Class, Failure};
+use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::history::{Checker, History, Verdict};
 use modelfuzz_report::{Explanation, Recording, Subject, html, text, text_with_output};
 
@@ -66,11 +66,11 @@ fn explain(events: &[Event], messages: u64) -> Explanation {
         _ => None,
     };
     let failure = rejection.as_ref().map(|rejection| {
-        let class = Class {
+        let signature = Signature {
             oracle: "linearizability",
             detail: rejection.cause(),
         };
-        Failure::new(class, String::new(), String::new())
+        Failure::new(signature, String::new(), String::new())
     });
 
     let subject = Subject {

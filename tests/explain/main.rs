@@ -10,8 +10,8 @@ use std::fs;
 use std::path::Path;
 
 use echo::Echo;
-use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::schedule::{Rng, Schedule};
+use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::Random;
 use modelfuzz_report::{
@@ -410,7 +410,7 @@ fn the_last_state_of_a_trace_violates_the_invariant() {
     let explanation =
         explain_with_invariant("timeout n1\ndeliver n1->n2 1\ntimeout n3\ndeliver n3->n2 1");
     assert_eq!(
-        explanation.failure.as_ref().unwrap().class.to_string(),
+        explanation.failure.as_ref().unwrap().signature.to_string(),
         "invariant: Few"
     );
 

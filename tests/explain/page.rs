@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_core::schedule::Rng;
 use modelfuzz_engine::scheduler::Random;
 use modelfuzz_report::{Explanation, html};
 use serde_json::Value;

@@ -6,8 +6,8 @@ mod toy;
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::schedule::Rng;
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::schedule::Rng;
+use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::Random;
 
@@ -28,7 +28,7 @@ fn failures(bug: Option<&str>) -> BTreeMap<&'static str, u64> {
     for seed in 0..EXECUTIONS {
         let schedule = Random::choices().schedule(&mut Rng::new(seed), options.choices);
         if let Some(failure) = runner.run(&schedule, &mut ()).unwrap() {
-            *failures.entry(failure.class.oracle).or_default() += 1;
+            *failures.entry(failure.signature.oracle).or_default() += 1;
         }
     }
 

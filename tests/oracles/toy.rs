@@ -1,13 +1,13 @@
 //! A replicated log on three nodes, which share memory instead of sending messages. It has one
 //! injected bug for each oracle.
 
-use modelfuzz_adapter::cluster::{Applied, Status, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, Observation};
-use modelfuzz_adapter::operation::{FIRST_READ, Operation, Operations};
-use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
-use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{ApiSpec, Description, Options, Profile, SpecFiles, Target, TargetError};
+use modelfuzz_core::cluster::{Applied, Status, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::observation::{Entry, Observation};
+use modelfuzz_core::operation::{FIRST_READ, Operation, Operations};
+use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{ApiSpec, Description, Options, Profile, SpecFiles, Target, TargetError};
 
 /// The injected bugs. Each one has the name of the only oracle that finds it.
 pub const BUGS: [(&str, &str); 10] = [

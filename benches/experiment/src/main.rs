@@ -22,8 +22,8 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use libfuzzer_sys::{Corpus, fuzz_crossover, fuzz_mutator, fuzz_target};
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::features::COUNTERS;
 use modelfuzz_engine::search::Mutation;
 use modelfuzz_runner::{Settings, parse_options};
@@ -76,7 +76,7 @@ fn step(input: Schedule, seed: u32) -> Schedule {
     let (schedule, failure) = stepped.unwrap_or_else(|error| panic!("{error}"));
 
     if let Some(failure) = &failure {
-        println!("failure {} {}", trial.measure.seconds(), failure.class);
+        println!("failure {} {}", trial.measure.seconds(), failure.signature);
     }
     if trial.measure.is_done() || (*stops_at_failure && failure.is_some()) {
         #[expect(

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cpu_time::ProcessTime;
-use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz_core::trace::{Event, Fields, Value};
 use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_tla::hash::{Set, stable64};
 

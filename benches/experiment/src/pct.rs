@@ -3,9 +3,9 @@
 //! The links take the place of threads. The link with the highest priority delivers its next message.
 //! PCT has no faults or clients, so these choices come from a random schedule.
 
-use modelfuzz_adapter::cluster::{PendingLinks, System};
-use modelfuzz_adapter::schedule::{Choice, Configuration, Kind, LinkRef, Rng};
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::cluster::{PendingLinks, System};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, Configuration, LinkRef, Rng};
+use modelfuzz_core::trace::Trace;
 
 /// The number of ordering constraints that a bug may need. Priorities change one time fewer.
 const DEPTH: usize = 3;
@@ -23,7 +23,7 @@ pub fn choose_links(system: &mut dyn System, choices: &mut [Choice], rng: &mut R
     for (index, choice) in choices.iter_mut().enumerate() {
         is_change_due |= changes.contains(&index);
 
-        if choice.kind() == Kind::Deliver {
+        if choice.kind() == ChoiceKind::Deliver {
             let links = pending.read(system).iter();
             let links = links.map(|link| LinkRef::between(link.from, link.to));
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use modelfuzz_adapter::schedule::{Choice, Configuration, Rng, Schedule};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
+use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::execution::{Execution, SetUpError};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::{CoverageSource, Feature};

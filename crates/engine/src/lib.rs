@@ -4,8 +4,8 @@
 //! This example checks two events of a counter. The spec forbids the second event:
 //!
 //! ```
-//! use modelfuzz_adapter::trace::{Event, Value};
-//! use modelfuzz_adapter::{Options, SpecFiles};
+//! use modelfuzz_core::trace::{Event, Value};
+//! use modelfuzz_core::{Options, SpecFiles};
 //! use modelfuzz_engine::model::Model;
 //!
 //! let module = r"---- MODULE Counter ----
@@ -30,7 +30,7 @@
 //! assert!(model.step(add(1), &mut ()).is_ok());
 //!
 //! let failure = model.step(add(3), &mut ()).unwrap_err();
-//! assert_eq!(failure.class.to_string(), "conformance: Add needs value = count + 1");
+//! assert_eq!(failure.signature.to_string(), "conformance: Add needs value = count + 1");
 //! # Ok::<(), modelfuzz_tla::LoadError>(())
 //! ```
 //!

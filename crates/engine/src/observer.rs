@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use modelfuzz_adapter::cluster::{Applied, Movement};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::cluster::{Applied, Movement};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::trace::Event;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::{Spec, State};

@@ -6,8 +6,8 @@
 use std::panic::resume_unwind;
 use std::{io, thread};
 
-use modelfuzz_adapter::Owner;
-use modelfuzz_adapter::assertion::recording::Recorder;
+use modelfuzz_core::Owner;
+use modelfuzz_core::assertion::recording::Recorder;
 
 /// The usual size of the main thread's stack on Linux.
 const STACK_BYTES: usize = 8 << 20;

@@ -12,8 +12,8 @@ use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 
-use modelfuzz_adapter::Owner;
-use modelfuzz_adapter::cluster::environment;
+use modelfuzz_core::Owner;
+use modelfuzz_core::cluster::environment;
 
 use crate::failure::{Failure, panicked};
 

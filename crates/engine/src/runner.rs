@@ -3,9 +3,9 @@
 
 use std::panic::resume_unwind;
 
-use modelfuzz_adapter::cluster::environment;
-use modelfuzz_adapter::schedule::{Choice, Schedule};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::cluster::environment;
+use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::{Options, Target};
 
 use crate::execution::{Execution, Observer, SetUpError};
 use crate::failure::Failure;
@@ -135,7 +135,7 @@ impl<'a> Runner<'a> {
     pub fn failed_run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
         let mut applied = AppliedChoices::default();
         let failure = self.run(schedule, &mut applied)?;
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure.class)))
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
     }
 
     /// Runs a schedule like [`Runner::failed_run`], but without the stable phase.
@@ -148,7 +148,7 @@ impl<'a> Runner<'a> {
         let mut applied = AppliedChoices::default();
 
         let failure = self.run_with(|execution| execution.begin_with(choices, &mut applied))?;
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure.class)))
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
     }
 
     /// Runs a schedule without the stable phase, until its end or its failure. Returns the choices
@@ -198,7 +198,7 @@ impl<'a> Runner<'a> {
 
             // If the system has caught the panic, the execution knows when the panic happened.
             return Ok(Some(match outcome {
-                Ok(Err(failure)) if failure.class == panic.class => failure,
+                Ok(Err(failure)) if failure.signature == panic.signature => failure,
                 _ => panic,
             }));
         }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::cfg::{Constant, ConstantKind};
 use modelfuzz_tla::hash::Map;

@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use modelfuzz_adapter::cluster::{Applied, Status, System, Time};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::fault::FaultTable;
-use modelfuzz_adapter::schedule::{Choice, Kind, Schedule};
-use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Description, Options, Profile, Runtime, SpecFiles, Target, TargetError};
+use modelfuzz_core::cluster::{Applied, Status, System, Time};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::schedule::{Choice, ChoiceKind, Schedule};
+use modelfuzz_core::trace::{Event, Trace};
+use modelfuzz_core::{Description, Options, Profile, Runtime, SpecFiles, Target, TargetError};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::CoverageSource;
@@ -109,7 +109,7 @@ impl Target for Backup {
 
 /// The kinds of the choices that had an effect.
 #[derive(Default)]
-struct Kinds(Vec<Kind>);
+struct Kinds(Vec<ChoiceKind>);
 
 impl Observer for Kinds {
     fn choice(&mut self, _: usize, choice: Choice, applied: &Applied) {
@@ -127,20 +127,24 @@ fn server(definitions: &'static str) -> Backup {
     }
 }
 
-fn run_with(target: &Backup, options: &Options, schedule: &str) -> (Option<Failure>, Vec<Kind>) {
+fn run_with(
+    target: &Backup,
+    options: &Options,
+    schedule: &str,
+) -> (Option<Failure>, Vec<ChoiceKind>) {
     let schedule = schedule.replace("; ", "\n").parse().unwrap();
     let mut kinds = Kinds::default();
     let mut execution = Execution::new(target, options).unwrap();
     (execution.run(&schedule, &mut kinds).err(), kinds.0)
 }
 
-fn run(target: &Backup, schedule: &str) -> (Option<Failure>, Vec<Kind>) {
+fn run(target: &Backup, schedule: &str) -> (Option<Failure>, Vec<ChoiceKind>) {
     run_with(target, &Options::default(), schedule)
 }
 
 fn cause(target: &Backup, schedule: &str) -> Option<String> {
     let (failure, _) = run(target, schedule);
-    failure.map(|failure| failure.class.to_string())
+    failure.map(|failure| failure.signature.to_string())
 }
 
 const CAUGHT_UP: &str = "CaughtUp == lag = 0\nAfterHealing == guess > 0 /\\ CaughtUp";
@@ -150,7 +154,15 @@ const STUCK: &str = "write n1 2; crash n1 keep";
 fn servers_get_only_ticks_until_the_predicate_holds() {
     let (failure, kinds) = run(&server(CAUGHT_UP), "write n1 2");
     assert_eq!(failure, None);
-    assert_eq!(kinds, [Kind::Write, Kind::Tick, Kind::Tick, Kind::Tick]);
+    assert_eq!(
+        kinds,
+        [
+            ChoiceKind::Write,
+            ChoiceKind::Tick,
+            ChoiceKind::Tick,
+            ChoiceKind::Tick
+        ]
+    );
 }
 
 #[test]
@@ -181,7 +193,7 @@ fn other_systems_also_get_timeouts() {
     };
 
     let (failure, kinds) = run(&target, "write n1 4; tick n1");
-    assert!(failure.is_none() && kinds.contains(&Kind::Timeout));
+    assert!(failure.is_none() && kinds.contains(&ChoiceKind::Timeout));
 
     let (failure, _) = run(&target, "write n1 2; tick n1; crash n1 keep");
     assert!(failure.unwrap().reason.contains("for 2000 timeouts"));
@@ -346,10 +358,10 @@ impl Runner for NeedsTick {
                 .copied()
                 .find(|choice| choice.kind() == kind)
         };
-        let tick = find(Kind::Tick).unwrap_or("tick n1 8".parse().unwrap());
+        let tick = find(ChoiceKind::Tick).unwrap_or("tick n1 8".parse().unwrap());
 
-        Ok(find(Kind::Write).map(|write| FailedRun {
-            class: run(&server(CAUGHT_UP), STUCK).0.unwrap().class,
+        Ok(find(ChoiceKind::Write).map(|write| FailedRun {
+            signature: run(&server(CAUGHT_UP), STUCK).0.unwrap().signature,
             done: vec![write, tick],
         }))
     }

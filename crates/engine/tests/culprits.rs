@@ -2,8 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
-use modelfuzz_adapter::trace::Event;
-use modelfuzz_adapter::{Options, SpecFiles};
+use modelfuzz_core::trace::Event;
+use modelfuzz_core::{Options, SpecFiles};
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::model::Model;
 
@@ -30,7 +30,7 @@ fn failure(formula: &str, config: &str) -> Failure {
 /// Returns the lines about a false invariant, without the heading and the place.
 fn explanation(formula: &str) -> Vec<String> {
     let failure = failure(formula, "INVARIANT P");
-    assert_eq!(failure.class.to_string(), "invariant: P");
+    assert_eq!(failure.signature.to_string(), "invariant: P");
 
     let lines = failure.reason.lines().skip(1).map(str::trim);
     lines
@@ -58,7 +58,7 @@ fn an_empty_set_inside_of_a_condition_is_not_the_cause() {
         r"{i + 1 : i \in 1..other} = {1}",
         r"~\A i, k \in 1..other : Knows(i, k)",
     ] {
-        let cause = failure(condition, "").class.detail;
+        let cause = failure(condition, "").signature.detail;
         assert_eq!(cause, format!("Step needs {condition}"));
     }
 }
@@ -128,7 +128,7 @@ fn an_operand_without_a_value_is_left_out() {
 fn a_condition_shows_its_culprit_and_keeps_its_cause() {
     let failure = failure(r"\A i, k \in 1..2 : Knows(i, k)", "");
     assert_eq!(
-        failure.class.detail,
+        failure.signature.detail,
         r"Step needs \A i, k \in 1..2 : Knows(i, k)"
     );
 

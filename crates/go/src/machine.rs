@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
-use modelfuzz_adapter::TargetError;
-use modelfuzz_adapter::operation::{Declaration, Request};
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::TargetError;
+use modelfuzz_core::operation::{Declaration, Request};
+use modelfuzz_core::trace::Value;
 use wasmtime::{Global, Instance, Store, TypedFunc, Val, WasmParams};
 
 use crate::memory::{Changes, Image, Region};

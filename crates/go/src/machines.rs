@@ -3,11 +3,11 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::TargetError;
-use modelfuzz_adapter::cluster::foreign::ForeignCode;
-use modelfuzz_adapter::cluster::{NODES, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::Operations;
+use modelfuzz_core::TargetError;
+use modelfuzz_core::cluster::foreign::ForeignCode;
+use modelfuzz_core::cluster::{NODES, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::Operations;
 
 use crate::machine::{Call, Machine, Snapshot};
 use crate::node::{Disk, find_mistake};

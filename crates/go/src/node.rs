@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
-use modelfuzz_adapter::CheckError;
-use modelfuzz_adapter::Owner;
-use modelfuzz_adapter::cluster::{Boot, Context, Durable, Links, Node, Restorable};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::{AdapterError, Request};
-use modelfuzz_adapter::schedule::Unsynced;
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_core::CheckError;
+use modelfuzz_core::Owner;
+use modelfuzz_core::cluster::{Boot, Context, Durable, Links, Node, Restorable};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::{AdapterError, Request};
+use modelfuzz_core::schedule::Unsynced;
+use modelfuzz_core::trace::{Event, Value};
 
 use crate::machine::Call;
 use crate::machines::{Machines, Running, SavedMachine};
@@ -73,7 +73,7 @@ impl GoNode {
                 self.process(Ok(started.accepts), started.records.clone(), cx);
                 self.running = Running::First(started);
             }
-            Boot::Again => {
+            Boot::Restart => {
                 let disk = cx.disk.contents();
                 let (mut machine, result) = self.machines.restart(self.id, nodes, disk)?;
 

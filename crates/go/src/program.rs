@@ -4,11 +4,11 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 use std::sync::Arc;
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::cluster::foreign::ForeignCode;
-use modelfuzz_adapter::operation::Declaration;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, Runtime, TargetError};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::cluster::foreign::ForeignCode;
+use modelfuzz_core::operation::Declaration;
+use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::{Options, Runtime, TargetError};
 use wasmtime::{Config, Engine, InstancePre, Linker, Module};
 
 use crate::machine::Machine;
@@ -69,7 +69,7 @@ impl ForeignCode for Program {
     const RUNTIME: Runtime = Runtime::WebAssembly;
 
     /// The nodes receive their messages in order.
-    const UNUSED: &[Kind] = &[Kind::Duplicate, Kind::Reorder];
+    const UNUSED: &[ChoiceKind] = &[ChoiceKind::Duplicate, ChoiceKind::Reorder];
 
     /// Runs the `init` functions of the program, and returns what they pass to `modelfuzz.Declare`.
     fn declaration(&self) -> Result<Declaration, TargetError> {

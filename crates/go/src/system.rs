@@ -2,14 +2,12 @@
 
 use std::rc::Rc;
 
-use modelfuzz_adapter::cluster::{
-    Applied, Cluster, Movement, PendingLinks, Snapshot, Status, System,
-};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::Operations;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::trace::Trace;
-use modelfuzz_adapter::{CheckError, TargetError};
+use modelfuzz_core::cluster::{Applied, Cluster, Movement, PendingLinks, Snapshot, Status, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::Operations;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::trace::Trace;
+use modelfuzz_core::{CheckError, TargetError};
 
 use crate::machines::{Crashes, Machines};
 use crate::node::GoNode;

@@ -3,9 +3,9 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::lossless_text;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Text, Value};
+use modelfuzz_core::lossless_text;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Text, Value};
 
 /// The maximum depth of nested values. Values in specs have only a few levels.
 const MAX_DEPTH: usize = 64;

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Event;
 use wasmtime::{Error, Linker, Memory, Module, Result, Val};
 
 use crate::values;

@@ -6,13 +6,13 @@ use std::fs;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use modelfuzz_adapter::assertion::{Assertion, Claim};
-use modelfuzz_adapter::cluster::foreign::ForeignCode;
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::operation::Operations;
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Options, TargetError};
+use modelfuzz_core::assertion::{Assertion, Claim};
+use modelfuzz_core::cluster::foreign::ForeignCode;
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::operation::Operations;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{Options, TargetError};
 use modelfuzz_go::Program;
 
 /// The operations that the program declares.

@@ -11,7 +11,7 @@
 use std::ffi::OsString;
 use std::process::{Command, Stdio};
 
-use modelfuzz_engine::failure::{CRASH, Class};
+use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_report::printable;
 use modelfuzz_tla::hash::stable64;
 
@@ -22,27 +22,27 @@ const TOKEN: &str = "DEDUP_TOKEN: ";
 const MINIMIZING: &str = "-minimize_crash_internal_step=1";
 
 /// Returns both lines for a cause.
-pub(crate) fn lines(class: &Class) -> String {
+pub(crate) fn lines(signature: &Signature) -> String {
     format!(
         "{TOKEN}{}\nASSERTION FAILED: {}\n",
-        token(class),
-        crash_state(class)
+        token(signature),
+        crash_state(signature)
     )
 }
 
-fn token(class: &Class) -> String {
-    printable(&class.to_string().replace('\n', " ")).to_string()
+fn token(signature: &Signature) -> String {
+    printable(&signature.to_string().replace('\n', " ")).to_string()
 }
 
 /// Returns the text by which ClusterFuzz knows a bug.
 ///
 /// ClusterFuzz cuts the text after 80 characters, and merges similar texts unless they contain
 /// `FuzzerHash=`. It also replaces long numbers, so the hash has only letters.
-fn crash_state(class: &Class) -> String {
-    let mut text = token(class);
+fn crash_state(signature: &Signature) -> String {
+    let mut text = token(signature);
 
     // The line of a panic changes with each edit of its file.
-    if class.oracle == CRASH {
+    if signature.oracle == CRASH {
         text.retain(|character| !character.is_ascii_digit());
     }
 
@@ -83,8 +83,8 @@ impl OriginalCause {
     }
 
     /// Returns whether a failure has this cause. No check reports a cause that ends the process.
-    pub(crate) fn is(&self, class: &Class) -> bool {
-        self.0.as_ref() == Some(&token(class))
+    pub(crate) fn is(&self, signature: &Signature) -> bool {
+        self.0.as_ref() == Some(&token(signature))
     }
 }
 
@@ -94,7 +94,7 @@ mod tests {
 
     fn state(oracle: &'static str, detail: &str) -> String {
         let detail = detail.to_owned();
-        crash_state(&Class { oracle, detail })
+        crash_state(&Signature { oracle, detail })
     }
 
     #[test]

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 // This links libFuzzer.
 use libfuzzer_sys as _;
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::{COUNTERS, Feature};
@@ -184,7 +184,7 @@ impl Driver {
 
         if let Some(failure) = self.execute(input, plan)? {
             let original = self.original_cause.as_ref();
-            let is_other_cause = original.is_some_and(|original| !original.is(&failure.class));
+            let is_other_cause = original.is_some_and(|original| !original.is(&failure.signature));
 
             if !is_other_cause && !self.search.count_if_ignored(&failure) {
                 self.fail(failure, input)?;
@@ -229,13 +229,13 @@ impl Driver {
 
     /// Reports a failure. Without `--keep-going`, this ends the process.
     fn fail(&mut self, mut failure: Failure, input: &Input) -> Result<(), CommandError> {
-        if failure.class.oracle == CRASH {
+        if failure.signature.oracle == CRASH {
             failure.choice = Some(input_recorder::CHOICE.load(Ordering::Relaxed));
         }
 
         let schedule = Schedule::from_bytes(input.bytes(), self.choices);
         if let Some(causes) = &mut self.causes
-            && causes.contains(&failure.class)
+            && causes.contains(&failure.signature)
         {
             return causes.add_further(&failure, &schedule);
         }
@@ -430,15 +430,15 @@ impl Driver {
 /// Returns a warning if the second execution of a schedule does not confirm its failure.
 fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<String> {
     let result = match second {
-        Some(second) if second.class == first.class => return None,
-        Some(second) => format!("failed with `{}`", second.class),
+        Some(second) if second.signature == first.signature => return None,
+        Some(second) => format!("failed with `{}`", second.signature),
         None => "passed".to_owned(),
     };
 
     Some(format!(
         "modelfuzz: warning: a schedule failed with `{}`, but its second execution {result}; run \
          `modelfuzz check-target` to see whether the target is deterministic\n",
-        first.class
+        first.signature
     ))
 }
 

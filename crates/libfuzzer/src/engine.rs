@@ -13,8 +13,8 @@ use std::fs::File;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::process::ExitCode;
 
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::schedule::codec::CHOICE_BYTES;
+use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 use modelfuzz_engine::search::Plan;
 use modelfuzz_runner::Exit;
 

@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_runner::CommandError;
 use modelfuzz_runner::fuzz::flags::{CommandLine, timeout_seconds};

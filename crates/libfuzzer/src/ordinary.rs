@@ -2,8 +2,8 @@
 
 use std::cell::RefCell;
 
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::{Owner, ScopedTarget, Target};
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::{COUNTERS, CoverageSource};
@@ -91,7 +91,7 @@ impl Checker {
         };
 
         let original = self.original_cause.as_ref();
-        let is_other_cause = original.is_some_and(|original| !original.is(&failure.class));
+        let is_other_cause = original.is_some_and(|original| !original.is(&failure.signature));
         if is_other_cause || search.count_if_ignored(&failure) {
             return Ok(());
         }
@@ -112,7 +112,7 @@ impl Checker {
 
         failure.choice = failure.choice.and(applied.0.len().checked_sub(1));
         print_message(format_args!("{text}\n{failure}"));
-        print_message(cause::lines(&failure.class));
+        print_message(cause::lines(&failure.signature));
         Ok(())
     }
 }

@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_report::{ExecutionLog, ReproFile, print_message};
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
@@ -76,13 +76,16 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
     let schedule = Schedule::from_bytes(input, context.choices);
     let choices = failure.choices_of(&schedule);
     let names = context.file.text_format.faults_and_operations(choices);
-    for note in context.known_bugs.notes(&failure.class.to_string(), &names) {
+    for note in context
+        .known_bugs
+        .notes(&failure.signature.to_string(), &names)
+    {
         print_message(format_args!("  {note}\n"));
     }
 
     let file = context.file.clone().with_schedule(schedule);
-    let file = if failure.class.oracle == CRASH {
-        file.with_class(&failure.class)
+    let file = if failure.signature.oracle == CRASH {
+        file.with_signature(&failure.signature)
     } else {
         file.with_execution(log, Some(failure))
     };
@@ -103,7 +106,7 @@ fn print_lines_for_tools(context: &Context, failure: &Failure, path: &str) {
                 "artifact_prefix='{prefix}'; Test unit written to {path}\n"
             ));
         }
-        print_message(cause::lines(&failure.class));
+        print_message(cause::lines(&failure.signature));
     }
 
     if context.prints_final_stats {
@@ -118,18 +121,18 @@ fn text(failure: &Failure, target: &str, options: &[String], path: &str) -> Stri
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_engine::failure::Class;
+    use modelfuzz_engine::failure::Signature;
 
     use super::*;
 
     #[test]
     fn reports_end_with_the_next_commands() {
-        let class = Class {
+        let signature = Signature {
             oracle: "conformance",
             detail: "Vote needs term".to_owned(),
         };
         let failure = Failure::new(
-            class,
+            signature,
             "Vote(i = n1)".to_owned(),
             "why\nin detail".to_owned(),
         );

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_adapter::{Owner, ScopedTarget, Target};
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::codec::CHOICE_BYTES;
+use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_report::{ReproFile, join_options, print_message, split_options};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
 use modelfuzz_runner::fuzz::keep_going::Causes;

@@ -4,12 +4,12 @@
 //! the mapping module repeats the next-state relation, and `Fuzz.cfg` repeats the user's
 //! configuration. For a spec in Quint, the target has a translation of the whole spec.
 
-use modelfuzz_adapter::{SpecFiles, TargetError};
+use modelfuzz_core::{SpecFiles, TargetError};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::loader::Memory;
 
-pub use modelfuzz_adapter::cluster::check_nodes;
+pub use modelfuzz_core::cluster::check_nodes;
 
 /// Checks that the next-state relation still has this hash.
 ///

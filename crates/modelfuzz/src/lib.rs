@@ -98,21 +98,21 @@ mod traced;
 
 #[cfg(feature = "libfuzzer")]
 pub use macros::execute;
-pub use modelfuzz_adapter::cluster::foreign::Library;
-pub use modelfuzz_adapter::cluster::{
+pub use modelfuzz_assert::{assert_always, assert_sometimes, assert_unreachable};
+pub use modelfuzz_core::cluster::foreign::Library;
+pub use modelfuzz_core::cluster::{
     Boot, Cluster, Context, Disk, Durable, Links, Node, Timer, Verdict,
 };
-pub use modelfuzz_adapter::node::NodeId;
-pub use modelfuzz_adapter::operation::{
-    AdapterError, Argument, FIRST_READ, Operation, Range, Request,
+pub use modelfuzz_core::node::NodeId;
+pub use modelfuzz_core::operation::{
+    AdapterError, Argument, Domain, FIRST_READ, Operation, Request,
 };
-pub use modelfuzz_adapter::schedule::{Kind, Schedule, Unsynced};
-pub use modelfuzz_adapter::trace::{Event, Fields, Text, Value};
-pub use modelfuzz_adapter::{
+pub use modelfuzz_core::schedule::{ChoiceKind, Schedule, Unsynced};
+pub use modelfuzz_core::trace::{Event, Fields, Text, Value};
+pub use modelfuzz_core::{
     Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, TargetError, TargetOption, as_set,
     injected_bugs, linked_library, observation,
 };
-pub use modelfuzz_assert::{assert_always, assert_sometimes, assert_unreachable};
 #[cfg(feature = "go")]
 pub use modelfuzz_go as go;
 pub use simulation::Simulation;

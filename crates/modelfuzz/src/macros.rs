@@ -1,6 +1,6 @@
 //! Includes a spec in a binary, and connects a simulation to libFuzzer.
 
-use modelfuzz_adapter::SpecFiles;
+use modelfuzz_core::SpecFiles;
 
 /// Includes a configuration and TLA+ modules in the binary, as [`SpecFiles`].
 ///

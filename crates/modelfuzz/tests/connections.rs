@@ -80,7 +80,7 @@ impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
 fn a_connection_has_no_gaps_and_always_returns() {
     let simulation = Simulation::<Counter<true>>::new("connections")
         .operation(Operation::write())
-        .choices(60)
+        .max_choices(60)
         .after_healing("all nodes are connected", |cluster| {
             let sessions = cluster.running().flat_map(|node| node.sessions);
             sessions.flatten().count() == 6

@@ -14,7 +14,7 @@ use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
 use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Summary, TestError, Value};
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_engine::runner::Runner;
 
 type Source = fn() -> String;
@@ -60,7 +60,7 @@ impl Node for Sender {
 }
 
 fn simulation(source: Source) -> Simulation<Sender> {
-    Simulation::with_options("sender", source).choices(30)
+    Simulation::with_options("sender", source).max_choices(30)
 }
 
 fn run(simulation: &Simulation<Sender>) -> Result<Summary, TestError> {

@@ -94,7 +94,7 @@ impl Node for LockNode {
 
     fn start(id: NodeId, _: u8, forgetful: &bool, boot: Boot, cx: &mut Context<'_, Self>) -> Self {
         let stored = cx.disk.contents().clone();
-        if boot == Boot::Again && id == SERVER {
+        if boot == Boot::Restart && id == SERVER {
             cx.emit(Event::from_serde(&LockEvent::Recover { h: stored.holder }));
         }
 

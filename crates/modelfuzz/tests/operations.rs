@@ -7,12 +7,12 @@ use std::fs;
 use std::path::Path;
 
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Cluster, Context, Node, NodeId, Operation, Range, Request,
+    AdapterError, ApiSpec, Boot, Cluster, Context, Domain, Node, NodeId, Operation, Request,
     Simulation, TestError, Value,
 };
-use modelfuzz_adapter::cluster::{Applied, Restorable, System};
-use modelfuzz_adapter::operation::Operations;
-use modelfuzz_adapter::schedule::text::TextFormat;
+use modelfuzz_core::cluster::{Applied, Restorable, System};
+use modelfuzz_core::operation::Operations;
+use modelfuzz_core::schedule::text::TextFormat;
 use tempfile::tempdir;
 
 /// A list on each node. `push` returns the position of its value when the value is durable. `drop`
@@ -88,8 +88,8 @@ impl Restorable for List {
 
 fn list_operations() -> [Operation; 3] {
     [
-        Operation::new("push").with("value", Range::Fresh),
-        Operation::new("drop").with("position", Range::result("push", "")),
+        Operation::new("push").with("value", Domain::Fresh),
+        Operation::new("drop").with("position", Domain::result("push", "")),
         Operation::new("watch"),
     ]
 }
@@ -163,7 +163,7 @@ fn a_snapshot_keeps_the_numbers_and_results_of_calls() {
 }
 
 fn simulation(operations: impl IntoIterator<Item = Operation>) -> Simulation<List> {
-    let simulation = Simulation::new("list").choices(40);
+    let simulation = Simulation::new("list").max_choices(40);
     operations
         .into_iter()
         .fold(simulation, Simulation::operation)
@@ -229,7 +229,7 @@ fn a_run_without_a_required_call_has_the_verdict_unknown() {
 #[test]
 fn the_summary_says_if_the_keys_were_checked_separately() {
     for keys in [1, 2] {
-        let read = Operation::new("read").with("key", Range::keys(keys));
+        let read = Operation::new("read").with("key", Domain::keys(keys));
         let simulation = simulation([read]).api(ApiSpec::shipped("Log"));
 
         let summary = modelfuzz::test(&simulation).runs(10).try_run().unwrap();
@@ -264,7 +264,7 @@ fn check_mistake<N>(simulation: &Simulation<N>, expected: &str) {
 
 #[test]
 fn the_summary_says_which_operation_never_succeeds() {
-    let push = Operation::new("push").with("value", Range::Fresh);
+    let push = Operation::new("push").with("value", Domain::Fresh);
     let simulation = simulation([push, Operation::new("refuse")]);
 
     let folder = tempdir().unwrap();

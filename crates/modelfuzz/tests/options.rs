@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
 use modelfuzz::{Boot, Context, Node, NodeId, Simulation, TargetOption, Value};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::execution::Execution;
 
 /// A node that counts its timeouts.

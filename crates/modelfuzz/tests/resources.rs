@@ -60,7 +60,7 @@ fn only_one_cluster_exists_at_a_time() {
     let simulation = Simulation::<Owner>::new("owner")
         .operation(Operation::write())
         .reuse_thread()
-        .choices(3);
+        .max_choices(3);
     modelfuzz::test(&simulation).runs(20).run();
 }
 

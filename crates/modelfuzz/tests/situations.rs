@@ -6,7 +6,7 @@ use modelfuzz::{
     AdapterError, Boot, Context, Event, Node, NodeId, Operation, Options, Request, Simulation,
     TargetError, TargetOption, Value,
 };
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_engine::execution::{Execution, Observer};
 
 #[derive(Clone, Copy, Default)]

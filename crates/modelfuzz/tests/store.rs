@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Context, Links, Node, NodeId, Operation, Range, Request,
+    AdapterError, ApiSpec, Boot, Context, Domain, Links, Node, NodeId, Operation, Request,
     Simulation, Value,
 };
 use serde::Serialize;
@@ -141,15 +141,15 @@ impl Node for Store {
 
 fn simulation(bug: Bug) -> Simulation<Store> {
     let put = Operation::new("put")
-        .with("key", Range::keys(2))
-        .with("value", Range::Fresh);
-    let get = Operation::new("get").with("key", Range::keys(2));
+        .with("key", Domain::keys(2))
+        .with("value", Domain::Fresh);
+    let get = Operation::new("get").with("key", Domain::keys(2));
 
     Simulation::with_options("store", bug)
         .operation(put)
         .operation(get)
         .api(ApiSpec::shipped("KeyValue"))
-        .choices(60)
+        .max_choices(60)
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use modelfuzz::{
-    AdapterError, Boot, Context, Event, Kind, Node, NodeId, Operation, Request, Simulation,
+    AdapterError, Boot, ChoiceKind, Context, Event, Node, NodeId, Operation, Request, Simulation,
     SpecFiles, Summary, TestError, Value,
 };
 use tempfile::tempdir;
@@ -80,7 +80,7 @@ impl Node for Replica {
             }
             Bug::FailsOnce => self.went_back |= CHANCES.fetch_add(1, Ordering::Relaxed) == 0,
             Bug::OtherThreadPanics if value == 1 => std::thread::scope(|scope| {
-                let _real = modelfuzz_adapter::cluster::environment::enter(None);
+                let _real = modelfuzz_core::cluster::environment::enter(None);
                 scope.spawn(|| panic!("another test")).join().unwrap_err();
             }),
             _ => {}
@@ -119,7 +119,7 @@ impl Node for Replica {
 fn simulation(bug: Bug) -> Simulation<Replica> {
     Simulation::<Replica>::with_options("gossip", bug)
         .operation(Operation::write())
-        .choices(40)
+        .max_choices(40)
         .stable_rounds(25)
         .invariant("values only grow", |cluster| {
             cluster.running().all(|node| !node.went_back)
@@ -199,7 +199,7 @@ fn a_stored_schedule_keeps_its_nodes_and_all_its_choices() {
                 write n4 1\nwrite n5 1\ndeliver n4->n5 1\n";
     fs::write(folder.path().join("found.txt"), text).unwrap();
 
-    let simulation = simulation(Bug::GoesBack).choices(1);
+    let simulation = simulation(Bug::GoesBack).max_choices(1);
     let error = run(&simulation, folder.path(), 0).unwrap_err().to_string();
     assert!(error.contains("3. deliver n4->n5 1"), "{error}");
 }
@@ -210,7 +210,7 @@ fn a_stored_schedule_does_not_pass_without_a_choice_that_is_left_out() {
     let text = "# modelfuzz schedule, format 1\nwrite n1 1\ncrash n1 lose\n";
     fs::write(folder.path().join("found.txt"), text).unwrap();
 
-    let simulation = simulation(Bug::None).leave_out(&[Kind::Crash]);
+    let simulation = simulation(Bug::None).leave_out(&[ChoiceKind::Crash]);
     let error = setup_error(run(&simulation, folder.path(), 0));
     assert!(error.contains("(`crash n1 lose`) does not run"), "{error}");
 }
@@ -218,7 +218,7 @@ fn a_stored_schedule_does_not_pass_without_a_choice_that_is_left_out() {
 #[test]
 fn a_cluster_that_does_not_recover_is_a_failure() {
     // Each later write repairs the lost message, so few schedules show the bug.
-    let simulation = simulation(Bug::NoRetry).leave_out(&[Kind::Crash]);
+    let simulation = simulation(Bug::NoRetry).leave_out(&[ChoiceKind::Crash]);
     let result = run(&simulation, tempdir().unwrap().path(), 3000);
     let text = result.unwrap_err().to_string();
 
@@ -235,7 +235,11 @@ fn a_cluster_that_does_not_recover_is_a_failure() {
 
 #[test]
 fn the_stable_phase_uses_choices_that_schedules_leave_out() {
-    let simulation = simulation(Bug::None).leave_out(&[Kind::Heal, Kind::Restart, Kind::Timeout]);
+    let simulation = simulation(Bug::None).leave_out(&[
+        ChoiceKind::Heal,
+        ChoiceKind::Restart,
+        ChoiceKind::Timeout,
+    ]);
     run(&simulation, tempdir().unwrap().path(), 50).unwrap();
 }
 

@@ -8,8 +8,8 @@ use modelfuzz::{
     AdapterError, Boot, Cluster, Context, Event, Node, NodeId, Operation, Request, Simulation,
     Timer, Value,
 };
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_core::Target;
+use modelfuzz_core::cluster::System;
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_report::{Explanation, Recording, Subject, html, text};
 
@@ -163,7 +163,7 @@ fn a_crash_cancels_timers_and_a_tick_passes_time() {
 #[test]
 fn timers_are_not_late_while_the_cluster_heals() {
     let simulation = Simulation::<Detector>::new("detector")
-        .choices(30)
+        .max_choices(30)
         .after_healing("n1 is trusted for long", |cluster| {
             cluster.running().skip(1).all(|node| node.heard >= 50)
         });
@@ -220,7 +220,7 @@ impl Node for Writer {
 fn a_sync_does_not_wait_for_a_distant_timer() {
     let simulation = Simulation::<Writer>::new("writer")
         .operation(Operation::write())
-        .choices(5)
+        .max_choices(5)
         .after_healing("all writes end", |cluster| {
             cluster.running().all(|node| !node.is_writing)
         });
@@ -264,7 +264,7 @@ impl Node for Watcher {
 #[test]
 fn the_clock_does_not_jump_while_the_cluster_heals() {
     let simulation = Simulation::<Watcher>::new("watcher")
-        .choices(20)
+        .max_choices(20)
         .after_healing("all nodes trust their peers", |cluster| {
             cluster.running().all(|node| node.trusted == 2)
         });

@@ -5,8 +5,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use modelfuzz::{
     Boot, Context, Event, Node, NodeId, Schedule, Simulation, SpecFiles, TestError, Unsynced, Value,
 };
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_core::Target;
+use modelfuzz_core::cluster::System;
 use serde_json::json;
 use tracing::info;
 use tracing::level_filters::{LevelFilter, STATIC_MAX_LEVEL};

@@ -7,7 +7,7 @@ use modelfuzz::{
     AdapterError, Boot, Context, Event, Node, NodeId, Operation, Request, Simulation, SpecFiles,
     Summary, TestError, Value, assert_always, assert_sometimes, assert_unreachable,
 };
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use tempfile::tempdir;
@@ -114,7 +114,7 @@ impl Node for Counter {
 fn without_spec(bug: Bug) -> Simulation<Counter> {
     Simulation::with_options("counter", bug)
         .nodes(1)
-        .choices(20)
+        .max_choices(20)
         .operation(Operation::write())
 }
 
@@ -228,7 +228,7 @@ fn only_a_failure_after_the_start_can_be_ignored() {
 
 #[test]
 fn the_destructors_of_an_earlier_execution_are_no_failure() {
-    run(simulation(Bug::FailsInDestructor).leave_out(&[modelfuzz::Kind::Crash])).unwrap();
+    run(simulation(Bug::FailsInDestructor).leave_out(&[modelfuzz::ChoiceKind::Crash])).unwrap();
 
     let (cause, _) = failure(simulation(Bug::FailsInDestructor));
     assert_eq!(cause, "assertion: only unused counters end");

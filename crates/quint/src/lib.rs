@@ -3,7 +3,7 @@
 //! ```no_run
 //! let files = modelfuzz_quint::read_spec("lock.qnt".as_ref(), None)?;
 //! assert_eq!(files.root, "lock.tla");
-//! # Ok::<(), modelfuzz_adapter::TargetError>(())
+//! # Ok::<(), modelfuzz_core::TargetError>(())
 //! ```
 //!
 //! The program `quint` parses the spec and checks its types. This crate translates the result to a

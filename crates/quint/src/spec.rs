@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::{panic, thread};
 
-use modelfuzz_adapter::{ApiSpec, SpecFiles, TargetError};
+use modelfuzz_core::{ApiSpec, SpecFiles, TargetError};
 use modelfuzz_tla::cfg::Config;
 use modelfuzz_tla::loader::{Directories, LoadResult, Loader};
 use modelfuzz_tla::source::SourceMap;

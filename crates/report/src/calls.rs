@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Observation, declared};
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::observation::{Observation, declared};
+use modelfuzz_core::trace::Event;
 use modelfuzz_engine::history::History;
 
 use crate::printable;

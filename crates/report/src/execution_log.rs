@@ -1,8 +1,8 @@
 //! Records what can be observed of an execution, so that two executions can be compared.
 
-use modelfuzz_adapter::cluster::Applied;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::cluster::Applied;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::trace::Event;
 use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_tla::hash::{stable64, stable128};
 use modelfuzz_tla::shorten;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use modelfuzz_adapter::assertion::Assertion;
-use modelfuzz_adapter::cluster::Moved;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::fault::Fault;
-use modelfuzz_adapter::schedule::{Choice, Schedule};
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::assertion::Assertion;
+use modelfuzz_core::cluster::Moved;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::Fault;
+use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::trace::Event;
 use modelfuzz_engine::failure::{ASSERTION, CHECK, CRASH, Failure, INVARIANT, LIVENESS};
 use modelfuzz_engine::history;
 use modelfuzz_engine::model::INTERNAL_ACTION;
@@ -84,7 +84,7 @@ impl Explanation {
 
         // A condition over all nodes can depend on each step, even without any message.
         let is_global =
-            |failure: &Failure| [ASSERTION, CHECK, LIVENESS].contains(&failure.class.oracle);
+            |failure: &Failure| [ASSERTION, CHECK, LIVENESS].contains(&failure.signature.oracle);
         let cone = if failure.as_ref().is_some_and(is_global) {
             vec![true; steps.len()]
         } else {
@@ -253,7 +253,7 @@ impl Explanation {
         let (Some(failure), Some((before, after))) = (&self.failure, &self.rejected) else {
             return (Vec::new(), Vec::new());
         };
-        if failure.class.oracle != INVARIANT {
+        if failure.signature.oracle != INVARIANT {
             return (Vec::new(), Vec::new());
         }
 
@@ -271,7 +271,7 @@ impl Explanation {
 fn failed_step(failure: &Failure, steps: &[ReplayStep]) -> usize {
     // An execution ends at its failure, unless the system catches its own panic.
     let last = steps.len() - 1;
-    if failure.class.oracle != CRASH {
+    if failure.signature.oracle != CRASH {
         return last;
     }
 

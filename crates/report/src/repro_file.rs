@@ -1,7 +1,7 @@
 //! Text files that reproduce a failure years later: a schedule with its options, its events and its
 //! failure.
 //!
-//! A file contains a schedule in its [text form](modelfuzz_adapter::schedule::text). Comments at
+//! A file contains a schedule in its [text form](modelfuzz_core::schedule::text). Comments at
 //! the start and after each choice contain the rest:
 //!
 //! ```text
@@ -12,7 +12,7 @@
 //! # spec 1:8f3d0c5b7a9e1f24        version of the hash, and XXH3-64 of the modules
 //! # config 1:02a4b1c93d5e6f70      the same for the configuration
 //! # uses program etcd = 1:5c0e...  a dependency of the system, with its version
-//! # finding conformance: ...       the class of the failure
+//! # finding conformance: ...       the signature of the failure
 //! # note The leader forgets ...    a description of the bug, which the user adds
 //! #> Event(...)                    an event of the start, or of the choice above
 //! #= 51b0e2f7a3c4d689              XXH3-64 of the spec states that match these events
@@ -26,9 +26,9 @@
 
 use std::fmt;
 
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::schedule::text::{TextError, TextFormat};
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::text::{TextError, TextFormat};
+use modelfuzz_core::{Options, SpecFiles, Target};
 use modelfuzz_engine::failure::{Failure, LIVENESS};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
@@ -52,7 +52,7 @@ pub struct ReproFile {
     /// The options that differ from the defaults, as arguments. They are not checked and may name
     /// code.
     pub options: Vec<String>,
-    /// The class of the failure.
+    /// The signature of the failure.
     pub failure: Option<String>,
     /// A description of the bug, which the user has added.
     pub note: Option<String>,
@@ -62,7 +62,7 @@ pub struct ReproFile {
     pub text_format: TextFormat,
     /// The number of nodes, as text.
     pub nodes: Option<String>,
-    /// The result of [`System::dependencies`](modelfuzz_adapter::cluster::System::dependencies).
+    /// The result of [`System::dependencies`](modelfuzz_core::cluster::System::dependencies).
     /// The names are only compared, and never used as paths.
     dependencies: Vec<(String, String)>,
     spec: Option<String>,
@@ -153,21 +153,21 @@ impl ReproFile {
         let mut steps = Vec::from_iter(log.steps.iter().map(RecordedStep::new));
 
         // A stable phase can have thousands of steps, and only a failure of safety is about one.
-        if failure.is_none_or(|failure| failure.class.oracle == LIVENESS) {
+        if failure.is_none_or(|failure| failure.signature.oracle == LIVENESS) {
             steps.truncate(1 + self.schedule.0.len());
         }
         ReproFile {
             steps,
-            failure: failure.map(|failure| one_line(&failure.class.to_string())),
+            failure: failure.map(|failure| one_line(&failure.signature.to_string())),
             ..self
         }
     }
 
-    /// Adds the class of a failure whose events are not known.
+    /// Adds the signature of a failure whose events are not known.
     #[must_use]
-    pub fn with_class(self, class: &impl fmt::Display) -> ReproFile {
+    pub fn with_signature(self, signature: &impl fmt::Display) -> ReproFile {
         ReproFile {
-            failure: Some(one_line(&class.to_string())),
+            failure: Some(one_line(&signature.to_string())),
             ..self
         }
     }
@@ -452,12 +452,12 @@ fn one_line(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::TargetError;
-    use modelfuzz_adapter::cluster::{Applied, System};
-    use modelfuzz_adapter::schedule::{Choice, NodeRef};
-    use modelfuzz_adapter::trace::Event;
+    use modelfuzz_core::TargetError;
+    use modelfuzz_core::cluster::{Applied, System};
+    use modelfuzz_core::schedule::{Choice, NodeRef};
+    use modelfuzz_core::trace::Event;
     use modelfuzz_engine::execution::Observer;
-    use modelfuzz_engine::failure::Class;
+    use modelfuzz_engine::failure::Signature;
 
     use super::*;
 
@@ -495,11 +495,11 @@ mod tests {
             log.event(&Event::new(*name));
         }
 
-        let class = Class {
+        let signature = Signature {
             oracle: "crash",
             detail: "panic".to_owned(),
         };
-        let failure = Failure::new(class, String::new(), String::new());
+        let failure = Failure::new(signature, String::new(), String::new());
         let mut file = ReproFile::new(&Toy, &options, &Schedule(vec![choice; 2]));
         file.options = vec!["--nodes=4".to_owned()];
         file.with_dependencies(&[("program a = b\nheal".to_owned(), "1:00".to_owned())])

@@ -1,7 +1,7 @@
 //! An execution as text: each choice with its messages, its events and the changes of the spec
 //! state.
 
-use modelfuzz_adapter::cluster::Moved;
+use modelfuzz_core::cluster::Moved;
 use modelfuzz_engine::failure::LIVENESS;
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::{shorten, state_changes};
@@ -59,7 +59,7 @@ fn add_stable_phase(
 ) {
     // Only a failure of safety has a step to blame.
     let failure = explanation.failure.as_ref();
-    if !shows_all && failure.is_none_or(|failure| failure.class.oracle == LIVENESS) {
+    if !shows_all && failure.is_none_or(|failure| failure.signature.oracle == LIVENESS) {
         let noun = if steps.len() == 1 {
             "choice"
         } else {

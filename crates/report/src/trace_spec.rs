@@ -16,8 +16,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use modelfuzz_adapter::SpecFiles;
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::SpecFiles;
+use modelfuzz_core::trace::Event;
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::cfg::{Config, Constant, ConstantKind};
@@ -111,7 +111,7 @@ fn steps(explanation: &Explanation, spec: &Spec) -> Result<Vec<String>, TraceSpe
         {
             steps.push(call(event, &definition.params)?);
         } else if let Some(failure) = &explanation.failure
-            && failure.class.detail == format!("{} has no action", event.name)
+            && failure.signature.detail == format!("{} has no action", event.name)
         {
             // All other events without an action were ignored by the model.
             return Err(TraceSpecError::NoAction(event.name.to_string()));
@@ -176,7 +176,7 @@ fn module(
 ) -> String {
     let mut text = format!("---- MODULE {MODULE} ----\n");
     let verdict = match &explanation.failure {
-        Some(failure) => format!("with the failure {}", failure.class),
+        Some(failure) => format!("with the failure {}", failure.signature),
         None => "without a failure".to_owned(),
     };
     push_line!(

@@ -10,11 +10,11 @@ use std::ops::Range;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::cluster::Applied;
-use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_core::Target;
+use modelfuzz_core::cluster::Applied;
+use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_engine::execution::Observer;
-use modelfuzz_engine::failure::{CRASH, Class};
+use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_engine::minimize::FailedRun;
 use modelfuzz_engine::panics::BUG_NOTICE;
 
@@ -95,7 +95,7 @@ pub(super) fn run_verdict(
     for schedule in decode(&encoded) {
         send(console, BEGIN)?;
         match runner.run(&schedule, &mut ChoicePrinter(console)) {
-            Ok(Some(failure)) => send(console, &format!("{FAILURE}{}", failure.class))?,
+            Ok(Some(failure)) => send(console, &format!("{FAILURE}{}", failure.signature))?,
             Ok(None) => send(console, NO_FAILURE)?,
             Err(error) => {
                 send(console, NO_VERDICT)?;
@@ -140,7 +140,7 @@ struct Report {
     done: Vec<Choice>,
     /// The number of all choices that were applied.
     choices: usize,
-    failure: Option<Class>,
+    failure: Option<Signature>,
     is_complete: bool,
 }
 
@@ -166,8 +166,9 @@ fn parse_output(output: &str) -> Option<Vec<Report>> {
                 .push(choice.parse().expect("the child prints valid choices"));
         } else if message == SKIPPED {
             report.choices += 1;
-        } else if let Some(class) = message.strip_prefix(FAILURE) {
-            report.failure = Some(Class::parse(class).expect("the child prints known oracles"));
+        } else if let Some(signature) = message.strip_prefix(FAILURE) {
+            report.failure =
+                Some(Signature::parse(signature).expect("the child prints known oracles"));
             report.is_complete = true;
         } else if message == NO_FAILURE {
             report.is_complete = true;
@@ -376,19 +377,19 @@ fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutc
 
     if is_complete {
         return ChildOutcome {
-            failure: failure.map(|class| FailedRun { class, done }),
+            failure: failure.map(|signature| FailedRun { signature, done }),
             died: false,
         };
     }
 
     // The child did not print the choice that ended it.
     done.extend(schedule.0.get(choices));
-    let class = Class {
+    let signature = Signature {
         oracle: CRASH,
         detail: child.cause(),
     };
     ChildOutcome {
-        failure: Some(FailedRun { class, done }),
+        failure: Some(FailedRun { signature, done }),
         died: true,
     }
 }
@@ -407,7 +408,7 @@ impl EndedChild {
     }
 
     /// Describes how the process ended. The text is the same for the same cause, because it becomes
-    /// the class of a failure.
+    /// the signature of a failure.
     fn cause(&self) -> String {
         let Some(status) = self.status else {
             return "no end within the time for one execution".to_owned();
@@ -464,9 +465,9 @@ fn internal(error: impl std::fmt::Display) -> CommandError {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::cluster::System;
-    use modelfuzz_adapter::schedule::NodeRef;
-    use modelfuzz_adapter::{Description, Options, Runtime, SpecFiles, TargetError};
+    use modelfuzz_core::cluster::System;
+    use modelfuzz_core::schedule::NodeRef;
+    use modelfuzz_core::{Description, Options, Runtime, SpecFiles, TargetError};
 
     use super::*;
     use crate::toy::Toy;
@@ -498,7 +499,7 @@ mod tests {
         let reports = parse_output(&output.concat()).unwrap();
         assert_eq!(
             reports[0].failure,
-            Some(Class {
+            Some(Signature {
                 oracle: "crash",
                 detail: "panic at a: b".to_owned()
             })

@@ -11,9 +11,9 @@
 
 use std::path::Path;
 
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_adapter::schedule::text::TextFormat;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::codec::CHOICE_BYTES;
+use modelfuzz_core::schedule::text::TextFormat;
 
 use crate::{CommandError, files};
 

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_report::quoted;
 
 use super::replay::exit;

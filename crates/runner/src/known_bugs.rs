@@ -17,8 +17,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::{Options, Profile, Target};
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::{Options, Profile, Target};
 use modelfuzz_report::printable;
 use modelfuzz_tla::shorten;
 
@@ -135,7 +135,7 @@ impl KnownBug {
 mod tests {
     use std::fs;
 
-    use modelfuzz_adapter::schedule::Schedule;
+    use modelfuzz_core::schedule::Schedule;
 
     use super::*;
 

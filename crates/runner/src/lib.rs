@@ -55,7 +55,7 @@ mod settings;
 mod toy;
 
 use clap::{Command, FromArgMatches, Subcommand};
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::shell_command;
 

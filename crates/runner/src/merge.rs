@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::fs;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::features::{CoverageSource, Feature};
 use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::Map;
@@ -68,7 +68,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
             writeln!(
                 console.err,
                 "{path} fails, so it is left out: {}",
-                failure.class
+                failure.signature
             )?;
             exit = Exit::Failure;
             continue;
@@ -188,7 +188,7 @@ impl FeatureSet {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::schedule::Choice;
+    use modelfuzz_core::schedule::Choice;
 
     use super::*;
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_engine::failure::{Class, IgnoredFailures};
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_engine::failure::{IgnoredFailures, Signature};
 use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
 use modelfuzz_report::shell_command;
 
@@ -66,11 +66,11 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         let text = input.text_format.show_schedule(&minimized.schedule);
         writeln!(console.out, "{text}\n")?;
     }
-    writeln!(console.out, "failure: {}", minimized.class)?;
+    writeln!(console.out, "failure: {}", minimized.signature)?;
     write!(
         console.err,
         "{}",
-        input.notes(Some(&minimized.class), &minimized.schedule)
+        input.notes(Some(&minimized.signature), &minimized.schedule)
     )?;
     if !minimized.complete {
         writeln!(
@@ -140,34 +140,37 @@ fn minimize_folder(target: &dyn Target, args: &MinimizeArgs, console: &mut Conso
     };
     let outcomes = minimizer.run_all(&schedules)?;
 
-    let mut groups: BTreeMap<Class, Vec<FailingFile>> = BTreeMap::new();
+    let mut groups: BTreeMap<Signature, Vec<FailingFile>> = BTreeMap::new();
     let mut passed = 0;
     for ((path, schedule), outcome) in paths.into_iter().zip(schedules).zip(outcomes) {
         let Some(failure) = outcome.failure else {
             passed += 1;
             continue;
         };
-        groups.entry(failure.class).or_default().push(FailingFile {
-            path,
-            schedule,
-            died: outcome.died,
-        });
+        groups
+            .entry(failure.signature)
+            .or_default()
+            .push(FailingFile {
+                path,
+                schedule,
+                died: outcome.died,
+            });
     }
 
     let ignored = IgnoredFailures::of(minimizer.runner.execution().profile());
     let (known, groups): (Vec<_>, Vec<_>) = groups
         .into_iter()
-        .partition(|(class, _)| ignored.entry(class).is_some());
-    for (class, group) in &known {
+        .partition(|(signature, _)| ignored.entry(signature).is_some());
+    for (signature, group) in &known {
         writeln!(
             console.out,
-            "{class}\n  {} files; this failure is ignored\n",
+            "{signature}\n  {} files; this failure is ignored\n",
             group.len()
         )?;
     }
 
-    for (class, group) in &groups {
-        minimizer.minimize_group(class, group, out.as_deref(), console)?;
+    for (signature, group) in &groups {
+        minimizer.minimize_group(signature, group, out.as_deref(), console)?;
     }
     writeln!(
         console.out,
@@ -249,7 +252,7 @@ impl Minimizer<'_> {
                 self.runner.execution_mut().system_mut(),
                 &minimized.schedule,
             );
-            return Ok(file.with_class(&minimized.class));
+            return Ok(file.with_signature(&minimized.signature));
         }
         self.settings.record(&mut self.runner, &minimized.schedule)
     }
@@ -258,7 +261,7 @@ impl Minimizer<'_> {
     /// `out`.
     fn minimize_group(
         &mut self,
-        class: &Class,
+        signature: &Signature,
         group: &[FailingFile],
         out: Option<&Path>,
         console: &mut Console<'_>,
@@ -270,7 +273,7 @@ impl Minimizer<'_> {
         let path = &shortest.path;
 
         let minimized = match self.minimize(&shortest.schedule, shortest.died)? {
-            Some((minimized, _)) if minimized.class == *class => minimized,
+            Some((minimized, _)) if minimized.signature == *signature => minimized,
             _ => {
                 return Err(CommandError::Internal(format!(
                     "{path} does not fail in the same way each time; `modelfuzz replay` shows \
@@ -282,7 +285,7 @@ impl Minimizer<'_> {
         let choices = &minimized.schedule.0;
         writeln!(
             console.out,
-            "{class}\n  {} files, such as {path}; minimised to {} choices:",
+            "{signature}\n  {} files, such as {path}; minimised to {} choices:",
             group.len(),
             choices.len()
         )?;
@@ -300,7 +303,7 @@ impl Minimizer<'_> {
             .execution()
             .text_format()
             .faults_and_operations(choices);
-        for note in known.notes(&class.to_string(), &names) {
+        for note in known.notes(&signature.to_string(), &names) {
             writeln!(console.out, "  {note}")?;
         }
 

@@ -1,7 +1,7 @@
 //! Parses the options of a target, from the command line and from files.
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
-use modelfuzz_adapter::{Target, TargetOption};
+use modelfuzz_core::{Target, TargetOption};
 use modelfuzz_report::quoted_or;
 
 use crate::{CommandError, ExecutionArgs, SearchArgs};

@@ -1,7 +1,7 @@
 //! The random schedules of `coverage` and `check-target`.
 
-use modelfuzz_adapter::schedule::{Choice, Configuration, Rng, Schedule};
-use modelfuzz_adapter::{Options, Target, TargetOption};
+use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
+use modelfuzz_core::{Options, Target, TargetOption};
 use modelfuzz_engine::scheduler::Factory;
 use modelfuzz_tla::hash::stable64;
 

@@ -1,6 +1,6 @@
 //! `replay`: runs one schedule and shows the execution in one of several formats.
 
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::model::Model;
 use modelfuzz_tla::shorten;
@@ -110,8 +110,8 @@ fn render(
 }
 
 fn notes(input: &Input, failure: &Option<Failure>) -> String {
-    let class = failure.as_ref().map(|failure| &failure.class);
-    input.notes(class, &input.schedule)
+    let signature = failure.as_ref().map(|failure| &failure.signature);
+    input.notes(signature, &input.schedule)
 }
 
 /// Returns the exit code for a runner that has run only this schedule.
@@ -208,7 +208,7 @@ fn print_steps(
     let mut text = format(&explanation) + &notes(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
-    let cause = |failure: &Failure| (failure.class.clone(), failure.choice);
+    let cause = |failure: &Failure| (failure.signature.clone(), failure.choice);
     if first != second || failure.as_ref().map(cause) != second_failure.as_ref().map(cause) {
         text += &format!("\n{}", first.difference(&second));
         return Ok((text, Exit::Differs));

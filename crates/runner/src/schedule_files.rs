@@ -6,11 +6,11 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_adapter::schedule::text::{TextError, TextFormat};
-use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{Options, Profile, Target};
-use modelfuzz_engine::failure::{Class, IgnoredFailures};
+use modelfuzz_core::schedule::codec::CHOICE_BYTES;
+use modelfuzz_core::schedule::text::{TextError, TextFormat};
+use modelfuzz_core::schedule::{ChoiceKind, Schedule};
+use modelfuzz_core::{Options, Profile, Target};
+use modelfuzz_engine::failure::{IgnoredFailures, Signature};
 use modelfuzz_report::{file_name, join_options, printable, quoted_or};
 use modelfuzz_tla::shorten;
 
@@ -138,17 +138,17 @@ impl Input {
 
     /// Returns the lines that say whether the failure of a schedule is known, and whether fuzz runs
     /// ignore it.
-    pub(crate) fn notes(&self, class: Option<&Class>, schedule: &Schedule) -> String {
+    pub(crate) fn notes(&self, signature: Option<&Signature>, schedule: &Schedule) -> String {
         let mut text = String::new();
-        let Some(class) = class else {
+        let Some(signature) = signature else {
             return text;
         };
 
         let names = self.text_format.faults_and_operations(&schedule.0);
-        for note in self.known_bugs.notes(&class.to_string(), &names) {
+        for note in self.known_bugs.notes(&signature.to_string(), &names) {
             push_line!(text, "{note}");
         }
-        if let Some(entry) = self.ignored.entry(class) {
+        if let Some(entry) = self.ignored.entry(signature) {
             push_line!(
                 text,
                 "note: runs ignore this failure, because of the entry {entry:?}"
@@ -295,7 +295,10 @@ fn text_beside(path: &str, bytes: &[u8], format: &TextFormat) -> Option<ReproFil
 /// may belong together although they differ for the current operations.
 fn head_beside_calls(path: &str, bytes: &[u8]) -> Option<ReproFile> {
     let choices = Schedule::from_bytes(bytes, usize::MAX).0;
-    if !choices.iter().any(|choice| choice.kind() == Kind::Call) {
+    if !choices
+        .iter()
+        .any(|choice| choice.kind() == ChoiceKind::Call)
+    {
         return None;
     }
 

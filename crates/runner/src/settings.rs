@@ -3,9 +3,9 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{ExecutionLog, ReproFile};

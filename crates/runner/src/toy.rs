@@ -1,10 +1,10 @@
 //! A small target for tests of commands.
 
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Description, Options, SpecFiles, Target, TargetError, TargetOption};
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{Description, Options, SpecFiles, Target, TargetError, TargetOption};
 
 /// A counter modulo 8. Each write adds 1.
 #[derive(Debug)]

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{MILLISECOND, SECOND, START};
 use regex_lite::Regex;
 

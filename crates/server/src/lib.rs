@@ -7,8 +7,8 @@
 //! This example sends a write to a cluster of Redis servers:
 //!
 //! ```no_run,ignore-aarch64
-//! use modelfuzz_adapter::Target;
-//! use modelfuzz_adapter::schedule::text::TextFormat;
+//! use modelfuzz_core::Target;
+//! use modelfuzz_core::schedule::text::TextFormat;
 //! use modelfuzz_server::Server;
 //!
 //! let mut options = Server.defaults();
@@ -50,10 +50,10 @@ mod process;
 mod system;
 mod workload;
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::observation::declared;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::observation::declared;
+use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::{
     Description, Options, Owner, Profile, Runtime, SpecFiles, Target, TargetError, TargetOption,
 };
 use modelfuzz_tla::Spec;
@@ -158,16 +158,16 @@ impl Target for Server {
 }
 
 /// Lists the kinds of choice that have no effect on the servers of a cluster file.
-fn unused_choices(file: &ClusterFile) -> Vec<Kind> {
-    let mut unused = vec![Kind::Duplicate, Kind::Write, Kind::Read];
+fn unused_choices(file: &ClusterFile) -> Vec<ChoiceKind> {
+    let mut unused = vec![ChoiceKind::Duplicate, ChoiceKind::Write, ChoiceKind::Read];
     if !left_out::may_go_down(&file.left_out, &file.optional_choices()) {
-        unused.push(Kind::Restart);
+        unused.push(ChoiceKind::Restart);
     }
 
     let optional = file.optional_choices();
     let faults = system::fault_table()
         .rows()
-        .map(|(position, _)| Kind::Fault(position));
+        .map(|(position, _)| ChoiceKind::Fault(position));
     unused.extend(faults.filter(|kind| !optional.contains(kind)));
     unused
 }

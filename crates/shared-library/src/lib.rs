@@ -10,7 +10,7 @@
 //! A program passes the same options in [`Options::extra`]:
 //!
 //! ```no_run
-//! use modelfuzz_adapter::Target;
+//! use modelfuzz_core::Target;
 //! use modelfuzz_shared_library::SharedLibrary;
 //!
 //! let mut options = SharedLibrary.defaults();
@@ -18,16 +18,16 @@
 //!
 //! let system = SharedLibrary.system(&options)?;
 //! assert_eq!(system.nodes(), 3);
-//! # Ok::<(), modelfuzz_adapter::TargetError>(())
+//! # Ok::<(), modelfuzz_core::TargetError>(())
 //! ```
 
 use std::path::Path;
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::cluster::foreign::{ForeignCode, Library};
-use modelfuzz_adapter::observation::declared;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::cluster::foreign::{ForeignCode, Library};
+use modelfuzz_core::observation::declared;
+use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::{
     ApiSpec, Description, Options, Owner, Profile, SpecFiles, Target, TargetError, TargetOption,
 };
 
@@ -185,11 +185,14 @@ fn for_library(options: &Options) -> Result<Vec<(String, String)>, String> {
 }
 
 /// Parses the kinds of choice without effect on the system: `--unused=tick,read`.
-fn unused(options: &Options) -> Result<Vec<Kind>, String> {
+fn unused(options: &Options) -> Result<Vec<ChoiceKind>, String> {
     let mut kinds = Vec::new();
     for word in items(options, "unused") {
-        let Some(kind) = Kind::COMMON.into_iter().find(|kind| kind.word() == word) else {
-            let words = Kind::COMMON.map(Kind::word).join(", ");
+        let Some(kind) = ChoiceKind::COMMON
+            .into_iter()
+            .find(|kind| kind.word() == word)
+        else {
+            let words = ChoiceKind::COMMON.map(ChoiceKind::word).join(", ");
             return Err(format!(
                 "invalid value `{word}` for `--unused`: expected some of {words}"
             ));

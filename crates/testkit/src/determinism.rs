@@ -2,10 +2,10 @@
 
 use std::fmt::Write;
 
-use modelfuzz_adapter::cluster::{Movement, System};
-use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::cluster::{Movement, System};
+use modelfuzz_core::schedule::{Rng, Schedule};
+use modelfuzz_core::trace::{Event, Trace};
+use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;

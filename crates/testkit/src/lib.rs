@@ -1,7 +1,7 @@
 //! Helpers for the tests of this workspace.
 //!
 //! ```no_run
-//! # fn test(target: &dyn modelfuzz_adapter::Target) {
+//! # fn test(target: &dyn modelfuzz_core::Target) {
 //! use modelfuzz_testkit::{check_determinism, failure, options, recorded_schedule};
 //!
 //! let options = options(target, &["nodes=5"]);
@@ -28,9 +28,9 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::runner::Runner;
 
 pub use determinism::{check_determinism, check_parallel_searches, random_traces};
@@ -69,20 +69,23 @@ pub fn check_bug(
     expected: &str,
 ) {
     let schedule = schedule.parse().unwrap();
-    let class = |changes: &[&str]| failure(target, &schedule, &options(target, changes));
+    let signature = |changes: &[&str]| failure(target, &schedule, &options(target, changes));
 
-    assert_eq!(class(correct), None);
-    assert_eq!(class(&[correct, bug].concat()).as_deref(), Some(expected));
+    assert_eq!(signature(correct), None);
+    assert_eq!(
+        signature(&[correct, bug].concat()).as_deref(),
+        Some(expected)
+    );
 }
 
-/// Runs a schedule and returns the class of its failure, if there is one. A panic of the system is
+/// Runs a schedule and returns the signature of its failure, if there is one. A panic of the system is
 /// a failure.
 pub fn failure(target: &dyn Target, schedule: &Schedule, options: &Options) -> Option<String> {
     let failure = Runner::new(target, options)
         .and_then(|mut runner| runner.run(schedule, &mut ()))
         .unwrap_or_else(|error| panic!("{error}"));
 
-    failure.map(|failure| failure.class.to_string())
+    failure.map(|failure| failure.signature.to_string())
 }
 
 /// Reads a schedule from `tests/findings` in the root of this repository. Files with the extension

@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use modelfuzz_adapter::schedule::Rng;
-use modelfuzz_adapter::{Target, TargetError};
+use modelfuzz_core::schedule::Rng;
+use modelfuzz_core::{Target, TargetError};
 use modelfuzz_engine::scheduler::Random;
 
 use crate::{failure, options};

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use modelfuzz_adapter::cluster::{PendingLinks, System};
-use modelfuzz_adapter::schedule::{Call, Choice, Rng};
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::cluster::{PendingLinks, System};
+use modelfuzz_core::schedule::{Call, Choice, Rng};
+use modelfuzz_core::trace::Trace;
 use modelfuzz_engine::scheduler::{Kinds, Random};
 
 /// The number of choices in a prefix.

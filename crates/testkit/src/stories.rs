@@ -7,10 +7,10 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_core::Target;
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::trace::{Event, Trace, Value};
 
 /// Checks all stories in `tests/stories/FOLDER` of the tested package.
 ///

@@ -4,7 +4,7 @@
 //! first. It remembers which states of the spec it reached after which lines, so that it never
 //! continues twice from the same situation.
 
-use modelfuzz_engine::failure::{self, Class, Failure};
+use modelfuzz_engine::failure::{self, Failure, Signature};
 use modelfuzz_engine::model::failures;
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::{Map, Set};
@@ -17,7 +17,7 @@ use crate::validator::{Follower, LineTransition, MAX_CONTEXT, Refusal, spec_erro
 /// The maximum number of situations that the search remembers.
 const MAX_SITUATIONS: usize = 300_000;
 
-/// The class of lines that receive a message too early.
+/// The signature of lines that receive a message too early.
 const ORDER: &str = "order";
 
 /// The place of an event: the index of its log, and its index among the events of this log.
@@ -226,7 +226,7 @@ impl Search {
     fn refuse(&mut self, stack: &[Frame], line: Position, refusal: Refusal) {
         let record = self.record(line);
         let error = || spec_error(&record.log, Some(record.line), &refusal.failure);
-        if refusal.failure.class.oracle == failure::SPEC || refusal.failure.is_setup_error() {
+        if refusal.failure.signature.oracle == failure::SPEC || refusal.failure.is_setup_error() {
             self.incomplete = Some(Verdict::Invalid(error()));
         } else if failures::is_ambiguous(&refusal.failure) {
             self.incomplete = Some(Verdict::Unknown(error()));
@@ -283,7 +283,7 @@ impl Search {
         // A wrong value explains more than a step that may only wait for another log.
         refusals.sort_by_key(|(_, refusal)| {
             let has_wrong_value = !refusal.notes.is_empty();
-            let waits_for_message = refusal.failure.class.oracle == ORDER;
+            let waits_for_message = refusal.failure.signature.oracle == ORDER;
             (!has_wrong_value, waits_for_message)
         });
         let (line, mut refusal) = refusals.remove(0);
@@ -294,8 +294,10 @@ impl Search {
         }
         for (position, other) in refusals {
             let Record { log, line, .. } = self.record(position);
-            let class = other.failure.class;
-            refusal.notes.push(format!("\n    {log}:{line}: {class}"));
+            let signature = other.failure.signature;
+            refusal
+                .notes
+                .push(format!("\n    {log}:{line}: {signature}"));
         }
 
         // The search has left the furthest point, but the report describes this point.
@@ -325,10 +327,14 @@ impl Search {
 }
 
 fn received_too_early(record: &Record, message: &str) -> Refusal {
-    let class = Class {
+    let signature = Signature {
         oracle: ORDER,
         detail: "a message is received before it is sent".to_owned(),
     };
     let reason = format!("the message {message} is sent only after this line");
-    Refusal::new(Failure::new(class, record.entry.event.to_string(), reason))
+    Refusal::new(Failure::new(
+        signature,
+        record.entry.event.to_string(),
+        reason,
+    ))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use modelfuzz_adapter::trace::{Event, Text, Value};
+use modelfuzz_core::trace::{Event, Text, Value};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::{ExprId, Spec, nearest};
 use serde_json::Value as Json;

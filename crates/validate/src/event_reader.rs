@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::trace::Event;
 use modelfuzz_tla::Spec;
 
 use crate::entry::Interpreter;

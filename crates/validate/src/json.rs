@@ -1,6 +1,6 @@
 //! Reads JSON whose values are only compared, such as the results of calls.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use serde_json::{Number, Value as Json};
 
 use crate::decimal::number_text;

@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::Path;
 
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::trace::Event;
 use modelfuzz_engine::model::failures;
 use modelfuzz_tla::checker::{
     LastState, LineCounter, TraceVerdict, Verdict as Stopped, check_trace,
@@ -184,10 +184,15 @@ impl Trace<'_> {
                 "no step of the spec satisfies the action constraint {}",
                 names.join(", ")
             );
-            failure.class.detail = failure.reason.clone();
+            failure.signature.detail = failure.reason.clone();
         }
 
-        self.reject(&last.path, last.level, failure.class.detail, failure.reason)
+        self.reject(
+            &last.path,
+            last.level,
+            failure.signature.detail,
+            failure.reason,
+        )
     }
 
     /// Describes a search that ended early.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::BufRead;
 use std::rc::Rc;
 
-use modelfuzz_adapter::Options;
+use modelfuzz_core::Options;
 use modelfuzz_engine::failure::{self, Failure};
 use modelfuzz_engine::model::failures;
 use modelfuzz_engine::model::{Model, Violations};
@@ -360,7 +360,7 @@ impl Follower<'_> {
     ) -> Result<Verdict, InputError> {
         // An error of the spec says nothing about the system.
         let failure = *refusal.failure;
-        if failure.class.oracle == failure::SPEC || failure.is_setup_error() {
+        if failure.signature.oracle == failure::SPEC || failure.is_setup_error() {
             return Err(spec_error(&record.log, Some(record.line), &failure));
         }
 
@@ -376,7 +376,7 @@ impl Follower<'_> {
             line: record.line,
             text: record.text.clone(),
             event: failure.event,
-            cause: failure.class.to_string(),
+            cause: failure.signature.to_string(),
             reason: failure.reason.trim_end().to_owned() + &refusal.notes.concat(),
             state: describe_state(self.variables, before),
             possible: self.model.enabled().into_iter().collect(),

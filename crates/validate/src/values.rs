@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 use std::rc::Rc;
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_engine::values::{NULLS, named_constants};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::{Set, Symbol, Value as Tla};

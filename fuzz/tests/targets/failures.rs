@@ -16,10 +16,10 @@ fn find(bug: &str, message: &str) -> (Folder, String, String) {
 }
 
 /// Finds an injected bug, and checks that the report and `replay` describe the same failure.
-fn find_and_replay(bug: &str, class: &str, reason: &str) {
+fn find_and_replay(bug: &str, signature: &str, reason: &str) {
     let (folder, file, report) = find(bug, reason);
     for line in [
-        format!("failure: {class}"),
+        format!("failure: {signature}"),
         format!("modelfuzz replay canary {file} --inject={bug}\n"),
         format!("modelfuzz minimize canary {file} --inject={bug}\n"),
     ] {
@@ -27,7 +27,7 @@ fn find_and_replay(bug: &str, class: &str, reason: &str) {
     }
 
     let output = folder.canary(&format!("replay {file} --inject={bug}"), FAILURE);
-    assert!(output.failure().starts_with(class), "{output:#?}");
+    assert!(output.failure().starts_with(signature), "{output:#?}");
 
     let choice = |text: &str| {
         let line = text.lines().find(|line| line.contains("at choice"));
@@ -93,7 +93,7 @@ fn exit() {
     find("exit", "fuzz target exited");
 }
 
-/// The injected bugs that crash, and the classes of the failures.
+/// The injected bugs that crash, and the signatures of the failures.
 const CRASHES: [(&str, &str); 5] = [
     ("segfault", "crash: signal 11 (SIGSEGV)"),
     ("thread-segfault", "crash: signal 11 (SIGSEGV)"),
@@ -115,34 +115,34 @@ fn failing_schedule(bug: &str) -> (Folder, String) {
 
 #[test]
 fn inputs_that_crash_can_be_minimised() {
-    for (bug, class) in CRASHES {
-        check_minimize(bug, class);
+    for (bug, signature) in CRASHES {
+        check_minimize(bug, signature);
     }
 }
 
 #[test]
 fn minimize_groups_inputs_that_crash() {
-    for (bug, class) in CRASHES {
-        check_folder(bug, class);
+    for (bug, signature) in CRASHES {
+        check_folder(bug, signature);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn inputs_that_hang_can_be_minimised_and_grouped() {
-    let class = "crash: no end within the time for one execution";
-    check_minimize("hang", class);
-    check_folder("hang", class);
+    let signature = "crash: no end within the time for one execution";
+    check_minimize("hang", signature);
+    check_folder("hang", signature);
 }
 
-fn check_minimize(bug: &str, class: &str) {
+fn check_minimize(bug: &str, signature: &str) {
     let (folder, options) = failing_schedule(bug);
 
     let output = folder.canary(
         &format!("minimize found/file --out=small {options}"),
         SUCCESS,
     );
-    assert!(output.failure().starts_with(class), "{output:#?}");
+    assert!(output.failure().starts_with(signature), "{output:#?}");
     output.prints("from 10 to 6 choices");
 
     let text = folder.text("small.txt");
@@ -150,10 +150,10 @@ fn check_minimize(bug: &str, class: &str) {
         text.contains(&format!("# options --inject={bug}\n")),
         "{text}"
     );
-    assert!(text.contains(class), "{text}");
+    assert!(text.contains(signature), "{text}");
 }
 
-fn check_folder(bug: &str, class: &str) {
+fn check_folder(bug: &str, signature: &str) {
     let (folder, options) = failing_schedule(bug);
 
     // The command must continue after the input that ends the process.
@@ -166,7 +166,7 @@ fn check_folder(bug: &str, class: &str) {
     .unwrap();
 
     let output = folder.canary(&format!("minimize found --out=out {options}"), FAILURE);
-    output.prints(class);
+    output.prints(signature);
     output.prints("2 files, such as found/file; minimised to 6 choices:");
     output.prints("1 causes; 2 files do not fail");
     assert_eq!(folder.files("out").len(), 2, "{:?}", folder.files("out"));

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_core::schedule::codec::CHOICE_BYTES;
+use modelfuzz_core::schedule::{Rng, Schedule};
 use tempfile::TempDir;
 
 /// Exit codes of commands.
@@ -233,7 +233,7 @@ impl Output {
         );
     }
 
-    /// Returns the class of the first failure that was printed or reported. The class is empty if
+    /// Returns the signature of the first failure that was printed or reported. The signature is empty if
     /// there is no failure.
     pub fn failure(&self) -> &str {
         let mut lines = self.stdout.lines().chain(self.stderr.lines());

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::process::Command;
 
-use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_core::schedule::Rng;
 use modelfuzz_runner::fuzz::recorded_input::FOLDER as RECORDER_FOLDER;
 
 use crate::runner::{
@@ -96,7 +96,7 @@ fn a_schedule_cannot_load_a_library() {
 #[cfg(all(feature = "server", target_arch = "x86_64"))]
 #[test]
 fn a_schedule_cannot_set_an_option_of_servers() {
-    use modelfuzz_adapter::Target;
+    use modelfuzz_core::Target;
 
     let folder = Folder::new();
     let options = modelfuzz_server::Server.defaults().extra;

@@ -164,7 +164,7 @@ fn errors_name_the_option() {
 #[test]
 fn bugs_of_a_library_are_failures() {
     let invalid = "check: invalid output of the library: ";
-    for (bug, class) in [
+    for (bug, signature) in [
         ("APPLY", "check: assertion failed".to_owned()),
         ("CHECK", "check: a < b".to_owned()),
         ("JUNK", format!("{invalid}unknown record kind 99")),
@@ -199,7 +199,7 @@ fn bugs_of_a_library_are_failures() {
     ] {
         assert_eq!(
             run(bug, &format!("{RANDOM} -runs=50"), CRASH).1.failure(),
-            class
+            signature
         );
     }
 

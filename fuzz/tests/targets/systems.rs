@@ -10,8 +10,8 @@
 
 use std::fs;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
 
 use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, bytes, repository};
 
@@ -315,7 +315,7 @@ fn raft_rs() {
 #[test]
 #[ignore = "slow"]
 fn raft_rs_bugs_are_found_by_fuzzing() {
-    for (bug, nodes, class) in [
+    for (bug, nodes, signature) in [
         ("double_vote", 4, "conformance: BecomeLeader needs"),
         ("ack_before_sync", 3, "conformance: Handle"),
     ] {
@@ -327,7 +327,7 @@ fn raft_rs_bugs_are_found_by_fuzzing() {
             &format!("-runs=300000 -seed=1 -verbosity=0 {options}"),
             CRASH,
         );
-        assert!(output.failure().starts_with(class), "{output:#?}");
+        assert!(output.failure().starts_with(signature), "{output:#?}");
 
         let file = folder.schedule(".", "crash-");
         let replay =

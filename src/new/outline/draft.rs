@@ -1,6 +1,6 @@
 //! A spec with a configuration that may still change.
 
-use modelfuzz_adapter::SpecFiles;
+use modelfuzz_core::SpecFiles;
 use modelfuzz_tla::cfg::Config;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::loader::Memory;

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Value};
-use modelfuzz_adapter::{Options, SpecFiles};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_core::{Options, SpecFiles};
 use modelfuzz_engine::model::Model;
 use modelfuzz_tla::loader::Memory;
 

@@ -159,7 +159,7 @@ fn a_spec_without_crashes_turns_crashes_off() {
         let (project, output) = create(&spec, "votes", "rust");
         let code =
             project.read("tests/votes/main.rs") + &generated(&spec, "c", "fuzz/votes/src/lib.rs");
-        (code.matches("Kind::Crash").count(), output)
+        (code.matches("ChoiceKind::Crash").count(), output)
     };
 
     let (places, output) = with("ServerCrash");

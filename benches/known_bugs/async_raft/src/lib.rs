@@ -8,7 +8,7 @@ mod report;
 mod server;
 mod storage;
 
-use modelfuzz::{Api, ApiSpec, Kind, Operation, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Api, ApiSpec, ChoiceKind, Operation, Options, Simulation, SpecFiles, TargetError};
 
 use node::{Server, Settings};
 
@@ -26,7 +26,7 @@ pub fn simulation() -> Simulation<Server> {
         // Only the checks without a spec use these events.
         .ignore_events(&["Handle", "Pass"])
         .observe(report::observe)
-        .unused(&[Kind::Tick])
+        .unused(&[ChoiceKind::Tick])
 }
 
 fn settings(_: &Options) -> Result<Settings, TargetError> {

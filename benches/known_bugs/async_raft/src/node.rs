@@ -76,7 +76,7 @@ impl Node for Server {
             Err(error) => (None, Some(error)),
         };
 
-        if boot == Boot::Again {
+        if boot == Boot::Restart {
             cx.emit(report::restarted(id, &before));
         }
 

@@ -6,7 +6,7 @@ mod observe;
 mod report;
 mod storage;
 
-use modelfuzz::{Kind, Operation, Options, Simulation, SpecFiles, TargetError, TargetOption};
+use modelfuzz::{ChoiceKind, Operation, Options, Simulation, SpecFiles, TargetError, TargetOption};
 
 use node::Server;
 
@@ -39,7 +39,7 @@ pub fn simulation() -> Simulation<Server> {
     // Only the checks without a spec use these events.
     .ignore_events(&["Handle", "Tick", "ClientAppend"])
     .observe(observe::observe)
-    .unused(&[Kind::Tick])
+    .unused(&[ChoiceKind::Tick])
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {

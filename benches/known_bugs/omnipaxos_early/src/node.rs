@@ -58,7 +58,7 @@ impl Node for Server {
 
         match boot {
             Boot::First => node.settle(cx),
-            Boot::Again => {
+            Boot::Restart => {
                 cx.emit(report::restarted(id, &node.before));
                 node.settle(cx);
                 for other in (0..nodes).map(NodeId).filter(|other| *other != id) {

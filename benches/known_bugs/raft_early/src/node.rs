@@ -72,7 +72,7 @@ impl Node for RaftNode {
             reads: Vec::new(),
             settings: *settings,
         };
-        if boot == Boot::Again {
+        if boot == Boot::Restart {
             node.act(cx, Cause::Restart, |_| {});
         }
         node

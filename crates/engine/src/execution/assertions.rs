@@ -3,11 +3,11 @@
 //! Go programs and servers report assertions as events. The macros for Rust and C cannot reach the
 //! trace, so the execution collects their outcomes after each choice.
 
-use modelfuzz_adapter::assertion::{self, Assertion};
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_core::assertion::{self, Assertion};
+use modelfuzz_core::trace::{Event, Value};
 
 use super::{Execution, Observer};
-use crate::failure::{ASSERTION, Class, Failure};
+use crate::failure::{ASSERTION, Failure, Signature};
 
 impl Execution {
     /// Checks the assertions that the macros have evaluated since the last call.
@@ -43,9 +43,9 @@ pub(super) fn check(event: &Event) -> Result<(), Failure> {
     }
 
     // A cause has one line.
-    let class = Class {
+    let signature = Signature {
         oracle: ASSERTION,
         detail: assertion.name.replace(char::is_control, " "),
     };
-    Err(Failure::new(class, event.to_string(), reason))
+    Err(Failure::new(signature, event.to_string(), reason))
 }

@@ -6,9 +6,9 @@
 use super::{Execution, Observer};
 use crate::failure::Failure;
 use crate::model::Mark;
-use modelfuzz_adapter::assertion::recording;
-use modelfuzz_adapter::schedule::{Choice, Configuration};
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::assertion::recording;
+use modelfuzz_core::schedule::{Choice, Configuration};
+use modelfuzz_core::trace::Trace;
 
 /// The end of a prefix that passed all checks.
 pub(super) struct Checkpoint {

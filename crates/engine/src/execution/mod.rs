@@ -16,15 +16,15 @@ use crate::oracle::Oracles;
 use crate::panics;
 use crate::totals::check_required;
 use checkpoint::Checkpoint;
-use modelfuzz_adapter::assertion::{self, recording};
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::observation::{Observation, declared};
-use modelfuzz_adapter::operation::Operations;
-use modelfuzz_adapter::oracle::{Kind, Selection};
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::schedule::{Choice, Configuration, Schedule};
-use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Options, Owner, Profile, Runtime, Target, TargetError};
+use modelfuzz_core::assertion::{self, recording};
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::observation::{Observation, declared};
+use modelfuzz_core::operation::Operations;
+use modelfuzz_core::oracle::{OracleKind, Selection};
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_tla::LoadError;
 use modelfuzz_tla::value::Symbol;
 
@@ -61,10 +61,10 @@ impl From<TargetError> for SetUpError {
 ///
 /// ```
 /// use modelfuzz_engine::execution::Execution;
-/// use modelfuzz_adapter::cluster::{Applied, System};
-/// use modelfuzz_adapter::schedule::Choice;
-/// use modelfuzz_adapter::trace::{Event, Trace, Value};
-/// use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+/// use modelfuzz_core::cluster::{Applied, System};
+/// use modelfuzz_core::schedule::Choice;
+/// use modelfuzz_core::trace::{Event, Trace, Value};
+/// use modelfuzz_core::{Options, SpecFiles, Target, TargetError};
 ///
 /// /// Should count writes, but never gets beyond 1.
 /// struct Counter;
@@ -111,7 +111,7 @@ impl From<TargetError> for SetUpError {
 /// let mut execution = Execution::new(&CounterTarget, &Options::default())?;
 /// let schedule = "write n1 1\nwrite n1 1".parse().unwrap();
 /// let failure = execution.run(&schedule, &mut ()).unwrap_err();
-/// assert_eq!(failure.class.to_string(), "conformance: Add needs value = count + 1");
+/// assert_eq!(failure.signature.to_string(), "conformance: Add needs value = count + 1");
 /// assert_eq!(failure.choice, Some(1));
 /// # Ok::<(), modelfuzz_engine::execution::SetUpError>(())
 /// ```
@@ -574,7 +574,7 @@ impl Execution {
     /// conformance.
     fn accept_model_failure(&mut self, result: Result<(), Failure>) -> Result<(), Failure> {
         self.model_stopped = result.is_err();
-        if self.selection.has(Kind::Conformance) {
+        if self.selection.has(OracleKind::Conformance) {
             result
         } else {
             Ok(())
@@ -587,7 +587,7 @@ fn check_selection(oracles: Selection, profile: &Profile, target: &str) -> Resul
     let needs_observe = !Oracles::new(oracles).is_empty();
     let reason = if needs_observe && profile.observe.is_none() && profile.api.is_none() {
         "supports only `conformance` and `liveness`; call `Simulation::observe` to use the others"
-    } else if oracles.has(Kind::Linearizability)
+    } else if oracles.has(OracleKind::Linearizability)
         && oracles != Selection::ALL
         && profile.api.is_none()
     {

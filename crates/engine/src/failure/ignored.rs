@@ -1,8 +1,8 @@
 //! Known failures that a target ignores.
 
-use modelfuzz_adapter::Profile;
+use modelfuzz_core::Profile;
 
-use super::{Class, SETUP, SPEC};
+use super::{SETUP, SPEC, Signature};
 
 /// The entries of [`Profile::ignored_failures`].
 #[derive(Clone, Debug, Default)]
@@ -24,19 +24,19 @@ impl IgnoredFailures {
     }
 
     /// Returns the first entry that ignores a failure.
-    pub fn entry(&self, class: &Class) -> Option<&str> {
-        Some(&self.entries[self.position(class)?])
+    pub fn entry(&self, signature: &Signature) -> Option<&str> {
+        Some(&self.entries[self.position(signature)?])
     }
 
     /// Returns the position of [`IgnoredFailures::entry`].
-    pub(crate) fn position(&self, class: &Class) -> Option<usize> {
+    pub(crate) fn position(&self, signature: &Signature) -> Option<usize> {
         // After these errors, modelfuzz has no verdict about the system.
-        if [SETUP, SPEC].contains(&class.oracle) {
+        if [SETUP, SPEC].contains(&signature.oracle) {
             return None;
         }
 
         // Every cause contains the empty text, so an empty entry would hide all failures.
-        let cause = class.to_string();
+        let cause = signature.to_string();
         self.entries
             .iter()
             .position(|entry| !entry.trim().is_empty() && cause.contains(entry))
@@ -54,7 +54,7 @@ mod tests {
         };
         let entry = |oracle, detail: &str| {
             let detail = detail.to_owned();
-            ignored.entry(&Class { oracle, detail })
+            ignored.entry(&Signature { oracle, detail })
         };
 
         assert_eq!(entry("check", "lost write"), Some("check: lost"));

@@ -5,39 +5,42 @@ mod ignored;
 use std::fmt;
 use std::panic::PanicHookInfo;
 
-use modelfuzz_adapter::oracle::Kind;
-use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_tla::shorten;
 use modelfuzz_tla::source::{SourceMap, Span};
 
 pub use ignored::IgnoredFailures;
 
-/// The class of a failure. Two failures of the same class are assumed to have the same cause.
+/// The signature of a failure. Two failures of the same signature are assumed to have the same cause.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Class {
+pub struct Signature {
     /// The name of the oracle.
     pub oracle: &'static str,
     /// The cause, such as an action with the condition that was false.
     pub detail: String,
 }
 
-impl Class {
-    /// Reads the text of a class. Returns `None` if the text does not begin with an oracle.
-    pub fn parse(text: &str) -> Option<Class> {
+impl Signature {
+    /// Reads the text of a signature. Returns `None` if the text does not begin with an oracle.
+    pub fn parse(text: &str) -> Option<Signature> {
         let (name, detail) = text.split_once(": ")?;
         let others = [
             ASSERTION, CHECK, CRASH, INVARIANT, ISOLATION, SEQUENTIAL, SPEC,
         ];
-        let mut oracles = Kind::ALL.into_iter().map(Kind::name).chain(others);
+        let mut oracles = OracleKind::ALL
+            .into_iter()
+            .map(OracleKind::name)
+            .chain(others);
 
-        Some(Class {
+        Some(Signature {
             oracle: oracles.find(|oracle| *oracle == name)?,
             detail: detail.to_owned(),
         })
     }
 }
 
-impl fmt::Display for Class {
+impl fmt::Display for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.oracle, self.detail)
     }
@@ -46,8 +49,8 @@ impl fmt::Display for Class {
 /// An execution that a check rejects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The class of the failure.
-    pub class: Class,
+    /// The signature of the failure.
+    pub signature: Signature,
     /// The index of the choice that caused the failure. `None` means that the failure happened at
     /// the start.
     pub choice: Option<usize>,
@@ -64,28 +67,32 @@ pub struct Failure {
 const SETUP: &str = "setup";
 
 impl Failure {
-    /// Converts a message of [`modelfuzz_adapter::cluster::System::setup_error`].
+    /// Converts a message of [`modelfuzz_core::cluster::System::setup_error`].
     pub(crate) fn from_setup_error(message: String) -> Failure {
-        let class = Class {
+        let signature = Signature {
             oracle: SETUP,
             detail: "modelfuzz cannot run the system".to_owned(),
         };
-        Failure::new(class, "none".to_owned(), message)
+        Failure::new(signature, "none".to_owned(), message)
     }
 
     /// Creates a failure for a goal of the stable phase.
     pub(crate) fn of_liveness(detail: &str, reason: String) -> Failure {
-        let class = Class {
+        let signature = Signature {
             oracle: LIVENESS,
             detail: one_line(detail),
         };
-        Failure::new(class, "none: the end of the execution".to_owned(), reason)
+        Failure::new(
+            signature,
+            "none: the end of the execution".to_owned(),
+            reason,
+        )
     }
 
     /// Returns whether the setup is wrong, and not the system. Callers must then stop and show
     /// [`Failure::reason`] as an error.
     pub fn is_setup_error(&self) -> bool {
-        self.class.oracle == SETUP
+        self.signature.oracle == SETUP
     }
 
     /// Says when the failure happened, such as `at choice 3 of the schedule`.
@@ -103,10 +110,10 @@ impl Failure {
         &schedule.0[..count.min(schedule.0.len())]
     }
 
-    /// Returns the lines that follow the class in a report: the event and the reason.
+    /// Returns the lines that follow the signature in a report: the event and the reason.
     pub fn details(&self) -> String {
-        // These checks are not about one event. The reason of `CHECK` starts with its class.
-        match self.class.oracle {
+        // These checks are not about one event. The reason of `CHECK` starts with its signature.
+        match self.signature.oracle {
             CHECK => self
                 .reason
                 .split_once('\n')
@@ -118,9 +125,9 @@ impl Failure {
     }
 
     /// Creates a failure without a choice. The execution adds the choice.
-    pub fn new(class: Class, event: String, reason: String) -> Failure {
+    pub fn new(signature: Signature, event: String, reason: String) -> Failure {
         Failure {
-            class,
+            signature,
             choice: None,
             is_in_stable_phase: false,
             event,
@@ -131,8 +138,8 @@ impl Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "failure: {}", shorten(&self.class.to_string()))?;
-        if self.class.oracle != LIVENESS {
+        writeln!(f, "failure: {}", shorten(&self.signature.to_string()))?;
+        if self.signature.oracle != LIVENESS {
             writeln!(f, "  {}", self.moment())?;
         }
 
@@ -146,8 +153,8 @@ impl fmt::Display for Failure {
 /// The name of the oracle for panics.
 pub const CRASH: &str = "crash";
 
-/// Converts a panic to a failure. The class contains the name of the file without its folder, so
-/// that it is the same on every machine. The class has `#` for each number in the message, because
+/// Converts a panic to a failure. The signature contains the name of the file without its folder, so
+/// that it is the same on every machine. The signature has `#` for each number in the message, because
 /// one assertion can fail with many values.
 pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
     // A formatted message is a `String`, and a literal message is a `&str`.
@@ -159,22 +166,22 @@ pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
     let message = message.unwrap_or("the panic has no message");
 
     let place = info.location().map(|at| (at.file(), at.line()));
-    let class = Class {
+    let signature = Signature {
         oracle: CRASH,
-        detail: panic_class(message, place),
+        detail: panic_signature(message, place),
     };
 
     let place = place.map_or_else(String::new, |(file, line)| format!(" at {file}:{line}"));
     let thread = std::thread::current();
     let name = thread.name().unwrap_or("without a name");
     Failure::new(
-        class,
+        signature,
         "a panic".to_owned(),
         format!("thread {name} panicked{place}:\n{message}"),
     )
 }
 
-fn panic_class(message: &str, place: Option<(&str, u32)>) -> String {
+fn panic_signature(message: &str, place: Option<(&str, u32)>) -> String {
     let first = without_numbers(message.lines().next().unwrap_or(""));
     let Some((file, line)) = place else {
         return format!("panic: {first}");
@@ -198,7 +205,7 @@ fn without_numbers(text: &str) -> String {
 }
 
 /// The name of the oracle for the goals of the stable phase.
-pub const LIVENESS: &str = Kind::Liveness.name();
+pub const LIVENESS: &str = OracleKind::Liveness.name();
 
 /// The name of the oracle for assertions in the code of the system.
 pub const ASSERTION: &str = "assertion";
@@ -206,16 +213,16 @@ pub const ASSERTION: &str = "assertion";
 /// The name of the oracle for checks inside the system.
 pub const CHECK: &str = "check";
 
-/// Converts a message of [`System::check`](modelfuzz_adapter::cluster::System::check) to a failure.
-/// The first line is the class.
+/// Converts a message of [`System::check`](modelfuzz_core::cluster::System::check) to a failure.
+/// The first line is the signature.
 pub fn wrong(message: &str) -> Failure {
     let detail = message.lines().next().unwrap_or("no message").to_owned();
-    let class = Class {
+    let signature = Signature {
         oracle: CHECK,
         detail,
     };
     let event = "the system's own check".to_owned();
-    Failure::new(class, event, message.to_owned())
+    Failure::new(signature, event, message.to_owned())
 }
 
 /// The name of the oracle for errors of the spec itself.
@@ -252,12 +259,13 @@ mod tests {
     #[test]
     fn huge_events_are_cut() {
         let event = format!("Add(text = \"{}\")", "x".repeat(1 << 20));
-        let class = Class {
+        let signature = Signature {
             oracle: "conformance",
             detail: "Add".to_owned(),
         };
 
-        let text = Failure::new(class, event.clone(), format!("{event}\nis no step")).to_string();
+        let text =
+            Failure::new(signature, event.clone(), format!("{event}\nis no step")).to_string();
         assert!(
             text.len() < 2_000 && text.ends_with("\n  is no step\n"),
             "{} bytes",
@@ -266,35 +274,44 @@ mod tests {
     }
 
     #[test]
-    fn the_classes_of_all_oracles_survive_a_round_trip() {
+    fn the_signatures_of_all_oracles_survive_a_round_trip() {
         let of_calls = [SEQUENTIAL, ISOLATION];
         let others = [ASSERTION, CHECK, CRASH, INVARIANT, SPEC];
 
-        for oracle in [&Kind::ALL.map(Kind::name)[..], &of_calls, &others].concat() {
+        for oracle in [
+            &OracleKind::ALL.map(OracleKind::name)[..],
+            &of_calls,
+            &others,
+        ]
+        .concat()
+        {
             let text = format!("{oracle}: a: b");
-            assert_eq!(Class::parse(&text).unwrap().to_string(), text);
+            assert_eq!(Signature::parse(&text).unwrap().to_string(), text);
         }
-        assert_eq!(Class::parse("other: a"), None);
+        assert_eq!(Signature::parse("other: a"), None);
     }
 
     #[test]
-    fn the_first_line_is_the_class() {
+    fn the_first_line_is_the_signature() {
         let failure = wrong("assertion `a < b` failed\na = 3, b = 2");
-        assert_eq!(failure.class.to_string(), "check: assertion `a < b` failed");
+        assert_eq!(
+            failure.signature.to_string(),
+            "check: assertion `a < b` failed"
+        );
         assert!(failure.reason.ends_with("b = 2"));
     }
 
     #[test]
-    fn the_class_of_a_panic_has_no_folder() {
-        let class = panic_class("no leader\nterm 3", Some(("src/raft/node.rs", 7)));
-        assert_eq!(class, "panic at node.rs:7: no leader");
+    fn the_signature_of_a_panic_has_no_folder() {
+        let signature = panic_signature("no leader\nterm 3", Some(("src/raft/node.rs", 7)));
+        assert_eq!(signature, "panic at node.rs:7: no leader");
     }
 
     #[test]
-    fn the_class_of_a_panic_does_not_depend_on_its_numbers() {
+    fn the_signature_of_a_panic_does_not_depend_on_its_numbers() {
         for message in ["n1 has no entry 9", "n3 has no entry 10"] {
-            let class = panic_class(message, Some(("v2.rs", 7)));
-            assert_eq!(class, "panic at v2.rs:7: n# has no entry #");
+            let signature = panic_signature(message, Some(("v2.rs", 7)));
+            assert_eq!(signature, "panic at v2.rs:7: n# has no entry #");
         }
     }
 }

@@ -1,11 +1,11 @@
 //! Follows an execution and computes the features after each choice.
 
-use modelfuzz_adapter::assertion::Assertion;
-use modelfuzz_adapter::cluster::{Applied, Movement, kind_of_line};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::schedule::fault::FaultTable;
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::assertion::Assertion;
+use modelfuzz_core::cluster::{Applied, Movement, kind_of_line};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::trace::Event;
 use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::Types;
 

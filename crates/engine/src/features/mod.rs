@@ -32,7 +32,7 @@ mod state;
 mod tests;
 mod traffic;
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 
 pub use counters::{COUNTERS, Counters, Feature, SIZE, VIEW_SIZE};
 pub(crate) use extractor::Extractor;

@@ -3,7 +3,7 @@
 //! A relation is a hash of the paths of its scalars and of the result of their comparison. It names
 //! no node and no number, so a spec has a finite number of relations.
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::types::Type;
 

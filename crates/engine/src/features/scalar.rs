@@ -1,6 +1,6 @@
 //! Scalars: the numbers and words that states, messages and events consist of.
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::{Part, Type, Types};

@@ -8,7 +8,7 @@
 //! | other function | its last argument, and the scalars of its last value |
 //! | set | its size, the nodes in it, and the largest numbers in it |
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::types::{Part, Types};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable};
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::trace::{Event, Value};
-use modelfuzz_adapter::{Options, SpecFiles};
+use modelfuzz_core::cluster::{Applied, Moved, Movement};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::{FaultKind, FaultTable};
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_core::{Options, SpecFiles};
 
 use super::*;
 use crate::model::Model;

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::rc::Rc;
 
-use modelfuzz_adapter::Api;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::Api;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;

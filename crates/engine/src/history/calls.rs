@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Observation, declared};
-use modelfuzz_adapter::trace::{Event, Text, Value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::observation::{Observation, declared};
+use modelfuzz_core::trace::{Event, Text, Value};
 
 /// The calls of an execution or of a recorded test.
 ///
 /// ```
-/// use modelfuzz_adapter::trace::Event;
+/// use modelfuzz_core::trace::Event;
 /// use modelfuzz_engine::history::History;
 ///
 /// let history = History::from_events(&[

@@ -4,16 +4,16 @@
 //! Calls are linearizable if each call takes effect at some time between its start and its return
 //! (Herlihy and Wing, 1990).
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::Observation;
-use modelfuzz_adapter::operation::Operation;
-use modelfuzz_adapter::oracle::Kind;
-use modelfuzz_adapter::trace::Event;
-use modelfuzz_adapter::{Api, Consistency};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::observation::Observation;
+use modelfuzz_core::operation::Operation;
+use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::trace::Event;
+use modelfuzz_core::{Api, Consistency};
 
 use super::monitor::Monitor;
 use super::{ApiError, Call, Checker, Explanation, History, Outcome, Verdict};
-use crate::failure::{Class, Failure, ISOLATION, SEQUENTIAL};
+use crate::failure::{Failure, ISOLATION, SEQUENTIAL, Signature};
 use crate::observer::Observer;
 
 /// The limit of the work for one search during an execution.
@@ -130,11 +130,11 @@ impl CallCheck {
         event: &Event,
     ) -> Failure {
         if explanation.anomaly.is_some() {
-            let class = Class {
+            let signature = Signature {
                 oracle: ISOLATION,
                 detail: explanation.cause(),
             };
-            let failure = Failure::new(class, event.to_string(), explanation.to_string());
+            let failure = Failure::new(signature, event.to_string(), explanation.to_string());
             self.explanation = Some(explanation);
             return failure;
         }
@@ -166,20 +166,20 @@ impl CallCheck {
         }
 
         let oracle = match explanation.consistency {
-            Consistency::Linearizable => Kind::Linearizability.name(),
+            Consistency::Linearizable => OracleKind::Linearizability.name(),
             Consistency::Sequential => SEQUENTIAL,
         };
         self.explanation = Some(explanation);
-        Failure::new(Class { oracle, detail }, event.to_string(), reason)
+        Failure::new(Signature { oracle, detail }, event.to_string(), reason)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::ApiSpec;
-    use modelfuzz_adapter::observation::declared;
-    use modelfuzz_adapter::operation::Range;
-    use modelfuzz_adapter::trace::Value;
+    use modelfuzz_core::ApiSpec;
+    use modelfuzz_core::observation::declared;
+    use modelfuzz_core::operation::Domain;
+    use modelfuzz_core::trace::Value;
 
     use super::*;
 
@@ -262,7 +262,7 @@ mod tests {
         ];
 
         let failure = check("Register", &events).unwrap_err();
-        assert_eq!(failure.class.oracle, "linearizability");
+        assert_eq!(failure.signature.oracle, "linearizability");
         assert!(
             failure.reason.contains("time 1 to 2: write(value = 7)"),
             "{failure}"
@@ -288,7 +288,7 @@ mod tests {
     fn sessions_need_a_commit() {
         let api = Api::new(ApiSpec::shipped("Serializable"));
         let operations =
-            ["read", "commit"].map(|name| Operation::new(name).with("session", Range::keys(2)));
+            ["read", "commit"].map(|name| Operation::new(name).with("session", Domain::keys(2)));
 
         assert!(CallCheck::new(&api, &operations).is_ok());
         assert!(CallCheck::new(&api, &operations[..1]).is_err());

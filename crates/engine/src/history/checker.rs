@@ -3,8 +3,8 @@
 use std::fmt;
 use std::rc::Rc;
 
-use modelfuzz_adapter::trace::Value;
-use modelfuzz_adapter::{Api, Consistency};
+use modelfuzz_core::trace::Value;
+use modelfuzz_core::{Api, Consistency};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;
 

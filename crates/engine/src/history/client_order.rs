@@ -4,7 +4,7 @@
 //! returned. And a session may queue its next transaction while a commit waits for a lock. In both
 //! cases the times overlap, but the calls do not.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::hash::Map;
 
 use super::transactions::session;

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use modelfuzz_adapter::Consistency;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::Consistency;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::shorten;
 
 use super::{Anomaly, Call, Outcome};

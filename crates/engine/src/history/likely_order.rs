@@ -10,7 +10,7 @@
 //!
 //! An order that this search finds is correct. If it finds none, the complete search must decide.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::hash::Map;
 
 use super::search::{Decision, decide};

@@ -1,6 +1,6 @@
 //! Loads an API spec, and reads the definitions that configure the checker.
 
-use modelfuzz_adapter::{ApiSpec, SpecFiles};
+use modelfuzz_core::{ApiSpec, SpecFiles};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::Memory;

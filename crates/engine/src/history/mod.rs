@@ -4,8 +4,8 @@
 //! In this example, a client reads an old value after a write has returned:
 //!
 //! ```
-//! use modelfuzz_adapter::trace::Event;
-//! use modelfuzz_adapter::{Api, ApiSpec};
+//! use modelfuzz_core::trace::Event;
+//! use modelfuzz_core::{Api, ApiSpec};
 //! use modelfuzz_engine::history::{Checker, History, Verdict};
 //!
 //! let spec = r"---- MODULE Cell ----
@@ -52,7 +52,7 @@ pub(crate) use check::CallCheck;
 pub use checker::Checker;
 pub use error::ApiError;
 pub use explanation::{Blocked, CallPart, Condition, Explanation, Ordered, Variables};
-pub use modelfuzz_adapter::Consistency;
+pub use modelfuzz_core::Consistency;
 pub use search::{DEFAULT_LIMIT, WorkCounter};
 pub use transactions::{Access, Anomaly, AnomalyKind, Fact, Statement, Status, Transaction};
 

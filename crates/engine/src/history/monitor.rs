@@ -3,7 +3,7 @@
 //! The monitor keeps the end of an order that explains the history so far. Most new results fit at
 //! this end. The monitor searches for a new order only if they do not.
 
-use modelfuzz_adapter::observation::Observation;
+use modelfuzz_core::observation::Observation;
 use modelfuzz_tla::hash::Map;
 
 use super::checker::{Found, Group};

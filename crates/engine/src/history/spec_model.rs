@@ -4,7 +4,7 @@
 use std::convert::Infallible;
 use std::rc::Rc;
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;

@@ -1,10 +1,10 @@
 //! Records which choices of an execution had an effect.
 
-use modelfuzz_adapter::cluster::Applied;
-use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_core::cluster::Applied;
+use modelfuzz_core::schedule::{Choice, Schedule};
 
 use super::FailedRun;
-use crate::failure::{Class, LIVENESS};
+use crate::failure::{LIVENESS, Signature};
 use crate::observer::Observer;
 
 /// An observer that records how the system applied each choice.
@@ -23,11 +23,11 @@ impl AppliedChoices {
         Schedule(choices.map(|(_, choice)| choice).collect())
     }
 
-    /// Combines the class of a failure with the choices that led to the failure.
-    pub fn failed_run(self, schedule: &Schedule, class: Class) -> FailedRun {
+    /// Combines the signature of a failure with the choices that led to the failure.
+    pub fn failed_run(self, schedule: &Schedule, signature: Signature) -> FailedRun {
         // The stable phase belongs to the check of liveness. For other failures, its choices are
         // ordinary causes, which the minimiser should see.
-        let is_about_liveness = class.oracle == LIVENESS;
+        let is_about_liveness = signature.oracle == LIVENESS;
 
         let mut done = Vec::new();
         for (index, choice) in self.done.into_iter().chain(self.interrupted) {
@@ -35,7 +35,7 @@ impl AppliedChoices {
                 done.push(choice);
             }
         }
-        FailedRun { class, done }
+        FailedRun { signature, done }
     }
 }
 

@@ -1,8 +1,8 @@
 //! Finds the choices that can have influenced the last choice of a schedule.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::schedule::fault::Fault;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::schedule::fault::Fault;
 
 /// Returns the choices that can have influenced the last one: choices at its nodes, at nodes that
 /// sent a delivered message to these nodes, and so on (Lamport, 1978).
@@ -93,7 +93,7 @@ fn ends(choice: Choice) -> Ends {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_adapter::schedule::Schedule;
+    use modelfuzz_core::schedule::Schedule;
 
     #[test]
     fn only_possible_causes_of_the_last_choice_stay() {

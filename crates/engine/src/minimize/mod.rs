@@ -1,4 +1,4 @@
-//! Minimises the schedule of a failure. The class of the failure stays the same.
+//! Minimises the schedule of a failure. The signature of the failure stays the same.
 //!
 //! The minimiser starts with the choices that had an effect, up to the failure. Then it repeats
 //! these steps until none helps:
@@ -10,7 +10,7 @@
 //! 4. Replace a delayed crash by a later `crash`.
 //! 5. Reduce counts, replace faults by ordinary choices, and rename nodes.
 //!
-//! It keeps a candidate if the candidate is smaller and shows a failure of the same class. The same
+//! It keeps a candidate if the candidate is smaller and shows a failure of the same signature. The same
 //! schedule always gives the same result.
 
 mod applied_choices;
@@ -19,18 +19,18 @@ mod simpler;
 
 pub use applied_choices::AppliedChoices;
 
-use crate::failure::{Class, LIVENESS};
-use modelfuzz_adapter::Runtime;
-use modelfuzz_adapter::schedule::fault::{Fault, FaultTable, Number, Role};
-use modelfuzz_adapter::schedule::{Choice, Schedule, codec};
+use crate::failure::{LIVENESS, Signature};
+use modelfuzz_core::Runtime;
+use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number, Role};
+use modelfuzz_core::schedule::{Choice, Schedule, codec};
 use modelfuzz_tla::hash::{Set, stable128};
 use simpler::{plain_crashes, simpler, weight};
 
 /// A failure and the schedule that led to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailedRun {
-    /// The class of the failure.
-    pub class: Class,
+    /// The signature of the failure.
+    pub signature: Signature,
     /// The choices that had an effect, up to the failure, with the operands that the system used.
     /// They can include choices of the stable phase.
     pub done: Vec<Choice>,
@@ -73,8 +73,8 @@ pub trait Runner {
 /// The result of [`minimize`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Minimized {
-    /// The class of the failure.
-    pub class: Class,
+    /// The signature of the failure.
+    pub signature: Signature,
     /// The smallest schedule that shows the failure.
     pub schedule: Schedule,
     /// The number of executions.
@@ -118,16 +118,16 @@ pub fn minimize<R: Runner>(
     if failed.needs_stable_phase(&best) && used < executions {
         used += 1;
         let longer = runner.run(&Schedule(failed.done.clone()))?;
-        if longer.is_some_and(|longer| longer.class == failed.class) {
+        if longer.is_some_and(|longer| longer.signature == failed.signature) {
             best.clone_from(&failed.done);
         }
     }
 
     let mut minimizer = Minimizer {
         runner,
-        uses_stable_phase: failed.class.oracle == LIVENESS || failed.needs_stable_phase(&best),
+        uses_stable_phase: failed.signature.oracle == LIVENESS || failed.needs_stable_phase(&best),
         faults,
-        class: failed.class,
+        signature: failed.signature,
         best,
         tried: Set::default(),
         executions: used,
@@ -140,7 +140,7 @@ pub fn minimize<R: Runner>(
     };
 
     Ok(Some(Minimized {
-        class: minimizer.class,
+        signature: minimizer.signature,
         schedule: Schedule(minimizer.best),
         executions: minimizer.executions,
         complete,
@@ -162,7 +162,7 @@ struct Minimizer<'a, R: Runner> {
     /// Whether the failure happens only in the stable phase.
     uses_stable_phase: bool,
     faults: FaultTable,
-    class: Class,
+    signature: Signature,
     best: Vec<Choice>,
     /// Hashes of all candidates so far.
     tried: Set<u128>,
@@ -213,7 +213,7 @@ impl<R: Runner> Minimizer<'_, R> {
             self.runner.run_choices(&schedule)
         };
         let failed = failed.map_err(Stop::Error)?;
-        let Some(failed) = failed.filter(|failed| failed.class == self.class) else {
+        let Some(failed) = failed.filter(|failed| failed.signature == self.signature) else {
             return Ok(false);
         };
 
@@ -523,8 +523,8 @@ fn swapped_bits(sides: u8, one: u8, other: u8) -> u8 {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::schedule::fault::FaultKind;
-    use modelfuzz_adapter::schedule::text::TextFormat;
+    use modelfuzz_core::schedule::fault::FaultKind;
+    use modelfuzz_core::schedule::text::TextFormat;
 
     use super::*;
 
@@ -556,11 +556,11 @@ mod tests {
 
                 done.push(*choice);
                 if writes >= 3 {
-                    let class = Class {
+                    let signature = Signature {
                         oracle: "toy",
                         detail: "too much".to_owned(),
                     };
-                    return Ok(Some(FailedRun { class, done }));
+                    return Ok(Some(FailedRun { signature, done }));
                 }
             }
             Ok(None)
@@ -589,7 +589,7 @@ mod tests {
             "{} executions",
             minimized.executions
         );
-        assert_eq!(minimized.class.to_string(), "toy: too much");
+        assert_eq!(minimized.signature.to_string(), "toy: too much");
     }
 
     #[test]

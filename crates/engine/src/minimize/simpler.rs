@@ -1,7 +1,7 @@
 //! Decides which choices are simpler than others.
 
-use modelfuzz_adapter::schedule::fault::{Fault, FaultTable, Number, Role};
-use modelfuzz_adapter::schedule::{Choice, NodeRef, Unsynced};
+use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number, Role};
+use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 
 /// Returns a higher weight for higher counts and for less common kinds of choice.
 pub(super) fn weight(choice: Choice, faults: FaultTable) -> u8 {
@@ -103,9 +103,9 @@ pub(super) fn plain_crashes(node: NodeRef) -> [Choice; 2] {
 mod tests {
     use super::*;
     use crate::minimize::size;
-    use modelfuzz_adapter::schedule::Schedule;
-    use modelfuzz_adapter::schedule::fault::FaultKind;
-    use modelfuzz_adapter::schedule::text::TextFormat;
+    use modelfuzz_core::schedule::Schedule;
+    use modelfuzz_core::schedule::fault::FaultKind;
+    use modelfuzz_core::schedule::text::TextFormat;
 
     const FAULTS: FaultTable = FaultTable(&[
         FaultKind {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::trace::Event;
 use modelfuzz_tla::State;
 use modelfuzz_tla::source::Span;
 

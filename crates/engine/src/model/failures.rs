@@ -3,8 +3,8 @@
 
 use super::MappingError;
 use super::stable_phase::{AFTER_HEALING, STABLE_ROUNDS};
-use crate::failure::{Class, Failure, INVARIANT, SPEC, one_line, place};
-use modelfuzz_adapter::trace::Event;
+use crate::failure::{Failure, INVARIANT, SPEC, Signature, one_line, place};
+use modelfuzz_core::trace::Event;
 use modelfuzz_tla::source::SourceMap;
 use modelfuzz_tla::{
     Culprit, EvalError, Evaluator, ExprId, FailedCondition, Requirement, Spec, State,
@@ -19,9 +19,9 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
 
     // The state in which the action got furthest is most likely the state of the system.
     let Some(closest) = conditions.iter().max_by_key(|failed| failed.progress) else {
-        let class = class(format!("{name} is not allowed"));
+        let signature = signature(format!("{name} is not allowed"));
         let reason = "the spec does not allow this step, but the condition that fails is unknown";
-        return Failure::new(class, event.to_string(), reason.to_owned());
+        return Failure::new(signature, event.to_string(), reason.to_owned());
     };
 
     let mut reason = format!("the spec does not allow this step of {name}: this is false\n");
@@ -31,8 +31,8 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
         reason += &format!("in the closest of {count} possible model states\n");
     }
 
-    let class = class(format!("{name} needs {}", closest.text));
-    Failure::new(class, event.to_string(), reason)
+    let signature = signature(format!("{name} needs {}", closest.text));
+    Failure::new(signature, event.to_string(), reason)
 }
 
 /// Returns the text of a false condition, its place and its values.
@@ -115,7 +115,7 @@ pub fn unmapped(event: &Event, hint: &str) -> Failure {
          event in the target"
     );
     Failure::new(
-        class(format!("{} has no action", event.name)),
+        signature(format!("{} has no action", event.name)),
         event.to_string(),
         reason,
     )
@@ -138,7 +138,7 @@ pub fn unmatched(event: &Event) -> Failure {
         event.name
     );
     Failure::new(
-        class(format!("{} leads to another state", event.name)),
+        signature(format!("{} leads to another state", event.name)),
         event.to_string(),
         reason,
     )
@@ -146,7 +146,7 @@ pub fn unmatched(event: &Event) -> Failure {
 
 /// Returns whether a failure comes from [`ambiguous`]. The system may still be correct.
 pub fn is_ambiguous(failure: &Failure) -> bool {
-    failure.class.oracle == ORACLE && failure.class.detail.ends_with(AMBIGUOUS)
+    failure.signature.oracle == ORACLE && failure.signature.detail.ends_with(AMBIGUOUS)
 }
 
 const AMBIGUOUS: &str = "matches too many states";
@@ -159,7 +159,7 @@ pub fn ambiguous(event: &Event, states: usize, limit: usize) -> Failure {
          --max-matching-states=N"
     );
     Failure::new(
-        class(format!("{} {AMBIGUOUS}", event.name)),
+        signature(format!("{} {AMBIGUOUS}", event.name)),
         event.to_string(),
         reason,
     )
@@ -167,7 +167,7 @@ pub fn ambiguous(event: &Event, states: usize, limit: usize) -> Failure {
 
 /// Reports that the spec cannot be evaluated. This is an error of the spec, not of the system.
 pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
-    let class = Class {
+    let signature = Signature {
         oracle: SPEC,
         detail: error.message.clone(),
     };
@@ -175,11 +175,11 @@ pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
         "the spec cannot be evaluated for this event\n{}",
         error.to_diagnostic().render(sources)
     );
-    Failure::new(class, event.to_owned(), reason)
+    Failure::new(signature, event.to_owned(), reason)
 }
 
-fn class(detail: String) -> Class {
-    Class {
+fn signature(detail: String) -> Signature {
+    Signature {
         oracle: ORACLE,
         detail: one_line(&detail),
     }
@@ -187,12 +187,12 @@ fn class(detail: String) -> Class {
 
 /// Reports a false invariant. `why` is the result of [`describe_invariant`].
 pub fn broken(name: &str, event: &str, why: &str) -> Failure {
-    let class = Class {
+    let signature = Signature {
         oracle: INVARIANT,
         detail: name.to_owned(),
     };
     let reason = format!("the invariant {name} is false after this step\n{why}");
-    Failure::new(class, event.to_owned(), reason)
+    Failure::new(signature, event.to_owned(), reason)
 }
 
 /// Reports that a conjunct of [`AFTER_HEALING`] has stayed false. `wait` says how the cluster has
@@ -270,9 +270,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_class_is_one_line() {
+    fn a_signature_is_one_line() {
         assert_eq!(
-            class("a\n   /\\ b".to_owned()).to_string(),
+            signature("a\n   /\\ b".to_owned()).to_string(),
             "conformance: a /\\ b"
         );
     }
@@ -290,7 +290,7 @@ mod tests {
     #[test]
     fn an_unmapped_event_says_what_to_do() {
         let failure = unmapped(&Event::new("Vote"), "the spec defines Votes");
-        assert_eq!(failure.class.detail, "Vote has no action");
+        assert_eq!(failure.signature.detail, "Vote has no action");
         assert!(
             failure.reason.contains("the spec defines Votes"),
             "{}",

@@ -8,7 +8,7 @@ use super::Model;
 use super::failures;
 use crate::failure::Failure;
 use crate::observer::Observer;
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::trace::Event;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;

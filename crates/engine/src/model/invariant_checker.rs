@@ -9,7 +9,7 @@ use super::failures;
 use super::frontier::CheckedState;
 use super::view;
 use crate::failure::Failure;
-use modelfuzz_adapter::Options;
+use modelfuzz_core::Options;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{self, FastEvaluator, StateRef};
 use modelfuzz_tla::value::Permutation;

@@ -1,6 +1,6 @@
 //! A cache that finds string literals by their addresses.
 
-use modelfuzz_adapter::trace::Text;
+use modelfuzz_core::trace::Text;
 
 /// The number of bits in the index of a slot.
 const SLOT_BITS: u32 = 8;

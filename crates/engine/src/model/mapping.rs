@@ -5,7 +5,7 @@ use std::rc::Rc;
 use super::MappingError;
 use super::literal_cache::LiteralCache;
 use crate::values::{convert, node_value};
-use modelfuzz_adapter::trace::{Event, OBSERVATION, Text, Value};
+use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;

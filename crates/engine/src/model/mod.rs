@@ -30,9 +30,9 @@ use std::rc::Rc;
 
 use crate::failure::{self, Failure};
 use crate::observer::{ModelState, Observer, Visit};
-use modelfuzz_adapter::oracle::Kind;
-use modelfuzz_adapter::trace::Event;
-use modelfuzz_adapter::{Options, SpecFiles};
+use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::trace::Event;
+use modelfuzz_core::{Options, SpecFiles};
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::loader::Memory as Files;
@@ -140,7 +140,7 @@ impl Model {
         }
 
         let mut requirements = Vec::new();
-        if options.oracles.has(Kind::Liveness) {
+        if options.oracles.has(OracleKind::Liveness) {
             requirements = spec
                 .requirements()
                 .map_err(|error| load_error(&spec, error))?;
@@ -521,7 +521,7 @@ impl Model {
 
     /// Returns whether a failure only excludes its state. Errors of the spec always end the check.
     fn may_skip(&self, failure: &Failure) -> bool {
-        self.violations == Violations::Skip && failure.class.oracle == failure::INVARIANT
+        self.violations == Violations::Skip && failure.signature.oracle == failure::INVARIANT
     }
 
     /// Checks a state and returns it with its view.

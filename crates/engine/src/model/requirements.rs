@@ -6,7 +6,7 @@
 //!
 //! If several states match the events, a condition gets the value that is better for the system.
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::StateRef;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::{Condition, EvalError, ExprId, Fairness, Formula, Requirement};

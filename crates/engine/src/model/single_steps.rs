@@ -1,6 +1,6 @@
 //! Steps from one state, for searches that keep the matching states themselves.
 
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::trace::Event;
 use modelfuzz_tla::{ActionId, Evaluator, Spec, State};
 
 use super::failures;

@@ -1,7 +1,7 @@
 //! The definitions with which a spec controls the stable phase: [`AFTER_HEALING`], [`TOLERATED`],
 //! [`SERVING_NODES`] and [`STABLE_ROUNDS`].
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::value::Value;

@@ -3,11 +3,11 @@
 
 mod replication;
 
-use modelfuzz_adapter::observation::Observation;
-use modelfuzz_adapter::oracle::{Kind, Selection};
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::observation::Observation;
+use modelfuzz_core::oracle::{OracleKind, Selection};
+use modelfuzz_core::trace::Event;
 
-use crate::failure::{Class, Failure};
+use crate::failure::{Failure, Signature};
 use replication::{Agreement, Commit, Durability, Leaders, Quorum};
 
 /// A violation that an oracle without a spec found.
@@ -25,12 +25,12 @@ impl Violation {
         Violation { name, reason }
     }
 
-    fn into_failure(self, oracle: Kind, event: &Event) -> Failure {
-        let class = Class {
+    fn into_failure(self, oracle: OracleKind, event: &Event) -> Failure {
+        let signature = Signature {
             oracle: oracle.name(),
             detail: self.name.to_owned(),
         };
-        Failure::new(class, event.to_string(), self.reason)
+        Failure::new(signature, event.to_string(), self.reason)
     }
 }
 
@@ -46,7 +46,7 @@ pub(super) trait Oracle {
 /// The selected oracles that need no spec.
 #[expect(missing_debug_implementations, reason = "oracles have nothing to show")]
 pub struct Oracles {
-    all: Vec<(Kind, Box<dyn Oracle>)>,
+    all: Vec<(OracleKind, Box<dyn Oracle>)>,
 }
 
 impl Oracles {
@@ -88,15 +88,17 @@ impl Oracles {
     }
 }
 
-fn create_oracle(kind: Kind) -> Option<Box<dyn Oracle>> {
+fn create_oracle(kind: OracleKind) -> Option<Box<dyn Oracle>> {
     Some(match kind {
         // The model, the API spec and the execution make these checks.
-        Kind::Conformance | Kind::Linearizability | Kind::Liveness => return None,
-        Kind::Agreement => Box::new(Agreement::default()),
-        Kind::Quorum => Box::new(Quorum::default()),
-        Kind::Commit => Box::new(Commit::default()),
-        Kind::Leader => Box::new(Leaders::default()),
-        Kind::Durability => Box::new(Durability::default()),
+        OracleKind::Conformance | OracleKind::Linearizability | OracleKind::Liveness => {
+            return None;
+        }
+        OracleKind::Agreement => Box::new(Agreement::default()),
+        OracleKind::Quorum => Box::new(Quorum::default()),
+        OracleKind::Commit => Box::new(Commit::default()),
+        OracleKind::Leader => Box::new(Leaders::default()),
+        OracleKind::Durability => Box::new(Durability::default()),
     })
 }
 

@@ -1,9 +1,9 @@
 //! Oracles for replicated logs: leaders, commit indices, applied entries, quorums and durability.
 
 use super::{Oracle, Violation};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::{Entry, Observation};
-use modelfuzz_adapter::trace::Fields;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::observation::{Entry, Observation};
+use modelfuzz_core::trace::Fields;
 use modelfuzz_tla::hash::Map;
 
 /// A limit far above real logs, so that a wrong index does not use up the memory.

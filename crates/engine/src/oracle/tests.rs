@@ -1,8 +1,8 @@
 //! Tests of the oracles without a spec, with short histories of three nodes.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::Entry;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::observation::Entry;
+use modelfuzz_core::trace::Value;
 
 use super::*;
 
@@ -35,7 +35,7 @@ fn check(oracle: &str, history: &[Observation]) -> Result<(), Failure> {
 #[track_caller]
 fn assert_fails(oracle: &str, history: &[Observation], reason: &str) {
     let failure = check(oracle, history).unwrap_err();
-    assert_eq!(failure.class.oracle, oracle);
+    assert_eq!(failure.signature.oracle, oracle);
     assert!(failure.reason.contains(reason), "{failure}");
 }
 

@@ -13,11 +13,11 @@
 //!
 //! Independent choices rarely meet these moments, and rarely let a fault last until the other nodes
 //! have noticed it. The ticks of the target must
-//! [deliver messages](modelfuzz_adapter::Runtime::ticks_deliver_messages).
+//! [deliver messages](modelfuzz_core::Runtime::ticks_deliver_messages).
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Rng};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
 
 use super::rare_lines::RareLines;
 use super::{Effect, Kinds, Scheduler, one_of};
@@ -103,14 +103,14 @@ impl Aimed {
         let share = others.len().max(1) as u32;
 
         self.harms.clear();
-        if self.kinds.contains(&Kind::Crash) {
+        if self.kinds.contains(&ChoiceKind::Crash) {
             self.harms.push((Harm::Crash, 4 * share));
             self.harms.push((Harm::CrashAll, share));
             for (position, weight) in self.kinds.restart_faults() {
                 self.harms.push((Harm::Restart(*position), weight * share));
             }
         }
-        if self.kinds.contains(&Kind::Partition) && self.nodes > 1 {
+        if self.kinds.contains(&ChoiceKind::Partition) && self.nodes > 1 {
             self.harms.push((Harm::Isolate, 4 * share));
         }
         for position in others {
@@ -168,7 +168,11 @@ impl Aimed {
             _ => {
                 let mut choices = vec![call];
                 for _ in 0..rng.within(0, 3) {
-                    choices.push(Choice::from_parts(Kind::Deliver, rng.byte(), rng.byte()));
+                    choices.push(Choice::from_parts(
+                        ChoiceKind::Deliver,
+                        rng.byte(),
+                        rng.byte(),
+                    ));
                 }
                 [choices, fault].concat()
             }
@@ -182,8 +186,8 @@ impl Aimed {
             return choices;
         };
 
-        let crash = Choice::from_parts(Kind::Crash, rng.byte(), node.0);
-        let from_table = |position| Choice::from_parts(Kind::Fault(position), 0, node.0);
+        let crash = Choice::from_parts(ChoiceKind::Crash, rng.byte(), node.0);
+        let from_table = |position| Choice::from_parts(ChoiceKind::Fault(position), 0, node.0);
         match self.harms[index].0 {
             Harm::Crash => self.kinds.push(&mut choices, crash, rng),
             // The crash of a node that is down goes to another node.

@@ -3,9 +3,9 @@
 //! Most schedulers know the unused kinds of a target. But macros and the novelty scheduler draw all
 //! kinds, and no scheduler knows about variants.
 
-use modelfuzz_adapter::LeftOut;
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::schedule::{Choice, Rng};
+use modelfuzz_core::LeftOut;
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::schedule::{Choice, Rng};
 
 use super::{Effect, Scheduler};
 use crate::features::Place;

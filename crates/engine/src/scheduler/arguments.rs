@@ -10,9 +10,9 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::operation::{Operation, Range, SESSION};
-use modelfuzz_adapter::schedule::{Call, Rng};
-use modelfuzz_adapter::trace::{Event, Fields, OBSERVATION, Text, Value};
+use modelfuzz_core::operation::{Domain, Operation, SESSION};
+use modelfuzz_core::schedule::{Call, Rng};
+use modelfuzz_core::trace::{Event, Fields, OBSERVATION, Text, Value};
 
 use super::one_of;
 
@@ -79,12 +79,12 @@ impl Arguments {
         }
     }
 
-    fn draw_new(&self, range: &Range, nodes: u8, rng: &mut Rng) -> u8 {
+    fn draw_new(&self, range: &Domain, nodes: u8, rng: &mut Rng) -> u8 {
         match range {
-            Range::OneOf(values) => rng.below(values.len()) as u8,
-            Range::Node => rng.below(nodes.into()) as u8,
-            Range::Result { operations, .. } => self.draw_result(operations, rng),
-            Range::Fresh => unreachable!("a schedule does not choose fresh values"),
+            Domain::OneOf(values) => rng.below(values.len()) as u8,
+            Domain::Node => rng.below(nodes.into()) as u8,
+            Domain::Result { operations, .. } => self.draw_result(operations, rng),
+            Domain::Fresh => unreachable!("a schedule does not choose fresh values"),
         }
     }
 
@@ -106,7 +106,7 @@ mod tests {
 
     /// Draws two calls in each of 300 executions. The calls 1 to 40 have succeeded before, and those
     /// with odd numbers are `put`.
-    fn pairs(range: Range) -> Vec<[Call; 2]> {
+    fn pairs(range: Domain) -> Vec<[Call; 2]> {
         let operation = Operation::new("use").with("argument", range);
         let rng = &mut Rng::new(1);
 
@@ -129,7 +129,7 @@ mod tests {
 
     #[test]
     fn most_results_are_recent() {
-        let calls = pairs(Range::result("put", "")).concat();
+        let calls = pairs(Domain::result("put", "")).concat();
         let count = |number| {
             calls
                 .iter()
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_range_with_neighbours_gets_all_three_distances() {
-        let calls = pairs(Range::near_result("put", "")).concat();
+        let calls = pairs(Domain::near_result("put", "")).concat();
 
         for distance in -1..=1 {
             assert!(calls.iter().any(|call| call.distance(0) == distance));
@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn calls_often_share_one_of_many_keys() {
-        let pairs = pairs(Range::keys(100));
+        let pairs = pairs(Domain::keys(100));
         let equal = pairs
             .iter()
             .filter(|[first, second]| first == second)

@@ -9,9 +9,9 @@
 //!                          call n2 failover
 //! ```
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::operation::{Operation, Operations, Range};
-use modelfuzz_adapter::schedule::{Call, Choice, NodeRef, Rng};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::operation::{Domain, Operation, Operations};
+use modelfuzz_core::schedule::{Call, Choice, NodeRef, Rng};
 
 use super::arguments::Arguments;
 use super::sessions::{STATEMENTS_PER_CALL, Sessions, is_end};
@@ -108,7 +108,7 @@ impl Calls {
 
         let all = self.operations.clone();
         for (_, range) in &all[position].arguments {
-            if let Range::Result { operations, .. } = range {
+            if let Domain::Result { operations, .. } = range {
                 self.select_one(|other| operations.contains(&other.name), rng);
             }
         }
@@ -228,8 +228,8 @@ impl Scheduler for WithCalls {
 mod tests {
     use std::collections::BTreeSet;
 
-    use modelfuzz_adapter::schedule::Kind;
-    use modelfuzz_adapter::schedule::text::TextFormat;
+    use modelfuzz_core::schedule::ChoiceKind;
+    use modelfuzz_core::schedule::text::TextFormat;
 
     use super::*;
     use crate::scheduler::outages::Outages;
@@ -239,12 +239,12 @@ mod tests {
     #[test]
     fn schedulers_draw_each_operation_with_each_argument_on_each_node() {
         let operations = Operations::new([
-            Operation::new("get").with("key", Range::keys(2)),
+            Operation::new("get").with("key", Domain::keys(2)),
             Operation::new("never").with_weight(0),
-            Operation::new("follow").with("leader", Range::Node),
+            Operation::new("follow").with("leader", Domain::Node),
         ])
         .unwrap();
-        let unused = [Kind::Write, Kind::Read];
+        let unused = [ChoiceKind::Write, ChoiceKind::Read];
         let calls = Calls::new(operations.clone());
 
         let schedulers: [Box<dyn Scheduler>; 2] = [
@@ -266,7 +266,7 @@ mod tests {
         for mut choices in drawn {
             assert!(!choices.iter().any(|choice| unused.contains(&choice.kind())));
 
-            choices.retain(|choice| choice.kind() == Kind::Call);
+            choices.retain(|choice| choice.kind() == ChoiceKind::Call);
             let texts = BTreeSet::from_iter(choices.iter().map(|call| format.show(*call)));
             assert_eq!(texts.len(), 3 * (2 + 3), "{texts:?}");
         }
@@ -277,7 +277,7 @@ mod tests {
         let rare = |name| Operation::new(name).with_weight(1);
         let mut operations = vec![
             rare("grant"),
-            rare("revoke").with("lease", Range::result("grant", "")),
+            rare("revoke").with("lease", Domain::result("grant", "")),
             rare("compact"),
             Operation::new("never").with_weight(0),
         ];
@@ -298,8 +298,8 @@ mod tests {
 
     #[test]
     fn most_commits_follow_a_statement_of_their_session() {
-        let with_session = |name| Operation::new(name).with("session", Range::keys(3));
-        let read = with_session("read").with("key", Range::keys(1));
+        let with_session = |name| Operation::new(name).with("session", Domain::keys(3));
+        let read = with_session("read").with("key", Domain::keys(1));
         let operations = Operations::new([read, with_session("commit").with_weight(20)]);
         let mut scheduler =
             Calls::new(operations.unwrap()).add_to(Box::new(Random::with_macros(0)));

@@ -1,9 +1,9 @@
 //! Creates the schedulers for a target.
 
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
-use modelfuzz_adapter::trace::Trace;
-use modelfuzz_adapter::{Description, LeftOut, Profile};
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng, Schedule};
+use modelfuzz_core::trace::Trace;
+use modelfuzz_core::{Description, LeftOut, Profile};
 
 use super::aimed::Aimed;
 use super::allowed::Allowed;
@@ -50,7 +50,7 @@ impl Factory {
     /// Prepares the schedulers for a target.
     pub fn new(description: &Description, profile: &Profile) -> Factory {
         let unused = profile.not_drawn();
-        let has_calls = !unused.contains(&Kind::Call);
+        let has_calls = !unused.contains(&ChoiceKind::Call);
 
         Factory {
             kinds: Kinds::new(description.faults, &unused),
@@ -148,9 +148,9 @@ impl System for UnknownSystem {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::operation::{Operation, Operations};
-    use modelfuzz_adapter::schedule::Unsynced;
-    use modelfuzz_adapter::{Runtime, Variant};
+    use modelfuzz_core::operation::{Operation, Operations};
+    use modelfuzz_core::schedule::Unsynced;
+    use modelfuzz_core::{Runtime, Variant};
 
     use super::*;
     use crate::scheduler::toy::Relay;
@@ -159,7 +159,7 @@ mod tests {
     fn no_scheduler_draws_a_choice_that_is_left_out() {
         let profile = Profile {
             left_out: LeftOut {
-                kinds: vec![Kind::Drop],
+                kinds: vec![ChoiceKind::Drop],
                 variants: vec![Variant::Crash(Unsynced::Lost)],
                 ..LeftOut::default()
             },
@@ -205,14 +205,17 @@ mod tests {
         };
         let profile = Profile {
             operations: Operations::new([Operation::new("get")]).unwrap(),
-            unused: vec![Kind::Write, Kind::Read],
+            unused: vec![ChoiceKind::Write, ChoiceKind::Read],
             ..Profile::default()
         };
 
         let schedule = Factory::new(&description, &profile).random_schedule(&mut Rng::new(1), 100);
 
         let kinds = Vec::from_iter(schedule.0.iter().map(|choice| choice.kind()));
-        assert!(kinds.contains(&Kind::Call) && !kinds.contains(&Kind::Write));
-        assert_eq!(kinds[97..], [Kind::Heal, Kind::Restart, Kind::Tick]);
+        assert!(kinds.contains(&ChoiceKind::Call) && !kinds.contains(&ChoiceKind::Write));
+        assert_eq!(
+            kinds[97..],
+            [ChoiceKind::Heal, ChoiceKind::Restart, ChoiceKind::Tick]
+        );
     }
 }

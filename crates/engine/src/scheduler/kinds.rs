@@ -4,13 +4,13 @@
 //! draws an ordinary crash, and [`Kinds::push`] may add such a fault instead. So an execution has
 //! about as many crashes with these faults as without them.
 
-use modelfuzz_adapter::schedule::fault::{Fault, FaultTable, Role};
-use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Rng};
+use modelfuzz_core::schedule::fault::{Fault, FaultTable, Role};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
 
 /// The kinds of choice that schedulers draw.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Kinds {
-    all: Vec<Kind>,
+    all: Vec<ChoiceKind>,
     faults: FaultTable,
     /// The positions of the faults that schedulers draw directly.
     additional: Vec<u8>,
@@ -34,12 +34,12 @@ impl Kinds {
     ///
     /// If the target has calls, schedulers draw writes and reads instead.
     /// The module `calls` replaces them.
-    pub fn new(faults: FaultTable, unused: &[Kind]) -> Kinds {
-        let has_calls = !unused.contains(&Kind::Call);
+    pub fn new(faults: FaultTable, unused: &[ChoiceKind]) -> Kinds {
+        let has_calls = !unused.contains(&ChoiceKind::Call);
         let all = faults.all_kinds().filter(|kind| match kind {
-            Kind::Heal => true,
-            Kind::Call => false,
-            Kind::Write | Kind::Read if has_calls => true,
+            ChoiceKind::Heal => true,
+            ChoiceKind::Call => false,
+            ChoiceKind::Write | ChoiceKind::Read if has_calls => true,
             _ => !unused.contains(kind),
         });
 
@@ -53,7 +53,7 @@ impl Kinds {
         };
         for (position, row) in faults.rows() {
             match row.role {
-                _ if unused.contains(&Kind::Fault(position)) => {}
+                _ if unused.contains(&ChoiceKind::Fault(position)) => {}
                 Role::Additional => kinds.additional.push(position),
                 Role::Crash { weight, .. } => kinds.crashes.push((position, weight)),
                 Role::Restart { weight } => kinds.restarts.push((position, weight)),
@@ -85,12 +85,13 @@ impl Kinds {
 
     /// Returns whether the target has a fault, but schedulers do not draw it.
     pub(super) fn is_turned_off(&self, fault: Fault) -> bool {
-        usize::from(fault.kind) < self.faults.0.len() && !self.contains(&Kind::Fault(fault.kind))
+        usize::from(fault.kind) < self.faults.0.len()
+            && !self.contains(&ChoiceKind::Fault(fault.kind))
     }
 
     /// Returns whether a kind only replaces crashes, restarts or ticks.
-    pub(super) fn is_replacement(&self, kind: Kind) -> bool {
-        matches!(kind, Kind::Fault(position) if !self.additional.contains(&position))
+    pub(super) fn is_replacement(&self, kind: ChoiceKind) -> bool {
+        matches!(kind, ChoiceKind::Fault(position) if !self.additional.contains(&position))
     }
 
     /// Appends a choice that a scheduler has drawn, or the choices that replace it. A fault gets
@@ -138,9 +139,9 @@ impl Kinds {
 }
 
 impl std::ops::Deref for Kinds {
-    type Target = [Kind];
+    type Target = [ChoiceKind];
 
-    fn deref(&self) -> &[Kind] {
+    fn deref(&self) -> &[ChoiceKind] {
         &self.all
     }
 }

@@ -5,8 +5,8 @@
 //! node and one to four peers: the nodes after the first one. Node numbers wrap around, so the same
 //! macro works in clusters of any size.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef, Rng, Unsynced};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef, Rng, Unsynced};
 
 /// The maximum number of peers.
 pub const MAX_PEERS: u8 = 4;
@@ -237,7 +237,7 @@ fn heal_and_exchange(group: Group) -> Vec<Choice> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_adapter::schedule::Schedule;
+    use modelfuzz_core::schedule::Schedule;
 
     fn text(name: &str, first: u8, peers: u8) -> String {
         let sequence = ALL.iter().find(|sequence| sequence.name == name).unwrap();

@@ -26,10 +26,10 @@ pub use factory::{Algorithm, Factory};
 pub use kinds::Kinds;
 pub use random::Random;
 
-use modelfuzz_adapter::cluster::{Applied, Movement, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Rng};
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::cluster::{Applied, Movement, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, Rng};
+use modelfuzz_core::trace::Event;
 
 use crate::features::Place;
 
@@ -92,7 +92,7 @@ pub(crate) fn choose_effective(
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::trace::Trace;
+    use modelfuzz_core::trace::Trace;
 
     use super::*;
     use toy::Relay;

@@ -3,11 +3,11 @@
 use super::words::words;
 use super::{Effect, Kinds, Random, Scheduler};
 use crate::features::Place;
-use modelfuzz_adapter::cluster::{Moved, Movement, Pending, PendingLinks, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::fault::Fault;
-use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_core::cluster::{Moved, Movement, Pending, PendingLinks, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::Fault;
+use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, Rng};
+use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::hash::{Map, stable64};
 
 /// The percentage of draws that are macros, as in random schedules.
@@ -155,7 +155,7 @@ impl NoveltyScheduler {
         let mut kinds = 0u64;
         for choice in drawn {
             let number = match choice.kind() {
-                kind @ Kind::Fault(position) => u64::from(kind.code()) + u64::from(position),
+                kind @ ChoiceKind::Fault(position) => u64::from(kind.code()) + u64::from(position),
                 kind => u64::from(kind.code()),
             };
             kinds = kinds.wrapping_mul(13).wrapping_add(number + 1);
@@ -299,7 +299,7 @@ impl NoveltyScheduler {
 mod tests {
     use super::*;
     use crate::scheduler::toy::{Relay, pending};
-    use modelfuzz_adapter::trace::Trace;
+    use modelfuzz_core::trace::Trace;
 
     /// Returns the choices of several executions with 60 choices each.
     fn choices(same_kind: bool, executions: u64) -> Vec<Choice> {
@@ -322,7 +322,7 @@ mod tests {
         choices
     }
 
-    fn share(choices: &[Choice], kind: Kind) -> f64 {
+    fn share(choices: &[Choice], kind: ChoiceKind) -> f64 {
         let matching = choices.iter().filter(|choice| choice.kind() == kind);
         matching.count() as f64 / choices.len() as f64
     }
@@ -335,7 +335,7 @@ mod tests {
         let chance = |kind| share(&drawn, kind);
         let (free, kept) = (choices(false, 200), choices(true, 200));
 
-        for kind in [Kind::Duplicate, Kind::Reorder] {
+        for kind in [ChoiceKind::Duplicate, ChoiceKind::Reorder] {
             assert!(
                 share(&free, kind) > 1.5 * chance(kind),
                 "{kind:?}: {} of {}",

@@ -3,12 +3,12 @@
 //! For example, the primary crashes, a client writes, and two seconds pass before the restart.
 //! Servers notice a failure only after such a time. The other schedulers repair most faults sooner.
 //! They also isolate nodes by leaving messages in the network, which has no effect if a tick
-//! [delivers these messages](modelfuzz_adapter::Runtime::ticks_deliver_messages).
+//! [delivers these messages](modelfuzz_core::Runtime::ticks_deliver_messages).
 
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng};
 
 /// The maximum number of choices between two ticks.
 const MAX_CHOICES: usize = 5;
@@ -45,13 +45,15 @@ impl Scheduler for Outages {
         for kind in self.kinds.iter() {
             let weight = one_of([1, 2, 4], rng);
             self.weights.push(match kind {
-                Kind::Tick => 0,
+                ChoiceKind::Tick => 0,
                 // Restarts outweigh crashes, so that a majority is usually up.
-                Kind::Restart => 8,
-                Kind::Heal => weight,
+                ChoiceKind::Restart => 8,
+                ChoiceKind::Heal => weight,
                 _ if self.kinds.is_replacement(*kind) => 0,
                 _ if rng.percent(25) => 0,
-                Kind::Crash | Kind::Deliver | Kind::Write | Kind::Read => 2 * weight,
+                ChoiceKind::Crash | ChoiceKind::Deliver | ChoiceKind::Write | ChoiceKind::Read => {
+                    2 * weight
+                }
                 _ => weight,
             });
         }
@@ -64,7 +66,7 @@ impl Scheduler for Outages {
 
         let kind = if self.choices_before_tick == 0 {
             self.choices_before_tick = rng.within(1, MAX_CHOICES);
-            Kind::Tick
+            ChoiceKind::Tick
         } else {
             self.choices_before_tick -= 1;
             let drawn = rng.weighted(self.weights.iter().copied());
@@ -92,14 +94,19 @@ mod tests {
             outages.begin(100, None, rng);
             kinds.extend((0..100).map(|_| outages.next(&Relay::new(3), rng).kind()));
         }
-        kinds.retain(|kind| matches!(kind, Kind::Crash | Kind::Tick | Kind::Restart));
+        kinds.retain(|kind| {
+            matches!(
+                kind,
+                ChoiceKind::Crash | ChoiceKind::Tick | ChoiceKind::Restart
+            )
+        });
 
         let after_crash = |kind| {
             kinds
                 .windows(2)
-                .filter(|pair| *pair == [Kind::Crash, kind])
+                .filter(|pair| *pair == [ChoiceKind::Crash, kind])
                 .count()
         };
-        assert!(after_crash(Kind::Tick) > 2 * after_crash(Kind::Restart));
+        assert!(after_crash(ChoiceKind::Tick) > 2 * after_crash(ChoiceKind::Restart));
     }
 }

@@ -3,8 +3,8 @@
 use super::{Kinds, Scheduler};
 use crate::features::Place;
 use crate::scheduler::macros::Macro;
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng, Schedule};
 
 /// The percentage of draws that are faults of the target's table, if the target has some.
 const FAULT_PERCENT: u8 = 4;
@@ -14,19 +14,19 @@ const FAULT_PERCENT: u8 = 4;
 /// With a small consensus protocol of three nodes, these frequencies reached 36 % more distinct
 /// states in 20,000 schedules than 17 deliveries and 2 each of reorderings, timeouts and writes.
 /// With fewer timeouts and writes, many deliveries find no message.
-const FREQUENCIES: [(Kind, u32); 12] = [
-    (Kind::Deliver, 15),
-    (Kind::Reorder, 1),
-    (Kind::Drop, 1),
-    (Kind::Duplicate, 1),
-    (Kind::Timeout, 4),
-    (Kind::Tick, 1),
-    (Kind::Write, 3),
-    (Kind::Read, 1),
-    (Kind::Crash, 1),
-    (Kind::Restart, 2),
-    (Kind::Partition, 1),
-    (Kind::Heal, 1),
+const FREQUENCIES: [(ChoiceKind, u32); 12] = [
+    (ChoiceKind::Deliver, 15),
+    (ChoiceKind::Reorder, 1),
+    (ChoiceKind::Drop, 1),
+    (ChoiceKind::Duplicate, 1),
+    (ChoiceKind::Timeout, 4),
+    (ChoiceKind::Tick, 1),
+    (ChoiceKind::Write, 3),
+    (ChoiceKind::Read, 1),
+    (ChoiceKind::Crash, 1),
+    (ChoiceKind::Restart, 2),
+    (ChoiceKind::Partition, 1),
+    (ChoiceKind::Heal, 1),
 ];
 
 /// Draws independent random choices, and sometimes a whole macro.
@@ -78,7 +78,7 @@ impl Random {
     pub(super) fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
         let faults = self.kinds.additional_faults();
         if !faults.is_empty() && rng.percent(FAULT_PERCENT) {
-            let kind = Kind::Fault(*rng.pick(faults).expect("the list is not empty"));
+            let kind = ChoiceKind::Fault(*rng.pick(faults).expect("the list is not empty"));
             self.kinds
                 .push(choices, Choice::from_parts(kind, 0, rng.byte()), rng);
         } else if rng.percent(self.macros) {
@@ -126,7 +126,7 @@ impl Scheduler for Random {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable};
+    use modelfuzz_core::schedule::fault::{FaultKind, FaultTable};
 
     use super::*;
 
@@ -148,17 +148,19 @@ mod tests {
     #[test]
     fn only_the_faults_that_the_target_uses_are_drawn() {
         const FAULTS: FaultTable = FaultTable(&[FaultKind::new("a"), FaultKind::new("b")]);
-        let drawn = |unused: &[Kind]| {
+        let drawn = |unused: &[ChoiceKind]| {
             let random = Random::with_macros(10).with_faults(&Kinds::new(FAULTS, unused));
             let choices = random.schedule(&mut Rng::new(1), 10_000).0;
             [0, 1].map(|position| {
                 let kinds = choices.iter().map(|choice| choice.kind());
-                kinds.filter(|kind| *kind == Kind::Fault(position)).count()
+                kinds
+                    .filter(|kind| *kind == ChoiceKind::Fault(position))
+                    .count()
             })
         };
 
-        assert_eq!(drawn(&[Kind::Fault(0), Kind::Fault(1)]), [0, 0]);
-        let [a, b] = drawn(&[Kind::Fault(0)]);
+        assert_eq!(drawn(&[ChoiceKind::Fault(0), ChoiceKind::Fault(1)]), [0, 0]);
+        let [a, b] = drawn(&[ChoiceKind::Fault(0)]);
         assert!(a == 0 && b > 100, "{a} and {b}");
         assert!(drawn(&[]).iter().all(|count| *count > 50));
     }

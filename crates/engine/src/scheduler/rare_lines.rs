@@ -1,6 +1,6 @@
 //! Finds the lines of the output that few executions print.
 
-use modelfuzz_adapter::cluster::kind_of_line;
+use modelfuzz_core::cluster::kind_of_line;
 use modelfuzz_tla::hash::Map;
 
 /// A kind of line is rare if at most one in this many executions has printed it.

@@ -18,9 +18,9 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::schedule::{Choice, NodeRef, Rng};
-use modelfuzz_adapter::trace::{Event, Fields, OBSERVATION};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::schedule::{Choice, NodeRef, Rng};
+use modelfuzz_core::trace::{Event, Fields, OBSERVATION};
 
 use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
@@ -37,7 +37,7 @@ const INSTANT_PERCENTS: [u8; 4] = [0, 50, 90, 100];
 const REPAIR_LENGTH: usize = 3;
 
 /// A scheduler that adds ticks and repairs to the choices of another scheduler. The ticks of the target
-/// must [deliver messages](modelfuzz_adapter::Runtime::ticks_deliver_messages).
+/// must [deliver messages](modelfuzz_core::Runtime::ticks_deliver_messages).
 pub(super) struct Recovery {
     inner: Box<dyn Scheduler>,
     limit: usize,
@@ -192,8 +192,8 @@ impl Scheduler for Recovery {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::operation::{Operation, Operations};
-    use modelfuzz_adapter::schedule::Kind;
+    use modelfuzz_core::operation::{Operation, Operations};
+    use modelfuzz_core::schedule::ChoiceKind;
 
     use super::*;
     use crate::scheduler::calls::Calls;
@@ -224,7 +224,7 @@ mod tests {
         let mut letters = String::new();
         while letters.len() < 14 {
             let choice = scheduler.next(&Relay::new(3), rng);
-            if choice.kind() == Kind::Restart {
+            if choice.kind() == ChoiceKind::Restart {
                 scheduler.observe(Effect::Skipped);
                 continue;
             }
@@ -235,7 +235,7 @@ mod tests {
             } else {
                 &text[..1]
             };
-            if choice.kind() == Kind::Call {
+            if choice.kind() == ChoiceKind::Call {
                 for name in ["observe Called"].into_iter().chain(outcome) {
                     scheduler.observe(Effect::Event(
                         &Event::new(name).with("call", letters.len() as u64),

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::operation::{Operation, Operations, Range, SESSION};
-use modelfuzz_adapter::schedule::{Call, Rng};
+use modelfuzz_core::operation::{Domain, Operation, Operations, SESSION};
+use modelfuzz_core::schedule::{Call, Rng};
 
 /// The number of statements that take the place of one call.
 pub(super) const STATEMENTS_PER_CALL: u8 = 3;
@@ -51,5 +51,5 @@ pub(super) fn is_end(operation: &Operation) -> bool {
 /// Returns the position of the session among the arguments that a schedule chooses.
 fn position(operation: &Operation) -> Option<usize> {
     let mut arguments = operation.chosen_arguments();
-    arguments.position(|(name, range)| name == SESSION && matches!(range, Range::OneOf(_)))
+    arguments.position(|(name, range)| name == SESSION && matches!(range, Domain::OneOf(_)))
 }

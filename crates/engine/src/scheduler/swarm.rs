@@ -7,8 +7,8 @@
 use super::macros::Macro;
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
-use modelfuzz_adapter::cluster::{Pending, PendingLinks, System};
-use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
+use modelfuzz_core::cluster::{Pending, PendingLinks, System};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, Rng};
 
 /// The weight of deliveries. The weights of the other kinds are random.
 const DELIVERY_WEIGHT: u32 = 1500;
@@ -73,11 +73,13 @@ impl Swarm {
         for kind in self.kinds.iter() {
             let weight = one_of(WEIGHTS, rng);
             phase.weights.push(match kind {
-                Kind::Deliver => DELIVERY_WEIGHT,
+                ChoiceKind::Deliver => DELIVERY_WEIGHT,
                 // Repairs have an effect only after a fault, so they are always on.
-                Kind::Restart | Kind::Heal => 4 * weight,
-                Kind::Timeout | Kind::Write | Kind::Read if rng.percent(75) => 2 * weight,
-                Kind::Timeout | Kind::Write | Kind::Read => 10,
+                ChoiceKind::Restart | ChoiceKind::Heal => 4 * weight,
+                ChoiceKind::Timeout | ChoiceKind::Write | ChoiceKind::Read if rng.percent(75) => {
+                    2 * weight
+                }
+                ChoiceKind::Timeout | ChoiceKind::Write | ChoiceKind::Read => 10,
                 _ if self.kinds.is_replacement(*kind) => 0,
                 _ if rng.percent(50) => weight,
                 _ => 0,
@@ -96,7 +98,7 @@ impl Swarm {
             1 => (30, None),
             _ => (0, Some(rng.below(self.nodes))),
         };
-        let may_hold = self.kinds.contains(&Kind::Reorder) && rng.percent(25);
+        let may_hold = self.kinds.contains(&ChoiceKind::Reorder) && rng.percent(25);
 
         self.phase.links.clear();
         for from in 0..self.nodes {
@@ -121,13 +123,13 @@ impl Swarm {
         let drawn = rng.weighted(self.phase.weights.iter().copied());
         let kind = self.kinds[drawn.expect("`heal` always has a weight")];
         let small = match kind {
-            Kind::Deliver => {
+            ChoiceKind::Deliver => {
                 let mut pending = std::mem::take(&mut self.pending);
                 self.draw_delivery(pending.read(system), rng);
                 self.pending = pending;
                 return;
             }
-            Kind::Write => rng.below(self.phase.max_writes) as u8,
+            ChoiceKind::Write => rng.below(self.phase.max_writes) as u8,
             _ => rng.byte(),
         };
         let choice = Choice::from_parts(kind, small, rng.byte());
@@ -213,7 +215,7 @@ mod tests {
         for _ in 0..200 {
             swarm.begin(0, None, &mut rng);
             without_crashes +=
-                usize::from(swarm.phase.weights[usize::from(Kind::Crash.code())] == 0);
+                usize::from(swarm.phase.weights[usize::from(ChoiceKind::Crash.code())] == 0);
         }
         assert!((70..130).contains(&without_crashes), "{without_crashes}");
     }

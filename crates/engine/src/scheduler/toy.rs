@@ -1,9 +1,9 @@
 //! A system for tests, whose nodes pass on the messages that they receive.
 
-use modelfuzz_adapter::cluster::{Applied, Pending, PendingLinks, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::cluster::{Applied, Pending, PendingLinks, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::trace::Trace;
 
 /// Returns links with pending messages.
 pub fn pending(links: &[(u8, u8, &[u64])]) -> Vec<Pending> {

@@ -1,6 +1,6 @@
 //! The words of a value: everything except its numbers. They distinguish kinds of messages.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::hash::stable64;
 
 /// Returns a hash of the words of a value.
@@ -55,7 +55,7 @@ impl Words {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::node::NodeId;
+    use modelfuzz_core::node::NodeId;
 
     use super::*;
 

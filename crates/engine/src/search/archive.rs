@@ -8,7 +8,7 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::rc::Rc;
 
-use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_core::schedule::Choice;
 use modelfuzz_tla::hash::Map;
 
 use crate::features::{Feature, Place, SIZE, Sink};
@@ -399,7 +399,7 @@ mod tests {
     #[test]
     fn a_prefix_has_the_place_of_its_rarest_feature() {
         let place = |node| Place {
-            node: modelfuzz_adapter::node::NodeId(node),
+            node: modelfuzz_core::node::NodeId(node),
             sender: None,
         };
 

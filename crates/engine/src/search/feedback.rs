@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use modelfuzz_adapter::cluster::Movement;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Configuration, Rng};
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::cluster::Movement;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, Configuration, Rng};
+use modelfuzz_core::trace::Event;
 
 use super::Recorder;
 use super::archive::Archive;

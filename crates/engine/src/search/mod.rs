@@ -3,8 +3,8 @@
 //! The search needs no libFuzzer:
 //!
 //! ```
-//! use modelfuzz_adapter::Target;
-//! use modelfuzz_adapter::schedule::Schedule;
+//! use modelfuzz_core::Target;
+//! use modelfuzz_core::schedule::Schedule;
 //! use modelfuzz_engine::execution::{Execution, SetUpError};
 //! use modelfuzz_engine::features::CoverageSource;
 //! use modelfuzz_engine::search::Search;
@@ -37,9 +37,9 @@ mod tests;
 
 use std::ops::Range;
 
-use modelfuzz_adapter::schedule::codec::encode;
-use modelfuzz_adapter::schedule::{Choice, Configuration, Rng, Schedule};
-use modelfuzz_adapter::{Options, Target, TargetOption};
+use modelfuzz_core::schedule::codec::encode;
+use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
+use modelfuzz_core::{Options, Target, TargetOption};
 use modelfuzz_tla::hash::{Map, stable64};
 
 use crate::execution::{Execution, Observer};

@@ -3,8 +3,8 @@
 //! ModelFuzz only swaps choices (Gulcan, Kulahcioglu Ozkan, Majumdar and Nagendra, OOPSLA 2025). The
 //! other mutations are those of libFuzzer, for choices instead of bytes.
 
-use modelfuzz_adapter::schedule::codec::{CHOICE_BYTES, encode};
-use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::schedule::codec::{CHOICE_BYTES, encode};
+use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 
 use crate::scheduler::Factory;
 
@@ -180,10 +180,10 @@ fn insert(choices: &mut Vec<Choice>, new: &[Choice], rng: &mut Rng) {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::operation::{Operation, Operations};
-    use modelfuzz_adapter::schedule::Kind;
-    use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable};
-    use modelfuzz_adapter::{Description, Profile};
+    use modelfuzz_core::operation::{Operation, Operations};
+    use modelfuzz_core::schedule::ChoiceKind;
+    use modelfuzz_core::schedule::fault::{FaultKind, FaultTable};
+    use modelfuzz_core::{Description, Profile};
 
     use super::*;
 
@@ -268,7 +268,7 @@ mod tests {
         };
         let profile = Profile {
             operations: Operations::new(operations).unwrap(),
-            unused: vec![Kind::Fault(1)],
+            unused: vec![ChoiceKind::Fault(1)],
             ..Profile::default()
         };
 
@@ -280,8 +280,9 @@ mod tests {
         });
 
         for seed in 0..500 {
-            let mut choices =
-                Vec::from([Kind::Fault(0), Kind::Call].map(|kind| Choice::from_parts(kind, 0, 0)));
+            let mut choices = Vec::from(
+                [ChoiceKind::Fault(0), ChoiceKind::Call].map(|kind| Choice::from_parts(kind, 0, 0)),
+            );
             mutator.mutate(&mut choices, &mut Rng::new(seed));
 
             for choice in choices {

@@ -1,10 +1,10 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{CheckError, Description, Runtime, SpecFiles, TargetError};
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{CheckError, Description, Runtime, SpecFiles, TargetError};
 
 use super::*;
 

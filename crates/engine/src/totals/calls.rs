@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::operation::Operations;
-use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz_core::operation::Operations;
+use modelfuzz_core::trace::{Event, Fields, Value};
 use modelfuzz_tla::hash::Map;
 
 use super::percent;

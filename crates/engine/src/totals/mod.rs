@@ -8,12 +8,12 @@ mod reached;
 
 use std::ops::Range;
 
-use modelfuzz_adapter::assertion::Assertion;
-use modelfuzz_adapter::cluster::Applied;
-use modelfuzz_adapter::oracle::Kind;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::trace::{Event, OBSERVATION};
-use modelfuzz_adapter::{LeftOut, Options};
+use modelfuzz_core::assertion::Assertion;
+use modelfuzz_core::cluster::Applied;
+use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::trace::{Event, OBSERVATION};
+use modelfuzz_core::{LeftOut, Options};
 use modelfuzz_tla::hash::Set;
 
 use crate::execution::Execution;
@@ -86,7 +86,8 @@ impl Totals {
             left_out: profile.left_out.clone(),
             left_out_choices: 0,
             skips_after_healing: has_after_healing
-                && !(options.oracles.has(Kind::Conformance) && options.oracles.has(Kind::Liveness)),
+                && !(options.oracles.has(OracleKind::Conformance)
+                    && options.oracles.has(OracleKind::Liveness)),
             new_choices: 0..0,
             is_new: false,
             has_choice: false,
@@ -129,7 +130,7 @@ impl Totals {
             return false;
         }
 
-        let Some(position) = self.ignored.position(&failure.class) else {
+        let Some(position) = self.ignored.position(&failure.signature) else {
             return false;
         };
         self.ended[position] += 1;

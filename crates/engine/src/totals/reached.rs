@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_adapter::Profile;
-use modelfuzz_adapter::assertion::{Assertion, Claim};
+use modelfuzz_core::Profile;
+use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::level::Level;
 

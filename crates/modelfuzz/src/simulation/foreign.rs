@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::cluster::foreign::ForeignCode;
-use modelfuzz_adapter::observation::declared;
-use modelfuzz_adapter::{Options, Profile, TargetError};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::cluster::foreign::ForeignCode;
+use modelfuzz_core::observation::declared;
+use modelfuzz_core::{Options, Profile, TargetError};
 
 use super::{FromOptions, Nodes, Simulation};
 

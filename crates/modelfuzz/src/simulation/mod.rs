@@ -9,11 +9,11 @@ use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 
-use modelfuzz_adapter::cluster::{NODES, System, check_nodes};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::schedule::fault::FaultTable;
-use modelfuzz_adapter::schedule::{Configuration, Kind};
-use modelfuzz_adapter::{
+use modelfuzz_core::cluster::{NODES, System, check_nodes};
+use modelfuzz_core::observation::Observe;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::schedule::{ChoiceKind, Configuration};
+use modelfuzz_core::{
     Api, Description, Liveness, Options, Profile, SpecFiles, Target, TargetError, TargetOption,
 };
 
@@ -65,8 +65,8 @@ pub struct Simulation<N> {
     ignored_events: Vec<&'static str>,
     ignored_failures: Vec<String>,
     required: Vec<String>,
-    left_out: Vec<Kind>,
-    unused: Vec<Kind>,
+    left_out: Vec<ChoiceKind>,
+    unused: Vec<ChoiceKind>,
     liveness: Liveness,
 }
 
@@ -134,7 +134,7 @@ impl<N> Simulation<N> {
     }
 
     /// Sets the maximum number of choices in a schedule. The default is 240.
-    pub fn choices(mut self, choices: usize) -> Self {
+    pub fn max_choices(mut self, choices: usize) -> Self {
         self.description.defaults.choices = choices;
         self
     }
@@ -299,21 +299,21 @@ impl<N> Simulation<N> {
     }
 
     /// Removes kinds of choice from all schedules, for faults that the system need not survive. For
-    /// example, nodes never crash without [`Kind::Crash`]. The stable phase still restarts nodes
+    /// example, nodes never crash without [`ChoiceKind::Crash`]. The stable phase still restarts nodes
     /// and fires timers.
-    pub fn leave_out(mut self, kinds: &[Kind]) -> Self {
+    pub fn leave_out(mut self, kinds: &[ChoiceKind]) -> Self {
         self.left_out.extend(kinds);
-        if kinds.contains(&Kind::Crash) {
-            self.left_out.push(Kind::Restart);
+        if kinds.contains(&ChoiceKind::Crash) {
+            self.left_out.push(ChoiceKind::Restart);
         }
         self
     }
 
-    /// Names kinds of choice that have no effect on the nodes, such as [`Kind::Tick`] for nodes
+    /// Names kinds of choice that have no effect on the nodes, such as [`ChoiceKind::Tick`] for nodes
     /// without a clock. The search then spends no time on them.
     ///
     /// `modelfuzz check-target` reports a kind that has an effect after all.
-    pub fn unused(mut self, kinds: &[Kind]) -> Self {
+    pub fn unused(mut self, kinds: &[ChoiceKind]) -> Self {
         self.unused.extend(kinds);
         self
     }

@@ -2,11 +2,11 @@
 
 use std::rc::Rc;
 
-use modelfuzz_adapter::cluster::{Checks, Cluster, Faults, Links, Node, System, Verdict};
-use modelfuzz_adapter::observation::declared;
-use modelfuzz_adapter::operation::{Operation, Operations};
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Liveness, Options, Profile, TargetError};
+use modelfuzz_core::cluster::{Checks, Cluster, Faults, Links, Node, System, Verdict};
+use modelfuzz_core::observation::declared;
+use modelfuzz_core::operation::{Operation, Operations};
+use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::{Liveness, Options, Profile, TargetError};
 
 use super::{FromOptions, Nodes, Simulation};
 
@@ -69,7 +69,7 @@ impl<N: Node + 'static> Simulation<N> {
     ///
     /// ```ignore
     /// simulation.operation(Operation::write())
-    /// simulation.operation(Operation::new("get").with("key", Range::keys(2)))
+    /// simulation.operation(Operation::new("get").with("key", Domain::keys(2)))
     /// ```
     pub fn operation(mut self, operation: Operation) -> Self {
         self.rust_nodes().operations.push(operation);
@@ -139,7 +139,7 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
     fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
         let mut unused = self.faults.unused();
         if N::LINKS != Links::Unordered {
-            unused.extend([Kind::Duplicate, Kind::Reorder]);
+            unused.extend([ChoiceKind::Duplicate, ChoiceKind::Reorder]);
         }
 
         Ok(Profile {

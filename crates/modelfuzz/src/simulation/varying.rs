@@ -3,11 +3,11 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use modelfuzz_adapter::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Configuration};
-use modelfuzz_adapter::trace::Trace;
-use modelfuzz_adapter::{CheckError, Options, TargetError, TargetOption};
+use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, Configuration};
+use modelfuzz_core::trace::Trace;
+use modelfuzz_core::{CheckError, Options, TargetError, TargetOption};
 
 /// Starts the nodes for options that all have their values.
 pub(super) type Start = Rc<dyn Fn(&Options) -> Result<Box<dyn System>, TargetError>>;

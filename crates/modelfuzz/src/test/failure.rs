@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{Failure, IgnoredFailures};
 use modelfuzz_engine::minimize::{self, FailedRun};
 use modelfuzz_engine::runner::Runner;
@@ -66,11 +66,11 @@ pub fn report_new(
         // The file has no events, because a fix changes them.
         let mut file = ReproFile::new(runner.target(), runner.options(), schedule);
         file.nodes = Some(runner.execution().nodes().to_string());
-        report += &store(folder, &file.with_class(&failure.class));
+        report += &store(folder, &file.with_signature(&failure.signature));
     }
 
     Ok(TestError::Failure {
-        cause: failure.class.to_string(),
+        cause: failure.signature.to_string(),
         explanation: report,
     })
 }
@@ -105,12 +105,12 @@ pub fn report_stored(
         return Ok(None);
     };
     let ignored = IgnoredFailures::of(runner.execution().profile());
-    if ignored.entry(&failure.class).is_some() {
+    if ignored.entry(&failure.signature).is_some() {
         return Ok(None);
     }
 
     Ok(Some(TestError::Failure {
-        cause: failure.class.to_string(),
+        cause: failure.signature.to_string(),
         explanation: format!(
             "a stored schedule of {} fails with its {} nodes:\n\n{}schedule: {}",
             runner.target().name(),

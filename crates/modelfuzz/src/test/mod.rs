@@ -8,7 +8,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use modelfuzz_adapter::{Owner, ScopedTarget, Target};
+use modelfuzz_core::{Owner, ScopedTarget, Target};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;

@@ -1,11 +1,11 @@
 //! Checks that a test without a failure means something: the system is deterministic, its nodes do
 //! something, and the spec has seen their events.
 
-use modelfuzz_adapter::assertion;
-use modelfuzz_adapter::cluster::{EVENTS, Moved, Movement};
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::trace::{Event, OBSERVATION, Value};
-use modelfuzz_adapter::{Options, Profile};
+use modelfuzz_core::assertion;
+use modelfuzz_core::cluster::{EVENTS, Moved, Movement};
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::trace::{Event, OBSERVATION, Value};
+use modelfuzz_core::{Options, Profile};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::runner::Runner;

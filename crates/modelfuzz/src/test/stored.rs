@@ -4,9 +4,9 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{ReproFile, file_name};
 

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use modelfuzz_adapter::cluster::{callback, environment};
+use modelfuzz_core::cluster::{callback, environment};
 
 use super::channel::Envelope;
 use super::disk::{Cache, Contents};
@@ -247,7 +247,7 @@ impl Node for AsyncNode {
     ) -> AsyncNode {
         let restarts = match boot {
             Boot::First => 0,
-            Boot::Again => settings.restarts[id.index()].get() + 1,
+            Boot::Restart => settings.restarts[id.index()].get() + 1,
         };
         settings.restarts[id.index()].set(restarts);
 

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{self, Poll, Wake, Waker};
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::{Options, Profile, TargetError};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::{Options, Profile, TargetError};
 
 use super::node::{AsyncNode, Functions, Handle, Handler, RANDOM, STUCK_CONDITION, Settings};
 use super::{Host, decisions};

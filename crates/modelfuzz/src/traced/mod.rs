@@ -5,11 +5,11 @@ mod vocabulary;
 
 use std::time::Duration;
 
-use modelfuzz_adapter::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Configuration};
-use modelfuzz_adapter::trace::Trace;
-use modelfuzz_adapter::{CheckError, SpecFiles, TargetError};
+use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, Configuration};
+use modelfuzz_core::trace::Trace;
+use modelfuzz_core::{CheckError, SpecFiles, TargetError};
 use tracing::dispatcher::{Dispatch, with_default};
 use tracing::level_filters::{LevelFilter, STATIC_MAX_LEVEL};
 use tracing::subscriber::NoSubscriber;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_adapter::cluster::NODES;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Value;
-use modelfuzz_adapter::{SpecFiles, TargetError};
+use modelfuzz_core::cluster::NODES;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Value;
+use modelfuzz_core::{SpecFiles, TargetError};
 use modelfuzz_engine::values::{NULLS, named_constants};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;

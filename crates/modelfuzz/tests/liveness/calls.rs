@@ -214,7 +214,7 @@ fn each_node_must_serve_or_refuse_a_call() {
     assert_eq!(cause(&members(Quirk::ThirdRedirectsReads), ""), "");
 
     let silent = failure(&members(Quirk::ThirdIgnoresReads), "").unwrap();
-    assert_eq!(silent.class.detail, "a node does not serve read");
+    assert_eq!(silent.signature.detail, "a node does not serve read");
     assert!(silent.reason.contains("but not on n3"), "{silent}");
 
     let refused = failure(&members(Quirk::AllRefuseReads), "").unwrap();

@@ -6,7 +6,7 @@ mod calls;
 mod formulas;
 mod streams;
 
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::failure::Failure;
 
@@ -24,7 +24,7 @@ fn failure(target: &dyn Target, schedule: &str) -> Option<Failure> {
 
 /// Returns the cause of the failure, or an empty text.
 fn cause(target: &dyn Target, schedule: &str) -> String {
-    failure(target, schedule).map_or_else(String::new, |failure| failure.class.to_string())
+    failure(target, schedule).map_or_else(String::new, |failure| failure.signature.to_string())
 }
 
 fn setup_error(target: &dyn Target) -> String {

@@ -1,7 +1,7 @@
 //! Open streams must get all their items.
 
 use modelfuzz::{
-    AdapterError, ApiSpec, Boot, Context, Node, NodeId, Operation, Range, Request, Simulation,
+    AdapterError, ApiSpec, Boot, Context, Domain, Node, NodeId, Operation, Request, Simulation,
     Value,
 };
 
@@ -83,11 +83,11 @@ impl Node for Store {
 }
 
 fn store(behaviour: Watches) -> Simulation<Store> {
-    let with_key = |name| Operation::new(name).with("key", Range::keys(1));
+    let with_key = |name| Operation::new(name).with("key", Domain::keys(1));
 
     Simulation::with_options("store", behaviour)
         .nodes(1)
-        .operation(with_key("put").with("value", Range::Fresh))
+        .operation(with_key("put").with("value", Domain::Fresh))
         .operation(with_key("watch"))
         .api(ApiSpec::shipped("RevisionStore"))
         .stable_rounds(2)

@@ -12,7 +12,7 @@ use std::fmt::Display;
 
 use modelfuzz::tokio::{Host, Tokio};
 use modelfuzz::{Event, NodeId, Simulation, Summary, TestError};
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::runner::Runner;
 
@@ -25,7 +25,7 @@ fn pair<T: 'static>(task: impl AsyncFn(Host) -> T + Copy + 'static) -> Simulatio
         tokio::task::spawn_local(async move { task(host).await });
         Ok(())
     };
-    Simulation::tokio("pair", start).nodes(2).choices(40)
+    Simulation::tokio("pair", start).nodes(2).max_choices(40)
 }
 
 /// Adds a line to the result of [`replay`].
@@ -42,7 +42,9 @@ fn replay<T>(simulation: &Simulation<T>, choices: &str) -> Vec<String> {
     let mut lines = Lines(Vec::new());
     let failure = runner.run_with(|execution| execution.begin_with(&schedule.0, &mut lines));
 
-    let cause = failure.unwrap().map(|failure| failure.class.to_string());
+    let cause = failure
+        .unwrap()
+        .map(|failure| failure.signature.to_string());
     lines.0.extend(cause);
     lines.0
 }

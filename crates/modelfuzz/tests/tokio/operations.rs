@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use modelfuzz::tokio::{AsyncSimulation, Error, Host, Refused, Tokio};
-use modelfuzz::{ApiSpec, Operation, Range, Simulation};
+use modelfuzz::{ApiSpec, Domain, Operation, Simulation};
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::sleep;
 
@@ -15,11 +15,11 @@ use crate::{N2, pair, search, setup_error};
 fn store(
     finish: impl AsyncFn(&Host, u64) -> Result<(), Error> + 'static,
 ) -> Simulation<Tokio<Mutex<Host>>> {
-    let with_key = |name| Operation::new(name).with("key", Range::keys(1));
+    let with_key = |name| Operation::new(name).with("key", Domain::keys(1));
 
     Simulation::tokio("store", async |host| Ok(Mutex::new(host)))
         .operation(
-            with_key("set").with("value", Range::Fresh),
+            with_key("set").with("value", Domain::Fresh),
             async move |host, call| {
                 let host = host.lock().await;
                 let value: u64 = call.argument("value")?;
@@ -32,7 +32,7 @@ fn store(
         })
         .api(ApiSpec::shipped("KeyValue"))
         .nodes(1)
-        .choices(20)
+        .max_choices(20)
 }
 
 /// Syncs a write, and then returns an error for the first call.
@@ -96,7 +96,7 @@ fn a_condition_can_ask_a_task() {
         Ok(sender)
     };
     let simulation = |limit| {
-        let simulation = Simulation::tokio("actor", start).nodes(1).choices(20);
+        let simulation = Simulation::tokio("actor", start).nodes(1).max_choices(20);
         simulation.after_healing("few restarts", async move |nodes| {
             let (question, answer) = oneshot::channel();
             nodes[0].send(question).await.unwrap();

@@ -174,7 +174,7 @@ fn echo_cluster(settings: &'static [Setting]) -> Simulation<Tokio<()>> {
         Ok(())
     };
 
-    Simulation::tokio("echo", start).choices(60)
+    Simulation::tokio("echo", start).max_choices(60)
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use modelfuzz::tokio::{Host, Tokio};
-use modelfuzz::{Kind, Simulation};
+use modelfuzz::{ChoiceKind, Simulation};
 use tokio::time::{Instant, sleep};
 
 use crate::{N1, N2, pair, replay, say, search, setup_error};
@@ -171,8 +171,8 @@ fn the_search_varies_the_first_random_numbers() {
     let first = pair(async |_| assert!(rand::random::<bool>(), "heads"));
     let second = pair(async |_| assert!(!rand::random::<bool>(), "tails"));
 
-    modelfuzz::test(&first.nodes(1).leave_out(&[Kind::Crash])).expect_failure("heads");
-    modelfuzz::test(&second.nodes(1).leave_out(&[Kind::Crash])).expect_failure("tails");
+    modelfuzz::test(&first.nodes(1).leave_out(&[ChoiceKind::Crash])).expect_failure("heads");
+    modelfuzz::test(&second.nodes(1).leave_out(&[ChoiceKind::Crash])).expect_failure("tails");
 }
 
 #[test]

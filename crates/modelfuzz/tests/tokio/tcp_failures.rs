@@ -83,7 +83,7 @@ fn observe(client: Client, settings: &[Setting], choices: &[&str]) -> String {
     });
 
     let rest = "; deliver n1->n2 8; deliver n2->n1 8; timeout n1".repeat(700);
-    match &replay(&simulation.choices(3000), &(choices.join("; ") + &rest))[..] {
+    match &replay(&simulation.max_choices(3000), &(choices.join("; ") + &rest))[..] {
         [] => "waits".to_owned(),
         lines => lines.concat().replace("n1: ", ""),
     }

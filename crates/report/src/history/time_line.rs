@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_engine::history::{CallPart, Explanation, Outcome};
 use unicode_width::UnicodeWidthStr;
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Choice;
 
 use super::Row;
 use crate::escape;

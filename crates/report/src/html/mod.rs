@@ -7,8 +7,8 @@
 mod diagram;
 
 use diagram::{Lanes, draw};
-use modelfuzz_adapter::cluster::Moved;
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::cluster::Moved;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::state_changes;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
@@ -63,7 +63,7 @@ pub fn html(explanation: &Explanation) -> String {
 
 fn verdict(explanation: &Explanation) -> String {
     match &explanation.failure {
-        Some(failure) => failure.class.to_string(),
+        Some(failure) => failure.signature.to_string(),
         None if explanation.is_undecided => "unknown: the search reached its limit".to_owned(),
         None => "no failure".to_owned(),
     }
@@ -325,7 +325,7 @@ fn lines(explanation: &Explanation, position: usize, step: &ReplayStep) -> Vec<L
     }
 
     if let Some(failure) = explanation.failure_at(position) {
-        let summary = format!("failure: {}", failure.class);
+        let summary = format!("failure: {}", failure.signature);
         add_text(&mut lines, "failure", &summary);
 
         // The top of the page explains a rejected history better than its text.

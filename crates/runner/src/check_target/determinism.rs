@@ -2,8 +2,8 @@
 
 use std::process::{Command, Stdio};
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::totals::Totals;
 use modelfuzz_report::shell_command;
@@ -51,8 +51,11 @@ impl Observations {
             }
         }
 
-        let class = failure.map_or_else(|| "none".to_owned(), |failure| failure.class.to_string());
-        lines.push((failed, class.replace(['\n', '\r'], " ")));
+        let signature = failure.map_or_else(
+            || "none".to_owned(),
+            |failure| failure.signature.to_string(),
+        );
+        lines.push((failed, signature.replace(['\n', '\r'], " ")));
         if let Some(digest) = digest {
             lines.push((hash, format!("{digest:016x}")));
         }
@@ -216,7 +219,7 @@ fn check_failures(
 
     let command = shell_command(&["run", target.name()], &settings.to_args(target));
     result.problems = vec![
-        format!("for example, {}", example.class),
+        format!("for example, {}", example.signature),
         format!("run `{command}` to find and minimise a failure"),
     ];
     if failures.len() == count {
@@ -300,7 +303,7 @@ pub(super) fn check_other_process(
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::schedule::Choice;
+    use modelfuzz_core::schedule::Choice;
 
     use super::*;
     use crate::LoggedStep;

@@ -1,8 +1,8 @@
 //! Checks that a node restarts in the same state if it loses no writes.
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule, Unsynced};
+use modelfuzz_core::Target;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, NodeRef, Schedule, Unsynced};
 use modelfuzz_engine::failure::{Failure, IgnoredFailures, LIVENESS};
 
 use super::{CheckResult, run_logged};
@@ -38,7 +38,7 @@ pub(super) fn check_restarts(
         let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
         if failure
             .as_ref()
-            .is_some_and(|failure| known.entry(&failure.class).is_some())
+            .is_some_and(|failure| known.entry(&failure.signature).is_some())
         {
             continue;
         }
@@ -103,7 +103,7 @@ fn compare_restarts(
     if let Some(failure) = failure {
         // Only a failure in the two crashes and the two restarts concerns this check.
         // A failure of the stable phase names the last choice, too.
-        let is_after_schedule = failure.is_in_stable_phase || failure.class.oracle == LIVENESS;
+        let is_after_schedule = failure.is_in_stable_phase || failure.signature.oracle == LIVENESS;
         if !(first..first + 4).contains(&failure.choice?) || is_after_schedule {
             return None;
         }

@@ -1,9 +1,9 @@
 //! Checks that a system fits the description of its target, and its spec.
 
-use modelfuzz_adapter::cluster::{EVENTS, NODES};
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::schedule::fault::FaultTable;
-use modelfuzz_adapter::{Profile, Target};
+use modelfuzz_core::cluster::{EVENTS, NODES};
+use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::{Profile, Target};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::totals::Reached;
 use modelfuzz_engine::values::node_value;
@@ -140,7 +140,7 @@ fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
 /// Compares the unused kinds of a target with the choices that had an effect.
 fn check_choices(
     faults: FaultTable,
-    unused: &[Kind],
+    unused: &[ChoiceKind],
     counts: &Counts,
     is_server: bool,
 ) -> CheckResult {
@@ -150,7 +150,7 @@ fn check_choices(
         unused.len()
     );
     let mut result = CheckResult::new("choices", checked);
-    let has_calls = !unused.contains(&Kind::Call);
+    let has_calls = !unused.contains(&ChoiceKind::Call);
 
     for kind in faults.all_kinds() {
         let (done, skipped) = counts.choices(kind);
@@ -186,18 +186,18 @@ fn check_choices(
 }
 
 /// Returns the remedy for a kind of choice that never has an effect, or `None` if this is usual.
-fn advice_for_no_effect(kind: Kind, has_calls: bool) -> Option<&'static str> {
+fn advice_for_no_effect(kind: ChoiceKind, has_calls: bool) -> Option<&'static str> {
     match kind {
         // Nodes have clocks, timeouts and reads only if their adapter asks for them.
-        Kind::Tick | Kind::Timeout | Kind::Read => None,
+        ChoiceKind::Tick | ChoiceKind::Timeout | ChoiceKind::Read => None,
         // TCP duplicates nothing, and an async node may use no other transport.
-        Kind::Duplicate => None,
-        Kind::Write if has_calls => None,
-        Kind::Write => Some(
+        ChoiceKind::Duplicate => None,
+        ChoiceKind::Write if has_calls => None,
+        ChoiceKind::Write => Some(
             "declare the operations of clients and let a node accept their calls; if the system \
-             has no clients, add `Kind::Write` to `Simulation::unused`",
+             has no clients, add `ChoiceKind::Write` to `Simulation::unused`",
         ),
-        Kind::Call => Some(
+        ChoiceKind::Call => Some(
             "the target declares operations, but no node accepts calls, or each operation needs \
              the result of an earlier call",
         ),
@@ -251,8 +251,8 @@ fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult 
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::cluster::Applied;
-    use modelfuzz_adapter::schedule::Choice;
+    use modelfuzz_core::cluster::Applied;
+    use modelfuzz_core::schedule::Choice;
     use modelfuzz_engine::observer::Observer;
     use modelfuzz_tla::loader::Memory;
 

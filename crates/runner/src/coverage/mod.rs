@@ -7,8 +7,8 @@ mod statistics;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::{Profile, Target};
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::{Profile, Target};
 use modelfuzz_engine::model::Model;
 use modelfuzz_tla::source::Span;
 use report::Report;
@@ -148,7 +148,7 @@ fn measure(
         let mut observers = (&mut counts, &mut samples);
         let failure =
             runner.run_counted(&schedule, &mut totals, &mut (&mut observers, &mut coverage))?;
-        coverage.end_execution(failure.map(|failure| failure.class.to_string()));
+        coverage.end_execution(failure.map(|failure| failure.signature.to_string()));
         schedules.push(schedule);
 
         progress.count(number + 1, || {

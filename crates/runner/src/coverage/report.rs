@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_engine::model::{Condition, Model};
 use modelfuzz_engine::totals::Reached;
 use modelfuzz_report::{Block, Document};
@@ -25,7 +25,7 @@ pub(crate) struct Report {
     pub random: bool,
     /// The number of executions.
     pub executions: u64,
-    /// The number of failures of each class.
+    /// The number of failures of each signature.
     pub failures: BTreeMap<String, u64>,
     /// Everything that was not reached.
     pub gaps: Gaps,
@@ -87,7 +87,7 @@ impl Report {
         conditions: Conditions,
     ) -> Report {
         let faults = target.description().faults;
-        let choices = |kind: Kind| (faults.word(kind).to_owned(), counts.choices(kind));
+        let choices = |kind: ChoiceKind| (faults.word(kind).to_owned(), counts.choices(kind));
         Report {
             target: target.name().to_owned(),
             options: inputs.settings.to_args(target),
@@ -149,7 +149,7 @@ impl Report {
 
         if !self.failures.is_empty() {
             document.heading("Failures");
-            add_counts(["class", "executions"], &self.failures, &mut document);
+            add_counts(["signature", "executions"], &self.failures, &mut document);
         }
 
         document.heading("Not reached");

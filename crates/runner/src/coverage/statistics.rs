@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_adapter::cluster::Applied;
-use modelfuzz_adapter::schedule::{Choice, Kind};
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::cluster::Applied;
+use modelfuzz_core::schedule::{Choice, ChoiceKind};
+use modelfuzz_core::trace::Event;
 use modelfuzz_engine::execution::{ApiVisit, Observer, Visit};
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::{Map, Set, stable64};
@@ -13,7 +13,7 @@ use serde::Serialize;
 /// Counts choices, events and actions by kind.
 #[derive(Debug, Default)]
 pub(crate) struct Counts {
-    choices: BTreeMap<Kind, (u64, u64)>,
+    choices: BTreeMap<ChoiceKind, (u64, u64)>,
     /// The number of events with each name.
     pub events: BTreeMap<String, u64>,
     /// One event for each name and list of fields.
@@ -24,7 +24,7 @@ pub(crate) struct Counts {
 
 impl Counts {
     /// Returns the numbers of choices of a kind with and without an effect.
-    pub(crate) fn choices(&self, kind: Kind) -> (u64, u64) {
+    pub(crate) fn choices(&self, kind: ChoiceKind) -> (u64, u64) {
         self.choices.get(&kind).copied().unwrap_or_default()
     }
 
@@ -160,7 +160,7 @@ pub(crate) struct SpecCoverage {
     pub api_states: Seen,
     /// The variables of the spec.
     pub variables: Vec<Variable>,
-    /// The number of failures of each class.
+    /// The number of failures of each signature.
     pub failures: BTreeMap<String, u64>,
 }
 
@@ -208,7 +208,7 @@ impl SpecCoverage {
         }
     }
 
-    /// Ends an execution. `failure` is the class of its failure.
+    /// Ends an execution. `failure` is the signature of its failure.
     pub(crate) fn end_execution(&mut self, failure: Option<String>) {
         for seen in [
             &mut self.states,
@@ -217,8 +217,8 @@ impl SpecCoverage {
         ] {
             seen.end_execution();
         }
-        if let Some(class) = failure {
-            *self.failures.entry(class).or_default() += 1;
+        if let Some(signature) = failure {
+            *self.failures.entry(signature).or_default() += 1;
         }
     }
 }

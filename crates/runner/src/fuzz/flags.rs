@@ -8,8 +8,8 @@ use std::str::FromStr;
 
 use clap::error::{ContextKind, ErrorKind};
 use clap::{Args, Command, FromArgMatches};
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_report::{quoted, split_options};
 
@@ -435,8 +435,8 @@ fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::cluster::System;
-    use modelfuzz_adapter::{Description, Options, Runtime, SpecFiles, TargetError};
+    use modelfuzz_core::cluster::System;
+    use modelfuzz_core::{Description, Options, Runtime, SpecFiles, TargetError};
 
     use super::*;
 

@@ -7,9 +7,9 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::oracle::Selection;
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
+use modelfuzz_core::Target;
+use modelfuzz_core::oracle::Selection;
+use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 
 use crate::options::add_recorded_options;
 use crate::schedule_files::options_of_cargo_fuzz;
@@ -109,8 +109,8 @@ fn restore_checks(
 mod tests {
     use std::fs;
 
-    use modelfuzz_adapter::cluster::System;
-    use modelfuzz_adapter::{Description, Options, SpecFiles, TargetError, TargetOption};
+    use modelfuzz_core::cluster::System;
+    use modelfuzz_core::{Description, Options, SpecFiles, TargetError, TargetOption};
 
     use super::*;
     use crate::parse_options;

@@ -10,7 +10,7 @@ use std::ptr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 
-use modelfuzz_adapter::Runtime;
+use modelfuzz_core::Runtime;
 
 use crate::fuzz::keep_going;
 use crate::fuzz::signals::{check, current_action, write};

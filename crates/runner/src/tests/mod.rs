@@ -9,7 +9,7 @@ mod replay;
 mod servers;
 mod totals;
 
-use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
+use modelfuzz_core::schedule::{Choice, NodeRef, Schedule};
 
 use super::toy::Toy;
 use super::*;

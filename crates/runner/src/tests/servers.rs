@@ -1,12 +1,12 @@
 //! Commands with a system that works like a cluster of servers: it ignores `--nodes`, its nodes
 //! print lines, and a node can crash during any choice.
 
-use modelfuzz_adapter::cluster::{Applied, Processes, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Unsynced;
-use modelfuzz_adapter::schedule::fault::{FaultKind, FaultTable, Number, Role};
-use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Description, Options, ScopedTarget, SpecFiles, TargetError};
+use modelfuzz_core::cluster::{Applied, Processes, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Unsynced;
+use modelfuzz_core::schedule::fault::{FaultKind, FaultTable, Number, Role};
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{Description, Options, ScopedTarget, SpecFiles, TargetError};
 
 use super::*;
 

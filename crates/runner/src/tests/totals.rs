@@ -1,12 +1,12 @@
 //! Commands with a target that has operations, leaves out choices and ignores failures.
 
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::observation::declared;
-use modelfuzz_adapter::operation::{Operation, Operations, Range, Workload};
-use modelfuzz_adapter::schedule::{Kind, Unsynced};
-use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::observation::declared;
+use modelfuzz_core::operation::{Domain, Operation, Operations, Workload};
+use modelfuzz_core::schedule::{ChoiceKind, Unsynced};
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{
     Api, ApiSpec, CheckError, Description, LeftOut, Options, Profile, SpecFiles, TargetError,
     Variant,
 };
@@ -17,7 +17,7 @@ use super::*;
 /// A store in which only `get` succeeds. A loss of power is a failure, and so is a `drop`.
 #[derive(Clone, Default)]
 struct Store {
-    left_out: Vec<Kind>,
+    left_out: Vec<ChoiceKind>,
     variants: Vec<Variant>,
     ignored: Vec<&'static str>,
 }
@@ -117,7 +117,7 @@ impl Target for Store {
                 Operation::new("get"),
                 Operation::new("put"),
                 Operation::new("lock"),
-                Operation::new("unlock").with("token", Range::result("lock", "token")),
+                Operation::new("unlock").with("token", Domain::result("lock", "token")),
             ])?,
             api: Some(Api::on_request(ApiSpec::shipped("NumberStore"))),
             observe: Some(declared),
@@ -146,7 +146,7 @@ impl Target for Store {
 /// Returns a store without the choices that cause its failures.
 fn safe_store() -> Store {
     Store {
-        left_out: vec![Kind::Drop],
+        left_out: vec![ChoiceKind::Drop],
         variants: vec![Variant::Crash(Unsynced::Lost)],
         ..Store::default()
     }

@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::assertion::{Assertion, Claim};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_core::assertion::{Assertion, Claim};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Trace, Value};
 use serde::Deserialize;
 use serde_json::Value as Json;
 

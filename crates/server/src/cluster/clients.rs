@@ -1,7 +1,7 @@
 //! Connects the clients with the servers and with the client program.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Trace;
 
 use modelfuzz_loader::protocol::SECOND;
 

@@ -1,8 +1,8 @@
 //! Disks that fail, crashes that wait for an operation of the disk, and threads that are late or
 //! paused.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_loader::protocol::{Command, Ending, MILLISECOND, Report, SECOND};
 
 /// The time within which a server may exit on purpose, after an error of its disk or a `kill`.

@@ -1,7 +1,7 @@
 //! Damaged files, replaced disks, and nodes that start later.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_loader::disk::{Damage, Disk};
 use modelfuzz_loader::protocol::Ending;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 
 use crate::cluster::network::{End, Packet};
 use crate::workload::protocol::{Protocol, Reader};

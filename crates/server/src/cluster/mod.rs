@@ -23,9 +23,9 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 
-use modelfuzz_adapter::cluster::Movement;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Trace, Value};
+use modelfuzz_core::cluster::Movement;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, MILLISECOND, Port, Report, START};
 

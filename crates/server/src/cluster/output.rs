@@ -4,9 +4,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use modelfuzz_adapter::cluster::kind_of_line;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::cluster::kind_of_line;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
 use regex_lite::Regex;

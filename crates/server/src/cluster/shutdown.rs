@@ -1,7 +1,7 @@
 //! Graceful shutdown: SIGTERM, a grace period, and then SIGKILL.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{Command, Ending, SECOND};
 
 use super::Cluster;

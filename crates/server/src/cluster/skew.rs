@@ -1,7 +1,7 @@
 //! Clock skew. Only the choice `jump` causes it, and `heal` removes it.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{Command, SECOND};
 
 use super::Cluster;

@@ -10,8 +10,8 @@
 
 use std::io;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{Command, Report, SECOND};
 
 use super::Cluster;

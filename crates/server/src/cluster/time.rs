@@ -3,8 +3,8 @@
 //! Deliveries and timers happen in the order of their times, and a node learns the current time
 //! whenever it runs. No message can therefore arrive before it was sent.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{Command, MILLISECOND};
 
 use super::faults::NewFaults;

@@ -3,9 +3,9 @@
 use std::io;
 use std::net::SocketAddr;
 
-use modelfuzz_adapter::cluster::{Moved, Movement};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_core::cluster::{Moved, Movement};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_OUTPUT};
 
 use super::Cluster;

@@ -4,7 +4,7 @@
 //! --set=program=/opt/etcd,snapshots=5 --without='crash lose' --without=defragment --ignore='out of range'
 //! ```
 
-use modelfuzz_adapter::{Options, TargetOption};
+use modelfuzz_core::{Options, TargetOption};
 
 pub(crate) const OPTIONS: [TargetOption; 3] = [
     TargetOption::new(

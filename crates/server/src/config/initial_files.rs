@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_loader::disk::{Change, Disk, HOME, InodeId, Kind, Name};
 
 use crate::config::ClusterFile;

@@ -1,26 +1,26 @@
 //! The key `without` of a cluster file, which turns off faults and operations.
 
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::schedule::fault::Role;
-use modelfuzz_adapter::{LeftOut, Variant};
+use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::schedule::fault::Role;
+use modelfuzz_core::{LeftOut, Variant};
 
 use crate::system::fault_table;
 
 /// The faults that all targets have. The other common kinds let the cluster work or repair it,
 /// except for `duplicate`, which servers never get.
-const COMMON_FAULTS: [Kind; 5] = [
-    Kind::Reorder,
-    Kind::Drop,
-    Kind::Timeout,
-    Kind::Partition,
-    Kind::Crash,
+const COMMON_FAULTS: [ChoiceKind; 5] = [
+    ChoiceKind::Reorder,
+    ChoiceKind::Drop,
+    ChoiceKind::Timeout,
+    ChoiceKind::Partition,
+    ChoiceKind::Crash,
 ];
 
 /// Lists the kinds of choice that `without` can turn off.
-fn faults() -> Vec<Kind> {
+fn faults() -> Vec<ChoiceKind> {
     let mut kinds = COMMON_FAULTS.to_vec();
     for (position, _) in fault_table().rows() {
-        kinds.push(Kind::Fault(position));
+        kinds.push(ChoiceKind::Fault(position));
     }
     kinds
 }
@@ -61,10 +61,10 @@ pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<LeftOut, 
     }
 
     // `crash` stands for all crashes, as `crash lose` stands for all losses of power.
-    if left_out.kinds.contains(&Kind::Crash) {
+    if left_out.kinds.contains(&ChoiceKind::Crash) {
         for (position, row) in table.rows() {
             if matches!(row.role, Role::Crash { .. }) {
-                left_out.kinds.push(Kind::Fault(position));
+                left_out.kinds.push(ChoiceKind::Fault(position));
             }
         }
     }
@@ -74,7 +74,7 @@ pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<LeftOut, 
 }
 
 /// Fails if `without` rules out one of the `optional` kinds, which the key `choices` lists.
-pub(crate) fn check(left_out: &LeftOut, optional: &[Kind]) -> Result<(), String> {
+pub(crate) fn check(left_out: &LeftOut, optional: &[ChoiceKind]) -> Result<(), String> {
     match optional
         .iter()
         .find(|kind| rules_out(left_out, **kind, optional))
@@ -88,9 +88,9 @@ pub(crate) fn check(left_out: &LeftOut, optional: &[Kind]) -> Result<(), String>
 }
 
 /// Returns whether nothing remains of one of the `optional` kinds.
-pub(crate) fn rules_out(left_out: &LeftOut, kind: Kind, optional: &[Kind]) -> bool {
+pub(crate) fn rules_out(left_out: &LeftOut, kind: ChoiceKind, optional: &[ChoiceKind]) -> bool {
     let mut rows = fault_table().rows();
-    let row = rows.find(|(position, _)| Kind::Fault(*position) == kind);
+    let row = rows.find(|(position, _)| ChoiceKind::Fault(*position) == kind);
 
     let is_impossible = match row.map(|(_, row)| row.role) {
         Some(Role::Crash { counts_as, .. }) => counts_as
@@ -104,9 +104,9 @@ pub(crate) fn rules_out(left_out: &LeftOut, kind: Kind, optional: &[Kind]) -> bo
 
 /// Returns whether a schedule can stop a node, so that a restart has an effect. A server may end
 /// after an error of its disk.
-pub(crate) fn may_go_down(left_out: &LeftOut, optional: &[Kind]) -> bool {
-    let is_disk = |kind: &Kind| fault_table().word(*kind) == "disk";
-    !left_out.kinds.contains(&Kind::Crash) || optional.iter().any(is_disk)
+pub(crate) fn may_go_down(left_out: &LeftOut, optional: &[ChoiceKind]) -> bool {
+    let is_disk = |kind: &ChoiceKind| fault_table().word(*kind) == "disk";
+    !left_out.kinds.contains(&ChoiceKind::Crash) || optional.iter().any(is_disk)
 }
 
 fn unknown_entry(entry: &str, operations: &[&str]) -> String {
@@ -129,7 +129,7 @@ fn unknown_entry(entry: &str, operations: &[&str]) -> String {
 mod tests {
     use super::*;
 
-    fn parsed(entries: &[&str], optional: &[Kind]) -> Result<String, String> {
+    fn parsed(entries: &[&str], optional: &[ChoiceKind]) -> Result<String, String> {
         let entries = Vec::from_iter(entries.iter().map(|entry| (*entry).to_owned()));
         let left_out = parse(&entries, &[])?;
         check(&left_out, optional)?;

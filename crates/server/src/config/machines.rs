@@ -1,6 +1,6 @@
 //! The keys `tolerates_damage` and `new_nodes` of a cluster file.
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 
 use super::ClusterFile;
 

@@ -14,10 +14,10 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use modelfuzz_adapter::LeftOut;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Api, ApiSpec, Consistency, Liveness, SpecFiles};
+use modelfuzz_core::LeftOut;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::{Api, ApiSpec, Consistency, Liveness, SpecFiles};
 use modelfuzz_loader::protocol::{SECOND, START};
 use modelfuzz_validate::LogFormat;
 use regex_lite::Regex;
@@ -474,7 +474,7 @@ impl ClusterFile {
     }
 
     /// Lists the optional choices that schedulers draw.
-    pub(crate) fn optional_choices(&self) -> Vec<Kind> {
+    pub(crate) fn optional_choices(&self) -> Vec<ChoiceKind> {
         let mut kinds = self.listed_choices();
 
         // These choices need no entry, but the user can turn them off.
@@ -489,10 +489,12 @@ impl ClusterFile {
     }
 
     /// Lists the kinds in the key `choices`.
-    fn listed_choices(&self) -> Vec<Kind> {
+    fn listed_choices(&self) -> Vec<ChoiceKind> {
         let rows = fault_table().rows();
         let listed = rows.filter(|(_, row)| self.choices.iter().any(|word| word == row.word));
-        listed.map(|(position, _)| Kind::Fault(position)).collect()
+        listed
+            .map(|(position, _)| ChoiceKind::Fault(position))
+            .collect()
     }
 
     /// Reads the spec, if the cluster has one.

@@ -5,7 +5,7 @@ fn read(files: &[(&str, &str)], options: &[(&str, &str)]) -> Result<ClusterFile,
     let extra = options
         .iter()
         .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-    let changes = Changes::new(&modelfuzz_adapter::Options {
+    let changes = Changes::new(&modelfuzz_core::Options {
         extra: extra.collect(),
         ..Default::default()
     })?;

@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::fs::{self, File};
 use std::io::{self, Read};
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use crate::config::ClusterFile;

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_loader::protocol::{LIBRARY_CACHE, Launch, Role, START};
 
 use crate::cluster::time::STEP;

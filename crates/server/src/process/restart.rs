@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_loader::disk::{Disk, Look};
 use modelfuzz_loader::protocol::{Launch, MILLISECOND, Report};
 

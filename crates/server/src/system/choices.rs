@@ -1,9 +1,9 @@
 //! Applies the choices of a schedule to the cluster.
 
-use modelfuzz_adapter::cluster::System;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Call, Choice, LinkRef, NodeRef, Unsynced};
-use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_core::cluster::System;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Call, Choice, LinkRef, NodeRef, Unsynced};
+use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::MILLISECOND;
 
 use super::Servers;

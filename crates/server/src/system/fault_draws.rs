@@ -11,8 +11,8 @@
 //! most of these faults come with a write. A pause needs work for the node, too, and then a tick in
 //! which the other threads run.
 
-use modelfuzz_adapter::schedule::fault::Fault;
-use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Rng};
+use modelfuzz_core::schedule::fault::Fault;
+use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
 
 /// The percentage of `crash-at` choices that interrupt a restart.
 const RECOVERY_PERCENT: u8 = 15;
@@ -121,7 +121,7 @@ fn write(node: NodeRef, count: usize) -> Choice {
 }
 
 fn crash(node: NodeRef, rng: &mut Rng) -> Choice {
-    Choice::from_parts(Kind::Crash, rng.byte(), node.0)
+    Choice::from_parts(ChoiceKind::Crash, rng.byte(), node.0)
 }
 
 fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {

@@ -26,10 +26,10 @@
 
 use std::sync::LazyLock;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::fault::{Fault, FaultKind, FaultTable, Number, Role};
-use modelfuzz_adapter::schedule::{NodeRef, Unsynced};
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::{Fault, FaultKind, FaultTable, Number, Role};
+use modelfuzz_core::schedule::{NodeRef, Unsynced};
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::disk::Damage;
 
 use super::{Servers, fault_draws};

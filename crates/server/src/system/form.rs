@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Trace, Value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
 
 use crate::cluster::Cluster;

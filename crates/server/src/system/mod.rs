@@ -5,13 +5,11 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use modelfuzz_adapter::cluster::{
-    Applied, Movement, PendingLinks, Processes, Status, System, Time,
-};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::trace::Trace;
-use modelfuzz_adapter::{CheckError, TargetError};
+use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Processes, Status, System, Time};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::trace::Trace;
+use modelfuzz_core::{CheckError, TargetError};
 use modelfuzz_validate::EventReader;
 
 use crate::cluster::Cluster;

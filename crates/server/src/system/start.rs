@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use modelfuzz_adapter::assertion;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::assertion;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, Report, Role, SECOND, START};
 use modelfuzz_validate::EventReader;

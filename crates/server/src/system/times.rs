@@ -10,10 +10,10 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::cluster::{Applied, Processes, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Call, Choice, NodeRef, Unsynced};
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::cluster::{Applied, Processes, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Call, Choice, NodeRef, Unsynced};
+use modelfuzz_core::trace::Trace;
 
 use super::Servers;
 

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::{Operation, Range};
-use modelfuzz_adapter::schedule::Call;
-use modelfuzz_adapter::trace::Trace;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::{Domain, Operation};
+use modelfuzz_core::schedule::Call;
+use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::SECOND;
 
 use crate::cluster::Cluster;
@@ -133,7 +133,7 @@ fn try_operations(
     let is_needed = |name: &str| {
         let mut ranges = plans.operations.iter().flat_map(|other| &other.arguments);
         ranges.any(|(_, range)| match range {
-            Range::Result { operations, .. } => operations.iter().any(|known| known == name),
+            Domain::Result { operations, .. } => operations.iter().any(|known| known == name),
             _ => false,
         })
     };

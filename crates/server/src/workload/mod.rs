@@ -30,8 +30,8 @@ pub(crate) mod values;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::Operations;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::Operations;
 use regex_lite::Regex;
 
 pub(crate) use saved::Saved;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::{Operation, Operations, Range};
-use modelfuzz_adapter::trace::Text;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::{Domain, Operation, Operations};
+use modelfuzz_core::trace::Text;
 use regex_lite::Regex;
 use toml::Value as Toml;
 
@@ -24,7 +24,7 @@ struct Reader<'a> {
     file: &'a ClusterFile,
     source: &'a Source,
     /// The ranges of the arguments, by name.
-    ranges: BTreeMap<String, Range>,
+    ranges: BTreeMap<String, Domain>,
     /// The names of the values that belong to a node.
     saved: BTreeSet<String>,
 }
@@ -92,8 +92,8 @@ impl Reader<'_> {
     }
 
     fn read_ranges(&mut self) -> Result<(), String> {
-        self.ranges.insert("key".to_owned(), Range::keys(KEYS));
-        self.ranges.insert("value".to_owned(), Range::Fresh);
+        self.ranges.insert("key".to_owned(), Domain::keys(KEYS));
+        self.ranges.insert("value".to_owned(), Domain::Fresh);
 
         for (name, entry) in &self.file.arguments {
             let range = if self.saved.contains(name) {
@@ -281,7 +281,7 @@ impl Reader<'_> {
         let mut saved = earlier.iter().filter_map(|step| step.save.as_ref());
         match saved.rfind(|(saved, _)| saved == name) {
             Some((_, part)) => matches!(part.filters.last(), Some(Filter::Nodes(_))),
-            None => self.ranges.get(name) == Some(&Range::Node),
+            None => self.ranges.get(name) == Some(&Domain::Node),
         }
     }
 
@@ -391,20 +391,20 @@ fn parse_nodes(text: &str) -> Result<Option<Vec<NodeId>>, String> {
 }
 
 /// Reads an entry of `arguments`.
-fn range(entry: &Toml) -> Result<Range, String> {
+fn range(entry: &Toml) -> Result<Domain, String> {
     match entry {
-        Toml::String(word) if word == "key" => Ok(Range::keys(KEYS)),
-        Toml::String(word) if word == "fresh" => Ok(Range::Fresh),
-        Toml::String(word) if word == "node" => Ok(Range::Node),
+        Toml::String(word) if word == "key" => Ok(Domain::keys(KEYS)),
+        Toml::String(word) if word == "fresh" => Ok(Domain::Fresh),
+        Toml::String(word) if word == "node" => Ok(Domain::Node),
         Toml::Array(items) => {
             let json = items
                 .iter()
                 .map(|item| serde_json::to_value(item).expect("TOML is JSON"));
-            Ok(Range::one_of(json.map(values::from_json)))
+            Ok(Domain::one_of(json.map(values::from_json)))
         }
         Toml::Table(_) => {
             let table: ResultTable = tables::read(entry, "result")?;
-            Ok(Range::Result {
+            Ok(Domain::Result {
                 operations: operation_names(&table.result)?,
                 path: result_path(table.part.as_deref())?.into(),
                 has_neighbours: table.neighbours,
@@ -435,7 +435,7 @@ fn operation_names(value: &Toml) -> Result<Vec<Text>, String> {
     Ok(names)
 }
 
-/// Converts a selector such as `.items[0]` to a path for [`Range::Result`].
+/// Converts a selector such as `.items[0]` to a path for [`Domain::Result`].
 fn result_path(part: Option<&str>) -> Result<String, String> {
     let part = part.unwrap_or(".");
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Value;
 
 use crate::config::{HOME, here, port};
 use crate::workload::values;

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use modelfuzz_adapter::lossless_text;
-use modelfuzz_adapter::trace::{Fields, Value};
+use modelfuzz_core::lossless_text;
+use modelfuzz_core::trace::{Fields, Value};
 use regex_lite::{Captures, Regex};
 
 use super::Saved;
@@ -247,7 +247,7 @@ fn groups(pattern: &Regex, found: &Captures<'_>) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::node::NodeId;
+    use modelfuzz_core::node::NodeId;
 
     use super::*;
 

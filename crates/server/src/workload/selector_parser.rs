@@ -1,6 +1,6 @@
 //! Parses the text of a [`Selector`].
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use regex_lite::Regex;
 
 use super::selector::{Filter, Selector};

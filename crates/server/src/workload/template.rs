@@ -2,8 +2,8 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Text, Value};
 
 use super::Saved;
 use crate::workload::values;

@@ -1,6 +1,6 @@
 //! Converts between JSON, text and the values of events.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use serde_json::Value as Json;
 
 pub(crate) use modelfuzz_validate::{from_json, quote_inexact_numbers};

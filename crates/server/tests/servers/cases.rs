@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::text::TextFormat;
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_server::Server;
 use modelfuzz_testkit::{failure, skip};
 

@@ -1,6 +1,6 @@
 //! Tests the reports of runtimes and sanitizers, which are failures whatever else happens.
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_core::cluster::System;
 
 use crate::python::python;
 use crate::runtimes::{build, is_installed};

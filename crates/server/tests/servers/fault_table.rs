@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use modelfuzz_adapter::cluster::{Applied, Status, System, Time};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::fault::FaultTable;
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Rng, Schedule};
-use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{
+use modelfuzz_core::cluster::{Applied, Status, System, Time};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng, Schedule};
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{
     CheckError, Description, Liveness, Options, Profile, Runtime, SpecFiles, Target, TargetError,
 };
 use modelfuzz_engine::execution::Execution;
@@ -36,7 +36,7 @@ fn all_faults() -> Vec<&'static str> {
 }
 
 /// Lists calls and all faults except `optional`.
-fn unused(optional: &[&str]) -> Vec<Kind> {
+fn unused(optional: &[&str]) -> Vec<ChoiceKind> {
     let others = all_faults()
         .into_iter()
         .filter(|word| !optional.contains(word));
@@ -99,7 +99,7 @@ impl Server {
 impl Servers {
     fn act(&mut self, mut choice: Choice, trace: &mut Trace) -> Option<Choice> {
         let kind = choice.kind();
-        if kind == Kind::Heal {
+        if kind == ChoiceKind::Heal {
             let cancelled = self
                 .nodes
                 .iter_mut()
@@ -400,7 +400,7 @@ impl Runner for ServersRunner {
     fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, String> {
         let mut applied = AppliedChoices::default();
         let failure = self.0.run(schedule, &mut applied).err();
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure.class)))
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.signature)))
     }
 }
 

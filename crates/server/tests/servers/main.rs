@@ -47,11 +47,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::operation::{Operation, Operations};
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::operation::{Operation, Operations};
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::{Options, Target};
 use modelfuzz_server::Server;
 use tempfile::TempDir;
 

@@ -34,7 +34,7 @@ fn search(storage: &str, mistake: &str, executions: u64) -> Option<String> {
         let mut plan = search.plan(&[], options.choices, seed);
         if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
             println!("{mistake}: {} executions", seed + 1);
-            return Some(format!("{}\n{}", failure.class, failure.reason));
+            return Some(format!("{}\n{}", failure.signature, failure.reason));
         }
     }
     None

@@ -1,6 +1,6 @@
 //! Tests the choice `pause`, which stops one thread.
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_core::cluster::System;
 
 use crate::python::python;
 use crate::runtimes::{build, is_installed};

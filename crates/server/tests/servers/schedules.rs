@@ -1,6 +1,6 @@
 //! Tests the choices, the events and the errors of cluster files.
 
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_server::Server;
 
 use crate::{Setup, assert_contains, events, write_and_read};

@@ -1,6 +1,6 @@
 //! Tests the choice `stop`. The scenarios in `tests/clusters` test what other nodes see of it.
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 
 use crate::python::python;
 use crate::{Setup, assert_contains, events, output};

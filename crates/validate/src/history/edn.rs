@@ -4,7 +4,7 @@
 //! constants with their [spelling](super::spellings). Lists become sequences, and maps become
 //! records. A tag on any other value has no effect.
 
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz_core::trace::{Text, Value};
 
 use super::spellings::spelling;
 use crate::decimal::number_text;

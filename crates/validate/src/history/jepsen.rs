@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz_core::trace::{Text, Value};
 use modelfuzz_engine::history::{Call, Outcome};
 
 use super::records::{FORMATS, Record};

@@ -10,8 +10,8 @@ mod whole_calls;
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::Api;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::Api;
+use modelfuzz_core::trace::Value;
 use modelfuzz_engine::history::{
     self, ApiError, Call, Checker, Explanation, History, Outcome, WorkCounter,
 };

@@ -1,6 +1,6 @@
 //! Splits the file of a history into records: EDN maps, JSON objects or lines of Jepsen's log.
 
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz_core::trace::{Text, Value};
 use serde_json::Value as Json;
 
 use super::edn::{self, SyntaxError, eat, skip_space};

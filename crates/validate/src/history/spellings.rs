@@ -5,7 +5,7 @@
 //! readers return such values as constants with their *spelling*, and a constant becomes a string
 //! only if no other value of the history has the same text.
 
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz_core::trace::{Text, Value};
 use modelfuzz_engine::history::{Call, Outcome};
 use modelfuzz_tla::hash::{Map, Set};
 

@@ -1,6 +1,6 @@
 //! Tests that read histories in each format.
 
-use modelfuzz_adapter::ApiSpec;
+use modelfuzz_core::ApiSpec;
 
 use super::*;
 use crate::tests::{invalid, rejection};

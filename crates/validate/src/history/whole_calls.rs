@@ -1,6 +1,6 @@
 //! Converts records that each describe a whole call, with its times and its outcome.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_engine::history::{Call, Item, Outcome};
 use serde_json::Value as Json;
 

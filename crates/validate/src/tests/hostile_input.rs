@@ -1,6 +1,6 @@
 //! Logs and their descriptions are data: no content may cause a panic or be evaluated.
 
-use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_core::schedule::Rng;
 
 use super::*;
 

@@ -7,7 +7,7 @@
 //! modelfuzz run c_register --nodes=5
 //! ```
 
-use modelfuzz::{Kind, Library, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{ChoiceKind, Library, Options, Simulation, SpecFiles, TargetError};
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
@@ -34,7 +34,7 @@ pub fn simulation() -> Simulation<Library> {
         .node_range(2..=16)
         .injected_bugs(BUGS)
         .spec(spec)
-        .unused(&[Kind::Tick])
+        .unused(&[ChoiceKind::Tick])
 }
 
 fn library(options: &Options) -> Result<Library, TargetError> {

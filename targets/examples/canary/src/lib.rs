@@ -8,7 +8,7 @@
 mod injected_bugs;
 mod node;
 
-use modelfuzz::{Kind, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{ChoiceKind, Options, Simulation, SpecFiles, TargetError};
 
 use injected_bugs::Bug;
 use node::{Register, Registers};
@@ -26,7 +26,7 @@ pub fn simulation() -> Simulation<Register> {
     .injected_bugs(injected_bugs::NAMES)
     .spec(spec)
     // The registers have no clocks and no clients.
-    .unused(&[Kind::Tick, Kind::Write])
+    .unused(&[ChoiceKind::Tick, ChoiceKind::Write])
 }
 
 fn spec(_: &Options) -> Result<SpecFiles, TargetError> {

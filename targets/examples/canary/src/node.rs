@@ -78,7 +78,7 @@ impl Node for Register {
         all.value[id.index()] = 0;
         all.up[id.index()] = true;
 
-        if boot == Boot::Again {
+        if boot == Boot::Restart {
             cx.emit(Event::new("Restart").with("i", id));
         } else if id == NodeId(0) {
             all.executions += 1;

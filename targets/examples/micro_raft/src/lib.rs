@@ -19,7 +19,7 @@ mod node;
 mod observe;
 mod report;
 
-use modelfuzz::{Api, ApiSpec, Kind, Operation, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{Api, ApiSpec, ChoiceKind, Operation, Options, Simulation, SpecFiles, TargetError};
 
 use injected_bugs::Bug;
 use node::{MicroRaft, Settings};
@@ -57,7 +57,7 @@ pub fn simulation() -> Simulation<MicroRaft> {
         .ignore_events(&["Ignored"])
         .observe(observe::observe)
         // The nodes do not count ticks. Their timers can fire at any time.
-        .unused(&[Kind::Tick])
+        .unused(&[ChoiceKind::Tick])
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {

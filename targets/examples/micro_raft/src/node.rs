@@ -135,7 +135,7 @@ impl Node for MicroRaft {
             promises: Vec::new(),
         };
 
-        if boot == Boot::Again {
+        if boot == Boot::Restart {
             cx.emit(report::restarted(&node));
         }
         node

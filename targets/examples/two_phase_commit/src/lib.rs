@@ -18,7 +18,7 @@ mod observe;
 mod report;
 mod resource;
 
-use modelfuzz::{Kind, Operation, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{ChoiceKind, Operation, Options, Simulation, SpecFiles, TargetError};
 
 use injected_bugs::Bug;
 use node::{Settings, TwoPhaseCommit};
@@ -37,7 +37,7 @@ pub fn simulation() -> Simulation<TwoPhaseCommit> {
         .spec(spec)
         .observe(observe::observe)
         // The nodes do not count ticks.
-        .unused(&[Kind::Tick])
+        .unused(&[ChoiceKind::Tick])
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {

@@ -46,7 +46,7 @@ impl Manager {
             acks: Vec::new(),
         };
 
-        if boot == Boot::Again {
+        if boot == Boot::Restart {
             cx.emit(report::manager_restarted(&manager.decisions));
             manager.resend(cx);
         }

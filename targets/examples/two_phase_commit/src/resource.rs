@@ -30,7 +30,7 @@ impl Resource {
             ledger,
         };
 
-        if boot == Boot::Again {
+        if boot == Boot::Restart {
             if let Some(txn) = resource.ledger.doubt
                 && settings.has(Bug::RecoversAsAborted)
             {

@@ -5,8 +5,8 @@
 use c_raft_target::{IS_BUILT, simulation};
 use modelfuzz_testkit::{failure, is_built, options, recorded_schedule};
 
-/// Returns the class of the failure in a recorded schedule.
-fn class(file: &str, changes: &[&str]) -> Option<String> {
+/// Returns the signature of the failure in a recorded schedule.
+fn signature(file: &str, changes: &[&str]) -> Option<String> {
     failure(
         &simulation(),
         &recorded_schedule(&simulation(), file),
@@ -19,9 +19,9 @@ fn class(file: &str, changes: &[&str]) -> Option<String> {
 #[track_caller]
 fn check(file: &str, expected: &str, if_ignored: Option<&str>) {
     if is_built(IS_BUILT, "C-Raft") {
-        assert_eq!(class(file, &[]).as_deref(), Some(expected));
+        assert_eq!(signature(file, &[]).as_deref(), Some(expected));
         assert_eq!(
-            class(file, &[&format!("ignore-bug={file}")]).as_deref(),
+            signature(file, &[&format!("ignore-bug={file}")]).as_deref(),
             if_ignored
         );
     }
@@ -30,11 +30,11 @@ fn check(file: &str, expected: &str, if_ignored: Option<&str>) {
 /// If the spec accepts the reply, an entry is committed without a quorum.
 #[test]
 fn success_echoes_last_index() {
-    let class =
+    let signature =
         "conformance: ReceiveAppendRequest needs (reply.msuccess => reply.mindex <= Vouched(m))";
     check(
         "success_echoes_last_index",
-        class,
+        signature,
         Some("invariant: CommittedIsDurable"),
     );
 }
@@ -43,18 +43,18 @@ fn success_echoes_last_index() {
 /// committed entry.
 #[test]
 fn old_term_committed() {
-    let class = "conformance: AdvanceCommit needs log[i][c].term = currentTerm[i]";
+    let signature = "conformance: AdvanceCommit needs log[i][c].term = currentTerm[i]";
     check(
         "old_term_committed",
-        class,
+        signature,
         Some("invariant: LeaderCompleteness"),
     );
 }
 
 #[test]
 fn next_index_not_above_match() {
-    let class = "conformance: HandleAppendResponse needs next > match";
-    check("next_index_not_above_match", class, None);
+    let signature = "conformance: HandleAppendResponse needs next > match";
+    check("next_index_not_above_match", signature, None);
 }
 
 /// If the spec accepts the reply, an entry of an earlier term is committed without a quorum.
@@ -65,7 +65,7 @@ fn refusal_reads_as_success() {
     check("refusal_reads_as_success", refusal, Some(old_term));
 
     if is_built(IS_BUILT, "C-Raft") {
-        let both = class(
+        let both = signature(
             "refusal_reads_as_success",
             &["ignore-bug=refusal_reads_as_success,old_term_committed"],
         );
@@ -103,7 +103,7 @@ fn servers_apply_different_entries() {
             &format!("patch-bug={patched}"),
         ];
         assert_eq!(
-            class(file, &changes).as_deref(),
+            signature(file, &changes).as_deref(),
             expected,
             "{file} with --patch-bug={patched}"
         );
@@ -119,6 +119,6 @@ fn the_patch_changes_no_refusal() {
             "patch-bug=success_echoes_last_index",
             "ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success",
         ];
-        assert_eq!(class("patched_refusal", &changes), None);
+        assert_eq!(signature("patched_refusal", &changes), None);
     }
 }

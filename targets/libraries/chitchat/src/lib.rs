@@ -5,12 +5,12 @@ use std::time::Duration;
 use chitchat::transport::UdpTransport;
 use chitchat::{ChitchatConfig, ChitchatHandle, ChitchatId, ProtocolVersion, spawn_chitchat};
 use modelfuzz::tokio::{AsyncSimulation, Error, Host, Tokio, address};
-use modelfuzz::{Operation, Range, Simulation};
+use modelfuzz::{Domain, Operation, Simulation};
 
 /// Returns the target `chitchat`.
 pub fn simulation() -> Simulation<Tokio<ChitchatHandle>> {
-    let set = Operation::new("set").with("key", Range::keys(2));
-    let delete = Operation::new("delete").with("key", Range::keys(2));
+    let set = Operation::new("set").with("key", Domain::keys(2));
+    let delete = Operation::new("delete").with("key", Domain::keys(2));
 
     Simulation::tokio("chitchat", start)
         .operation(set, async |node, call| {
@@ -25,7 +25,7 @@ pub fn simulation() -> Simulation<Tokio<ChitchatHandle>> {
             Ok(())
         })
         .after_healing("all nodes see the same keys", compare_keys)
-        .choices(80)
+        .max_choices(80)
 }
 
 async fn start(host: Host) -> Result<ChitchatHandle, Error> {

@@ -37,13 +37,13 @@ fn an_old_heartbeat_response_confirms_a_read_only_in_old_releases() {
         let schedule = include_str!("../../../../benches/known_bugs/schedules/B4.txt")
             .parse()
             .unwrap();
-        let class = failure(
+        let signature = failure(
             &simulation(),
             &schedule,
             &options(&simulation(), &["retry-reads=on", "oracles=all"]),
         );
         assert_eq!(
-            class.as_deref(),
+            signature.as_deref(),
             CONTEXTS_NAME_READS.then_some("invariant: ReadsAreFresh")
         );
     }

@@ -1,7 +1,7 @@
 //! Tests of simulated clusters. They are skipped if Go is not installed.
 
 use hashicorp_raft_target::{IS_BUILT, simulation};
-use modelfuzz_adapter::Target;
+use modelfuzz_core::Target;
 use modelfuzz_engine::scheduler::Kinds;
 use modelfuzz_testkit::{
     check_snapshots, failure, is_built, options, random_traces, recorded_schedule,
@@ -53,16 +53,16 @@ fn check_bug(bug: &str, parts: &[&str], others: &str, expected: &str) {
 #[track_caller]
 fn check_schedule(file: &str, bug: &str, parts: &[&str], others: &str, expected: &str) {
     let schedule = recorded_schedule(&simulation(), file);
-    let class = |ignored: String| {
+    let signature = |ignored: String| {
         // An ignored bug can stop all progress, so the stable phase is off.
         let mut options = options(&simulation(), &[parts, &["oracles=conformance"]].concat());
         options.extra.insert("ignore-bug".to_owned(), ignored);
         failure(&simulation(), &schedule, &options)
     };
 
-    let found = class(others.to_owned()).expect("the schedule fails");
+    let found = signature(others.to_owned()).expect("the schedule fails");
     assert!(found.starts_with(expected), "{found}");
-    assert_eq!(class(format!("{others},{bug}")), None);
+    assert_eq!(signature(format!("{others},{bug}")), None);
 }
 
 #[test]

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use hashicorp_raft_target::{IS_BUILT, simulation};
-use modelfuzz_adapter::cluster::Applied;
-use modelfuzz_adapter::schedule::fault::FaultTable;
-use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::cluster::Applied;
+use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
 use modelfuzz_engine::scheduler::Random;
@@ -157,7 +157,7 @@ impl Runner for Runs {
         let mut done = Done::default();
         let failure = self.0.run(schedule, &mut done).err();
         Ok(failure.map(|failure| FailedRun {
-            class: failure.class,
+            signature: failure.signature,
             done: done.0,
         }))
     }
@@ -185,7 +185,7 @@ fn injected_bugs_are_found() {
         let mut failures = 0;
         for seed in 0..20_000 {
             let Ok(run) = runs.run(&schedule(seed));
-            if !run.is_some_and(|run| run.class.to_string().contains(bug.found)) {
+            if !run.is_some_and(|run| run.signature.to_string().contains(bug.found)) {
                 continue;
             }
 
@@ -195,7 +195,7 @@ fn injected_bugs_are_found() {
             let choices = minimised.schedule.0.len();
             println!(
                 "{}: execution {seed}, {choices} choices: {}",
-                bug.name, minimised.class
+                bug.name, minimised.signature
             );
 
             smallest = smallest.min(choices);

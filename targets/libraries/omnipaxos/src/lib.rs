@@ -16,7 +16,7 @@ mod observe;
 mod report;
 mod storage;
 
-use modelfuzz::{Kind, Operation, Options, Simulation, SpecFiles, TargetError};
+use modelfuzz::{ChoiceKind, Operation, Options, Simulation, SpecFiles, TargetError};
 
 use injected_bugs::Bug;
 use node::{Server, Settings};
@@ -54,7 +54,7 @@ pub fn simulation() -> Simulation<Server> {
         .ignore_events(&["Wrote"])
         .observe(observe::observe)
         // A timeout is the same as a tick.
-        .unused(&[Kind::Tick])
+        .unused(&[ChoiceKind::Tick])
 }
 
 fn settings(options: &Options) -> Result<Settings, TargetError> {

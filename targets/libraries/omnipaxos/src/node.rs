@@ -76,7 +76,7 @@ impl Node for Server {
 
         match boot {
             Boot::First => node.settle(report::started(id), &[], cx),
-            Boot::Again => {
+            Boot::Restart => {
                 // The crate must learn that a session is new. A real server sees a new connection.
                 let others = (0..nodes).map(NodeId).filter(|other| *other != id);
                 let hello: Vec<Wire> = others.map(|to| Wire::Hello { from: id, to }).collect();

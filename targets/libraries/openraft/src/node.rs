@@ -102,7 +102,7 @@ impl Node for Server {
         node.launch(&settings.config, cx);
         match boot {
             Boot::First => node.settle(Cause::Time, before, None, cx),
-            Boot::Again => node.settle(Cause::Restart(contents), before, None, cx),
+            Boot::Restart => node.settle(Cause::Restart(contents), before, None, cx),
         }
         node
     }

@@ -7,7 +7,7 @@ use openraft_target::simulation;
 #[test]
 fn late_entries_of_an_old_leader_lose_a_write() {
     let schedule = recorded_schedule(&simulation(), "lost_write.txt");
-    let class = |changes: &[&str]| {
+    let signature = |changes: &[&str]| {
         failure(
             &simulation(),
             &schedule,
@@ -16,15 +16,15 @@ fn late_entries_of_an_old_leader_lose_a_write() {
     };
 
     assert_eq!(
-        class(&[]).as_deref(),
+        signature(&[]).as_deref(),
         Some("conformance: SendLate needs \\A m \\in sent : IsLateAppend(i, m)")
     );
     assert_eq!(
-        class(&["ignore-bug=late_entries"]).as_deref(),
+        signature(&["ignore-bug=late_entries"]).as_deref(),
         Some("invariant: StateMachineSafety")
     );
 
-    let without_spec = class(&["ignore-bug=late_entries", "model=off", "oracles=durability"]);
+    let without_spec = signature(&["ignore-bug=late_entries", "model=off", "oracles=durability"]);
     assert_eq!(
         without_spec.as_deref(),
         Some("durability: a new leader lacks an acknowledged write")
@@ -40,8 +40,14 @@ fn a_panic_of_a_task_is_found() {
         &["inject=apply_panics", "model=off", "oracles=none"],
     );
 
-    let class = failure(&simulation(), &schedule.parse().unwrap(), &options);
-    let class = class.unwrap();
-    assert!(class.starts_with("crash: panic at apply.rs:"), "{class}");
-    assert!(class.ends_with("the state machine panics"), "{class}");
+    let signature = failure(&simulation(), &schedule.parse().unwrap(), &options);
+    let signature = signature.unwrap();
+    assert!(
+        signature.starts_with("crash: panic at apply.rs:"),
+        "{signature}"
+    );
+    assert!(
+        signature.ends_with("the state machine panics"),
+        "{signature}"
+    );
 }

@@ -14,9 +14,9 @@
 use std::time::{Duration, Instant};
 
 use cpu_time::ThreadTime;
-use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::trace::Event;
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_core::schedule::{Rng, Schedule};
+use modelfuzz_core::trace::Event;
+use modelfuzz_core::{Options, SpecFiles, Target};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::model::Model;

@@ -92,7 +92,7 @@ impl Node for RaftNode {
             clients: Clients::default(),
             timers: Timers::default(),
         };
-        if boot == Boot::Again {
+        if boot == Boot::Restart {
             node.handle(Input::Restart, cx);
         }
         RaftNode(Some(node))

@@ -6,7 +6,7 @@ use modelfuzz_testkit::{failure, options, recorded_schedule};
 use raft_rs_target::simulation;
 
 /// Runs a schedule, whose choices are separated by line breaks or semicolons.
-fn class(schedule: &str, changes: &[&str]) -> Option<String> {
+fn signature(schedule: &str, changes: &[&str]) -> Option<String> {
     let schedule = schedule.replace("; ", "\n").parse().unwrap();
     failure(&simulation(), &schedule, &options(&simulation(), changes))
 }
@@ -30,11 +30,11 @@ fn next_index_not_above_match() {
 fn an_old_heartbeat_response_confirms_a_read() {
     let schedule = include_str!("../../../../benches/known_bugs/schedules/B4.txt");
     assert_eq!(
-        class(schedule, &["retry-reads=on"]).as_deref(),
+        signature(schedule, &["retry-reads=on"]).as_deref(),
         Some("invariant: ReadsAreFresh")
     );
 
-    let without_spec = class(
+    let without_spec = signature(
         schedule,
         &["retry-reads=on", "model=off", "oracles=linearizability"],
     );
@@ -42,7 +42,7 @@ fn an_old_heartbeat_response_confirms_a_read() {
         without_spec.as_deref(),
         Some("linearizability: the API spec needs result' = log")
     );
-    assert_eq!(class(schedule, &[]), None);
+    assert_eq!(signature(schedule, &[]), None);
 }
 
 /// FINDINGS.md describes these bugs.
@@ -82,15 +82,15 @@ fn one_response_completes_a_transfer_and_ends_a_joint_consensus() {
         "snapshots=on",
         "membership=joint",
     ];
-    assert_eq!(class(schedule, &parts), None);
+    assert_eq!(signature(schedule, &parts), None);
 }
 
 /// Checks that a schedule fails with an injected bug, and only then.
 #[track_caller]
 fn check_injected(bug: &str, option: &str, schedule: &str, expected: &str) {
-    assert_eq!(class(schedule, &[option]), None);
+    assert_eq!(signature(schedule, &[option]), None);
     assert_eq!(
-        class(schedule, &[option, &format!("inject={bug}")]).as_deref(),
+        signature(schedule, &[option, &format!("inject={bug}")]).as_deref(),
         Some(expected)
     );
 }

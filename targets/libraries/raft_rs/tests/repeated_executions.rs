@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
-use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_core::schedule::{Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer, Visit};
 use modelfuzz_engine::scheduler::Random;
 use raft_rs_target::simulation;

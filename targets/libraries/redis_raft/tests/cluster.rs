@@ -14,15 +14,15 @@ fn redis_raft_is_deterministic() {
 /// the file is ignored.
 #[track_caller]
 fn check(file: &str, expected: &str) {
-    let class = |changes: &[&str]| {
+    let signature = |changes: &[&str]| {
         failure(
             &simulation(),
             &recorded_schedule(&simulation(), file),
             &options(&simulation(), changes),
         )
     };
-    assert_eq!(class(&[]).as_deref(), Some(expected));
-    assert_eq!(class(&[&format!("ignore-bug={file}")]), None);
+    assert_eq!(signature(&[]).as_deref(), Some(expected));
+    assert_eq!(signature(&[&format!("ignore-bug={file}")]), None);
 }
 
 #[test]

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::{Operation, Range};
-use modelfuzz_adapter::schedule::{Call, Choice, Kind, NodeRef};
-use modelfuzz_adapter::trace::{Event, Fields, OBSERVATION, Value};
-use modelfuzz_adapter::{Profile, TargetError};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::{Domain, Operation};
+use modelfuzz_core::schedule::{Call, Choice, ChoiceKind, NodeRef};
+use modelfuzz_core::trace::{Event, Fields, OBSERVATION, Value};
+use modelfuzz_core::{Profile, TargetError};
 use modelfuzz_tla::shorten;
 
 use super::StablePhase;
@@ -35,8 +35,8 @@ const NO_SUCCESS: &str = "no call of ";
 impl Failure {
     /// Returns whether the failure says that an operation had no success in the stable phase.
     pub fn is_lack_of_success(&self) -> bool {
-        let detail = &self.class.detail;
-        self.class.oracle == LIVENESS
+        let detail = &self.signature.detail;
+        self.signature.oracle == LIVENESS
             && (detail.starts_with(NOT_ACCEPTED) || detail.starts_with(NO_SUCCESS))
     }
 }
@@ -99,7 +99,7 @@ fn is_read(operation: &Operation) -> bool {
 pub(super) fn call(profile: &Profile, operation: usize, node: NodeId, first: usize) -> Choice {
     let node = NodeRef::to(node);
     if profile.has_predefined_calls() {
-        return if profile.operations[operation].name == Kind::Write.word() {
+        return if profile.operations[operation].name == ChoiceKind::Write.word() {
             Choice::Write { node, count: 1 }
         } else {
             Choice::Read { node }
@@ -274,7 +274,7 @@ impl StablePhase<'_> {
     fn call(&mut self, operation: usize, node: NodeId) -> Result<bool, Failure> {
         let declared = &self.execution.operations()[operation];
         let keys = match declared.chosen_arguments().next() {
-            Some((_, Range::OneOf(values))) if is_read(declared) => values.len().min(MAX_KEYS),
+            Some((_, Domain::OneOf(values))) if is_read(declared) => values.len().min(MAX_KEYS),
             _ => 1,
         };
 
@@ -395,11 +395,11 @@ mod tests {
 
     #[test]
     fn the_write_is_an_operation_that_is_always_possible() {
-        let fresh = |name| Operation::new(name).with("value", Range::Fresh);
+        let fresh = |name| Operation::new(name).with("value", Domain::Fresh);
         let operations = [
             Operation::new("get"),
             fresh("turned_off").with_weight(0),
-            fresh("replace").with("revision", Range::result("put", "")),
+            fresh("replace").with("revision", Domain::result("put", "")),
             Operation::new("acquire"),
             fresh("put"),
             fresh("append"),

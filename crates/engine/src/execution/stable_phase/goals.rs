@@ -1,8 +1,8 @@
 //! The goals of a wait, except for calls: conditions after healing, requirements of the spec, and
 //! streams.
 
-use modelfuzz_adapter::CheckError;
-use modelfuzz_adapter::cluster::Time;
+use modelfuzz_core::CheckError;
+use modelfuzz_core::cluster::Time;
 
 use super::{StablePhase, Waited};
 use crate::failure::Failure;
@@ -193,7 +193,7 @@ impl Goals {
     }
 }
 
-/// Converts the message of a condition to a failure. The first line is the class.
+/// Converts the message of a condition to a failure. The first line is the signature.
 fn explain_condition(message: &str, wait: &str) -> Failure {
     let (detail, explanation) = message.split_once('\n').unwrap_or((message, ""));
     let reason = format!("{wait}, but the condition stayed false\n{explanation}");

@@ -15,10 +15,10 @@ mod outage;
 mod rounds;
 mod withheld;
 
-use modelfuzz_adapter::cluster::{PendingLinks, Time};
-use modelfuzz_adapter::oracle::Kind;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::{LeftOut, Runtime};
+use modelfuzz_core::cluster::{PendingLinks, Time};
+use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::{LeftOut, Runtime};
 
 use super::{Execution, Observer};
 use crate::failure::Failure;
@@ -72,7 +72,7 @@ impl Execution {
         let has_goal = self.profile.liveness.has_conditions
             || !self.stable_operations.is_empty()
             || self.checked_model().is_some_and(Model::has_liveness);
-        has_goal && self.selection.has(Kind::Liveness)
+        has_goal && self.selection.has(OracleKind::Liveness)
     }
 
     /// Returns whether a search may leave out some stable phases.
@@ -133,11 +133,11 @@ impl Execution {
     /// have stopped at an earlier event.
     fn checked_model(&self) -> Option<&Model> {
         self.model()
-            .filter(|_| self.selection.has(Kind::Conformance))
+            .filter(|_| self.selection.has(OracleKind::Conformance))
     }
 
     fn checked_model_mut(&mut self) -> Option<&mut Model> {
-        let is_checked = self.selection.has(Kind::Conformance);
+        let is_checked = self.selection.has(OracleKind::Conformance);
         self.model_mut().filter(|_| is_checked)
     }
 }

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use modelfuzz_adapter::cluster::Time;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, NodeRef};
+use modelfuzz_core::cluster::Time;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, NodeRef};
 
 use super::StablePhase;
 use crate::failure::Failure;

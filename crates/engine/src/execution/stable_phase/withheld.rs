@@ -5,9 +5,9 @@
 //! Before the phase blames the system, it makes each choice that it has withheld. An action that
 //! happens within one of these choices belongs to the environment.
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef, Unsynced};
-use modelfuzz_adapter::trace::Event;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef, Unsynced};
+use modelfuzz_core::trace::Event;
 
 use super::StablePhase;
 use super::calls::call;

@@ -3,7 +3,7 @@
 //! The reference tries all orders of the versions, and looks for cycles in the graph of
 //! dependencies. It shares no code with the specs, the search or the names of anomalies.
 
-use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_core::schedule::Rng;
 
 use super::*;
 

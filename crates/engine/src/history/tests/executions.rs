@@ -1,11 +1,11 @@
 //! Tests the check of calls during executions.
 
-use modelfuzz_adapter::cluster::{Applied, System};
-use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::oracle::Selection;
-use modelfuzz_adapter::schedule::Choice;
-use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Profile, Target, TargetError};
+use modelfuzz_core::cluster::{Applied, System};
+use modelfuzz_core::observation::Observe;
+use modelfuzz_core::oracle::Selection;
+use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::trace::{Event, Trace};
+use modelfuzz_core::{Options, Profile, Target, TargetError};
 
 use super::*;
 use crate::execution::Execution;
@@ -110,9 +110,9 @@ fn an_api_is_checked_unless_all_oracles_are_off() {
     let mut target = Recorded::new(shipped("Register"), wrong_read());
 
     let (execution, result) = target.run(Selection::default());
-    let class = result.unwrap_err().class;
+    let signature = result.unwrap_err().signature;
     assert_eq!(
-        class.to_string(),
+        signature.to_string(),
         "linearizability: the API spec needs result' = register"
     );
     assert_eq!(execution.history().unwrap().calls.len(), 2);
@@ -121,7 +121,7 @@ fn an_api_is_checked_unless_all_oracles_are_off() {
     assert_eq!(target.run(Selection::NONE).1, Ok(()));
 
     target.observe = Some(|_, _| {});
-    assert_eq!(target.failure().class, class);
+    assert_eq!(target.failure().signature, signature);
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn a_late_failure_can_make_a_history_wrong() {
 
     let failure = Recorded::new(shipped("Register"), events).failure();
     assert_eq!(
-        failure.class.detail,
+        failure.signature.detail,
         "write failed, but other results show its effect"
     );
     assert!(
@@ -171,7 +171,7 @@ fn a_result_can_name_the_client() {
         Ok(())
     );
     assert_eq!(
-        Recorded::new(api, events(7)).failure().class.oracle,
+        Recorded::new(api, events(7)).failure().signature.oracle,
         "sequential consistency"
     );
 }
@@ -190,7 +190,7 @@ fn linearizability_needs_an_api_spec() {
     let target = Recorded {
         api: None,
         events: vec![called(1, "add"), returned(1, 3)],
-        observe: Some(modelfuzz_adapter::observation::declared),
+        observe: Some(modelfuzz_core::observation::declared),
     };
     let start = |oracles: &str| {
         let oracles = oracles.parse().unwrap();

@@ -1,6 +1,6 @@
 //! Tests long histories of correct systems.
 
-use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_core::schedule::Rng;
 
 use super::*;
 

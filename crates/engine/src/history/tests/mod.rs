@@ -10,8 +10,8 @@ mod random;
 mod shipped;
 mod transactions;
 
-use modelfuzz_adapter::trace::Value;
-use modelfuzz_adapter::{Api, ApiSpec, SpecFiles};
+use modelfuzz_core::trace::Value;
+use modelfuzz_core::{Api, ApiSpec, SpecFiles};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::value::Value as Tla;

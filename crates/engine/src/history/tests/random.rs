@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::observation::Observation;
-use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_core::observation::Observation;
+use modelfuzz_core::schedule::Rng;
 
 use super::*;
 use crate::history::monitor::Monitor;

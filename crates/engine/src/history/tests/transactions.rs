@@ -1,6 +1,6 @@
 //! Tests sessions, the names of anomalies, and their explanations.
 
-use modelfuzz_adapter::observation::Observation;
+use modelfuzz_core::observation::Observation;
 
 use super::*;
 use crate::history::monitor::Monitor;

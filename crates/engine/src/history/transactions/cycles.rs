@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::Consistency;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::Consistency;
+use modelfuzz_core::trace::Value;
 
 use super::anomaly::{AnomalyKind, Fact};
 use super::reads::Read;

@@ -3,7 +3,7 @@
 //! Users can write their own isolation levels, so no table can say which anomalies a level allows.
 //! Instead, the checker tries these examples on the spec, and never names one that it accepts.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 
 use super::{Access, AnomalyKind, Statement, Status, Transaction};
 use Step::{Append, Read};

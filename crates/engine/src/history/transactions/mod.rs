@@ -14,8 +14,8 @@ mod transaction;
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::operation::Operation;
-use modelfuzz_adapter::{Api, ApiSpec};
+use modelfuzz_core::operation::Operation;
+use modelfuzz_core::{Api, ApiSpec};
 
 pub use anomaly::{Anomaly, AnomalyKind, Fact};
 pub(super) use sessions::{Role, can_end_transaction, join, session};

@@ -1,6 +1,6 @@
 //! Finds reads that are wrong in every order of the transactions.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 
 use super::anomaly::{AnomalyKind, Fact};
 use super::reduction::Writers;

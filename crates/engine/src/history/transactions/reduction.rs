@@ -3,7 +3,7 @@
 //! A history that a level allows stays allowed if a transaction is removed together with all
 //! traces of its writes. So a reduced history has an anomaly only if the whole history has it.
 
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::hash::Map;
 
 use super::transaction::{Access, Transaction};

@@ -10,9 +10,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_adapter::Api;
-use modelfuzz_adapter::operation::SESSION;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::Api;
+use modelfuzz_core::operation::SESSION;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::shorten;
 
 use super::transaction::{Access, STEPS, Statement, Status, Transaction};

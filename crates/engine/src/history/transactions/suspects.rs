@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use modelfuzz_adapter::ApiSpec;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::ApiSpec;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::hash::Map;
 
 use super::reads::Read;

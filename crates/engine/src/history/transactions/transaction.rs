@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use modelfuzz_adapter::operation::SESSION;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::operation::SESSION;
+use modelfuzz_core::trace::Value;
 
 use crate::history::{Call, Outcome};
 

@@ -5,8 +5,8 @@ mod memory;
 mod reports;
 
 use super::*;
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::Value;
 use modelfuzz_tla::value::Value as Tla;
 
 const SPEC: &str = "
@@ -122,7 +122,7 @@ fn a_forbidden_event_names_the_conjunct_that_was_false() {
 
     let failure = model.step(pass(1, 0), &mut ()).unwrap_err();
     assert_eq!(
-        failure.class.to_string(),
+        failure.signature.to_string(),
         "conformance: Pass needs holder = i"
     );
     assert!(failure.reason.contains("Token.tla:"), "{}", failure.reason);
@@ -137,7 +137,7 @@ fn a_broken_invariant_is_named() {
     model.step(pass(1, 0), &mut ()).unwrap();
 
     let failure = model.step(pass(0, 1), &mut ()).unwrap_err();
-    assert_eq!(failure.class.to_string(), "invariant: FewPasses");
+    assert_eq!(failure.signature.to_string(), "invariant: FewPasses");
 
     // The next execution has the same results.
     model.begin(&mut ()).unwrap();
@@ -153,7 +153,10 @@ fn events_without_an_action_are_failures_unless_ignored() {
     model.step(Event::new("Noise"), &mut ()).unwrap();
 
     let failure = model.step(Event::new("Tkae"), &mut ()).unwrap_err();
-    assert_eq!(failure.class.to_string(), "conformance: Tkae has no action");
+    assert_eq!(
+        failure.signature.to_string(),
+        "conformance: Tkae has no action"
+    );
     assert!(failure.reason.contains("Take"), "{}", failure.reason);
 
     let failure = model.step(Event::new("Helper"), &mut ()).unwrap_err();
@@ -215,7 +218,7 @@ fn the_frontier_is_bounded() {
 #[test]
 fn an_error_of_the_spec_is_not_a_failure_of_the_system() {
     let failure = model(8).step(Event::new("Break"), &mut ()).unwrap_err();
-    assert_eq!(failure.class.oracle, "spec");
+    assert_eq!(failure.signature.oracle, "spec");
     assert!(
         failure.reason.contains("passes + TRUE"),
         "{}",
@@ -366,7 +369,7 @@ mod missing_information {
         let jump = "Jump == \\E n \\in {1, 9} : done' = n /\\ UNCHANGED <<waiting, rested>>";
         let mut model = worker(jump, 8);
         let failure = model.step(Event::new("Jump"), &mut ()).unwrap_err();
-        assert_eq!(failure.class.to_string(), "invariant: Few");
+        assert_eq!(failure.signature.to_string(), "invariant: Few");
 
         model.set_violations(Violations::Skip);
         for _ in 0..2 {
@@ -378,7 +381,7 @@ mod missing_information {
         let mut model = worker("Jump == done' = 9 /\\ UNCHANGED <<waiting, rested>>", 8);
         model.set_violations(Violations::Skip);
         let failure = model.step(Event::new("Jump"), &mut ()).unwrap_err();
-        assert_eq!(failure.class.to_string(), "invariant: Few");
+        assert_eq!(failure.signature.to_string(), "invariant: Few");
     }
 
     #[test]
@@ -408,7 +411,7 @@ mod missing_information {
         let failure = model
             .step_to(Event::new("Some"), &mut is_two, &mut ())
             .unwrap_err();
-        assert_eq!(failure.class.detail, "Some leads to another state");
+        assert_eq!(failure.signature.detail, "Some leads to another state");
     }
 
     #[test]
@@ -433,7 +436,10 @@ mod missing_information {
     fn the_frontier_bounds_internal_steps_too() {
         let mut model = worker("InternalStep == Rest\nInternalSteps == 100", 10);
         let failure = model.step(Event::new("Arrive"), &mut ()).unwrap_err();
-        assert_eq!(failure.class.detail, "InternalStep matches too many states");
+        assert_eq!(
+            failure.signature.detail,
+            "InternalStep matches too many states"
+        );
         assert!(
             failure
                 .reason
@@ -452,6 +458,6 @@ mod missing_information {
         for _ in 0..4 {
             failure = failure.or(model.step(Event::new("Arrive"), &mut ()).err());
         }
-        assert_eq!(failure.unwrap().class.to_string(), "invariant: Few");
+        assert_eq!(failure.unwrap().signature.to_string(), "invariant: Few");
     }
 }

@@ -37,7 +37,7 @@ fn an_invariant_that_cannot_be_evaluated_is_never_skipped() {
     model.set_violations(Violations::Skip);
 
     let failure = model.step(Event::new("Flip"), &mut ()).unwrap_err();
-    assert_eq!(failure.class.oracle, failure::SPEC);
+    assert_eq!(failure.signature.oracle, failure::SPEC);
 }
 
 #[test]

@@ -10,9 +10,9 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-use modelfuzz_adapter::cluster::{Pending, PendingLinks, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
+use modelfuzz_core::cluster::{Pending, PendingLinks, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
 
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
@@ -185,13 +185,21 @@ impl Rounds {
         }
         self.round.deliveries_left = rng.within(2 * peers, FOCUS_DELIVERIES_PER_PEER * peers);
 
-        let kind = match one_of([Kind::Timeout, Kind::Crash, Kind::Write], rng) {
-            Kind::Write if self.kinds.contains(&Kind::Read) && rng.percent(50) => Kind::Read,
+        let kind = match one_of(
+            [ChoiceKind::Timeout, ChoiceKind::Crash, ChoiceKind::Write],
+            rng,
+        ) {
+            ChoiceKind::Write if self.kinds.contains(&ChoiceKind::Read) && rng.percent(50) => {
+                ChoiceKind::Read
+            }
             kind if self.kinds.contains(&kind) => kind,
-            _ => Kind::Timeout,
+            _ => ChoiceKind::Timeout,
         };
-        if kind == Kind::Crash {
-            self.push(Choice::from_parts(Kind::Timeout, 0, place.node.0), rng);
+        if kind == ChoiceKind::Crash {
+            self.push(
+                Choice::from_parts(ChoiceKind::Timeout, 0, place.node.0),
+                rng,
+            );
             self.push_crash_and_restart(place.node, rng);
         } else {
             self.push(Choice::from_parts(kind, 0, place.node.0), rng);
@@ -245,15 +253,18 @@ impl Rounds {
     }
 
     fn push_crash_and_restart(&mut self, node: NodeId, rng: &mut Rng) {
-        self.push(Choice::from_parts(Kind::Restart, 0, node.0), rng);
-        self.push(Choice::from_parts(Kind::Crash, rng.byte(), node.0), rng);
+        self.push(Choice::from_parts(ChoiceKind::Restart, 0, node.0), rng);
+        self.push(
+            Choice::from_parts(ChoiceKind::Crash, rng.byte(), node.0),
+            rng,
+        );
     }
 
     /// Adds the choices that let the node of the round become a candidate.
     fn start_election(&mut self, rng: &mut Rng) {
-        self.act(Kind::Timeout, rng);
+        self.act(ChoiceKind::Timeout, rng);
         if rng.percent(SECOND_TIMEOUT_PERCENT) {
-            self.act(Kind::Timeout, rng);
+            self.act(ChoiceKind::Timeout, rng);
         }
         if rng.percent(self.settings.restart_percent) {
             self.push_crash_and_restart(self.round.group[0], rng);
@@ -261,18 +272,18 @@ impl Rounds {
     }
 
     /// Adds the choices that begin a round.
-    fn act(&mut self, kind: Kind, rng: &mut Rng) {
+    fn act(&mut self, kind: ChoiceKind, rng: &mut Rng) {
         let (small, forward_percent) = match kind {
-            Kind::Deliver => {
+            ChoiceKind::Deliver => {
                 self.round.old_messages = OldMessages::Deliver;
                 return;
             }
-            Kind::Crash => return self.crash(rng),
-            Kind::Write => (
+            ChoiceKind::Crash => return self.crash(rng),
+            ChoiceKind::Write => (
                 rng.below(self.settings.max_writes) as u8,
                 self.settings.forward_write_percent,
             ),
-            Kind::Read => (rng.byte(), self.settings.forward_read_percent),
+            ChoiceKind::Read => (rng.byte(), self.settings.forward_read_percent),
             _ => (rng.byte(), 0),
         };
 

@@ -3,7 +3,7 @@
 //! Each execution draws its probabilities again, as in swarm testing. So some executions have many
 //! duplicates or crashes, and other executions have none.
 
-use modelfuzz_adapter::schedule::{Kind, Rng};
+use modelfuzz_core::schedule::{ChoiceKind, Rng};
 
 use crate::scheduler::{Kinds, one_of};
 
@@ -79,7 +79,7 @@ impl Settings {
             complete_percent: one_of([0, 15, 30], rng),
 
             timeout_percent: one_of([25, 50, 50], rng),
-            restart_percent: only_with(Kind::Crash, one_of([0, 0, 30], rng)),
+            restart_percent: only_with(ChoiceKind::Crash, one_of([0, 0, 30], rng)),
             weights: kinds
                 .iter()
                 .map(|kind| draw_weight(*kind, kinds, rng))
@@ -106,30 +106,30 @@ impl Settings {
             ],
             faults: DeliveryFaults {
                 partial: one_of([0, 0, 30, 70], rng),
-                reorder: only_with(Kind::Reorder, one_of([0, 30], rng)),
-                duplicate: only_with(Kind::Duplicate, one_of([0, 10, 25], rng)),
-                late_duplicate: only_with(Kind::Duplicate, one_of([0, 10], rng)),
-                crash: only_with(Kind::Crash, one_of([0, 0, 0, 4], rng)),
+                reorder: only_with(ChoiceKind::Reorder, one_of([0, 30], rng)),
+                duplicate: only_with(ChoiceKind::Duplicate, one_of([0, 10, 25], rng)),
+                late_duplicate: only_with(ChoiceKind::Duplicate, one_of([0, 10], rng)),
+                crash: only_with(ChoiceKind::Crash, one_of([0, 0, 0, 4], rng)),
             },
         }
     }
 }
 
 /// Draws the weight with which a kind of choice begins a round.
-fn draw_weight(kind: Kind, kinds: &Kinds, rng: &mut Rng) -> u32 {
+fn draw_weight(kind: ChoiceKind, kinds: &Kinds, rng: &mut Rng) -> u32 {
     match kind {
-        Kind::Timeout => one_of([5, 10, 20, 40], rng),
-        Kind::Write => one_of([20, 40, 80, 160], rng),
-        Kind::Read => one_of([0, 10, 20, 40, 80, 80], rng),
-        Kind::Deliver => one_of([2, 5, 10, 20], rng),
-        Kind::Tick => one_of([0, 0, 0, 10, 40], rng),
-        Kind::Crash => one_of([0, 0, 5, 10, 20], rng),
-        Kind::Heal => 1,
+        ChoiceKind::Timeout => one_of([5, 10, 20, 40], rng),
+        ChoiceKind::Write => one_of([20, 40, 80, 160], rng),
+        ChoiceKind::Read => one_of([0, 10, 20, 40, 80, 80], rng),
+        ChoiceKind::Deliver => one_of([2, 5, 10, 20], rng),
+        ChoiceKind::Tick => one_of([0, 0, 0, 10, 40], rng),
+        ChoiceKind::Crash => one_of([0, 0, 5, 10, 20], rng),
+        ChoiceKind::Heal => 1,
 
         // The groups replace partitions and drops, and each crash includes its restart.
-        Kind::Drop | Kind::Partition | Kind::Restart => 0,
+        ChoiceKind::Drop | ChoiceKind::Partition | ChoiceKind::Restart => 0,
         // These faults are parts of deliveries.
-        Kind::Duplicate | Kind::Reorder => 0,
+        ChoiceKind::Duplicate | ChoiceKind::Reorder => 0,
         _ if kinds.is_replacement(kind) => 0,
         _ => one_of([0, 0, 0, 0, 2, 5, 10, 20], rng),
     }

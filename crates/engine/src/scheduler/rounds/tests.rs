@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::schedule::fault::FaultTable;
+use modelfuzz_core::schedule::fault::FaultTable;
 
 use super::settings::DeliveryFaults;
 use super::*;
@@ -79,7 +79,7 @@ fn a_receiver_can_crash_directly_after_a_delivery() {
 }
 
 /// Returns the kinds of all choices in many executions. Half of the executions have a focus.
-fn drawn_kinds(unused: &[Kind]) -> BTreeSet<Kind> {
+fn drawn_kinds(unused: &[ChoiceKind]) -> BTreeSet<ChoiceKind> {
     let mut rng = Rng::new(1);
     let mut rounds = Rounds::new(3, &Kinds::new(FaultTable::default(), unused));
 
@@ -104,10 +104,15 @@ fn drawn_kinds(unused: &[Kind]) -> BTreeSet<Kind> {
 #[test]
 fn rounds_draw_only_the_faults_and_requests_that_the_target_supports() {
     let all = drawn_kinds(&[]);
-    for kind in [Kind::Duplicate, Kind::Crash, Kind::Read, Kind::Write] {
+    for kind in [
+        ChoiceKind::Duplicate,
+        ChoiceKind::Crash,
+        ChoiceKind::Read,
+        ChoiceKind::Write,
+    ] {
         assert!(all.contains(&kind), "{kind:?}");
 
-        let unused = [Kind::Call, kind];
+        let unused = [ChoiceKind::Call, kind];
         assert!(!drawn_kinds(&unused).contains(&kind), "{kind:?}");
     }
 }
@@ -164,7 +169,7 @@ fn a_write_goes_to_the_acting_node_or_to_another_node_of_its_group() {
     for _ in 0..1000 {
         rounds.begin(0, None, &mut rng);
         rounds.round.group = vec![NodeId(3), NodeId(1)];
-        rounds.act(Kind::Write, &mut rng);
+        rounds.act(ChoiceKind::Write, &mut rng);
 
         let Some(Choice::Write { node, .. }) = rounds.rest.pop() else {
             panic!("the round must begin with the write");

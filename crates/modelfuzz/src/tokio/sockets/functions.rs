@@ -9,8 +9,8 @@ use std::ptr::{null, null_mut};
 use std::rc::Rc;
 
 use libc::{epoll_event, iovec, mmsghdr, msghdr, sockaddr, socklen_t};
-use modelfuzz_adapter::Owner;
-use modelfuzz_adapter::cluster::environment;
+use modelfuzz_core::Owner;
+use modelfuzz_core::cluster::environment;
 
 use super::{Errno, Kind, SocketId, Sockets, address};
 use crate::replaced::{replace, set_errno};

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::schedule::text::TextFormat;
-use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::schedule::{Choice, Schedule};
 use serde::{Deserialize, Serialize};
 
 use super::minimizer::Progress;

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::Duration;
 
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_engine::failure::{Class, Failure};
+use modelfuzz_core::Target;
+use modelfuzz_core::schedule::Schedule;
+use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::minimize::default_limit;
 use modelfuzz_report::{ReproFile, print_message, shell_command};
 use modelfuzz_tla::shorten;
@@ -94,9 +94,9 @@ impl Causes {
         self.causes.len()
     }
 
-    /// Returns whether a failure of this class was added.
-    pub fn contains(&self, class: &Class) -> bool {
-        let text = class.to_string();
+    /// Returns whether a failure of this signature was added.
+    pub fn contains(&self, signature: &Signature) -> bool {
+        let text = signature.to_string();
         self.causes.iter().any(|cause| cause.text == text)
     }
 
@@ -106,7 +106,7 @@ impl Causes {
     ///
     /// Returns an error if a file cannot be written.
     pub fn add_first(&mut self, failure: &Failure, file: &ReproFile) -> Result<(), CommandError> {
-        let cause = failure.class.to_string();
+        let cause = failure.signature.to_string();
         if let Some(folder) = &self.job_folder
             && !shared::claim(folder, &cause)?
         {
@@ -140,7 +140,7 @@ impl Causes {
         schedule: &Schedule,
     ) -> Result<(), CommandError> {
         let failing = self.failing(failure, schedule);
-        let position = self.position(&failure.class.to_string());
+        let position = self.position(&failure.signature.to_string());
 
         let cause = &mut self.causes[position];
         cause.failures += 1;
@@ -296,7 +296,7 @@ impl Causes {
 
         // The schedule does not run again, so its file has no events.
         let file = self.file.clone().with_schedule(failing.schedule());
-        let path = self.store(&file.with_class(&self.causes[position].text))?;
+        let path = self.store(&file.with_signature(&self.causes[position].text))?;
 
         self.add_stored(position, path, failing);
         self.prepare_ending();

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Read};
 use std::path::Path;
 
-use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_core::schedule::Schedule;
 use modelfuzz_report::{ReproFile, create};
 use sha1::{Digest, Sha1};
 

@@ -9,7 +9,7 @@
 //!
 //! Each end has its own socket, so a connection can be half-open (RFC 9293, section 3.5.1).
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_loader::protocol::{Connection, TcpTimeouts};
 
 use super::{End, InFlight, Network, Packet};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 
-use modelfuzz_adapter::node::NodeId;
+use modelfuzz_core::node::NodeId;
 use modelfuzz_loader::protocol::{Command, Connection as Id};
 
 use super::TaskId;

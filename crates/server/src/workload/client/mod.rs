@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::operation::Workload;
-use modelfuzz_adapter::schedule::Call;
-use modelfuzz_adapter::trace::{Text, Trace, Value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::Workload;
+use modelfuzz_core::schedule::Call;
+use modelfuzz_core::trace::{Text, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_OUTPUT};
 
 use crate::cluster::setup_errors::SetupErrors;

@@ -5,8 +5,8 @@
 //! {"id":1,"result":{"revision":5}}
 //! ```
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Text, Value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Text, Value};
 use serde_json::{Value as Json, json};
 
 use crate::config::port;

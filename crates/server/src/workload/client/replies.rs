@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{Connection, MAX_REPLY_BYTES};
 use regex_lite::Regex;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use httparse::Status;
-use modelfuzz_adapter::lossless_text;
+use modelfuzz_core::lossless_text;
 
 use super::{Redirect, Reply, line};
 use crate::workload::values;

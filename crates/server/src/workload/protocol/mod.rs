@@ -5,8 +5,8 @@ mod resp;
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::lossless_text;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::lossless_text;
+use modelfuzz_core::trace::Value;
 use serde::Deserialize;
 
 use crate::workload::values;

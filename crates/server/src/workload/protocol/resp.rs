@@ -1,7 +1,7 @@
 //! Parses RESP, the protocol of Redis, in versions 2 and 3.
 
-use modelfuzz_adapter::lossless_text;
-use modelfuzz_adapter::trace::Value;
+use modelfuzz_core::lossless_text;
+use modelfuzz_core::trace::Value;
 
 use super::{Redirect, Reply, line};
 

@@ -117,7 +117,7 @@ fn simulation(bug: Option<Bug>) -> Simulation<Peer> {
     let simulation = Simulation::with_options("conform", bug)
         .operation(Operation::write())
         .after_healing("all peers have the same edits", all_agree)
-        .choices(30);
+        .max_choices(30);
     spec::add_to(simulation)
 }
 

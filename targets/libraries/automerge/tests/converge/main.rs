@@ -75,6 +75,6 @@ fn search_for_failures() {
     let simulation = Simulation::new("converge")
         .operation(Operation::write())
         .after_healing("each peer has every saved edit", has_converged)
-        .choices(30);
+        .max_choices(30);
     modelfuzz::test(&simulation).runs(60).run();
 }

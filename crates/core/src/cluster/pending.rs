@@ -1,0 +1,104 @@
+//! The links of a system that can deliver messages.
+
+use std::fmt;
+use std::ops::Deref;
+
+use super::System;
+use crate::node::NodeId;
+
+/// A link that can deliver messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Pending {
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// The numbers of the messages, in the order of delivery. Each message of an execution has a
+    /// different number, and later messages have greater numbers.
+    pub messages: Vec<u64>,
+}
+
+/// A list of links that [`System::pending`] fills.
+///
+/// ```
+/// use modelfuzz_core::cluster::PendingLinks;
+/// use modelfuzz_core::node::NodeId;
+///
+/// let mut links = PendingLinks::default();
+/// links.push(NodeId(0), NodeId(1), [4, 7]);
+/// assert_eq!(links[0].messages, [4, 7]);
+/// ```
+///
+/// Schedulers ask for the links before most choices, so the list reuses its memory.
+#[derive(Clone, Default)]
+pub struct PendingLinks {
+    /// The first `len` links are in the list. The other links only keep their memory.
+    links: Vec<Pending>,
+    len: usize,
+}
+
+impl PendingLinks {
+    /// Adds a link with the numbers of its messages, in the order of delivery.
+    #[inline]
+    pub fn push(&mut self, from: NodeId, to: NodeId, messages: impl IntoIterator<Item = u64>) {
+        if self.len == self.links.len() {
+            let messages = Vec::new();
+            self.links.push(Pending { from, to, messages });
+        }
+
+        let link = &mut self.links[self.len];
+        link.from = from;
+        link.to = to;
+        link.messages.clear();
+        link.messages.extend(messages);
+        self.len += 1;
+    }
+
+    /// Replaces the list by the current links of a system, and returns these links.
+    pub fn read(&mut self, system: &dyn System) -> &[Pending] {
+        self.clear();
+        system.pending(self);
+        self
+    }
+
+    fn clear(&mut self) {
+        self.len = 0;
+    }
+}
+
+impl Deref for PendingLinks {
+    type Target = [Pending];
+
+    fn deref(&self) -> &[Pending] {
+        &self.links[..self.len]
+    }
+}
+
+impl fmt::Debug for PendingLinks {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.iter()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_has_nothing_of_its_earlier_content() {
+        let (n1, n2) = (NodeId(0), NodeId(1));
+        let mut links = PendingLinks::default();
+        links.push(n1, n2, [1, 2]);
+        links.push(n2, n1, [3]);
+
+        links.clear();
+        links.push(n2, n1, [4]);
+
+        let expected = Pending {
+            from: n2,
+            to: n1,
+            messages: vec![4],
+        };
+        assert_eq!(*links, [expected]);
+    }
+}

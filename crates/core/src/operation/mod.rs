@@ -1,0 +1,370 @@
+//! Named operations: the requests that clients can send, and the ranges of their arguments.
+//!
+//! ```
+//! use modelfuzz_core::operation::{Operation, Operations, Domain};
+//! use modelfuzz_core::schedule::text::TextFormat;
+//!
+//! let operations = Operations::new([
+//!     Operation::new("put").with("key", Domain::keys(2)).with("value", Domain::Fresh),
+//!     Operation::new("get").with("key", Domain::keys(2)),
+//! ])?;
+//!
+//! let format = TextFormat::from(operations);
+//! let schedule = format.parse("call 7 n1 put key=key2")?;
+//! assert_eq!(format.show(schedule.0[0]), "call 7 n1 put key=key2");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! A schedule selects an operation and all of its arguments in one choice. So the minimiser can
+//! remove a call without changing the other calls.
+
+mod declaration;
+mod request;
+mod workload;
+
+use std::sync::Arc;
+
+pub use declaration::Declaration;
+pub use request::{AdapterError, Argument, Request};
+pub use workload::{FIRST_READ, Workload};
+
+use crate::TargetError;
+use crate::schedule::Call;
+use crate::trace::{Text, Value};
+
+/// The fields that the events of calls have besides the arguments. An argument `client` is the
+/// client of the call.
+const RESERVED_NAMES: [&str; 4] = ["call", "operation", "node", "result"];
+
+/// The argument that makes a call a part of a longer transaction.
+pub const SESSION: &str = "session";
+
+/// The maximum number of operations, and of values in a list. A choice has one byte for each.
+const MAX_ALTERNATIVES: usize = 256;
+
+/// The values that an argument can have.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Domain {
+    /// One of these values.
+    OneOf(Vec<Value>),
+    /// A positive number that no other argument of the execution has. So a read shows which write
+    /// it has seen. The first fresh argument of a call is the number of the call. A later call may
+    /// have a smaller number.
+    Fresh,
+    /// One of the nodes.
+    Node,
+    /// A part of the result of an earlier call. Without such a result, the call is not possible.
+    Result {
+        /// The names of the operations that the earlier call may have.
+        operations: Vec<Text>,
+        /// The names of fields and the positions in sequences that lead to the part, separated by
+        /// dots, such as `items.0.revision`. An empty path selects the whole result.
+        path: Text,
+        /// Whether the argument can also be one more or one less than a number in the result.
+        has_neighbours: bool,
+    },
+}
+
+impl Domain {
+    /// Returns the strings `key1`, `key2` and so on. With few keys, calls for the same key overlap
+    /// often.
+    pub fn keys(count: usize) -> Domain {
+        Domain::one_of((1..=count).map(|number| format!("key{number}")))
+    }
+
+    /// Returns a list of values.
+    pub fn one_of<T: Into<Value>>(values: impl IntoIterator<Item = T>) -> Domain {
+        Domain::OneOf(values.into_iter().map(Into::into).collect())
+    }
+
+    /// Returns a part of the results of an operation: see [`Domain::Result`].
+    pub fn result(operation: impl Into<Text>, path: impl Into<Text>) -> Domain {
+        Domain::Result {
+            operations: vec![operation.into()],
+            path: path.into(),
+            has_neighbours: false,
+        }
+    }
+
+    /// Works like [`Domain::result`], but a number can also be one more or one less. These neighbours
+    /// suit revisions and offsets, but not tokens that a client must not invent.
+    pub fn near_result(operation: impl Into<Text>, path: impl Into<Text>) -> Domain {
+        Domain::Result {
+            operations: vec![operation.into()],
+            path: path.into(),
+            has_neighbours: true,
+        }
+    }
+
+    /// Returns whether the range has the neighbours of results.
+    pub fn has_neighbours(&self) -> bool {
+        matches!(self, Domain::Result { has_neighbours, .. } if *has_neighbours)
+    }
+}
+
+/// A request that clients can send, such as `put` or `failover`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Operation {
+    /// The name in schedules and events.
+    pub name: Text,
+    /// The names and ranges of the arguments.
+    pub arguments: Vec<(Text, Domain)>,
+    /// The frequency of the operation, relative to the other operations. Schedulers never draw an
+    /// operation with the weight 0.
+    pub weight: u32,
+}
+
+impl Operation {
+    /// The weight of a new operation.
+    pub const DEFAULT_WEIGHT: u32 = 10;
+
+    /// Creates an operation without arguments.
+    pub fn new(name: impl Into<Text>) -> Operation {
+        Operation {
+            name: name.into(),
+            arguments: Vec::new(),
+            weight: Operation::DEFAULT_WEIGHT,
+        }
+    }
+
+    /// Returns the predefined operation `write`. Its argument `value` is the number of the call: 1,
+    /// 2, 3 and so on. In a schedule, `write n1 3` calls it three times.
+    ///
+    /// If a target has only `write` and `read`, schedulers know the purpose of each call. For
+    /// example, they write to a leader that they have cut off.
+    pub fn write() -> Operation {
+        Operation::new("write").with("value", Domain::Fresh)
+    }
+
+    /// Returns the predefined operation `read`, which has no arguments. In a schedule, `read n1`
+    /// calls it. These calls have the numbers from [`FIRST_READ`] on.
+    pub fn read() -> Operation {
+        Operation::new("read")
+    }
+
+    /// Returns whether this is [`Operation::write`] or [`Operation::read`], with any weight.
+    pub fn is_predefined(&self) -> bool {
+        match (&*self.name, &self.arguments[..]) {
+            ("write", [(name, Domain::Fresh)]) => name == "value",
+            ("read", []) => true,
+            _ => false,
+        }
+    }
+
+    /// Adds an argument.
+    #[must_use]
+    pub fn with(mut self, name: impl Into<Text>, range: Domain) -> Operation {
+        self.arguments.push((name.into(), range));
+        self
+    }
+
+    /// Replaces the weight.
+    #[must_use]
+    pub fn with_weight(self, weight: u32) -> Operation {
+        Operation { weight, ..self }
+    }
+
+    /// Lists the arguments that a schedule chooses, in the order of [`Call::arguments`]. These are
+    /// all arguments except the fresh ones.
+    pub fn chosen_arguments(&self) -> impl Iterator<Item = &(Text, Domain)> {
+        self.arguments
+            .iter()
+            .filter(|(_, range)| *range != Domain::Fresh)
+    }
+
+    /// Returns whether calls of the operation belong to a [`SESSION`].
+    pub fn has_session(&self) -> bool {
+        self.arguments.iter().any(|(name, _)| name == SESSION)
+    }
+
+    /// Returns whether the operation has a fresh argument, as most writes do.
+    pub fn has_fresh_argument(&self) -> bool {
+        self.arguments
+            .iter()
+            .any(|(_, range)| *range == Domain::Fresh)
+    }
+
+    /// Returns whether a call is possible only after another call has succeeded.
+    pub fn needs_result(&self) -> bool {
+        self.arguments
+            .iter()
+            .any(|(_, range)| matches!(range, Domain::Result { .. }))
+    }
+
+    fn check(&self, all: &[Operation]) -> Result<(), String> {
+        // The distances to the neighbours take the byte of one argument.
+        let has_neighbours = self
+            .arguments
+            .iter()
+            .any(|(_, range)| range.has_neighbours());
+        let limit = Call::MAX_ARGUMENTS - usize::from(has_neighbours);
+
+        let count = self.chosen_arguments().count();
+        if count > limit {
+            return Err(format!(
+                "it has {count} arguments that are not fresh: expected at most {limit}"
+            ));
+        }
+        if self.weight > 1000 {
+            return Err(format!("its weight is {}: expected 0 to 1000", self.weight));
+        }
+
+        for (index, (name, range)) in self.arguments.iter().enumerate() {
+            check_name(name)?;
+            if RESERVED_NAMES.contains(&name.as_ref()) {
+                return Err(format!(
+                    "the name `{name}` is reserved: give the argument another name"
+                ));
+            }
+            if self.arguments[..index].iter().any(|other| other.0 == *name) {
+                return Err(format!("it has the argument `{name}` twice"));
+            }
+
+            match range {
+                Domain::OneOf(values) if !(1..=MAX_ALTERNATIVES).contains(&values.len()) => {
+                    return Err(format!(
+                        "its argument `{name}` has {} values: expected 1 to {MAX_ALTERNATIVES}",
+                        values.len()
+                    ));
+                }
+                Domain::Result { operations, .. } => {
+                    let is_unknown = |name: &&Text| all.iter().all(|known| known.name != **name);
+                    if let Some(operation) = operations.iter().find(is_unknown) {
+                        return Err(format!(
+                            "its argument `{name}` needs a result of `{operation}`: expected one of {}",
+                            list_names(all)
+                        ));
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+fn check_name(name: &str) -> Result<(), String> {
+    let is_valid = name.starts_with(|first: char| first.is_ascii_alphabetic())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    if is_valid {
+        return Ok(());
+    }
+    Err(format!(
+        "`{name}` is not a name: expected a letter, and then letters, digits or `_`"
+    ))
+}
+
+fn list_names(operations: &[Operation]) -> String {
+    Vec::from_iter(operations.iter().map(|operation| operation.name.as_ref())).join(", ")
+}
+
+/// The operations of a target.
+///
+/// The inputs of libFuzzer name an operation by its position. So append new operations at the end,
+/// and the corpus keeps its meaning. Text files of schedules use the names.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Operations(Arc<[Operation]>);
+
+impl Operations {
+    /// Checks a list of operations.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a name is invalid or repeated, or if a choice has no room for the arguments.
+    pub fn new(operations: impl IntoIterator<Item = Operation>) -> Result<Operations, TargetError> {
+        let all = Vec::from_iter(operations);
+        if all.len() > MAX_ALTERNATIVES {
+            let count = all.len();
+            return Err(format!(
+                "there are {count} operations: expected at most {MAX_ALTERNATIVES}"
+            )
+            .into());
+        }
+
+        for (index, operation) in all.iter().enumerate() {
+            let name = &operation.name;
+            if all[..index].iter().any(|other| other.name == *name) {
+                return Err(format!("the operation `{name}` is declared twice").into());
+            }
+
+            check_name(name)
+                .and_then(|()| operation.check(&all))
+                .map_err(|error| format!("invalid operation `{name}`: {error}"))?;
+        }
+
+        if !all.is_empty() && all.iter().all(|operation| operation.weight == 0) {
+            return Err("all operations have the weight 0, so no client would call any".into());
+        }
+        Ok(Operations(all.into()))
+    }
+
+    /// Returns the position of the operation with this name.
+    pub fn position(&self, name: &str) -> Option<usize> {
+        self.iter().position(|operation| operation.name == name)
+    }
+
+    /// Returns the position of the [predefined](Operation::is_predefined) operation with this name.
+    pub fn predefined(&self, name: &str) -> Option<usize> {
+        self.position(name)
+            .filter(|position| self[*position].is_predefined())
+    }
+
+    /// Returns the names, separated by commas.
+    pub fn names(&self) -> String {
+        list_names(self)
+    }
+
+    /// Returns the position of the operation that a call names, or `None` if the list is empty.
+    pub fn position_of(&self, call: Call) -> Option<usize> {
+        usize::from(call.operation).checked_rem(self.len())
+    }
+}
+
+impl std::ops::Deref for Operations {
+    type Target = [Operation];
+
+    fn deref(&self) -> &[Operation] {
+        &self.0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_name_the_operation_and_the_wrong_part() {
+        let get = || Operation::new("get");
+        let mut wide = get();
+        for name in ["a", "b", "c", "d", "e"] {
+            wide = wide.with(name, Domain::Node);
+        }
+
+        let mut near = wide.clone();
+        near.arguments.truncate(3);
+
+        let cases = [
+            (
+                vec![near.with("at", Domain::near_result("get", ""))],
+                "4 arguments that are not fresh: expected at most 3",
+            ),
+            (vec![get(), get()], "`get` is declared twice"),
+            (vec![Operation::new("a b")], "`a b` is not a name"),
+            (vec![get().with("node", Domain::Node)], "`node` is reserved"),
+            (
+                vec![get().with("key", Domain::keys(0))],
+                "`key` has 0 values",
+            ),
+            (
+                vec![get().with("at", Domain::result("put", ""))],
+                "a result of `put`: expected one of get",
+            ),
+            (vec![wide], "`get`: it has 5 arguments"),
+            (vec![get().with_weight(0)], "the weight 0"),
+        ];
+        for (operations, expected) in cases {
+            let error = Operations::new(operations).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

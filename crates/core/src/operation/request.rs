@@ -1,0 +1,223 @@
+//! A call as a system receives it, with typed access to its arguments.
+
+use std::fmt;
+
+use crate::node::NodeId;
+use crate::trace::{Event, Fields, Text, Value};
+
+/// A call with the values of its arguments.
+///
+/// ```
+/// use modelfuzz_core::operation::{AdapterError, Request};
+///
+/// fn to_command(request: &Request) -> Result<String, AdapterError> {
+///     let key: String = request.argument("key")?;
+///     match request.name() {
+///         "get" => Ok(format!("GET {key}")),
+///         "put" => Ok(format!("SET {key} {}", request.argument::<u64>("value")?)),
+///         _ => Err(request.unhandled()),
+///     }
+/// }
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Request {
+    pub(super) number: u64,
+    /// The name of the operation.
+    pub operation: Text,
+    /// The names and values of the arguments.
+    pub arguments: Vec<(Text, Value)>,
+}
+
+impl Request {
+    /// Returns the number of the call, which no other call of the execution has. A later call may
+    /// have a smaller number.
+    pub fn number(&self) -> u64 {
+        self.number
+    }
+
+    /// Returns the name of the operation.
+    pub fn name(&self) -> &str {
+        &self.operation
+    }
+
+    /// Returns an argument as an integer, a `bool`, a `String`, a [`NodeId`] or a [`Value`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the operation has no such argument, or if the argument has another type.
+    pub fn argument<T: Argument>(&self, name: &str) -> Result<T, AdapterError> {
+        let operation = &self.operation;
+        let Some(value) = Fields(&self.arguments).get(name) else {
+            let names = Vec::from_iter(self.arguments.iter().map(|(name, _)| name.as_ref()));
+            let expected = if names.is_empty() {
+                "the operation has no arguments".to_owned()
+            } else {
+                format!("the operation has only {}", names.join(", "))
+            };
+            return Err(AdapterError(format!(
+                "the adapter reads the argument `{name}` of `{operation}`, but {expected}"
+            )));
+        };
+
+        T::from_value(value).ok_or_else(|| {
+            AdapterError(format!(
+                "the adapter reads the argument `{name}` of `{operation}` as {}, but its value is \
+                 {value}",
+                T::DESCRIPTION
+            ))
+        })
+    }
+
+    /// Returns the error for an operation that the adapter does not handle.
+    pub fn unhandled(&self) -> AdapterError {
+        AdapterError(format!(
+            "the target declares the operation `{}`, but the adapter does not handle its calls",
+            self.operation
+        ))
+    }
+
+    /// Returns the event with which a client sends the request to a node.
+    pub fn event(&self, node: NodeId) -> Event {
+        let mut event = Event::new("observe Called")
+            .with("call", self.number())
+            .with("operation", Value::Str(self.operation.clone()))
+            .with("node", node);
+        event.fields.extend(self.arguments.iter().cloned());
+        event
+    }
+}
+
+/// A mistake in an adapter, such as a misspelled name of an argument. The mistake says nothing
+/// about the system, so modelfuzz stops with an error instead of reporting a failure.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AdapterError(pub String);
+
+impl fmt::Display for AdapterError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for AdapterError {}
+
+/// A type that [`Request::argument`] can return.
+pub trait Argument: Sized {
+    /// The words for the type in errors, such as `a string`.
+    const DESCRIPTION: &'static str;
+
+    /// Converts a value. Returns `None` if the value has another type or does not fit.
+    fn from_value(value: &Value) -> Option<Self>;
+}
+
+impl Argument for Value {
+    const DESCRIPTION: &'static str = "a value";
+
+    fn from_value(value: &Value) -> Option<Value> {
+        Some(value.clone())
+    }
+}
+
+impl Argument for bool {
+    const DESCRIPTION: &'static str = "a Boolean";
+
+    fn from_value(value: &Value) -> Option<bool> {
+        match value {
+            Value::Bool(truth) => Some(*truth),
+            _ => None,
+        }
+    }
+}
+
+impl Argument for String {
+    const DESCRIPTION: &'static str = "a string";
+
+    fn from_value(value: &Value) -> Option<String> {
+        match value {
+            Value::Str(text) => Some(text.to_string()),
+            _ => None,
+        }
+    }
+}
+
+impl Argument for NodeId {
+    const DESCRIPTION: &'static str = "a node";
+
+    fn from_value(value: &Value) -> Option<NodeId> {
+        value.to_node()
+    }
+}
+
+/// Converts `Nil` to `None`. For example, the result of a read of a missing key is `Nil`.
+impl<T: Argument> Argument for Option<T> {
+    const DESCRIPTION: &'static str = T::DESCRIPTION;
+
+    fn from_value(value: &Value) -> Option<Option<T>> {
+        if *value == Value::NIL {
+            return Some(None);
+        }
+        T::from_value(value).map(Some)
+    }
+}
+
+macro_rules! integer_arguments {
+    ($($type:ty),*) => {$(
+        impl Argument for $type {
+            const DESCRIPTION: &'static str = concat!("an integer (", stringify!($type), ")");
+
+            fn from_value(value: &Value) -> Option<$type> {
+                match value {
+                    Value::Int(number) => TryInto::<$type>::try_into(*number).ok(),
+                    _ => None,
+                }
+            }
+        }
+    )*};
+}
+
+integer_arguments!(i32, i64, u8, u16, u32, u64, usize);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn request() -> Request {
+        let arguments = [
+            ("key", Value::str("a")),
+            ("delta", Value::Int(-1)),
+            ("to", Value::Node(NodeId(2))),
+            ("force", Value::Bool(true)),
+            ("expected", Value::NIL),
+        ];
+        Request {
+            number: 1,
+            operation: "move".into(),
+            arguments: arguments.map(|(name, value)| (name.into(), value)).into(),
+        }
+    }
+
+    #[test]
+    fn arguments_have_types() {
+        let request = request();
+        assert_eq!(request.argument("key"), Ok("a".to_owned()));
+        assert_eq!(request.argument("to"), Ok(NodeId(2)));
+        assert_eq!(request.argument("force"), Ok(true));
+        assert_eq!(request.argument("delta"), Ok(Some(-1_i64)));
+        assert_eq!(request.argument("expected"), Ok(None::<i64>));
+    }
+
+    #[test]
+    fn errors_name_the_operation_and_the_argument() {
+        let error = |name| request().argument::<u64>(name).unwrap_err().0;
+
+        assert_eq!(
+            error("kye"),
+            "the adapter reads the argument `kye` of `move`, but the operation has only key, \
+             delta, to, force, expected"
+        );
+        assert_eq!(
+            error("delta"),
+            "the adapter reads the argument `delta` of `move` as an integer (u64), but its value \
+             is -1"
+        );
+    }
+}

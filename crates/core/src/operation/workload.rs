@@ -1,0 +1,337 @@
+//! Gives the calls of an execution their numbers and the values of their arguments.
+
+use super::{Domain, Operation, Operations, Request};
+use crate::node::NodeId;
+use crate::schedule::Call;
+use crate::trace::{Event, Fields, Text, Value};
+
+/// The distance between the fresh arguments of one call. It is greater than all numbers that a
+/// schedule can give to a call.
+const FRESH_DISTANCE: i64 = 1000;
+
+/// The number of the first call of [`Operation::read`]. The writes have the
+/// smaller numbers, so their values do not depend on the reads between them.
+pub const FIRST_READ: u64 = 1001;
+
+/// The calls of one execution.
+///
+/// ```
+/// use modelfuzz_core::operation::{Operation, Operations, Domain, Workload};
+/// use modelfuzz_core::schedule::Call;
+/// use modelfuzz_core::trace::Value;
+///
+/// let operations = Operations::new([Operation::new("add").with("value", Domain::Fresh)])?;
+/// let mut workload = Workload::new(operations);
+///
+/// let first = workload.begin(&mut Call::default(), 3).ok_or("not possible")?;
+/// let second = workload.begin(&mut Call::default(), 3).ok_or("not possible")?;
+/// assert_eq!(first.arguments[0].1, Value::Int(1));
+/// assert_eq!(second.arguments[0].1, Value::Int(2));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone, Debug, Default)]
+pub struct Workload {
+    operations: Operations,
+    /// The position of the operation of each call. The number of the call is the index.
+    calls: Vec<Option<u8>>,
+    /// The numbers and results of the calls that have succeeded, oldest first. The list stays empty
+    /// if no operation needs results.
+    results: Vec<(u8, Value)>,
+}
+
+impl Workload {
+    /// Creates a workload without calls.
+    pub fn new(operations: Operations) -> Workload {
+        Workload {
+            operations,
+            ..Workload::default()
+        }
+    }
+
+    /// Returns the operations.
+    pub fn operations(&self) -> &Operations {
+        &self.operations
+    }
+
+    /// Forgets all calls, for the next execution.
+    pub fn reset(&mut self) {
+        self.calls.clear();
+        self.results.clear();
+    }
+
+    /// Begins a call in a cluster of `nodes` nodes. Afterwards, `call` names exactly the values
+    /// that were selected, as the schedule should store it.
+    ///
+    /// Returns `None` if the call is not possible: the target has no operations, all numbers are
+    /// used, or an argument needs a result that does not exist yet.
+    pub fn begin(&mut self, call: &mut Call, nodes: u8) -> Option<Request> {
+        let position = self.operations.position_of(*call)?;
+        call.operation = u8::try_from(position).expect("the remainder of a byte is a byte");
+
+        // The search gives such a target only the choices `write` and `read`, whose numbers increase.
+        // An adapter may depend on this, so a mutated input must not change the order.
+        let is_counted = self.operations.iter().all(Operation::is_predefined);
+
+        if is_counted || call.number == 0 || self.has_begun(call.number.into()) {
+            call.number = u8::try_from(self.first_free(1)).ok()?;
+        }
+
+        let drawn = *call;
+        let mut fresh = i64::from(call.number);
+        let mut bytes = std::mem::take(&mut call.arguments).into_iter().enumerate();
+        let mut arguments = Vec::new();
+        for (name, range) in &self.operations[position].arguments {
+            if *range == Domain::Fresh {
+                arguments.push((name.clone(), Value::Int(fresh)));
+                fresh += FRESH_DISTANCE;
+                continue;
+            }
+
+            let (index, byte) = bytes.next().expect("the operation was checked");
+            let (byte, mut value) = self.select(range, byte, nodes)?;
+            call.arguments[index] = byte;
+
+            if range.has_neighbours()
+                && let Value::Int(number) = &mut value
+            {
+                *number = number.saturating_add(drawn.distance(index).into());
+                call.set_distance(index, drawn.distance(index));
+            }
+            arguments.push((name.clone(), value));
+        }
+
+        Some(self.add(call.number.into(), position, arguments))
+    }
+
+    /// Begins a call of the [predefined](Operations::predefined) operation at this position.
+    pub fn begin_predefined(&mut self, position: usize) -> Request {
+        let Some((name, _)) = self.operations[position].arguments.first() else {
+            return self.add(self.first_free(FIRST_READ), position, Vec::new());
+        };
+
+        let number = self.first_free(1);
+        self.add(number, position, vec![(name.clone(), number.into())])
+    }
+
+    fn first_free(&self, from: u64) -> u64 {
+        (from..)
+            .find(|number| !self.has_begun(*number))
+            .expect("an execution has fewer calls than numbers")
+    }
+
+    fn add(&mut self, number: u64, position: usize, arguments: Vec<(Text, Value)>) -> Request {
+        let index = number as usize;
+        if self.calls.len() <= index {
+            self.calls.resize(index + 1, None);
+        }
+        self.calls[index] = Some(u8::try_from(position).expect("`Operations::new` has a limit"));
+
+        Request {
+            number,
+            operation: self.operations[position].name.clone(),
+            arguments,
+        }
+    }
+
+    /// Returns the operation of the call with this number, if the call has begun.
+    fn operation_of(&self, number: u64) -> Option<&Operation> {
+        let position = (*self.calls.get(usize::try_from(number).ok()?)?)?;
+        Some(&self.operations[usize::from(position)])
+    }
+
+    /// Returns whether a call of this execution has this number.
+    pub fn has_begun(&self, number: u64) -> bool {
+        self.operation_of(number).is_some()
+    }
+
+    /// Records the first result of a call, so that later calls can use it.
+    pub fn succeed(&mut self, number: u64, result: &Value) {
+        if self.has_begun(number)
+            && self.operations.iter().any(Operation::needs_result)
+            && let Ok(number) = u8::try_from(number)
+            && !self.results.iter().any(|(known, _)| *known == number)
+        {
+            self.results.push((number, result.clone()));
+        }
+    }
+
+    /// Records the result if the event is `observe Returned`.
+    pub fn observe(&mut self, event: &Event) {
+        if event.name == "observe Returned"
+            && let Some(result) = event.field("result")
+        {
+            self.succeed(Fields(&event.fields).number("call"), result);
+        }
+    }
+
+    /// Returns the value that a byte selects, and the byte that names this value directly.
+    fn select(&self, range: &Domain, byte: u8, nodes: u8) -> Option<(u8, Value)> {
+        match range {
+            Domain::OneOf(values) => {
+                let index = usize::from(byte) % values.len();
+                Some((index as u8, values[index].clone()))
+            }
+            Domain::Node => {
+                let node = byte.checked_rem(nodes)?;
+                Some((node, Value::Node(NodeId(node))))
+            }
+            Domain::Result {
+                operations, path, ..
+            } => self.select_result(operations, path, byte),
+            Domain::Fresh => unreachable!("a schedule does not choose fresh values"),
+        }
+    }
+
+    /// Selects a part of the result of the call `number`. If that call has no such part, another
+    /// call is used. The number 0 selects the latest result.
+    fn select_result(&self, operations: &[Text], path: &str, number: u8) -> Option<(u8, Value)> {
+        let mut parts = Vec::new();
+        for (call, result) in self.results.iter().rev() {
+            if let Some(operation) = self.operation_of((*call).into())
+                && operations.contains(&operation.name)
+                && let Some(part) = find_part(result, path)
+            {
+                parts.push((*call, part));
+            }
+        }
+
+        let index = match parts.iter().position(|(call, _)| *call == number) {
+            Some(index) => index,
+            None => usize::from(number).checked_rem(parts.len())?,
+        };
+        Some((parts[index].0, parts[index].1.clone()))
+    }
+}
+
+/// Follows a path such as `items.0.revision`.
+fn find_part<'v>(mut value: &'v Value, path: &str) -> Option<&'v Value> {
+    for step in path.split('.').filter(|step| !step.is_empty()) {
+        value = match value {
+            Value::Record(fields) => Fields(fields).get(step)?,
+            Value::Seq(items) | Value::Set(items) => items.get(step.parse::<usize>().ok()?)?,
+            _ => return None,
+        };
+    }
+    Some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schedule::Choice;
+    use crate::schedule::text::TextFormat;
+
+    fn operations() -> Operations {
+        Operations::new([
+            Operation::new("put")
+                .with("key", Domain::keys(2))
+                .with("value", Domain::Fresh)
+                .with("other", Domain::Fresh),
+            Operation::new("compact").with("to", Domain::result("put", "revisions.1")),
+            Operation::new("scan")
+                .with("from", Domain::near_result("put", "revisions.1"))
+                .with("to", Domain::near_result("put", "revisions.1")),
+        ])
+        .unwrap()
+    }
+
+    #[test]
+    fn the_numbers_increase_if_all_operations_are_predefined() {
+        let mut workload = Workload::new(Operations::new([Operation::write()]).unwrap());
+
+        let numbers = [253, 7, 0].map(|number| {
+            let mut call = Call {
+                number,
+                ..Call::default()
+            };
+            workload.begin(&mut call, 3).unwrap().number
+        });
+        assert_eq!(numbers, [1, 2, 3]);
+    }
+
+    /// Runs calls that all succeed. Returns their events, and the calls as they were resolved.
+    fn run(text: &str) -> Vec<(String, String)> {
+        let operations = operations();
+        let mut workload = Workload::new(operations.clone());
+
+        let mut done = Vec::new();
+        let format = TextFormat::from(operations);
+        for choice in format.parse(text).unwrap().0 {
+            let Choice::Call { node, mut call } = choice else {
+                panic!("{choice} is no call");
+            };
+            let Some(request) = workload.begin(&mut call, 3) else {
+                continue;
+            };
+
+            let revisions = Value::from(vec![0, 100 + request.number()]);
+            workload.succeed(request.number(), &Value::record([("revisions", revisions)]));
+
+            let resolved = format.show(Choice::Call { node, call });
+            done.push((request.event(NodeId(node.0)).to_string(), resolved));
+        }
+        done
+    }
+
+    #[test]
+    fn removing_a_call_changes_no_other_call() {
+        let all = run("call n1 put key=key1\n\
+                       call n2 put key=key2\n\
+                       call n1 put key=key2\n\
+                       call n3 compact to=@2");
+        assert_eq!(
+            all[1].0,
+            r#"observe Called(call = 2, operation = "put", node = n2, key = "key2", value = 2, other = 1002)"#
+        );
+        assert!(all[3].0.ends_with("to = 102)"), "{}", all[3].0);
+
+        for removed in [0, 2, 3] {
+            let mut rest = all.clone();
+            rest.remove(removed);
+            let lines = Vec::from_iter(rest.iter().map(|(_, call)| call.as_str()));
+            assert_eq!(run(&lines.join("\n")), rest);
+        }
+    }
+
+    #[test]
+    fn only_a_range_with_neighbours_changes_a_result() {
+        let done = run("call 5 n1 put key=key1\n\
+                        call n1 scan from=@last-1 to=@5+1\n\
+                        call n1 1 5 0 0 1");
+
+        assert!(done[1].0.ends_with("from = 104, to = 106)"), "{done:?}");
+        assert_eq!(done[1].1, "call 1 n1 scan from=@5-1 to=@5+1");
+        assert!(done[2].0.ends_with("to = 105)"), "{done:?}");
+    }
+
+    #[test]
+    fn a_missing_result_is_replaced_or_skips_the_call() {
+        assert_eq!(run("call n1 compact to=@1"), []);
+
+        let done = run("call 5 n1 put key=key1\ncall 5 n1 put key=key1\ncall n1 compact to=@last");
+        assert_eq!(done[1].1, "call 1 n1 put key=key1");
+        assert_eq!(done[2].1, "call 2 n1 compact to=@1");
+    }
+
+    #[test]
+    fn predefined_calls_get_unused_numbers_without_a_limit() {
+        let operations = Operations::new([Operation::write(), Operation::read()]).unwrap();
+        let mut workload = Workload::new(operations);
+
+        let mut numbers = Vec::new();
+        for _ in 0..1500 {
+            let write = workload.begin_predefined(0);
+            assert_eq!(write.argument("value"), Ok(write.number()));
+            numbers.extend([write.number(), workload.begin_predefined(1).number()]);
+        }
+
+        assert_eq!(numbers[..4], [1, FIRST_READ, 2, FIRST_READ + 1]);
+        numbers.sort_unstable();
+        assert!(numbers.into_iter().eq(1..=3000));
+    }
+
+    #[test]
+    fn calls_end_when_all_numbers_are_used() {
+        assert_eq!(run(&"call n1 put key=key1\n".repeat(300)).len(), 255);
+    }
+}

@@ -1,0 +1,79 @@
+//! The facts about a target that depend on options.
+
+use std::path::PathBuf;
+
+use crate::observation::Observe;
+use crate::operation::{Operation, Operations};
+use crate::schedule::ChoiceKind;
+use crate::{Api, LeftOut, Liveness};
+
+/// The result of [`Target::profile`](crate::Target::profile).
+#[derive(Clone, Debug, Default)]
+pub struct Profile {
+    /// The operations that clients can call.
+    pub operations: Operations,
+    /// The spec against which executions check the results of all calls.
+    pub api: Option<Api>,
+    /// The function that translates events for the oracles that need no spec.
+    pub observe: Option<Observe>,
+    /// The names of events that need no action in the spec. Any other event without an action is an
+    /// error in the target.
+    pub ignored_events: Vec<&'static str>,
+    /// Known failures, each as a part of its cause, such as `invariant: Durable`.
+    ///
+    /// Such a failure ends its execution, but the search goes on. `replay` still shows the failure.
+    /// An error of the setup or of the spec is never ignored. Neither is a system that hangs or
+    /// ends the process of modelfuzz, nor a failure before the first choice.
+    pub ignored_failures: Vec<String>,
+    /// The folder that contains `findings`, the stored failures of known bugs. The default is the
+    /// current folder.
+    pub folder: PathBuf,
+    /// The promises about the stable phase.
+    pub liveness: Liveness,
+    /// The actions and the assertions `sometimes` that must happen in a run. Otherwise, the verdict
+    /// is "unknown".
+    pub required: Vec<String>,
+    /// The names of all assertions `sometimes`, or `None` if only executions show them.
+    pub sometimes: Option<Vec<&'static str>>,
+    /// Whether the spec belongs to modelfuzz and only guides the search. A run then does not list
+    /// the actions that never happened.
+    pub has_generic_spec: bool,
+    /// The choices that the user has left out. Executions skip them, and reports warn about them.
+    pub left_out: LeftOut,
+    /// The kinds of choice that have no effect on the system. Schedulers save their time.
+    pub unused: Vec<ChoiceKind>,
+    /// Whether each execution needs a new thread, because the system may have thread-local seeds.
+    pub needs_new_threads: bool,
+}
+
+impl Profile {
+    /// Returns whether clients make all calls with the choices `write` and `read`. Otherwise they
+    /// need the choice `call`.
+    pub fn has_predefined_calls(&self) -> bool {
+        let operations = &self.operations;
+        !operations.is_empty()
+            && operations.iter().all(Operation::is_predefined)
+            && !self.unused.contains(&ChoiceKind::Write)
+    }
+
+    /// Lists the kinds of choice that schedulers do not draw.
+    pub fn not_drawn(&self) -> Vec<ChoiceKind> {
+        let mut kinds = self.unused.clone();
+        kinds.extend(&self.left_out.kinds);
+
+        if self.has_predefined_calls() {
+            let is_missing = |kind: &ChoiceKind| self.operations.predefined(kind.word()).is_none();
+            kinds.extend(
+                [ChoiceKind::Write, ChoiceKind::Read]
+                    .into_iter()
+                    .filter(is_missing),
+            );
+            kinds.push(ChoiceKind::Call);
+        } else if self.operations.is_empty() {
+            kinds.push(ChoiceKind::Call);
+        } else {
+            kinds.extend([ChoiceKind::Write, ChoiceKind::Read]);
+        }
+        kinds
+    }
+}

@@ -1,0 +1,228 @@
+//! The text of calls, with the names of their operations and the values of their arguments.
+//!
+//! ```text
+//! call 7 n1 put key=key2           call number 7 sends `put` to n1
+//! call n2 compact revision=@7      the argument is a part of the result of call 7
+//! call n2 compact revision=@7-1    the argument is one less
+//! call 7 n1 0 1 0 0 0              the first line without names: the bytes of the choice
+//! ```
+
+use std::fmt;
+
+use super::line::Line;
+use super::text::{TextError, parse_node};
+use super::{Call, Choice, NodeRef};
+use crate::node::NodeId;
+use crate::operation::{Domain, Operation, Operations};
+use crate::trace::Value;
+
+/// The text for the latest result of an operation.
+const LAST_RESULT: &str = "last";
+
+/// Returns the text of a call, with the names of its operation and arguments.
+pub(super) fn show_call(node: NodeRef, call: Call, operations: &Operations) -> String {
+    let Some(position) = operations.position_of(call) else {
+        return Choice::Call { node, call }.to_string();
+    };
+
+    let operation = &operations[position];
+    let mut text = format!("call{} {}", Head(call.number, node), operation.name);
+    for (index, (name, range)) in operation.chosen_arguments().enumerate() {
+        text += &format!(" {name}={}", show_argument(range, call.arguments[index]));
+        if range.has_neighbours() && call.distance(index) != 0 {
+            text += &format!("{:+}", call.distance(index));
+        }
+    }
+    text
+}
+
+/// The number and the node of a call. The number 0 is left out.
+pub(super) struct Head(pub u8, pub NodeRef);
+
+impl fmt::Display for Head {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Head(0, node) => write!(f, " {node}"),
+            Head(number, node) => write!(f, " {number} {node}"),
+        }
+    }
+}
+
+fn show_argument(range: &Domain, byte: u8) -> String {
+    match range {
+        Domain::OneOf(values) => show_value(&values[usize::from(byte) % values.len()]),
+        Domain::Node => NodeId(byte).to_string(),
+        Domain::Result { .. } if byte == 0 => format!("@{LAST_RESULT}"),
+        Domain::Result { .. } => format!("@{byte}"),
+        Domain::Fresh => unreachable!("a schedule does not choose fresh values"),
+    }
+}
+
+/// Returns a value in TLA+ notation. A simple string needs no quotes.
+fn show_value(value: &Value) -> String {
+    match value {
+        Value::Str(text)
+            if text.starts_with(char::is_alphabetic)
+                && text.chars().all(|c| c.is_alphanumeric() || c == '_') =>
+        {
+            text.to_string()
+        }
+        // The rest of the line would be a comment.
+        _ => value.to_string().replace('#', r"\u{23}"),
+    }
+}
+
+/// Parses the rest of a line that starts with `call`.
+pub(super) fn parse_call(
+    line: &mut Line<'_>,
+    operations: &Operations,
+) -> Result<Choice, TextError> {
+    let is_number = |line: &Line<'_>| line.peek().text.starts_with(|c: char| c.is_ascii_digit());
+
+    let mut call = Call::default();
+    if is_number(line) {
+        call.number = parse_byte(line)?;
+    }
+    let node = parse_node(line)?;
+
+    if is_number(line) {
+        call.operation = parse_byte(line)?;
+        for argument in &mut call.arguments {
+            *argument = parse_byte(line)?;
+        }
+        return Ok(Choice::Call { node, call });
+    }
+
+    let token = line.next_name();
+    let Some(position) = operations.position(token.text) else {
+        if operations.is_empty() {
+            return Err(line.error(token, "an operation, but the target declares none"));
+        }
+        return Err(line.error(token, format!("one of {}", operations.names())));
+    };
+
+    call.operation = u8::try_from(position).expect("the operations were checked");
+    parse_arguments(line, &operations[position], &mut call)?;
+    Ok(Choice::Call { node, call })
+}
+
+fn parse_byte(line: &mut Line<'_>) -> Result<u8, TextError> {
+    let token = line.next();
+    token
+        .text
+        .parse()
+        .map_err(|_| line.error(token, "a number from 0 to 255"))
+}
+
+/// Parses all arguments that a schedule chooses, in any order.
+fn parse_arguments(
+    line: &mut Line<'_>,
+    operation: &Operation,
+    call: &mut Call,
+) -> Result<(), TextError> {
+    let mut missing = Vec::from_iter(operation.chosen_arguments().enumerate());
+
+    while !missing.is_empty() {
+        let token = line.next_name();
+        let Some(found) = missing.iter().position(|(_, (name, _))| name == token.text) else {
+            let names = Vec::from_iter(missing.iter().map(|(_, (name, _))| format!("`{name}=`")));
+            return Err(line.error(token, names.join(" or ")));
+        };
+
+        let (index, (_, range)) = missing.remove(found);
+        line.expect("=")?;
+        call.arguments[index] = parse_argument(line, range)?;
+
+        for (text, distance) in [("+1", 1), ("-1", -1)] {
+            if range.has_neighbours() && line.accept_text(text) {
+                call.set_distance(index, distance);
+            }
+        }
+    }
+    Ok(())
+}
+
+fn parse_argument(line: &mut Line<'_>, range: &Domain) -> Result<u8, TextError> {
+    match range {
+        Domain::OneOf(values) => {
+            let texts = Vec::from_iter(values.iter().map(show_value));
+            for (byte, text) in (0..=u8::MAX).zip(&texts) {
+                if line.accept_text(text) {
+                    return Ok(byte);
+                }
+            }
+
+            let token = line.next_name();
+            Err(line.error(token, format!("one of {}", texts.join(", "))))
+        }
+        Domain::Node => Ok(parse_node(line)?.0),
+        Domain::Result { .. } => {
+            line.expect("@")?;
+            if line.accept(LAST_RESULT) {
+                return Ok(0);
+            }
+            parse_byte(line)
+        }
+        Domain::Fresh => unreachable!("a schedule does not choose fresh values"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schedule::Schedule;
+    use crate::schedule::text::TextFormat;
+    use proptest::prelude::*;
+
+    fn format() -> TextFormat {
+        let modes = ["", "a b", "a", "a_b", "#1", "7"].map(Value::str);
+        let modes = modes.into_iter().chain([Value::Int(7), Value::Int(-70)]);
+
+        Operations::new([
+            Operation::new("get_all"),
+            Operation::new("move")
+                .with("mode", Domain::one_of(modes))
+                .with("value", Domain::Fresh)
+                .with("to", Domain::Node)
+                .with("from_revision", Domain::near_result("get_all", "")),
+        ])
+        .unwrap()
+        .into()
+    }
+
+    proptest! {
+        #[test]
+        fn calls_print_and_parse_back(
+            number: u8, node: u8, mode in 0..8_u8, to: u8, earlier: u8, distance in -1..=1_i8,
+        ) {
+            let mut call = Call { number, operation: 1, arguments: [mode, to, earlier, 0] };
+            call.set_distance(2, distance);
+            let schedule = Schedule(vec![Choice::Call { node: NodeRef(node), call }]);
+
+            for text in [format().show_schedule(&schedule), schedule.to_string()] {
+                prop_assert_eq!(&format().parse(&text).unwrap(), &schedule, "{}", text);
+            }
+        }
+    }
+
+    #[test]
+    fn errors_list_the_possible_words() {
+        let cases = [
+            ("call n1 put", "expected one of get_all, move, found `put`"),
+            ("call n1 move to=n2", "expected `mode=` or `from_revision=`"),
+            (
+                "call n1 move mode=b",
+                r#"expected one of "", "a b", a, a_b"#,
+            ),
+            ("call n1 get_all key=1", "expected the end of the line"),
+            ("call 256 n1 get_all", "expected a number from 0 to 255"),
+        ];
+        for (text, expected) in cases {
+            let error = format().parse(text).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+
+        let error = "call n1 get".parse::<Schedule>().unwrap_err().to_string();
+        assert!(error.contains("the target declares none"), "{error}");
+    }
+}

@@ -1,0 +1,234 @@
+//! The byte format of schedules, version 1.
+//!
+//! Each choice has eight bytes. The upper four bits of the first byte are the code of the kind, and
+//! the lower four bits are a small number. The second byte is the operand.
+//!
+//! | code | kind | small number | operand | other bytes |
+//! | --- | --- | --- | --- | --- |
+//! | 0 | deliver | count | link: sender in the upper four bits, receiver in the lower four | |
+//! | 1 | reorder | depth | link | |
+//! | 2 | drop | count | link | |
+//! | 3 | duplicate | | link | |
+//! | 4 | timeout | | node | |
+//! | 5 | tick | count, which may be 0 | node | |
+//! | 6 | write | count | node | |
+//! | 7 | read | | node | |
+//! | 8 | crash | lowest bit: unsynced writes are lost (0) or kept (1) | node | |
+//! | 9 | restart | | node | |
+//! | 10 | partition | | sides: one bit for each node | |
+//! | 11 | heal | | | |
+//! | 12 | call | | node | the number, the operation and four arguments |
+//! | 13 | fault | | node | the kind, the variant, and two bytes for the number, the higher first |
+//! | 14 | configure | | the values of two options | the values of twelve more options |
+//!
+//! ```
+//! use modelfuzz_core::schedule::Choice;
+//!
+//! assert_eq!(Choice::decode([0x03, 0x01, 0, 0, 0, 0, 0, 0]).to_string(), "deliver n1->n2 3");
+//! ```
+//!
+//! All choices have the same width, so an execution can replace a choice of its input without
+//! moving the other choices.
+//!
+//! Every byte string is a valid schedule. Higher codes wrap around, and a count outside its range
+//! means the nearest valid count. The decoder ignores unused bits and an incomplete choice at the
+//! end. There is no header, because libFuzzer may shorten or create any input.
+
+use super::choice::{Call, Choice, ChoiceKind, LinkRef, NodeRef, Unsynced};
+use super::configuration::Configuration;
+use super::fault::Fault;
+
+/// The version of the format. It changes whenever a byte string decodes to other choices.
+pub const VERSION: u32 = 1;
+
+/// The number of bytes of an encoded choice.
+pub const CHOICE_BYTES: usize = 8;
+
+/// The code of all faults. The lower codes are the positions in [`ChoiceKind::COMMON`].
+const FAULT: u8 = ChoiceKind::COMMON.len() as u8;
+const CONFIGURE: u8 = FAULT + 1;
+
+impl Choice {
+    /// Decodes a choice.
+    #[inline]
+    pub fn decode(bytes: [u8; CHOICE_BYTES]) -> Choice {
+        let [head, operand, rest @ ..] = bytes;
+        let kind = match (head >> 4) % (CONFIGURE + 1) {
+            FAULT => ChoiceKind::Fault(rest[0]),
+            CONFIGURE => ChoiceKind::Configure,
+            code => ChoiceKind::COMMON[usize::from(code)],
+        };
+
+        let (link, node, count) = (LinkRef(operand), NodeRef(operand), head & 15);
+        let choice = match kind {
+            ChoiceKind::Deliver => Choice::Deliver { link, count },
+            ChoiceKind::Reorder => Choice::Reorder { link, depth: count },
+            ChoiceKind::Drop => Choice::Drop { link, count },
+            ChoiceKind::Duplicate => Choice::Duplicate { link },
+            ChoiceKind::Timeout => Choice::Timeout { node },
+            ChoiceKind::Tick => Choice::Tick { node, count },
+            ChoiceKind::Write => Choice::Write { node, count },
+            ChoiceKind::Read => Choice::Read { node },
+            ChoiceKind::Crash => Choice::from_parts(ChoiceKind::Crash, head, operand),
+            ChoiceKind::Restart => Choice::Restart { node },
+            ChoiceKind::Partition => Choice::Partition { sides: operand },
+            ChoiceKind::Heal => Choice::Heal,
+            ChoiceKind::Configure => {
+                let [_, values @ ..] = bytes;
+                Choice::Configure(Configuration(values))
+            }
+            ChoiceKind::Call => {
+                let [number, operation, arguments @ ..] = rest;
+                let call = Call {
+                    number,
+                    operation,
+                    arguments,
+                };
+                Choice::Call { node, call }
+            }
+            ChoiceKind::Fault(kind) => {
+                let [_, variant, high, low, ..] = rest;
+                Choice::Fault(Fault {
+                    kind,
+                    node,
+                    number: i16::from_be_bytes([high, low]),
+                    variant,
+                })
+            }
+        };
+        choice.clamped()
+    }
+
+    /// Encodes the choice. Unused bits are zero, and a count is limited to its valid range.
+    #[inline]
+    pub fn encode(self) -> [u8; CHOICE_BYTES] {
+        let mut choice = self.clamped();
+        let small = match choice {
+            Choice::Crash { unsynced, .. } => u8::from(unsynced == Unsynced::Kept),
+            _ => choice.count_mut().map_or(0, |count| *count),
+        };
+        let head = choice.kind().code() << 4 | small;
+        let operand = choice.operand_mut().map_or(0, |operand| *operand);
+
+        match choice {
+            Choice::Call { call, .. } => {
+                let [a, b, c, d] = call.arguments;
+                [head, operand, call.number, call.operation, a, b, c, d]
+            }
+            Choice::Fault(fault) => {
+                let [high, low] = fault.number.to_be_bytes();
+                [head, operand, fault.kind, fault.variant, high, low, 0, 0]
+            }
+            Choice::Configure(Configuration([a, b, c, d, e, f, g])) => [head, a, b, c, d, e, f, g],
+            _ => [head, operand, 0, 0, 0, 0, 0, 0],
+        }
+    }
+}
+
+impl ChoiceKind {
+    /// Returns the code of the kind in the byte format. All faults have the same code.
+    pub const fn code(self) -> u8 {
+        match self {
+            ChoiceKind::Deliver => 0,
+            ChoiceKind::Reorder => 1,
+            ChoiceKind::Drop => 2,
+            ChoiceKind::Duplicate => 3,
+            ChoiceKind::Timeout => 4,
+            ChoiceKind::Tick => 5,
+            ChoiceKind::Write => 6,
+            ChoiceKind::Read => 7,
+            ChoiceKind::Crash => 8,
+            ChoiceKind::Restart => 9,
+            ChoiceKind::Partition => 10,
+            ChoiceKind::Heal => 11,
+            ChoiceKind::Call => 12,
+            ChoiceKind::Fault(_) => FAULT,
+            ChoiceKind::Configure => CONFIGURE,
+        }
+    }
+}
+
+/// Encodes choices.
+pub fn encode(choices: &[Choice]) -> Vec<u8> {
+    Vec::from_iter(choices.iter().map(|choice| choice.encode())).into_flattened()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schedule::Schedule;
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    #[test]
+    fn all_heads_and_operands_decode_and_encode_canonically() {
+        for head in 0..=255 {
+            for operand in 0..=255 {
+                let choice = Choice::decode([head, operand, 1, 2, 3, 4, 5, 6]);
+                assert_eq!(Choice::decode(choice.encode()), choice);
+                assert_eq!(choice.kind().code(), (head >> 4) % 15);
+            }
+        }
+    }
+
+    #[test]
+    fn the_meaning_of_bytes_never_changes() {
+        let cases: [(u64, &str); 18] = [
+            (0x0100_0000_0000_0000, "deliver n1->n1 1"),
+            (0x0812_0000_0000_0000, "deliver n2->n3 8"),
+            (0x1121_0000_0000_0000, "reorder n3->n2 1"),
+            (0x22ff_0000_0000_0000, "drop n16->n16 2"),
+            (0x3010_0000_0000_0000, "duplicate n2->n1"),
+            (0x4002_0000_0000_0000, "timeout n3"),
+            (0x5000_0000_0000_0000, "tick 0"),
+            (0x5400_0000_0000_0000, "tick n1 4"),
+            (0x68ff_0000_0000_0000, "write n256 8"),
+            (0x7001_0000_0000_0000, "read n2"),
+            (0x8001_0000_0000_0000, "crash n2 lose"),
+            (0x8101_0000_0000_0000, "crash n2 keep"),
+            (0x9002_0000_0000_0000, "restart n3"),
+            (0xa081_0000_0000_0000, "partition {n1, n8}"),
+            (0xb000_0000_0000_0000, "heal"),
+            (0xc001_0702_0304_0506, "call 7 n2 2 3 4 5 6"),
+            (0xd001_0502_fffe_0000, "fault 5 n2 -2 2"),
+            (0xe021_0000_0000_00f0, "configure 0=1 1=2 13=15"),
+        ];
+
+        for (bytes, text) in cases {
+            let choice: Choice = text.parse().unwrap();
+            assert_eq!(Choice::decode(bytes.to_be_bytes()), choice);
+            assert_eq!(choice.encode(), bytes.to_be_bytes(), "{text}");
+        }
+    }
+
+    #[test]
+    fn invalid_counts_are_limited() {
+        let deliver = |count| Choice::Deliver {
+            link: LinkRef(0x12),
+            count,
+        };
+
+        for (count, limited) in [(0, 1), (9, 8), (15, 8)] {
+            let bytes = [count, 0x12, 0, 0, 0, 0, 0, 0];
+            assert_eq!(Choice::decode(bytes), deliver(limited));
+        }
+        for (count, limited) in [(0, 1), (200, 8)] {
+            assert_eq!(deliver(count).encode(), deliver(limited).encode());
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn byte_strings_decode_and_encode_canonically(
+            bytes in vec(any::<u8>(), 0..800),
+            max_choices in 0usize..120,
+        ) {
+            let choices = Schedule::from_bytes(&bytes, max_choices).0;
+            prop_assert_eq!(choices.len(), max_choices.min(bytes.len() / CHOICE_BYTES));
+
+            let canonical = encode(&choices);
+            prop_assert_eq!(canonical.len(), choices.len() * CHOICE_BYTES);
+            prop_assert_eq!(Schedule::from_bytes(&canonical, usize::MAX).0, choices);
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! The configuration of an execution: the values of the options that the schedule chooses.
+//!
+//! ```
+//! use modelfuzz_core::TargetOption;
+//! use modelfuzz_core::schedule::text::TextFormat;
+//!
+//! let format = TextFormat {
+//!     varying: vec![
+//!         TargetOption::varying("pre-vote", &["off", "on"], "ask before an election"),
+//!         TargetOption::varying("batch", &["1", "4", "16"], "entries in a message"),
+//!     ],
+//!     ..TextFormat::default()
+//! };
+//! let schedule = format.parse("configure batch=16 pre-vote=off")?;
+//! assert_eq!(format.show(schedule.0[0]), "configure batch=16");
+//! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
+//! ```
+
+use super::line::Line;
+use super::text::TextError;
+use super::{Choice, Rng};
+use crate::{Options, TargetOption};
+
+/// The position of a value for each [varying](TargetOption::varying) option of a target, in four
+/// bits. The default has the first value of each option.
+///
+/// The methods get these options as `varying`, in the order of their declaration.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Configuration(pub [u8; 7]);
+
+impl Configuration {
+    /// The maximum number of varying options of a target.
+    pub const MAX_OPTIONS: usize = 14;
+
+    /// The maximum number of values of a varying option.
+    pub const MAX_VALUES: usize = 16;
+
+    /// Returns the configuration of a schedule. Only its first choice can have one.
+    pub fn of(choices: &[Choice]) -> Configuration {
+        match choices.first() {
+            Some(Choice::Configure(configuration)) => *configuration,
+            _ => Configuration::default(),
+        }
+    }
+
+    /// Draws a value for each option that `options` leave to the schedule. Returns `None` if there
+    /// is no such option.
+    pub fn draw(
+        varying: &[TargetOption],
+        options: &Options,
+        rng: &mut Rng,
+    ) -> Option<Configuration> {
+        let mut drawn = None;
+        for (index, option) in varying.iter().enumerate() {
+            if options.is_any(option.name) {
+                let configuration: &mut Configuration = drawn.get_or_insert_default();
+                configuration.set(index, rng.below(option.values.len()));
+            }
+        }
+        drawn
+    }
+
+    /// Gives a value to each option that `options` leave to the schedule. Returns the part of the
+    /// configuration that had an effect.
+    pub fn apply(self, varying: &[TargetOption], options: &mut Options) -> Configuration {
+        let mut used = Configuration::default();
+        for (index, option) in varying.iter().enumerate() {
+            if options.is_any(option.name) {
+                let position = self.get(index) % option.values.len();
+                used.set(index, position);
+
+                let value = option.values[position].to_owned();
+                options.extra.insert(option.name.to_owned(), value);
+            }
+        }
+        used
+    }
+
+    /// Lists the configurations in which one option has an earlier value.
+    pub fn simpler(self) -> Vec<Configuration> {
+        let mut all = Vec::new();
+        for index in 0..Configuration::MAX_OPTIONS {
+            for position in 0..self.get(index) {
+                let mut other = self;
+                other.set(index, position);
+                all.push(other);
+            }
+        }
+        all
+    }
+
+    fn get(self, index: usize) -> usize {
+        usize::from(self.0[index / 2] >> (index % 2 * 4) & 15)
+    }
+
+    fn set(&mut self, index: usize, position: usize) {
+        let (byte, shift) = (&mut self.0[index / 2], index % 2 * 4);
+        *byte = *byte & !(15 << shift) | (position as u8) << shift;
+    }
+
+    /// Returns the text after `configure`. A value without a name gets numbers, as in `2=5`.
+    pub(super) fn values_text(self, varying: &[TargetOption]) -> String {
+        let mut text = String::new();
+        for index in 0..Configuration::MAX_OPTIONS {
+            let position = self.get(index);
+            match varying.get(index) {
+                _ if position == 0 => {}
+                Some(option) if position < option.values.len() => {
+                    text += &format!(" {}={}", option.name, option.values[position]);
+                }
+                _ => text += &format!(" {index}={position}"),
+            }
+        }
+        text
+    }
+
+    /// Parses the words after `configure`.
+    pub(super) fn parse(
+        line: &mut Line<'_>,
+        varying: &[TargetOption],
+    ) -> Result<Configuration, TextError> {
+        let mut configuration = Configuration::default();
+
+        while !line.peek().text.is_empty() {
+            let name = line.next_with_hyphens();
+            let named = varying.iter().position(|option| option.name == name.text);
+            let index = named.or(number_below(name.text, Configuration::MAX_OPTIONS));
+            let Some(index) = index else {
+                let names = Vec::from_iter(varying.iter().map(|option| option.name));
+                return Err(line.error(name, expected("an option that varies", &names)));
+            };
+            line.expect("=")?;
+
+            let value = line.next_with_hyphens();
+            let values = named.map_or(&[][..], |index| varying[index].values);
+            let position = match named {
+                Some(_) => values.iter().position(|known| *known == value.text),
+                None => number_below(value.text, Configuration::MAX_VALUES),
+            };
+            let Some(position) = position else {
+                return Err(line.error(value, expected("the position of a value", values)));
+            };
+            configuration.set(index, position);
+        }
+        Ok(configuration)
+    }
+}
+
+fn number_below(text: &str, limit: usize) -> Option<usize> {
+    text.parse().ok().filter(|number| *number < limit)
+}
+
+fn expected(otherwise: &str, words: &[&str]) -> String {
+    if words.is_empty() {
+        otherwise.to_owned()
+    } else {
+        format!("one of {}", words.join(", "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::schedule::text::TextFormat;
+
+    const VARYING: [TargetOption; 2] = [
+        TargetOption::varying("pre-vote", &["off", "on"], ""),
+        TargetOption::varying("batch", &["1", "4", "no-limit"], ""),
+    ];
+
+    fn format() -> TextFormat {
+        TextFormat {
+            varying: VARYING.into(),
+            ..TextFormat::default()
+        }
+    }
+
+    #[test]
+    fn a_value_from_the_command_line_wins() {
+        let mut options = Options::default();
+        options.extra.insert("pre-vote".into(), "off".into());
+        options.extra.insert("batch".into(), "any".into());
+
+        let schedule = format()
+            .parse("configure pre-vote=on batch=no-limit")
+            .unwrap();
+        let used = Configuration::of(&schedule.0).apply(&VARYING, &mut options);
+
+        assert_eq!(used.values_text(&VARYING), " batch=no-limit");
+        assert_eq!(Vec::from_iter(options.extra.values()), ["no-limit", "off"]);
+    }
+
+    #[test]
+    fn errors_list_the_options_and_their_values() {
+        for (text, expected) in [
+            ("configure size=1", "one of pre-vote, batch"),
+            ("configure batch=2", "one of 1, 4, no-limit"),
+            ("configure batch", "`=`"),
+        ] {
+            assert_eq!(format().parse(text).unwrap_err().expected, expected);
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn each_configuration_survives_both_formats(bytes: [u8; 7]) {
+            let choice = Choice::Configure(Configuration(bytes));
+            prop_assert_eq!(Choice::decode(choice.encode()), choice);
+            prop_assert_eq!(choice.to_string().parse(), Ok(choice));
+            prop_assert_eq!(format().parse(&format().show(choice)).unwrap().0, [choice]);
+        }
+    }
+}

@@ -1,0 +1,584 @@
+//! The text format of schedules, with one choice per line:
+//!
+//! ```text
+//! deliver n1->n2 3      deliver the next 3 messages from n1 to n2
+//! reorder n1->n2 2      move the message 2 places behind the head of the link to the head
+//! drop n1->n2 1         drop the next message
+//! duplicate n1->n2      append a copy of the next message
+//! timeout n1            fire the timer of n1
+//! tick n1 4             advance the clock of n1 by 4 ticks
+//! write n1 1            send one write of a client to n1
+//! read n1               send a read of a client to n1
+//! crash n1 lose         crash n1 and lose its unsynced writes
+//! crash n1 keep         crash n1 and keep its unsynced writes
+//! restart n1            restart n1 from its disk
+//! partition {n1, n3}    separate n1 and n3 from the other nodes
+//! heal                  end the partition, and the faults that last
+//! call 7 n1 get key=a   let a client call the operation `get` on n1; 7 is the number of the call
+//! configure batch=4     start the nodes with this value of an option; only as the first choice
+//! ```
+//!
+//! Calls and [faults](super::fault) have the words of their target: see [`TextFormat`].
+//!
+//! A missing count means 1, and a tick without a node means n1. The parser ignores blank lines,
+//! extra spaces and comments, which start with `#`:
+//!
+//! ```
+//! use modelfuzz_core::schedule::Schedule;
+//!
+//! let schedule: Schedule = "timeout n1  # starts an election\n\ndeliver n1->n2\ntick 2".parse()?;
+//! assert_eq!(schedule.to_string(), "timeout n1\ndeliver n1->n2 1\ntick n1 2");
+//! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
+//! ```
+//!
+//! The text shows operands as they are stored, so parsing it returns exactly the same choices. A
+//! schedule for three nodes may therefore contain `n14->n3`. [`LinkRef::resolve`] says which link
+//! this means.
+
+use std::collections::BTreeSet;
+use std::error::Error;
+use std::fmt;
+use std::str::FromStr;
+
+use super::call_text::{Head, parse_call, show_call};
+use super::fault::{Fault, FaultTable, Role};
+use super::fault_text::{parse_fault, parse_operands};
+use super::line::Line;
+use super::{Choice, ChoiceKind, Configuration, LinkRef, NodeRef, Schedule, Unsynced};
+use crate::node::NodeId;
+use crate::operation::Operations;
+use crate::{Options, Profile, Target, TargetError, TargetOption};
+
+/// The text format for one target, which has the words of its operations and faults.
+///
+/// `Display` and `FromStr` use the default format, in which calls and faults have only numbers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TextFormat {
+    /// The operations that calls name.
+    pub operations: Operations,
+    /// The faults.
+    pub faults: FaultTable,
+    /// The options that a schedule can choose.
+    pub varying: Vec<TargetOption>,
+}
+
+impl TextFormat {
+    /// Creates the format for the operations and faults of a target.
+    pub fn new(target: &dyn Target, profile: &Profile) -> TextFormat {
+        let description = target.description();
+        TextFormat {
+            operations: profile.operations.clone(),
+            faults: description.faults,
+            varying: description.varying_options(),
+        }
+    }
+
+    /// Asks a target for its profile, and creates the format.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Target::profile`].
+    pub fn of(target: &dyn Target, options: &Options) -> Result<TextFormat, TargetError> {
+        Ok(TextFormat::new(target, &target.profile(options)?))
+    }
+
+    /// Returns the text of a choice.
+    pub fn show(&self, choice: Choice) -> String {
+        match choice {
+            Choice::Call { node, call } => show_call(node, call, &self.operations),
+            Choice::Configure(configuration) => {
+                format!("configure{}", configuration.values_text(&self.varying))
+            }
+            _ => self.faults.show(choice),
+        }
+    }
+
+    /// Returns the text of a schedule, with one choice per line.
+    pub fn show_schedule(&self, schedule: &Schedule) -> String {
+        Vec::from_iter(schedule.0.iter().map(|choice| self.show(*choice))).join("\n")
+    }
+
+    /// Returns the names of the faults and operations in some choices, such as `partition` and `put`.
+    ///
+    /// Each kind of crash has the name `crash`, because the minimiser replaces one kind by another.
+    pub fn faults_and_operations(&self, choices: &[Choice]) -> BTreeSet<String> {
+        let names = choices.iter().filter_map(|choice| self.name(*choice));
+        names.map(str::to_owned).collect()
+    }
+
+    /// Returns the name of a fault or an operation, and `None` for other choices.
+    fn name(&self, choice: Choice) -> Option<&str> {
+        match choice {
+            Choice::Call { call, .. } => {
+                Some(&self.operations[self.operations.position_of(call)?].name)
+            }
+            Choice::Fault(fault) => {
+                let row = self.faults.row_of(fault)?;
+                match row.role {
+                    Role::Additional | Role::Restart { .. } => Some(row.word),
+                    Role::Crash { .. } => Some(ChoiceKind::Crash.word()),
+                    Role::WaitForLine => None,
+                }
+            }
+            Choice::Reorder { .. }
+            | Choice::Drop { .. }
+            | Choice::Duplicate { .. }
+            | Choice::Crash { .. }
+            | Choice::Partition { .. }
+            | Choice::Write { .. }
+            | Choice::Read { .. } => Some(choice.kind().word()),
+            Choice::Deliver { .. }
+            | Choice::Timeout { .. }
+            | Choice::Tick { .. }
+            | Choice::Restart { .. }
+            | Choice::Heal
+            | Choice::Configure(_) => None,
+        }
+    }
+
+    /// Parses a schedule.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a line is not a choice.
+    pub fn parse(&self, text: &str) -> Result<Schedule, TextError> {
+        let mut choices = Vec::new();
+        for (index, line) in text.lines().enumerate() {
+            let mut line = Line::new(index + 1, line);
+            if !line.peek().text.is_empty() {
+                choices.push(parse_choice(&mut line, self)?);
+            }
+        }
+        Ok(Schedule(choices))
+    }
+}
+
+impl From<Operations> for TextFormat {
+    fn from(operations: Operations) -> TextFormat {
+        TextFormat {
+            operations,
+            ..TextFormat::default()
+        }
+    }
+}
+
+impl From<FaultTable> for TextFormat {
+    fn from(faults: FaultTable) -> TextFormat {
+        TextFormat {
+            faults,
+            ..TextFormat::default()
+        }
+    }
+}
+
+/// The error for a text that is not a schedule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TextError {
+    /// The line, starting at 1.
+    pub line: usize,
+    /// The column in characters, starting at 1.
+    pub column: usize,
+    /// A description of the text that the parser expected at this place.
+    pub expected: String,
+    /// The text that the parser found instead.
+    pub found: String,
+}
+
+impl fmt::Display for TextError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let TextError {
+            line,
+            column,
+            expected,
+            found,
+        } = self;
+        write!(
+            f,
+            "line {line}, column {column}: expected {expected}, found {found}"
+        )
+    }
+}
+
+impl Error for TextError {}
+
+impl fmt::Display for NodeRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        NodeId(self.0).fmt(f)
+    }
+}
+
+impl fmt::Display for LinkRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}->{}", NodeId(self.0 >> 4), NodeId(self.0 & 15))
+    }
+}
+
+impl fmt::Display for Unsynced {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Unsynced::Lost => "lose",
+            Unsynced::Kept => "keep",
+        })
+    }
+}
+
+/// Prints the operands of calls and faults as numbers. [`TextFormat::show`] prints their names.
+impl fmt::Display for Choice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.kind().word())?;
+        match self {
+            Choice::Deliver { link, count }
+            | Choice::Reorder { link, depth: count }
+            | Choice::Drop { link, count } => {
+                write!(f, " {link} {count}")
+            }
+            Choice::Duplicate { link } => write!(f, " {link}"),
+            Choice::Tick { count: 0, .. } => write!(f, " 0"),
+            Choice::Tick { node, count } | Choice::Write { node, count } => {
+                write!(f, " {node} {count}")
+            }
+            Choice::Timeout { node } | Choice::Read { node } | Choice::Restart { node } => {
+                write!(f, " {node}")
+            }
+            Choice::Crash { node, unsynced } => write!(f, " {node} {unsynced}"),
+            Choice::Partition { sides } => write_sides(f, *sides),
+            Choice::Heal => Ok(()),
+            Choice::Configure(configuration) => f.write_str(&configuration.values_text(&[])),
+            Choice::Fault(Fault {
+                kind,
+                node,
+                number,
+                variant,
+            }) => write!(f, " {kind} {node} {number} {variant}"),
+            Choice::Call { node, call } => {
+                let [a, b, c, d] = call.arguments;
+                let head = Head(call.number, *node);
+                write!(f, "{head} {} {a} {b} {c} {d}", call.operation)
+            }
+        }
+    }
+}
+
+fn write_sides(f: &mut fmt::Formatter<'_>, sides: u8) -> fmt::Result {
+    f.write_str(" {")?;
+    let nodes = (0..8).filter(|bit| sides >> bit & 1 == 1).map(NodeId);
+    for (index, node) in nodes.enumerate() {
+        let separator = if index == 0 { "" } else { ", " };
+        write!(f, "{separator}{node}")?;
+    }
+    f.write_str("}")
+}
+
+impl FromStr for Schedule {
+    type Err = TextError;
+
+    fn from_str(text: &str) -> Result<Schedule, TextError> {
+        TextFormat::default().parse(text)
+    }
+}
+
+impl FromStr for Choice {
+    type Err = TextError;
+
+    fn from_str(text: &str) -> Result<Choice, TextError> {
+        parse_choice(&mut Line::new(1, text), &TextFormat::default())
+    }
+}
+
+fn parse_choice(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, TextError> {
+    let choice = if line.accept("fault") {
+        Choice::Fault(parse_operands(line)?)
+    } else {
+        parse_words(line, format)?
+    };
+
+    let token = line.next();
+    if token.text.is_empty() {
+        Ok(choice)
+    } else {
+        Err(line.error(token, "the end of the line"))
+    }
+}
+
+fn parse_words(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, TextError> {
+    Ok(match parse_kind(line, format.faults)? {
+        ChoiceKind::Deliver => Choice::Deliver {
+            link: parse_link(line)?,
+            count: parse_count(line)?,
+        },
+        ChoiceKind::Reorder => Choice::Reorder {
+            link: parse_link(line)?,
+            depth: parse_count(line)?,
+        },
+        ChoiceKind::Drop => Choice::Drop {
+            link: parse_link(line)?,
+            count: parse_count(line)?,
+        },
+        ChoiceKind::Duplicate => Choice::Duplicate {
+            link: parse_link(line)?,
+        },
+        ChoiceKind::Timeout => Choice::Timeout {
+            node: parse_node(line)?,
+        },
+        // The tick of a cluster of servers concerns all nodes.
+        ChoiceKind::Tick if line.accept("0") => Choice::INSTANT,
+        ChoiceKind::Tick if !line.peek().text.starts_with(char::is_alphabetic) => Choice::Tick {
+            node: NodeRef(0),
+            count: parse_count(line)?,
+        },
+        ChoiceKind::Tick => Choice::Tick {
+            node: parse_node(line)?,
+            count: parse_count(line)?,
+        },
+        ChoiceKind::Write => Choice::Write {
+            node: parse_node(line)?,
+            count: parse_count(line)?,
+        },
+        ChoiceKind::Read => Choice::Read {
+            node: parse_node(line)?,
+        },
+        ChoiceKind::Crash => Choice::Crash {
+            node: parse_node(line)?,
+            unsynced: parse_unsynced(line)?,
+        },
+        ChoiceKind::Restart => Choice::Restart {
+            node: parse_node(line)?,
+        },
+        ChoiceKind::Partition => Choice::Partition {
+            sides: parse_sides(line)?,
+        },
+        ChoiceKind::Heal => Choice::Heal,
+        ChoiceKind::Configure => Choice::Configure(Configuration::parse(line, &format.varying)?),
+        ChoiceKind::Call => parse_call(line, &format.operations)?,
+        ChoiceKind::Fault(kind) => Choice::Fault(parse_fault(line, format.faults, kind)?),
+    })
+}
+
+fn parse_kind(line: &mut Line<'_>, faults: FaultTable) -> Result<ChoiceKind, TextError> {
+    let token = line.next_with_hyphens();
+    if token.text == ChoiceKind::Configure.word() {
+        return Ok(ChoiceKind::Configure);
+    }
+    if let Some(kind) = faults.kind(token.text) {
+        return Ok(kind);
+    }
+
+    let words = Vec::from_iter(faults.all_kinds().map(|kind| faults.word(kind)));
+    Err(line.error(token, format!("one of {}", words.join(", "))))
+}
+
+/// Parses one of the first `nodes` nodes and returns its number, which starts at 0.
+fn parse_node_number(line: &mut Line<'_>, nodes: u16) -> Result<u8, TextError> {
+    let token = line.next();
+    match token.text.parse() {
+        Ok(NodeId(number)) if u16::from(number) < nodes => Ok(number),
+        _ => Err(line.error(token, format!("a node from n1 to n{nodes}"))),
+    }
+}
+
+pub(super) fn parse_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
+    parse_node_number(line, 256).map(NodeRef)
+}
+
+fn parse_link(line: &mut Line<'_>) -> Result<LinkRef, TextError> {
+    let from = parse_node_number(line, 16)?;
+    line.expect("->")?;
+    let to = parse_node_number(line, 16)?;
+    Ok(LinkRef::between(NodeId(from), NodeId(to)))
+}
+
+pub(super) fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
+    let token = line.next();
+    if token.text.is_empty() {
+        return Ok(1);
+    }
+
+    match token.text.parse() {
+        Ok(count @ 1..=Choice::MAX_COUNT) => Ok(count),
+        _ => Err(line.error(token, format!("a count from 1 to {}", Choice::MAX_COUNT))),
+    }
+}
+
+fn parse_unsynced(line: &mut Line<'_>) -> Result<Unsynced, TextError> {
+    let token = line.next();
+    match token.text {
+        "lose" => Ok(Unsynced::Lost),
+        "keep" => Ok(Unsynced::Kept),
+        _ => Err(line.error(token, "`lose` or `keep`")),
+    }
+}
+
+/// Parses a set of nodes and returns one bit for each node.
+fn parse_sides(line: &mut Line<'_>) -> Result<u8, TextError> {
+    line.expect("{")?;
+    if line.accept("}") {
+        return Ok(0);
+    }
+
+    let mut sides = 0;
+    loop {
+        sides |= 1 << parse_node_number(line, 8)?;
+        let token = line.next();
+        match token.text {
+            "," => {}
+            "}" => return Ok(sides),
+            _ => return Err(line.error(token, "`,` or `}`")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    #[test]
+    fn a_fault_of_each_role_has_a_name_and_an_ordinary_restart_has_none() {
+        let format = TextFormat::from(crate::schedule::fault::EXAMPLES);
+        let text = "block n1 reads\nstop-at n1 1 process\nreinstall n1\nrestart n2";
+
+        let names = format.faults_and_operations(&format.parse(text).unwrap().0);
+
+        assert_eq!(Vec::from_iter(names), ["block", "crash", "reinstall"]);
+    }
+
+    #[test]
+    fn errors_have_a_place_and_the_expected_text() {
+        let kinds = "deliver, reorder, drop, duplicate, timeout, tick, write, read, crash, \
+                     restart, partition, heal, call";
+        let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");
+        let cases = [
+            ("delivr n1->n2", unknown.as_str()),
+            (
+                "deliver",
+                "1, column 8: expected a node from n1 to n16, found the end of the line",
+            ),
+            (
+                "deliver n17->n2",
+                "1, column 9: expected a node from n1 to n16, found `n17`",
+            ),
+            ("deliver n1=>n2", "1, column 11: expected `->`, found `=`"),
+            (
+                "heal\n\n deliver n1->x",
+                "3, column 14: expected a node from n1 to n16, found `x`",
+            ),
+            (
+                "deliver n1->n2 9",
+                "1, column 16: expected a count from 1 to 8, found `9`",
+            ),
+            (
+                "tick n1 0 # none",
+                "1, column 9: expected a count from 1 to 8, found `0`",
+            ),
+            (
+                "write n1 1 2",
+                "1, column 12: expected the end of the line, found `2`",
+            ),
+            (
+                "timeout n0",
+                "1, column 9: expected a node from n1 to n256, found `n0`",
+            ),
+            (
+                "timeout n257",
+                "1, column 9: expected a node from n1 to n256, found `n257`",
+            ),
+            (
+                "crash n1",
+                "1, column 9: expected `lose` or `keep`, found the end of the line",
+            ),
+            (
+                "crash n1 all",
+                "1, column 10: expected `lose` or `keep`, found `all`",
+            ),
+            ("partition n1", "1, column 11: expected `{`, found `n1`"),
+            (
+                "partition {n9}",
+                "1, column 12: expected a node from n1 to n8, found `n9`",
+            ),
+            (
+                "partition {n1 n2}",
+                "1, column 15: expected `,` or `}`, found `n2`",
+            ),
+            (
+                "partition {n1,}",
+                "1, column 15: expected a node from n1 to n8, found `}`",
+            ),
+            (
+                "partition {n1",
+                "1, column 14: expected `,` or `}`, found the end of the line",
+            ),
+            (
+                "heal é",
+                "1, column 6: expected the end of the line, found `é`",
+            ),
+        ];
+
+        for (text, expected) in cases {
+            let message = text.parse::<Schedule>().unwrap_err().to_string();
+            assert_eq!(message, format!("line {expected}"), "{text}");
+        }
+
+        let message = "é\u{301}→".parse::<Schedule>().unwrap_err().to_string();
+        assert!(message.ends_with("found `é`"), "{message}");
+    }
+
+    #[test]
+    fn comments_blank_lines_spaces_and_missing_counts_are_allowed() {
+        let text =
+            "# a comment\n\n  deliver n1 -> n2   # another\r\npartition{ n1,n3 }\n\tcrash n2 keep";
+        let schedule: Schedule = text.parse().unwrap();
+        assert_eq!(
+            schedule.to_string(),
+            "deliver n1->n2 1\npartition {n1, n3}\ncrash n2 keep"
+        );
+    }
+
+    #[test]
+    fn a_text_without_choices_is_an_empty_schedule() {
+        assert_eq!("".parse::<Schedule>().unwrap(), Schedule(Vec::new()));
+        assert_eq!(
+            "# nothing\n".parse::<Schedule>().unwrap(),
+            Schedule(Vec::new())
+        );
+        assert_eq!(Schedule(Vec::new()).to_string(), "");
+    }
+
+    #[test]
+    fn every_choice_prints_and_parses_back() {
+        for head in 0..=255 {
+            for operand in 0..=255 {
+                let choice = Choice::decode([head, operand, 1, 2, 3, 4, 5, 6]);
+                assert_eq!(choice.to_string().parse(), Ok(choice));
+            }
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn schedules_print_and_parse_back(bytes in proptest::collection::vec(any::<u8>(), 0..400)) {
+            let schedule = Schedule::from_bytes(&bytes, usize::MAX);
+            prop_assert_eq!(schedule.to_string().parse(), Ok(schedule.clone()));
+            prop_assert_eq!(format!("{schedule:#?}"), schedule.to_string());
+        }
+
+        #[test]
+        fn any_text_parses_or_fails_with_a_line(
+            text in "[a-z0-9{},> #\\-\\n]{0,40}|\\PC{0,20}",
+        ) {
+            if let Err(error) = text.parse::<Schedule>() {
+                prop_assert!(error.line <= text.lines().count());
+            }
+        }
+
+        #[test]
+        fn any_line_that_parses_prints_and_parses_back(
+            kind in 0..ChoiceKind::COMMON.len(),
+            text in "[n0-9{},>lk+ #\\-]{0,20}",
+        ) {
+            let line = format!("{} {text}", ChoiceKind::COMMON[kind].word());
+            if let Ok(choice) = line.parse::<Choice>() {
+                prop_assert_eq!(choice.to_string().parse(), Ok(choice));
+            }
+        }
+    }
+}

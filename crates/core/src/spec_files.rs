@@ -1,0 +1,264 @@
+//! The modules and the configuration of a spec.
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use crate::TargetError;
+use crate::node::NodeId;
+
+/// The files of a spec. The binary of a target contains them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SpecFiles {
+    /// The modules (`Protocol.tla`) and configurations (`Protocol.cfg`), as pairs of file name and
+    /// text.
+    pub files: Vec<(String, String)>,
+    /// The file name of the root module: the mapping module if there is one, otherwise the spec.
+    pub root: String,
+    /// The file name of the configuration.
+    pub config: String,
+}
+
+impl SpecFiles {
+    /// Creates the files from modules and one configuration, which are pairs of file name and text.
+    ///
+    /// `root` is the file name of the root module.
+    ///
+    /// ```
+    /// use modelfuzz_core::SpecFiles;
+    ///
+    /// let module = ("Clock.tla", "---- MODULE Clock ----\nVARIABLE hour\n====");
+    /// let files = SpecFiles::new([module], "Clock.tla", ("Clock.cfg", "INIT Init\nNEXT Next"));
+    /// assert_eq!(files.config, "Clock.cfg");
+    /// ```
+    pub fn new<'a>(
+        modules: impl IntoIterator<Item = (&'a str, &'a str)>,
+        root: &str,
+        config: (&'a str, &'a str),
+    ) -> SpecFiles {
+        let all = modules.into_iter().chain([config]);
+        let files = all
+            .map(|(name, text)| (name.to_owned(), text.to_owned()))
+            .collect();
+
+        SpecFiles {
+            files,
+            root: root.to_owned(),
+            config: config.0.to_owned(),
+        }
+    }
+
+    /// Reads the root module, the other modules in its folder, and the configuration.
+    ///
+    /// The default configuration of `Lock.tla` is `Lock.cfg`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file cannot be read or is a symbolic link to another kind of file. The default
+    /// configuration must not be a link at all.
+    pub fn read(root: &Path, config: Option<&Path>) -> Result<SpecFiles, TargetError> {
+        // Other programs keep passwords in files whose names end with `.cfg`.
+        let default = root.with_extension("cfg");
+        if config.is_none() && default.is_symlink() {
+            return Err(TargetError::Other(format!(
+                "{} is a symbolic link\nhelp: name the configuration with the option `config`",
+                default.display()
+            )));
+        }
+
+        let module = read_file(root)?;
+        let config = read_file(config.unwrap_or(&default))?;
+        SpecFiles::with_neighbours(root, vec![module, config])
+    }
+
+    /// Reads the root module and the other modules in its folder. `config` is the text of the
+    /// configuration.
+    pub(crate) fn read_modules(root: &Path, config: &str) -> Result<SpecFiles, TargetError> {
+        let module = read_file(root)?;
+        let config_name = Path::new(&module.0).with_extension("cfg");
+        let config = (config_name.display().to_string(), config.to_owned());
+        SpecFiles::with_neighbours(root, vec![module, config])
+    }
+
+    /// Adds the other modules in the folder of `root` to the root module and the configuration.
+    fn with_neighbours(
+        root: &Path,
+        mut files: Vec<(String, String)>,
+    ) -> Result<SpecFiles, TargetError> {
+        let root_name = files[0].0.clone();
+        let config_name = files[1].0.clone();
+
+        // The parent of a plain file name is the empty path.
+        let folder = match root.parent() {
+            Some(folder) if folder != Path::new("") => folder,
+            _ => Path::new("."),
+        };
+        for module in modules_in(folder).map_err(|error| read_error(folder, &error))? {
+            if module.file_name() != root.file_name() {
+                files.push(read_file(&module)?);
+            }
+        }
+
+        Ok(SpecFiles {
+            files,
+            root: root_name,
+            config: config_name,
+        })
+    }
+
+    /// Adapts a set of nodes in the configuration to a cluster of `nodes` nodes.
+    ///
+    /// ```
+    /// use modelfuzz_core::SpecFiles;
+    ///
+    /// let config = ("Fuzz.cfg", "CONSTANT Node = {n1, n2, n3}");
+    /// let spec = SpecFiles::new([], "Lock.tla", config).with_nodes("Node", 5)?;
+    /// assert_eq!(spec.files[0].1, "CONSTANT Node = {n1, n2, n3, n4, n5}");
+    /// # Ok::<(), modelfuzz_core::TargetError>(())
+    /// ```
+    ///
+    /// So a target needs only one configuration, which TLC can read too. The set keeps its first
+    /// node: `Backup = {n2, n3}` becomes the set of all nodes except `n1`.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless the configuration assigns consecutive nodes to the constant exactly once.
+    pub fn with_nodes(mut self, constant: &str, nodes: u8) -> Result<SpecFiles, TargetError> {
+        let file = &self.config;
+        let Some((_, config)) = self.files.iter_mut().find(|(name, _)| name == file) else {
+            return Err(format!("the spec has no file {file}").into());
+        };
+
+        let sets = assigned_sets(config, constant);
+        if let [elements] = sets.as_slice()
+            && let Some(first) = first_node(&config[elements.clone()])
+        {
+            let names: Vec<String> = (first.0..nodes).map(|id| NodeId(id).to_string()).collect();
+            config.replace_range(elements.clone(), &names.join(", "));
+            return Ok(self);
+        }
+
+        Err(TargetError::Other(format!(
+            "could not find the nodes in {file}: \
+             expected exactly one line like `{constant} = {{n1, n2, n3}}`"
+        )))
+    }
+}
+
+/// Finds each `constant = {...}` in a configuration. Returns the ranges between the braces.
+fn assigned_sets(config: &str, constant: &str) -> Vec<Range<usize>> {
+    let mut sets = Vec::new();
+    for (position, _) in config.match_indices(constant) {
+        let line_start = config[..position].rfind('\n').map_or(0, |end| end + 1);
+        let before = &config[line_start..position];
+        let is_in_comment = before.contains("\\*");
+        let is_in_other_name = before.ends_with(|c: char| c.is_alphanumeric() || c == '_');
+        if is_in_comment || is_in_other_name {
+            continue;
+        }
+
+        let after = &config[position + constant.len()..];
+        if let Some(value) = after.trim_start().strip_prefix('=')
+            && let Some(elements) = value.trim_start().strip_prefix('{')
+            && let Some(length) = elements.find('}')
+        {
+            // `elements` reaches to the end of the configuration, so its length gives its offset.
+            let start = config.len() - elements.len();
+            sets.push(start..start + length);
+        }
+    }
+    sets
+}
+
+/// Returns the first element if all elements are consecutive nodes, as in `n2, n3, n4`.
+fn first_node(elements: &str) -> Option<NodeId> {
+    let mut nodes: Vec<NodeId> = Vec::new();
+    for element in elements.split(',') {
+        nodes.push(element.trim().parse().ok()?);
+    }
+
+    if nodes
+        .windows(2)
+        .any(|pair| pair[0].index() + 1 != pair[1].index())
+    {
+        return None;
+    }
+    Some(nodes[0])
+}
+
+/// Lists the TLA+ modules in a folder, sorted by name.
+fn modules_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut modules = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|end| end == "tla") && path.is_file() {
+            modules.push(path);
+        }
+    }
+
+    modules.sort();
+    Ok(modules)
+}
+
+/// Returns the name and the text of a file.
+fn read_file(path: &Path) -> Result<(String, String), TargetError> {
+    // Reading a pipe or a device might never end.
+    let is_special = path.exists() && !path.is_file();
+    let name = match path.file_name() {
+        Some(name) if !is_special => name.to_string_lossy().into_owned(),
+        _ => return Err(format!("{} is not a file", path.display()).into()),
+    };
+
+    // A syntax error shows a line of the file. So a link must not lead to a private file.
+    let target = fs::canonicalize(path).map_err(|error| read_error(path, &error))?;
+    if path.is_symlink() && target.extension() != path.extension() {
+        return Err(TargetError::Other(format!(
+            "{} is a symbolic link to another kind of file\nhelp: replace the link by a copy",
+            path.display()
+        )));
+    }
+
+    let text = fs::read_to_string(path).map_err(|error| read_error(path, &error))?;
+    Ok((name, text))
+}
+
+fn read_error(path: &Path, error: &io::Error) -> TargetError {
+    TargetError::Read {
+        path: path.to_owned(),
+        reason: error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with_four_nodes(config: &str) -> Result<String, TargetError> {
+        let spec = SpecFiles::new([], "A.tla", ("A.cfg", config)).with_nodes("RM", 4)?;
+        Ok(spec.files[0].1.clone())
+    }
+
+    #[test]
+    fn only_the_named_set_changes() {
+        let others = "\\* RM = {n1}\nCONSTANTS FirstRM = {n2} RMs = {n2} TM = n1";
+
+        let config = with_four_nodes(&format!("{others} RM={{n2,\n n3}}\nINIT Init")).unwrap();
+        assert_eq!(config, format!("{others} RM={{n2, n3, n4}}\nINIT Init"));
+    }
+
+    #[test]
+    fn a_configuration_without_one_set_of_nodes_is_an_error() {
+        for config in [
+            "",
+            "RM <- All",
+            "RM = {}",
+            "RM = {a, b}",
+            "RM = {n1, n3}",
+            "RM = {n1",
+            "(* RM = {n1} *) RM = {n2}",
+        ] {
+            let message = with_four_nodes(config).unwrap_err().to_string();
+            assert!(message.starts_with("could not find the nodes in A.cfg"));
+        }
+    }
+}

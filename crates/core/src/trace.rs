@@ -1,0 +1,465 @@
+//! Events, which a system reports while it executes a schedule, and the values that they contain.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+
+use crate::interned::intern;
+use crate::node::NodeId;
+
+/// The prefix in the names of events that are observations, such as `observe Applied`.
+///
+/// No action can have such a name, and the model ignores these events. See
+/// [`declared`](crate::observation::declared).
+pub const OBSERVATION: &str = "observe ";
+
+/// The events of one execution, in order.
+pub type Trace = Vec<Event>;
+
+/// One step of the protocol that the system reports.
+///
+/// The spec, or its mapping module, has an action with the name of the event. The fields of the
+/// event are the arguments of the action, by name. Fields that are not parameters of the action
+/// appear only in reports.
+///
+/// ```
+/// use modelfuzz_core::node::NodeId;
+/// use modelfuzz_core::trace::{Event, Value};
+///
+/// let event = Event::new("Timeout")
+///     .with("i", NodeId(0))
+///     .with("term", 2);
+/// assert_eq!(event.to_string(), "Timeout(i = n1, term = 2)");
+/// assert_eq!(event.field("term"), Some(&Value::Int(2)));
+/// ```
+#[derive(Clone, Debug, Eq)]
+pub struct Event {
+    /// The name of the event and of its action.
+    pub name: Text,
+    /// Names and values of the fields, in the order in which they are printed.
+    pub fields: Vec<(Text, Value)>,
+    /// Whether the node reported the event when its disk was synced. Such an event completes an
+    /// earlier choice. Only reports show this, so equal events may differ in it.
+    pub after_sync: bool,
+}
+
+impl Event {
+    /// Creates an event without fields.
+    pub fn new(name: impl AsRef<str>) -> Event {
+        Event {
+            name: intern(name.as_ref()),
+            fields: Vec::new(),
+            after_sync: false,
+        }
+    }
+
+    /// Adds a field.
+    #[must_use]
+    #[inline(always)]
+    pub fn with(mut self, name: impl AsRef<str>, value: impl Into<Value>) -> Event {
+        self.fields.push((intern(name.as_ref()), value.into()));
+        self
+    }
+
+    /// Returns the value of a field.
+    pub fn field(&self, name: &str) -> Option<&Value> {
+        Fields(&self.fields).get(name)
+    }
+}
+
+impl PartialEq for Event {
+    fn eq(&self, other: &Event) -> bool {
+        same_text(&self.name, &other.name) && same_fields(&self.fields, &other.fields)
+    }
+}
+
+/// Hashes the name and the values, but not the names of the fields: see [`Value`].
+impl Hash for Event {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.name.hash(state);
+        for (_, value) in &self.fields {
+            value.hash(state);
+        }
+    }
+}
+
+impl fmt::Display for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}(", self.name)?;
+        for (index, (name, value)) in self.fields.iter().enumerate() {
+            let separator = if index == 0 { "" } else { ", " };
+            write!(f, "{separator}{name} = {value}")?;
+        }
+        f.write_str(")")
+    }
+}
+
+/// A name or a string. Frequent names are borrowed, so that they need no allocation.
+pub type Text = Cow<'static, str>;
+
+/// A value in an event.
+///
+/// Values print in TLA+ notation:
+///
+/// ```
+/// use modelfuzz_core::trace::Value;
+///
+/// let entry = Value::record([("term", Value::Int(3)), ("value", Value::constant("Nil"))]);
+/// assert_eq!(Value::Seq(vec![entry]).to_string(), "<<[term |-> 3, value |-> Nil]>>");
+///
+/// let sets = vec![std::collections::BTreeSet::from([2, 1])];
+/// assert_eq!(Value::from(sets).to_string(), "<<{1, 2}>>");
+/// ```
+#[derive(Clone, Debug, Eq, PartialOrd, Ord)]
+// With a smaller tag, the compiler copies values in unaligned parts, which is slow.
+#[repr(u64)]
+pub enum Value {
+    /// `TRUE` or `FALSE`.
+    Bool(bool),
+    /// An integer.
+    Int(i64),
+    /// A string.
+    Str(Text),
+    /// A node. The spec has a model value with the same name: `n1`, `n2` and so on.
+    Node(NodeId),
+    /// A constant or model value of the spec, such as `Nil`.
+    Constant(Text),
+    /// A sequence.
+    Seq(Vec<Value>),
+    /// A set. The order of the elements and duplicates do not matter to the model.
+    Set(Vec<Value>),
+    /// A record. The order of the fields does not matter to the model.
+    Record(Vec<(Text, Value)>),
+}
+
+impl Value {
+    /// The constant `Nil`, which stands for a missing value.
+    pub const NIL: Value = Value::Constant(Cow::Borrowed("Nil"));
+
+    /// Creates a constant.
+    pub fn constant(name: impl AsRef<str>) -> Value {
+        Value::Constant(intern(name.as_ref()))
+    }
+
+    /// Creates a string.
+    pub fn str(text: impl AsRef<str>) -> Value {
+        Value::Str(intern(text.as_ref()))
+    }
+
+    /// Creates a record.
+    pub fn record<const N: usize>(fields: [(&str, Value); N]) -> Value {
+        Value::Record(
+            fields
+                .into_iter()
+                .map(|(name, value)| (intern(name), value))
+                .collect(),
+        )
+    }
+
+    /// Creates an integer. Numbers above `i64::MAX` become `i64::MAX`.
+    pub fn uint(number: u64) -> Value {
+        Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
+    }
+
+    /// Returns the integer, or 0 if the value is negative or not an integer.
+    pub fn to_uint(&self) -> u64 {
+        match self {
+            Value::Int(number) => u64::try_from(*number).unwrap_or(0),
+            _ => 0,
+        }
+    }
+
+    /// Returns the node, or `None` if the value is not a node.
+    pub fn to_node(&self) -> Option<NodeId> {
+        match self {
+            Value::Node(node) => Some(*node),
+            _ => None,
+        }
+    }
+}
+
+impl From<bool> for Value {
+    fn from(truth: bool) -> Value {
+        Value::Bool(truth)
+    }
+}
+
+impl From<NodeId> for Value {
+    fn from(node: NodeId) -> Value {
+        Value::Node(node)
+    }
+}
+
+impl From<&str> for Value {
+    fn from(text: &str) -> Value {
+        Value::str(text)
+    }
+}
+
+impl From<&String> for Value {
+    fn from(text: &String) -> Value {
+        Value::str(text)
+    }
+}
+
+impl From<String> for Value {
+    fn from(text: String) -> Value {
+        Value::Str(text.into())
+    }
+}
+
+/// Converts `()` to `Nil`.
+impl From<()> for Value {
+    fn from((): ()) -> Value {
+        Value::NIL
+    }
+}
+
+/// Converts `None` to `Nil`, and `Some(x)` to `x`.
+impl<T: Into<Value>> From<Option<T>> for Value {
+    fn from(option: Option<T>) -> Value {
+        option.map_or(Value::NIL, Into::into)
+    }
+}
+
+/// Converts a list to a sequence.
+impl<T: Into<Value>> From<Vec<T>> for Value {
+    fn from(items: Vec<T>) -> Value {
+        Value::Seq(items.into_iter().map(Into::into).collect())
+    }
+}
+
+impl<T: Into<Value>> From<BTreeSet<T>> for Value {
+    fn from(items: BTreeSet<T>) -> Value {
+        Value::Set(items.into_iter().map(Into::into).collect())
+    }
+}
+
+macro_rules! from_integers {
+    ($($type:ty),*) => {$(
+        /// Converts an integer. A number that does not fit into `i64` becomes a string, so that
+        /// different numbers stay different.
+        impl From<$type> for Value {
+            fn from(number: $type) -> Value {
+                match TryInto::<i64>::try_into(number).ok() {
+                    Some(number) => Value::Int(number),
+                    None => number.to_string().into(),
+                }
+            }
+        }
+    )*};
+}
+
+from_integers!(
+    i8, i16, i32, i64, i128, isize, u8, u16, u32, u64, u128, usize
+);
+
+/// Compares names. Equal names usually have the same address, which is faster to compare than their
+/// text.
+#[inline]
+fn same_text(a: &Text, b: &Text) -> bool {
+    a.len() == b.len() && (std::ptr::eq(a.as_ptr(), b.as_ptr()) || a == b)
+}
+
+impl PartialEq for Value {
+    fn eq(&self, other: &Value) -> bool {
+        match (self, other) {
+            (Value::Bool(a), Value::Bool(b)) => a == b,
+            (Value::Int(a), Value::Int(b)) => a == b,
+            (Value::Str(a), Value::Str(b)) | (Value::Constant(a), Value::Constant(b)) => {
+                same_text(a, b)
+            }
+            (Value::Node(a), Value::Node(b)) => a == b,
+            (Value::Seq(a), Value::Seq(b)) | (Value::Set(a), Value::Set(b)) => a == b,
+            (Value::Record(a), Value::Record(b)) => same_fields(a, b),
+            _ => false,
+        }
+    }
+}
+
+/// Returns whether two lists have the same names and values in the same order.
+fn same_fields(a: &[(Text, Value)], b: &[(Text, Value)]) -> bool {
+    if a.len() != b.len() {
+        return false;
+    }
+
+    std::iter::zip(a, b).all(|((name_a, a), (name_b, b))| {
+        // Most fields are numbers and nodes, which need no call.
+        let is_same_value = match (a, b) {
+            (Value::Int(a), Value::Int(b)) => a == b,
+            (Value::Node(a), Value::Node(b)) => a == b,
+            _ => a == b,
+        };
+        is_same_value && same_text(name_a, name_b)
+    })
+}
+
+/// Leaves out the names of record fields: events with the same name have the same field names, and
+/// hashing each event must be fast.
+impl Hash for Value {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        match self {
+            Value::Bool(bool) => state.write_u8(u8::from(*bool)),
+            Value::Int(number) => state.write_i64(*number),
+            Value::Str(text) | Value::Constant(text) => text.hash(state),
+            Value::Node(node) => state.write_u8(node.0),
+            Value::Seq(items) | Value::Set(items) => items.hash(state),
+            Value::Record(fields) => {
+                for (_, value) in fields {
+                    value.hash(state);
+                }
+            }
+        }
+    }
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Value::Bool(true) => f.write_str("TRUE"),
+            Value::Bool(false) => f.write_str("FALSE"),
+            Value::Int(number) => write!(f, "{number}"),
+            Value::Str(text) => write!(f, "{text:?}"),
+            Value::Node(node) => write!(f, "{node}"),
+            Value::Constant(name) => f.write_str(name),
+            Value::Seq(items) => write_items(f, "<<", items, ">>"),
+            Value::Set(items) => write_items(f, "{", items, "}"),
+            Value::Record(fields) => write_record(f, fields),
+        }
+    }
+}
+
+fn write_items(
+    f: &mut fmt::Formatter<'_>,
+    open: &str,
+    items: &[Value],
+    close: &str,
+) -> fmt::Result {
+    f.write_str(open)?;
+    for (index, item) in items.iter().enumerate() {
+        let separator = if index == 0 { "" } else { ", " };
+        write!(f, "{separator}{item}")?;
+    }
+    f.write_str(close)
+}
+
+fn write_record(f: &mut fmt::Formatter<'_>, fields: &[(Text, Value)]) -> fmt::Result {
+    f.write_str("[")?;
+    for (index, (name, value)) in fields.iter().enumerate() {
+        let separator = if index == 0 { "" } else { ", " };
+        write!(f, "{separator}{name} |-> {value}")?;
+    }
+    f.write_str("]")
+}
+
+/// Reads the fields of an event or a record.
+///
+/// A field that is missing or has another type reads as zero or empty.
+#[derive(Clone, Copy, Debug)]
+pub struct Fields<'a>(pub &'a [(Text, Value)]);
+
+impl<'a> Fields<'a> {
+    /// Returns the fields of a record. Any other value has no fields.
+    pub fn from_record(value: &'a Value) -> Fields<'a> {
+        match value {
+            Value::Record(fields) => Fields(fields),
+            _ => Fields(&[]),
+        }
+    }
+
+    /// Returns the value of a field.
+    pub fn get(&self, name: &str) -> Option<&'a Value> {
+        self.0
+            .iter()
+            .find(|(field, _)| field == name)
+            .map(|(_, value)| value)
+    }
+
+    /// Returns the number in a field.
+    pub fn number(&self, name: &str) -> u64 {
+        self.get(name).map_or(0, Value::to_uint)
+    }
+
+    /// Returns the node in a field. If the field holds no node, the result is `n256`, which no
+    /// cluster has.
+    pub fn node(&self, name: &str) -> NodeId {
+        self.get(name)
+            .and_then(Value::to_node)
+            .unwrap_or(NodeId(u8::MAX))
+    }
+
+    /// Returns the elements of the sequence or set in a field.
+    pub fn items(&self, name: &str) -> &'a [Value] {
+        match self.get(name) {
+            Some(Value::Seq(items) | Value::Set(items)) => items,
+            _ => &[],
+        }
+    }
+
+    /// Returns the fields of the record in a field.
+    pub fn record(&self, name: &str) -> Fields<'a> {
+        self.get(name).map_or(Fields(&[]), Fields::from_record)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_and_strings_can_be_borrowed_for_a_short_time() {
+        let key = String::from("k");
+        let event = Event::new(&key)
+            .with(&key, &key)
+            .with("r", Value::record([(&key, key.as_str().into())]))
+            .with("s", vec![Value::str(&key), Value::constant(&key)]);
+        drop(key);
+
+        assert_eq!(
+            event.to_string(),
+            r#"k(k = "k", r = [k |-> "k"], s = <<"k", k>>)"#
+        );
+    }
+
+    #[test]
+    fn missing_fields_read_as_zero_or_empty() {
+        let inner = Value::Record(vec![
+            ("term".into(), Value::Int(3)),
+            ("who".into(), Value::Node(NodeId(1))),
+        ]);
+        let fields = [
+            ("m".into(), inner),
+            (
+                "all".into(),
+                Value::Seq(vec![Value::Int(-1), Value::Int(5)]),
+            ),
+        ];
+        let fields = Fields(&fields);
+
+        assert_eq!(
+            (
+                fields.record("m").number("term"),
+                fields.record("m").node("who")
+            ),
+            (3, NodeId(1))
+        );
+        assert_eq!(
+            fields
+                .items("all")
+                .iter()
+                .map(Value::to_uint)
+                .collect::<Vec<_>>(),
+            [0, 5]
+        );
+
+        assert_eq!(
+            (fields.number("m"), fields.record("x").number("term")),
+            (0, 0)
+        );
+        assert_eq!(
+            (fields.node("m"), fields.items("m").len()),
+            (NodeId(u8::MAX), 0)
+        );
+    }
+}
