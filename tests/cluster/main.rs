@@ -9,6 +9,7 @@ use std::fmt::Write;
 use modelfuzz_core::cluster::{Applied, Cluster, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Operation, Operations};
+use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
 use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_engine::scheduler::Random;
@@ -46,11 +47,12 @@ fn start(cluster: &mut Option<Ticking>, nodes: u8) -> String {
 
 fn apply(cluster: &mut Ticking, schedule: &str) -> String {
     let mut output = String::new();
-    for choice in schedule.parse::<Schedule>().unwrap().0 {
+    let format = TextFormat::from(operations());
+    for choice in format.parse(schedule).unwrap().0 {
         let mut trace = Trace::new();
         match cluster.apply(choice, &mut trace) {
-            Applied::Done(done) => writeln!(output, "{done}").unwrap(),
-            Applied::Skipped => writeln!(output, "{choice}: skipped").unwrap(),
+            Applied::Done(done) => writeln!(output, "{}", format.show(done)).unwrap(),
+            Applied::Skipped => writeln!(output, "{}: skipped", format.show(choice)).unwrap(),
         }
         output += &lines(&trace);
     }

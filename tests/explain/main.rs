@@ -17,7 +17,7 @@ use modelfuzz_engine::scheduler::Random;
 use modelfuzz_report::{
     End, Explanation, Recording, Subject, TRACE_MODULE, html, itf, text, trace_spec,
 };
-use modelfuzz_testkit::tlc;
+use modelfuzz_testkit::{parse_schedule, tlc};
 use page::{attribute, lines, pixels, rows, tags};
 
 /// A schedule with all kinds of choices. n1 hears three calls, but the spec allows only two.
@@ -30,7 +30,7 @@ const EVERYTHING: &str = "
     timeout n3              # m4 to n1, m5 to n2
     drop n1->n3 1           # m2
     deliver n1->n2 2        # m1, m3
-    write n2 1              # m6 and m7 wait for the disk
+    call n2 write           # m6 and m7 wait for the disk
     crash n2 lose           # m6 and m7 are never sent
     deliver n3->n2 1        # m5 is lost, because n2 is down
     restart n2
@@ -70,7 +70,7 @@ fn explain_under(schedule: &Schedule, options: Options) -> Explanation {
 }
 
 fn explain(schedule: &str) -> Explanation {
-    explain_with(&schedule.parse().unwrap(), true)
+    explain_with(&parse_schedule(&Echo, schedule), true)
 }
 
 /// Explains an execution with the invariant that no node hears two calls.
@@ -79,7 +79,7 @@ fn explain_with_invariant(schedule: &str) -> Explanation {
     options
         .extra
         .insert("invariant".to_owned(), "Few".to_owned());
-    explain_under(&schedule.parse().unwrap(), options)
+    explain_under(&parse_schedule(&Echo, schedule), options)
 }
 
 #[expect(
@@ -304,7 +304,7 @@ fn itf_contains_the_states_of_the_spec() {
 
 #[test]
 fn without_a_model_there_are_no_states() {
-    let explanation = explain_with(&EVERYTHING.parse().unwrap(), false);
+    let explanation = explain_with(&parse_schedule(&Echo, EVERYTHING), false);
     assert_eq!(
         (explanation.failure.as_ref(), explanation.violation),
         (None, None)

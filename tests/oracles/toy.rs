@@ -163,9 +163,9 @@ impl System for Logs {
         let before = trace.len();
         match choice {
             Choice::Timeout { node } => self.lead(named(node), trace),
-            Choice::Write { .. } => self.write(trace),
-            Choice::Deliver { link, .. } => self.catch_up(named(NodeRef(link.0 & 15)), trace),
-            Choice::Read { .. } => self.read(trace),
+            Choice::Call { call, .. } if call.operation % 2 == 0 => self.write(trace),
+            Choice::Deliver { link, .. } => self.catch_up(named(NodeRef(link.to.0)), trace),
+            Choice::Call { .. } => self.read(trace),
             Choice::Crash { node, .. } => self.crash(named(node), trace),
             Choice::Restart { node } => self.restart(named(node), trace),
             Choice::Partition { .. } if self.has("liveness") => self.stuck = true,
@@ -199,7 +199,7 @@ fn named(node: NodeRef) -> NodeId {
 fn exact(choice: Choice) -> Choice {
     match choice {
         Choice::Deliver { link, .. } => Choice::Deliver {
-            link: LinkRef::between(NodeId(0), named(NodeRef(link.0 & 15))),
+            link: LinkRef::between(NodeId(0), named(NodeRef(link.to.0))),
             count: 1,
         },
         other => other,

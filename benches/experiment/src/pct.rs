@@ -12,7 +12,9 @@ const DEPTH: usize = 3;
 
 /// Runs a random schedule without checks, and replaces the link of each delivery.
 pub fn choose_links(system: &mut dyn System, choices: &mut [Choice], rng: &mut Rng) {
-    let mut priorities: [i64; 256] = std::array::from_fn(|_| i64::from(rng.bits()));
+    let nodes = usize::from(system.nodes());
+    let slot = |link: LinkRef| link.from.index() * nodes + link.to.index();
+    let mut priorities = Vec::from_iter((0..nodes * nodes).map(|_| i64::from(rng.bits())));
     let changes: [usize; DEPTH - 1] = std::array::from_fn(|_| rng.below(choices.len()));
     let mut is_change_due = false;
 
@@ -27,11 +29,11 @@ pub fn choose_links(system: &mut dyn System, choices: &mut [Choice], rng: &mut R
             let links = pending.read(system).iter();
             let links = links.map(|link| LinkRef::between(link.from, link.to));
 
-            if let Some(first) = links.max_by_key(|link| priorities[usize::from(link.0)]) {
-                *choice.operand_mut().expect("a delivery has a link") = first.0;
+            if let Some(first) = links.max_by_key(|link| priorities[slot(*link)]) {
+                *choice.link_mut().expect("a delivery has a link") = first;
 
                 if std::mem::take(&mut is_change_due) {
-                    priorities[usize::from(first.0)] = -1 - index as i64;
+                    priorities[slot(first)] = -1 - index as i64;
                 }
             }
         }

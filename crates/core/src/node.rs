@@ -1,7 +1,10 @@
-//! The numbers of nodes.
+//! Node IDs and sets of nodes.
 
 use std::fmt;
 use std::str::FromStr;
+
+/// The maximum cluster size. A `partition` choice has seven operand bytes, with one bit per node.
+pub const MAX_NODES: u8 = 56;
 
 /// The number of a node. It starts at 0, but users read and write `n1`, `n2` and so on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -45,3 +48,61 @@ impl fmt::Display for ParseNodeError {
 }
 
 impl std::error::Error for ParseNodeError {}
+
+/// A set of nodes, such as one side of a partition. Bit `i mod 8` of byte `i / 8` stands for node `i`.
+///
+/// ```
+/// use modelfuzz_core::node::{NodeId, NodeSet};
+///
+/// let side = NodeSet::from_iter([NodeId(0), NodeId(19)]);
+/// assert_eq!(side.to_string(), "{n1, n20}");
+/// assert!(side.separates(NodeId(0), NodeId(8)));
+/// ```
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct NodeSet(pub [u8; MAX_NODES as usize / 8]);
+
+impl NodeSet {
+    /// Returns whether the node is a member. No node beyond [`MAX_NODES`] is.
+    pub fn contains(self, node: NodeId) -> bool {
+        node.0 < MAX_NODES && self.0[node.index() / 8] >> (node.0 % 8) & 1 == 1
+    }
+
+    /// Returns whether exactly one of the two nodes is a member.
+    pub fn separates(self, one: NodeId, other: NodeId) -> bool {
+        self.contains(one) != self.contains(other)
+    }
+
+    /// Lists the members in ascending order.
+    pub fn iter(self) -> impl Iterator<Item = NodeId> {
+        (0..MAX_NODES)
+            .map(NodeId)
+            .filter(move |node| self.contains(*node))
+    }
+
+    /// Restricts one side of a partition to a cluster of `nodes` nodes. Returns `None` if that leaves
+    /// either side empty.
+    pub fn resolve(self, nodes: u8) -> Option<NodeSet> {
+        let members = || (0..nodes).map(NodeId).filter(|node| self.contains(*node));
+
+        let splits_cluster = (1..usize::from(nodes)).contains(&members().count());
+        splits_cluster.then(|| members().collect())
+    }
+}
+
+impl FromIterator<NodeId> for NodeSet {
+    fn from_iter<I: IntoIterator<Item = NodeId>>(nodes: I) -> NodeSet {
+        let mut set = NodeSet::default();
+        for node in nodes {
+            assert!(node.0 < MAX_NODES, "no cluster is large enough for {node}");
+            set.0[node.index() / 8] |= 1 << (node.0 % 8);
+        }
+        set
+    }
+}
+
+impl fmt::Display for NodeSet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names = Vec::from_iter(self.iter().map(|node| node.to_string()));
+        write!(f, "{{{}}}", names.join(", "))
+    }
+}

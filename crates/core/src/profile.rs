@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::observation::Observe;
-use crate::operation::{Operation, Operations};
+use crate::operation::Operations;
 use crate::schedule::ChoiceKind;
 use crate::{Api, LeftOut, Liveness};
 
@@ -47,33 +47,10 @@ pub struct Profile {
 }
 
 impl Profile {
-    /// Returns whether clients make all calls with the choices `write` and `read`. Otherwise they
-    /// need the choice `call`.
-    pub fn has_predefined_calls(&self) -> bool {
-        let operations = &self.operations;
-        !operations.is_empty()
-            && operations.iter().all(Operation::is_predefined)
-            && !self.unused.contains(&ChoiceKind::Write)
-    }
-
     /// Lists the kinds of choice that schedulers do not draw.
     pub fn not_drawn(&self) -> Vec<ChoiceKind> {
         let mut kinds = self.unused.clone();
         kinds.extend(&self.left_out.kinds);
-
-        if self.has_predefined_calls() {
-            let is_missing = |kind: &ChoiceKind| self.operations.predefined(kind.word()).is_none();
-            kinds.extend(
-                [ChoiceKind::Write, ChoiceKind::Read]
-                    .into_iter()
-                    .filter(is_missing),
-            );
-            kinds.push(ChoiceKind::Call);
-        } else if self.operations.is_empty() {
-            kinds.push(ChoiceKind::Call);
-        } else {
-            kinds.extend([ChoiceKind::Write, ChoiceKind::Read]);
-        }
         kinds
     }
 }

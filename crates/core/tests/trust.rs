@@ -81,7 +81,7 @@ fn the_cluster_calls_an_adapter_as_the_system() {
     cluster.watch_messages(true);
 
     for choice in [
-        "write n1 2",
+        "call n1 0 x2",
         "duplicate n1->n2",
         "deliver n1->n2",
         "drop n1->n2",

@@ -50,7 +50,7 @@ impl System for Backup {
         match choice {
             Choice::Restart { .. } if self.is_down => self.is_down = false,
             _ if self.is_down => return Applied::Skipped,
-            Choice::Write { count, .. } => self.lag += u32::from(count),
+            Choice::Call { call, .. } => self.lag += u32::from(call.count),
             Choice::Crash { .. } => (self.is_down, self.is_stuck) = (true, true),
             Choice::Fault(_) => self.is_doomed = true,
             Choice::Tick { .. } | Choice::Timeout { .. } => {
@@ -148,16 +148,16 @@ fn cause(target: &Backup, schedule: &str) -> Option<String> {
 }
 
 const CAUGHT_UP: &str = "CaughtUp == lag = 0\nAfterHealing == guess > 0 /\\ CaughtUp";
-const STUCK: &str = "write n1 2; crash n1 keep";
+const STUCK: &str = "call n1 0 x2; crash n1 keep";
 
 #[test]
 fn servers_get_only_ticks_until_the_predicate_holds() {
-    let (failure, kinds) = run(&server(CAUGHT_UP), "write n1 2");
+    let (failure, kinds) = run(&server(CAUGHT_UP), "call n1 0 x2");
     assert_eq!(failure, None);
     assert_eq!(
         kinds,
         [
-            ChoiceKind::Write,
+            ChoiceKind::Call,
             ChoiceKind::Tick,
             ChoiceKind::Tick,
             ChoiceKind::Tick
@@ -192,23 +192,23 @@ fn other_systems_also_get_timeouts() {
         ..server(CAUGHT_UP)
     };
 
-    let (failure, kinds) = run(&target, "write n1 4; tick n1");
+    let (failure, kinds) = run(&target, "call n1 0 x4; tick n1");
     assert!(failure.is_none() && kinds.contains(&ChoiceKind::Timeout));
 
-    let (failure, _) = run(&target, "write n1 2; tick n1; crash n1 keep");
+    let (failure, _) = run(&target, "call n1 0 x2; tick n1; crash n1 keep");
     assert!(failure.unwrap().reason.contains("for 2000 timeouts"));
 }
 
 #[test]
 fn a_server_that_ends_during_the_wait_restarts() {
-    assert_eq!(cause(&server(CAUGHT_UP), "write n1; fault 0 n1 0 0"), None);
+    assert_eq!(cause(&server(CAUGHT_UP), "call n1 0; fault 0 n1 0 0"), None);
 }
 
 #[test]
 fn the_wait_lasts_four_times_as_long_as_the_spec_expects() {
     let target = server("AfterHealing == lag = 0\nStableRounds == 1");
-    assert_eq!(cause(&target, "write n1 4"), None);
-    assert!(cause(&target, "write n1 5").is_some());
+    assert_eq!(cause(&target, "call n1 0 x4"), None);
+    assert!(cause(&target, "call n1 0 x5").is_some());
 }
 
 #[test]
@@ -360,7 +360,7 @@ impl Runner for NeedsTick {
         };
         let tick = find(ChoiceKind::Tick).unwrap_or("tick n1 8".parse().unwrap());
 
-        Ok(find(ChoiceKind::Write).map(|write| FailedRun {
+        Ok(find(ChoiceKind::Call).map(|write| FailedRun {
             signature: run(&server(CAUGHT_UP), STUCK).0.unwrap().signature,
             done: vec![write, tick],
         }))
@@ -369,9 +369,9 @@ impl Runner for NeedsTick {
 
 #[test]
 fn a_choice_without_an_effect_does_not_hide_the_stable_phase_from_the_minimiser() {
-    let schedule = "restart n1\nwrite n1".parse().unwrap();
+    let schedule = "restart n1\ncall n1 0".parse().unwrap();
     let minimized = minimize(&mut NeedsTick, &schedule, FaultTable::default(), 100)
         .unwrap()
         .unwrap();
-    assert_eq!(minimized.schedule.to_string(), "write n1 1\ntick n1 1");
+    assert_eq!(minimized.schedule.to_string(), "call n1 0\ntick n1 1");
 }

@@ -91,7 +91,7 @@ fn a_panic_is_a_failure_of_each_execution() {
         system.reset(&mut Vec::new());
         assert_eq!(system.check(), Ok(()));
 
-        apply(system, &["write n1"]);
+        apply(system, &["call n1 write"]);
         let error = system.check().unwrap_err();
         let message = error.message();
         assert!(message.starts_with("panic: node panics\n"), "{message}");
@@ -120,7 +120,7 @@ fn each_outcome_of_an_assertion_is_reported_once() {
 
     for _ in 0..2 {
         system.reset(&mut Vec::new());
-        let events = apply(system, &["write n1", "write n1"]);
+        let events = apply(system, &["call n1 write", "call n1 write"]);
         let found = Vec::from_iter(events.iter().filter_map(Assertion::from_event));
         assert_eq!(found, expected);
     }
@@ -135,7 +135,7 @@ fn a_program_has_no_files() {
     system.reset(&mut Vec::new());
 
     let expected = Event::new("Create").with("failed", Value::Bool(true));
-    assert_eq!(apply(system, &["write n1"])[1..], [expected]);
+    assert_eq!(apply(system, &["call n1 write"])[1..], [expected]);
 }
 
 #[test]
@@ -146,16 +146,16 @@ fn a_snapshot_keeps_the_size_of_its_memory() {
     let system = &mut *system.unwrap();
     system.reset(&mut Vec::new());
 
-    let restart_and_grow = ["crash n1 keep", "restart n1", "write n1"];
+    let restart_and_grow = ["crash n1 keep", "restart n1", "call n1 write"];
     apply(system, &restart_and_grow);
-    apply(system, &["write n1", "write n1"]);
+    apply(system, &["call n1 write", "call n1 write"]);
     assert!(system.save_snapshot());
 
     // The same machine now runs with a smaller memory.
     apply(system, &restart_and_grow);
 
     system.restore_snapshot();
-    apply(system, &["read n1"]);
+    apply(system, &["call n1 read"]);
     assert_eq!(system.check(), Ok(()));
 }
 

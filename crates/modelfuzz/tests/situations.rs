@@ -141,18 +141,24 @@ fn a_slow_disk_lets_a_node_go_on_before_the_sync() {
     let execution = &mut start(&with_faults(false));
     let early = |text: String| text.matches("early true").count();
 
-    assert_eq!(early(run(execution, "write n1 4")), 0);
+    assert_eq!(early(run(execution, "call n1 write x4")), 0);
     assert_eq!(
-        early(run(execution, "write n1; slow-disk n1 2; write n1 4")),
+        early(run(
+            execution,
+            "call n1 write; slow-disk n1 2; call n1 write x4"
+        )),
         2
     );
-    assert_eq!(early(run(execution, "slow-disk n1 8; heal; write n1 4")), 0);
+    assert_eq!(
+        early(run(execution, "slow-disk n1 8; heal; call n1 write x4")),
+        0
+    );
 
-    let crash = "slow-disk n1 8; crash n1 keep; restart n1; write n1 4";
+    let crash = "slow-disk n1 8; crash n1 keep; restart n1; call n1 write x4";
     assert_eq!(early(run(execution, crash)), 0);
 
     let execution = &mut start(&writers(false, BATCHES).decisions(&["merge"]));
-    assert_eq!(early(run(execution, "slow-disk n1 8; write n1 4")), 0);
+    assert_eq!(early(run(execution, "slow-disk n1 8; call n1 write x4")), 0);
 }
 
 #[test]
@@ -160,14 +166,20 @@ fn the_schedule_makes_decisions() {
     let execution = &mut start(&with_faults(false));
     let merged = |text: String| text.matches("merged true").count();
 
-    assert_eq!(merged(run(execution, "decide n1 2 merge; write n1 4")), 2);
-    assert_eq!(merged(run(execution, "decide n1 2 skip; write n1 4")), 0);
     assert_eq!(
-        merged(run(execution, "decide n1 2 merge; heal; write n1")),
+        merged(run(execution, "decide n1 2 merge; call n1 write x4")),
+        2
+    );
+    assert_eq!(
+        merged(run(execution, "decide n1 2 skip; call n1 write x4")),
+        0
+    );
+    assert_eq!(
+        merged(run(execution, "decide n1 2 merge; heal; call n1 write")),
         0
     );
 
-    let error = run(&mut start(&writers(false, BATCHES)), "write n1");
+    let error = run(&mut start(&writers(false, BATCHES)), "call n1 write");
     assert!(error.contains("`merge`, which is not declared"), "{error}");
 }
 

@@ -196,7 +196,7 @@ fn a_failure_is_a_regression_test_that_passes_after_the_fix() {
 fn a_stored_schedule_keeps_its_nodes_and_all_its_choices() {
     let folder = tempdir().unwrap();
     let text = "# modelfuzz schedule, format 1\n# nodes 5\n# options --nodes=5\n\
-                write n4 1\nwrite n5 1\ndeliver n4->n5 1\n";
+                call n4 write\ncall n5 write\ndeliver n4->n5 1\n";
     fs::write(folder.path().join("found.txt"), text).unwrap();
 
     let simulation = simulation(Bug::GoesBack).max_choices(1);
@@ -207,7 +207,7 @@ fn a_stored_schedule_keeps_its_nodes_and_all_its_choices() {
 #[test]
 fn a_stored_schedule_does_not_pass_without_a_choice_that_is_left_out() {
     let folder = tempdir().unwrap();
-    let text = "# modelfuzz schedule, format 1\nwrite n1 1\ncrash n1 lose\n";
+    let text = "# modelfuzz schedule, format 1\ncall n1 write\ncrash n1 lose\n";
     fs::write(folder.path().join("found.txt"), text).unwrap();
 
     let simulation = simulation(Bug::None).leave_out(&[ChoiceKind::Crash]);
@@ -362,7 +362,7 @@ fn a_test_that_checks_nothing_does_not_pass() {
 fn a_file_that_cannot_be_replayed_is_an_error() {
     let head = "# modelfuzz schedule, format 1\n";
     for (text, expected) in [
-        ("write n1 1".to_owned(), "expected a schedule as text"),
+        ("call n1 write".to_owned(), "expected a schedule as text"),
         (format!("{head}<<<<<<< HEAD\n"), "line 2"),
         (format!("{head}# nodes many\n"), "invalid value \"many\""),
         (

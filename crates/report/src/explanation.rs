@@ -388,8 +388,6 @@ pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
     match choice {
         Choice::Timeout { node }
         | Choice::Tick { node, .. }
-        | Choice::Write { node, .. }
-        | Choice::Read { node }
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
         | Choice::Fault(Fault { node, .. })

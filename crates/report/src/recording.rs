@@ -430,6 +430,6 @@ pub(super) fn add_implied_messages(steps: &mut [ReplayStep]) {
 }
 
 /// Returns the sender and the receiver of a link that the system used.
-pub(super) fn ends(LinkRef(link): LinkRef) -> (NodeId, NodeId) {
-    (NodeId(link >> 4), NodeId(link & 15))
+pub(super) fn ends(link: LinkRef) -> (NodeId, NodeId) {
+    (link.from, link.to)
 }

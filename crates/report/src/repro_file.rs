@@ -479,10 +479,7 @@ mod tests {
     }
 
     fn file(events: &[&'static str]) -> ReproFile {
-        let choice = Choice::Write {
-            node: NodeRef(0),
-            count: 1,
-        };
+        let choice = Choice::calls(NodeRef(0), 1);
         let options = Options {
             nodes: 4,
             ..Options::default()
@@ -535,7 +532,7 @@ mod tests {
                     heal\n\
                     # target practice: n1 is the target of all writes\n\
                     # options are few here\n\
-                    write n1 1\n";
+                    call n1 0\n";
         let file = parse(text).unwrap();
         assert_eq!(file.options, ["--nodes=4", "--speed=fast"]);
         assert_eq!(
@@ -551,7 +548,7 @@ mod tests {
         let difference = then.difference(&now).unwrap();
         assert_eq!(
             difference,
-            "at choice 1 (write n1 1), event 2\n  recorded: Add()\n  now:      Sub()"
+            "at choice 1 (call n1 0), event 2\n  recorded: Add()\n  now:      Sub()"
         );
 
         let fixed = ReproFile {
@@ -586,7 +583,7 @@ mod tests {
         );
 
         assert!(
-            parse("# modelfuzz schedule, format 1\nwrite n1 x\n")
+            parse("# modelfuzz schedule, format 1\ncall n1 0 x\n")
                 .unwrap_err()
                 .to_string()
                 .contains("line 2")

@@ -476,7 +476,7 @@ mod tests {
     fn schedules_survive_a_round_trip() {
         let schedules = [
             Schedule::default(),
-            Schedule(vec![Choice::Read { node: NodeRef(3) }, Choice::Heal]),
+            Schedule(vec![Choice::Timeout { node: NodeRef(3) }, Choice::Heal]),
         ];
         assert_eq!(decode(&encode(&schedules)), schedules);
         assert_eq!(decode(&[9, 0, 0, 0, 1]), [Schedule::default()]);
@@ -491,7 +491,7 @@ mod tests {
             "found crash: panic at a: b",
             BEGIN,
             SKIPPED,
-            "did read n1",
+            "did timeout n1",
         ];
         // The system prints a word of the protocol, and a text without a line break.
         let output = messages.map(|message| format!("nothing\nnoise{PREFIX}{message}\n"));

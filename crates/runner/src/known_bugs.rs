@@ -137,7 +137,13 @@ mod tests {
 
     use modelfuzz_core::schedule::Schedule;
 
+    use modelfuzz_core::operation::{Operation, Operations};
+
     use super::*;
+
+    fn operations() -> Operations {
+        Operations::new([Operation::write(), Operation::read()]).unwrap()
+    }
 
     /// Reads known bugs from files with these names and these lines after the first line.
     fn read(files: &[(&str, &str)]) -> KnownBugs {
@@ -151,14 +157,16 @@ mod tests {
 
         let profile = Profile {
             folder: folder.path().to_owned(),
+            operations: operations(),
             ..Profile::default()
         };
         KnownBugs::read(&canary_target::simulation(), &profile)
     }
 
     fn notes(known: &KnownBugs, cause: &str, schedule: &str) -> String {
-        let schedule: Schedule = schedule.parse().unwrap();
-        let names = TextFormat::default().faults_and_operations(&schedule.0);
+        let format = TextFormat::from(operations());
+        let schedule = format.parse(schedule).unwrap();
+        let names = format.faults_and_operations(&schedule.0);
         known.notes(cause, &names).join("\n")
     }
 
@@ -167,17 +175,21 @@ mod tests {
         let known = read(&[
             (
                 "unsynced.txt",
-                "# finding check: lost\n# note No sync.\nwrite n1 1\ncrash n1 lose\nrestart n1",
+                "# finding check: lost\n# note No sync.\ncall n1 write\ncrash n1 lose\nrestart n1",
             ),
             ("split.txt", "# finding check: lost\npartition {n1}"),
         ]);
 
         assert_eq!(
-            notes(&known, "check: lost", "crash n2 keep\nread n1\nwrite n3 2"),
+            notes(
+                &known,
+                "check: lost",
+                "crash n2 keep\ncall n1 read\ncall n3 write x2"
+            ),
             "note: the known bug unsynced has the same cause: No sync."
         );
         assert_eq!(
-            notes(&known, "check: lost", "write n1 1\nrestart n1"),
+            notes(&known, "check: lost", "call n1 write\nrestart n1"),
             "note: the known bug split has the same cause, but its schedule also has partition\n\
              note: the known bug unsynced has the same cause, but its schedule also has crash: \
              No sync."
@@ -203,9 +215,9 @@ mod tests {
         let known = read(&[
             ("other.txt", "# target other\n# finding check: lost"),
             ("invalid.txt", "# finding check: lost\nfly n1"),
-            ("passes.txt", "write n1 1"),
+            ("passes.txt", "call n1 write"),
         ]);
-        assert_eq!(notes(&known, "check: lost", "write n1 1"), "");
+        assert_eq!(notes(&known, "check: lost", "call n1 write"), "");
     }
 
     #[test]

@@ -89,7 +89,7 @@ impl System for Counter {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        let Choice::Write { node, .. } = choice else {
+        let Choice::Call { node, .. } = choice else {
             return Applied::Skipped;
         };
 

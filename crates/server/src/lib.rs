@@ -159,7 +159,10 @@ impl Target for Server {
 
 /// Lists the kinds of choice that have no effect on the servers of a cluster file.
 fn unused_choices(file: &ClusterFile) -> Vec<ChoiceKind> {
-    let mut unused = vec![ChoiceKind::Duplicate, ChoiceKind::Write, ChoiceKind::Read];
+    let mut unused = vec![ChoiceKind::Duplicate];
+    if file.plans.operations.is_empty() {
+        unused.push(ChoiceKind::Call);
+    }
     if !left_out::may_go_down(&file.left_out, &file.optional_choices()) {
         unused.push(ChoiceKind::Restart);
     }

@@ -71,7 +71,7 @@ const OPTIONS: [TargetOption; 6] = [
     TargetOption::new(
         "unused",
         "",
-        "kinds of choice that have no effect on the system, such as tick,read",
+        "kinds of choice that have no effect on the system, such as tick,timeout",
     )
     .list()
     .allow_in_schedules(),

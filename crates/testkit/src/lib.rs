@@ -68,7 +68,7 @@ pub fn check_bug(
     bug: &[&str],
     expected: &str,
 ) {
-    let schedule = schedule.parse().unwrap();
+    let schedule = parse_schedule(target, schedule);
     let signature = |changes: &[&str]| failure(target, &schedule, &options(target, changes));
 
     assert_eq!(signature(correct), None);
@@ -98,11 +98,16 @@ pub fn recorded_schedule(target: &dyn Target, file: &str) -> Schedule {
     let bytes = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
 
     if file.ends_with(".txt") {
-        let format = TextFormat::of(target, &target.defaults()).unwrap();
-        format.parse(&String::from_utf8(bytes).unwrap()).unwrap()
+        parse_schedule(target, &String::from_utf8(bytes).unwrap())
     } else {
         Schedule::from_bytes(&bytes, usize::MAX)
     }
+}
+
+/// Parses a schedule that names the target's operations and faults.
+pub fn parse_schedule(target: &dyn Target, text: &str) -> Schedule {
+    let format = TextFormat::of(target, &target.defaults()).unwrap();
+    format.parse(text).unwrap()
 }
 
 /// Returns whether a system is in the build, so that its tests can run. Otherwise calls [`skip`]

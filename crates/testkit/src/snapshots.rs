@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use modelfuzz_core::cluster::{PendingLinks, System};
-use modelfuzz_core::schedule::{Call, Choice, Rng};
+use modelfuzz_core::schedule::{Choice, Rng};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_engine::scheduler::{Kinds, Random};
 
@@ -36,8 +36,8 @@ pub fn check_snapshots(system: &mut dyn System, kinds: &Kinds, seeds: Range<u64>
 fn check_seed(system: &mut dyn System, kinds: &Kinds, seed: u64) -> bool {
     let mut rng = Rng::new(seed);
     let random = Random::with_macros(10).with_faults(kinds);
-    let prefix = with_calls(random.schedule(&mut rng, PREFIX).0);
-    let tails = [TAIL; TAILS].map(|length| with_calls(random.schedule(&mut rng, length).0));
+    let prefix = random.schedule(&mut rng, PREFIX).0;
+    let tails = [TAIL; TAILS].map(|length| random.schedule(&mut rng, length).0);
 
     // With every second seed, the snapshot replaces an earlier snapshot.
     let (first_half, second_half) = prefix.split_at(PREFIX / 2);
@@ -65,27 +65,6 @@ fn check_seed(system: &mut dyn System, kinds: &Kinds, seed: u64) -> bool {
         }
     }
     true
-}
-
-/// Adds a call of the first operation to each write, and of the second operation to each read.
-/// Servers skip writes and reads, and systems without operations skip calls.
-fn with_calls(choices: Vec<Choice>) -> Vec<Choice> {
-    let mut all = Vec::new();
-    for choice in choices {
-        all.push(choice);
-
-        let (node, operation) = match choice {
-            Choice::Write { node, .. } => (node, 0),
-            Choice::Read { node } => (node, 1),
-            _ => continue,
-        };
-        let call = Call {
-            operation,
-            ..Call::default()
-        };
-        all.push(Choice::Call { node, call });
-    }
-    all
 }
 
 /// Applies choices. Returns everything that the system shows after each choice, as text.

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use modelfuzz_core::Target;
 use modelfuzz_core::cluster::{Applied, System};
-use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::trace::{Event, Trace, Value};
 
 /// Checks all stories in `tests/stories/FOLDER` of the tested package.
@@ -76,11 +76,14 @@ fn update() -> bool {
 /// An input `cluster NODES [BUG] [OPTION=VALUE]` starts a new cluster. Any other input is a
 /// schedule for the current cluster, and the output is the applied choices with their events.
 pub fn check_cluster_stories(target: &dyn Target) {
+    let operations = target.profile(&target.defaults()).unwrap().operations;
+    let format = &TextFormat::from(operations);
+
     check_stories("", || {
         let mut system: Option<Box<dyn System>> = None;
         move |input| match input.lines().find_map(|line| line.strip_prefix("cluster ")) {
             Some(line) => start(target, &mut system, line),
-            None => apply(system.as_mut().unwrap().as_mut(), input),
+            None => apply(system.as_mut().unwrap().as_mut(), format, input),
         }
     });
 }
@@ -108,13 +111,13 @@ fn start(target: &dyn Target, system: &mut Option<Box<dyn System>>, line: &str) 
     }
 }
 
-fn apply(system: &mut dyn System, schedule: &str) -> String {
+fn apply(system: &mut dyn System, format: &TextFormat, schedule: &str) -> String {
     let mut output = String::new();
-    for choice in schedule.parse::<Schedule>().unwrap().0 {
+    for choice in format.parse(schedule).unwrap().0 {
         let mut trace = Trace::new();
         match system.apply(choice, &mut trace) {
-            Applied::Done(done) => writeln!(output, "{done}").unwrap(),
-            Applied::Skipped => writeln!(output, "{choice}: skipped").unwrap(),
+            Applied::Done(done) => writeln!(output, "{}", format.show(done)).unwrap(),
+            Applied::Skipped => writeln!(output, "{}: skipped", format.show(choice)).unwrap(),
         }
 
         for event in &trace {

@@ -290,7 +290,7 @@ fn a_trace_spec_needs_no_init_in_the_configuration() {
 #[test]
 fn all_commands_reject_invalid_text_files_and_leave_them_unchanged() {
     let folder = Folder::new();
-    let newer = "# modelfuzz schedule, format 2\n# target canary\nwrite n1 1\n";
+    let newer = "# modelfuzz schedule, format 2\n# target canary\ncall n1 0\n";
     folder.write("newer", newer);
 
     for command in [

@@ -65,13 +65,26 @@ impl<N: Node> Cluster<N> {
         mut call: Call,
         trace: &mut Trace,
     ) -> Option<Choice> {
-        let operations = self.workload.operations();
-        let name = &operations[operations.position_of(call)?].name;
-        let id = self.pick_node(node, |node| node.accepts_call(name))?;
+        let operations = self.workload.operations().clone();
+        let position = operations.position_of(call)?;
+        let accepts = |node: &N| node.accepts_call(&operations[position].name);
+        let id = self.pick_node(node, accepts)?;
 
         // The arguments come before the sync, because a skipped choice must have no effect.
-        let request = self.workload.begin(&mut call, self.size())?;
+        let wanted = call.count;
+        let request = self.begin_call(&mut call, position)?;
         self.send_request(id, request, trace);
+
+        // A node may stop accepting calls after any of them.
+        call.count = 1;
+        let mut repeated = call;
+        while call.count < wanted
+            && self.fulfils(id, accepts)
+            && let Some(request) = self.begin_call(&mut repeated, position)
+        {
+            self.send_request(id, request, trace);
+            call.count += 1;
+        }
 
         Some(Choice::Call {
             node: NodeRef::to(id),
@@ -79,26 +92,16 @@ impl<N: Node> Cluster<N> {
         })
     }
 
-    /// Calls `write` or `read` at most `count` times. Returns the node and the number of calls.
-    pub(super) fn call_predefined(
-        &mut self,
-        name: &str,
-        node: NodeRef,
-        count: u8,
-        trace: &mut Trace,
-    ) -> Option<(NodeRef, u8)> {
-        let position = self.workload.operations().predefined(name)?;
-        let accepts = |node: &N| node.accepts_call(name);
-        let id = self.pick_node(node, accepts)?;
-
-        // A node may stop accepting calls after any call.
-        let mut calls = 0;
-        while calls < count && self.fulfils(id, accepts) {
-            let request = self.workload.begin_predefined(position);
-            self.send_request(id, request, trace);
-            calls += 1;
+    fn begin_call(&mut self, call: &mut Call, position: usize) -> Option<Request> {
+        if !self.workload.operations().are_predefined() {
+            return self.workload.begin(call, self.size());
         }
-        Some((NodeRef::to(id), calls))
+
+        *call = Call {
+            operation: position as u8,
+            ..Call::default()
+        };
+        Some(self.workload.begin_predefined(position))
     }
 
     fn send_request(&mut self, id: NodeId, request: Request, trace: &mut Trace) {

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::pending::PendingLinks;
-use crate::node::NodeId;
+use crate::node::{NodeId, NodeSet};
 
 /// The sender and the receiver of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,14 +139,12 @@ impl<M> Network<M> {
         self.link(route).packets.len()
     }
 
-    /// Returns the sides of the current partition. The side of the first node has no bits.
-    pub(super) fn sides(&self) -> Option<u8> {
-        let mut sides = 0;
-        for to in (1..self.nodes.min(8)).map(NodeId) {
-            let from = NodeId(0);
-            sides |= u8::from(self.is_cut(Route { from, to })) << to.0;
-        }
-        (sides != 0).then_some(sides)
+    /// Returns the side of the current partition that does not contain the first node.
+    pub(super) fn side(&self) -> Option<NodeSet> {
+        let from = NodeId(0);
+        let others = (1..self.nodes).map(NodeId);
+        let side = NodeSet::from_iter(others.filter(|&to| self.is_cut(Route { from, to })));
+        side.resolve(self.nodes)
     }
 
     /// Returns whether a partition cuts a link.
@@ -206,14 +204,10 @@ impl<M> Network<M> {
     }
 
     /// Cuts the links between the two sides and heals all others. Returns whether this changed a
-    /// link. If all nodes are on one side, it changes nothing.
-    pub(super) fn partition(&mut self, sides: u8) -> bool {
+    /// link.
+    pub(super) fn partition(&mut self, side: NodeSet) -> bool {
         let nodes = usize::from(self.nodes);
-        // `sides` has only eight bits, so `n9` shares the bit of `n1`.
-        let side = |node: usize| (sides >> (node % 8)) & 1;
-        if (1..nodes).all(|node| side(node) == side(0)) {
-            return false;
-        }
+        let side = |node: usize| side.contains(NodeId(node as u8));
 
         let mut changed = false;
         for (index, link) in self.links.iter_mut().enumerate() {

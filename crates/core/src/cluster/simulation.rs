@@ -12,13 +12,13 @@ use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Links, Node, SendWhen};
 use super::pending::PendingLinks;
 use super::system::{Applied, Moved, Movement, Status, System, Time};
-use crate::node::NodeId;
+use crate::node::{NodeId, NodeSet};
 use crate::operation::Workload;
 use crate::schedule::{Choice, LinkRef, NodeRef, Unsynced};
 use crate::trace::{Event, Trace, Value};
 use crate::{CheckError, Owner, TargetError};
 
-/// The allowed numbers of nodes. A [`LinkRef`] can name sixteen nodes.
+/// The supported cluster sizes. The C interface promises libraries at most 16 nodes.
 pub const NODES: RangeInclusive<u8> = 1..=16;
 
 /// The maximum number of syncs in a row. Most systems need one or two. The limit prevents a hang if
@@ -466,7 +466,7 @@ impl<N: Node> System for Cluster<N> {
 
         Status {
             down: ids.filter(|id| !self.is_up(*id)).collect(),
-            partition: self.network.sides(),
+            partition: self.network.side(),
             time,
             ..Status::default()
         }
@@ -500,18 +500,10 @@ impl<N: Node> Cluster<N> {
             Choice::Timeout { node } => self.time_out(node, trace),
             // Only servers have ticks without a length.
             Choice::Tick { node, count } => self.tick(node, count.max(1), trace),
-            Choice::Write { node, count } => {
-                let (node, count) = self.call_predefined("write", node, count, trace)?;
-                Some(Choice::Write { node, count })
-            }
-            Choice::Read { node } => {
-                let (node, _) = self.call_predefined("read", node, 1, trace)?;
-                Some(Choice::Read { node })
-            }
             Choice::Call { node, call } => self.call_operation(node, call, trace),
             Choice::Crash { node, unsynced } => self.crash_one(node, unsynced, trace),
             Choice::Restart { node } => self.restart(node, trace),
-            Choice::Partition { sides } => self.partition(sides),
+            Choice::Partition { side } => self.partition(side),
             Choice::Heal => self.heal(),
             Choice::Fault(fault) => self.cause(fault),
             Choice::Configure(_) => None,
@@ -654,16 +646,11 @@ impl<N: Node> Cluster<N> {
         })
     }
 
-    fn partition(&mut self, sides: u8) -> Option<Choice> {
-        if !self.network.partition(sides) {
-            return None;
-        }
-
-        // The resolved choice names only nodes that exist.
-        let existing = u8::MAX >> (8 - self.size().min(8));
-        Some(Choice::Partition {
-            sides: sides & existing,
-        })
+    fn partition(&mut self, side: NodeSet) -> Option<Choice> {
+        let side = side.resolve(self.size())?;
+        self.network
+            .partition(side)
+            .then_some(Choice::Partition { side })
     }
 
     /// Returns whether a node is running and fulfils the condition.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::PendingLinks;
-use crate::node::NodeId;
+use crate::node::{NodeId, NodeSet};
 use crate::schedule::{Choice, Configuration};
 use crate::trace::{Trace, Value};
 use crate::{CheckError, TargetError};
@@ -69,8 +69,8 @@ pub struct Status {
     pub refusing: Vec<NodeId>,
     /// The nodes that were no members at the start, and may not be members now.
     pub new_nodes: Vec<NodeId>,
-    /// The sides of the current partition, as in [`Choice::Partition`].
-    pub partition: Option<u8>,
+    /// One side of the current partition, as in [`Choice::Partition`].
+    pub partition: Option<NodeSet>,
     /// The way in which time passes.
     pub time: Time,
 }

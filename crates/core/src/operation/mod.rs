@@ -128,18 +128,18 @@ impl Operation {
     }
 
     /// Returns the predefined operation `write`. Its argument `value` is the number of the call: 1,
-    /// 2, 3 and so on. In a schedule, `write n1 3` calls it three times.
+    /// 2, 3 and so on. In a schedule, `call n1 write x3` calls it three times.
     ///
-    /// If a target has only `write` and `read`, schedulers know the purpose of each call. For
-    /// example, they write to a leader that they have cut off.
+    /// The numbers are consecutive only if the target has no operations other than this one and
+    /// [`Operation::read`].
     pub fn write() -> Operation {
         Operation::new("write").with("value", Domain::Fresh)
     }
 
-    /// Returns the predefined operation `read`, which has no arguments. In a schedule, `read n1`
-    /// calls it. These calls have the numbers from [`FIRST_READ`] on.
+    /// Returns the predefined operation `read`, which has no arguments. If the target has only
+    /// predefined operations, reads are numbered from [`FIRST_READ`]. The operation has half the default weight.
     pub fn read() -> Operation {
-        Operation::new("read")
+        Operation::new("read").with_weight(Operation::DEFAULT_WEIGHT / 2)
     }
 
     /// Returns whether this is [`Operation::write`] or [`Operation::read`], with any weight.
@@ -303,10 +303,9 @@ impl Operations {
         self.iter().position(|operation| operation.name == name)
     }
 
-    /// Returns the position of the [predefined](Operation::is_predefined) operation with this name.
-    pub fn predefined(&self, name: &str) -> Option<usize> {
-        self.position(name)
-            .filter(|position| self[*position].is_predefined())
+    /// Returns whether every operation is [predefined](Operation::is_predefined).
+    pub fn are_predefined(&self) -> bool {
+        self.iter().all(Operation::is_predefined)
     }
 
     /// Returns the names, separated by commas.

@@ -68,9 +68,8 @@ impl Workload {
         let position = self.operations.position_of(*call)?;
         call.operation = u8::try_from(position).expect("the remainder of a byte is a byte");
 
-        // The search gives such a target only the choices `write` and `read`, whose numbers increase.
-        // An adapter may depend on this, so a mutated input must not change the order.
-        let is_counted = self.operations.iter().all(Operation::is_predefined);
+        // Adapters may rely on predefined writes having increasing values, even in a mutated input.
+        let is_counted = self.operations.are_predefined();
 
         if is_counted || call.number == 0 || self.has_begun(call.number.into()) {
             call.number = u8::try_from(self.first_free(1)).ok()?;
@@ -103,7 +102,8 @@ impl Workload {
         Some(self.add(call.number.into(), position, arguments))
     }
 
-    /// Begins a call of the [predefined](Operations::predefined) operation at this position.
+    /// Begins a call of the [predefined](Operation::is_predefined) operation at this position.
+    /// Writes and reads are numbered separately, and their numbers are not limited to a byte.
     pub fn begin_predefined(&mut self, position: usize) -> Request {
         let Some((name, _)) = self.operations[position].arguments.first() else {
             return self.add(self.first_free(FIRST_READ), position, Vec::new());

@@ -4,7 +4,8 @@
 //! call 7 n1 put key=key2           call number 7 sends `put` to n1
 //! call n2 compact revision=@7      the argument is a part of the result of call 7
 //! call n2 compact revision=@7-1    the argument is one less
-//! call 7 n1 0 1 0 0 0              the first line without names: the bytes of the choice
+//! call n1 write x3                 three calls in a row
+//! call 7 n1 0 1                    the first line without names; omitted arguments are 0
 //! ```
 
 use std::fmt;
@@ -33,11 +34,32 @@ pub(super) fn show_call(node: NodeRef, call: Call, operations: &Operations) -> S
             text += &format!("{:+}", call.distance(index));
         }
     }
-    text
+    text + &show_count(call)
+}
+
+/// Formats everything after the word `call`, with numbers in place of names.
+pub(super) fn show_operands(node: NodeRef, call: Call) -> String {
+    let mut arguments = &call.arguments[..];
+    while let [rest @ .., 0] = arguments {
+        arguments = rest;
+    }
+
+    let mut text = format!("{} {}", Head(call.number, node), call.operation);
+    for argument in arguments {
+        text += &format!(" {argument}");
+    }
+    text + &show_count(call)
+}
+
+fn show_count(call: Call) -> String {
+    match call.count {
+        1 => String::new(),
+        count => format!(" x{count}"),
+    }
 }
 
 /// The number and the node of a call. The number 0 is left out.
-pub(super) struct Head(pub u8, pub NodeRef);
+struct Head(u8, NodeRef);
 
 impl fmt::Display for Head {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -88,8 +110,11 @@ pub(super) fn parse_call(
     if is_number(line) {
         call.operation = parse_byte(line)?;
         for argument in &mut call.arguments {
-            *argument = parse_byte(line)?;
+            if is_number(line) {
+                *argument = parse_byte(line)?;
+            }
         }
+        call.count = parse_count(line)?;
         return Ok(Choice::Call { node, call });
     }
 
@@ -103,7 +128,21 @@ pub(super) fn parse_call(
 
     call.operation = u8::try_from(position).expect("the operations were checked");
     parse_arguments(line, &operations[position], &mut call)?;
+    call.count = parse_count(line)?;
     Ok(Choice::Call { node, call })
+}
+
+/// Parses an optional suffix such as `x3`.
+fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
+    let Some(digits) = line.peek().text.strip_prefix('x') else {
+        return Ok(1);
+    };
+
+    let token = line.next();
+    match digits.parse() {
+        Ok(count @ 1..=Choice::MAX_COUNT) => Ok(count),
+        _ => Err(line.error(token, format!("a count from x1 to x{}", Choice::MAX_COUNT))),
+    }
 }
 
 fn parse_byte(line: &mut Line<'_>) -> Result<u8, TextError> {
@@ -194,8 +233,9 @@ mod tests {
         #[test]
         fn calls_print_and_parse_back(
             number: u8, node: u8, mode in 0..8_u8, to: u8, earlier: u8, distance in -1..=1_i8,
+            count in 1..=Choice::MAX_COUNT,
         ) {
-            let mut call = Call { number, operation: 1, arguments: [mode, to, earlier, 0] };
+            let mut call = Call { number, operation: 1, arguments: [mode, to, earlier, 0], count };
             call.set_distance(2, distance);
             let schedule = Schedule(vec![Choice::Call { node: NodeRef(node), call }]);
 
@@ -215,6 +255,7 @@ mod tests {
                 r#"expected one of "", "a b", a, a_b"#,
             ),
             ("call n1 get_all key=1", "expected the end of the line"),
+            ("call n1 get_all x9", "expected a count from x1 to x8"),
             ("call 256 n1 get_all", "expected a number from 0 to 255"),
         ];
         for (text, expected) in cases {

@@ -2,7 +2,8 @@
 
 use super::configuration::Configuration;
 use super::fault::Fault;
-use crate::node::NodeId;
+use super::rng::Rng;
+use crate::node::{NodeId, NodeSet};
 
 /// The operand of a choice that names a node.
 ///
@@ -15,11 +16,15 @@ pub struct NodeRef(pub u8);
 
 /// The operand of a choice that names a link.
 ///
-/// The upper four bits name the sender and the lower four bits name the receiver, both modulo the
-/// number of nodes. If the choice is not possible for this link, [`LinkRef::resolve`] selects one
-/// of the links for which the choice is possible.
+/// Both ends are taken modulo the cluster size. If the choice is not possible on this link,
+/// [`LinkRef::resolve`] selects a link on which it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct LinkRef(pub u8);
+pub struct LinkRef {
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+}
 
 /// The fate of writes that are not synced when a node crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -31,7 +36,7 @@ pub enum Unsynced {
 }
 
 /// The operands of a call: see [`operation`](crate::operation).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Call {
     /// The number of the call. If it is 0 or already used, the call gets the first free number.
     pub number: u8,
@@ -41,6 +46,20 @@ pub struct Call {
     /// an earlier call. If an argument has neighbours, the last byte has the
     /// [distances](Call::distance) instead.
     pub arguments: [u8; Call::MAX_ARGUMENTS],
+    /// How many times the call is made, from 1 to 8. Each repetition takes the first free number.
+    pub count: u8,
+}
+
+impl Default for Call {
+    /// Returns a single call to the first operation, with the first value of each argument.
+    fn default() -> Call {
+        Call {
+            number: 0,
+            operation: 0,
+            arguments: [0; Call::MAX_ARGUMENTS],
+            count: 1,
+        }
+    }
 }
 
 impl Call {
@@ -111,18 +130,6 @@ pub enum Choice {
         /// The number of ticks, 1 to 8. Unmodified servers also support [`Choice::INSTANT`].
         count: u8,
     },
-    /// Calls the predefined operation [`write`](crate::operation::Operation::write) `count` times.
-    Write {
-        /// The node. It must be running and accept writes.
-        node: NodeRef,
-        /// The number of writes, 1 to 8.
-        count: u8,
-    },
-    /// Calls the predefined operation [`read`](crate::operation::Operation::read).
-    Read {
-        /// The node. It must be running and accept reads.
-        node: NodeRef,
-    },
     /// Crashes a node, which loses everything in its memory.
     Crash {
         /// The node. It must be running.
@@ -138,8 +145,8 @@ pub enum Choice {
     /// Partitions the network: links between the two sides hold their messages until the partition
     /// changes or heals. The choice is possible if both sides have nodes and the partition is new.
     Partition {
-        /// The sides: bit `i mod 8` is the side of node `i`.
-        sides: u8,
+        /// The nodes on one side. All other nodes form the other side.
+        side: NodeSet,
     },
     /// Heals the partition, and ends the [faults](Choice::Fault) that last. The choice is possible
     /// if there is something to end.
@@ -169,15 +176,40 @@ impl Choice {
         count: 0,
     };
 
-    /// Creates a choice from its kind, a small number, and the operand.
+    /// Returns `count` calls to the first operation. Schedulers use this as a placeholder, and draw
+    /// the real operations afterwards.
+    pub fn calls(node: NodeRef, count: u8) -> Choice {
+        let call = Call {
+            count,
+            ..Call::default()
+        };
+        Choice::Call { node, call }
+    }
+
+    /// Returns the partition that cuts off a single node.
+    pub fn isolate(node: NodeId) -> Choice {
+        Choice::Partition {
+            side: NodeSet::from_iter([node]),
+        }
+    }
+
+    /// Draws a choice with a random count, and a random node, link or partition.
+    pub fn random(kind: ChoiceKind, rng: &mut Rng) -> Choice {
+        let mut choice = Choice::from_parts(kind, rng.byte(), 0);
+        choice.redraw_operand(rng);
+        choice
+    }
+
+    /// Creates a choice that acts on a node.
     ///
-    /// The lower three bits of `small` are the count minus 1. A crash reads only the lowest bit. A
-    /// call gets the first value of each argument. A fault gets only its node, and
-    /// [`FaultTable::draw`](super::fault::FaultTable::draw) draws the other operands.
+    /// The lower three bits of `small` are the count minus 1. A crash reads only the lowest bit, and
+    /// a call takes its operation from the upper five. A fault gets only its node:
+    /// [`FaultTable::draw`](super::fault::FaultTable::draw) draws the other operands. Choices that
+    /// act on a link or a partition get a placeholder, so use [`Choice::random`] for those.
     #[inline]
-    pub fn from_parts(kind: ChoiceKind, small: u8, operand: u8) -> Choice {
-        let link = LinkRef(operand);
-        let node = NodeRef(operand);
+    pub fn from_parts(kind: ChoiceKind, small: u8, node: u8) -> Choice {
+        let link = LinkRef::ANY;
+        let node = NodeRef(node);
         let count = (small & 7) + 1;
 
         match kind {
@@ -187,20 +219,21 @@ impl Choice {
             ChoiceKind::Duplicate => Choice::Duplicate { link },
             ChoiceKind::Timeout => Choice::Timeout { node },
             ChoiceKind::Tick => Choice::Tick { node, count },
-            ChoiceKind::Write => Choice::Write { node, count },
-            ChoiceKind::Read => Choice::Read { node },
             ChoiceKind::Crash => Choice::Crash {
                 node,
                 unsynced: [Unsynced::Lost, Unsynced::Kept][usize::from(small & 1)],
             },
             ChoiceKind::Restart => Choice::Restart { node },
-            ChoiceKind::Partition => Choice::Partition { sides: operand },
+            ChoiceKind::Partition => Choice::Partition {
+                side: NodeSet::default(),
+            },
             ChoiceKind::Heal => Choice::Heal,
             ChoiceKind::Configure => Choice::Configure(Configuration::default()),
             ChoiceKind::Call => Choice::Call {
                 node,
                 call: Call {
-                    operation: small,
+                    operation: small >> 3,
+                    count,
                     ..Call::default()
                 },
             },
@@ -233,30 +266,51 @@ impl Choice {
             | Choice::Reorder { depth: count, .. }
             | Choice::Drop { count, .. }
             | Choice::Tick { count, .. }
-            | Choice::Write { count, .. } => Some(count),
+            | Choice::Call {
+                call: Call { count, .. },
+                ..
+            } => Some(count),
             _ => None,
         }
     }
 
-    /// Returns the byte that names a link, a node or the sides of a partition, if the choice has
-    /// one.
-    pub fn operand_mut(&mut self) -> Option<&mut u8> {
+    /// Returns the link on which the choice acts, if any.
+    pub fn link_mut(&mut self) -> Option<&mut LinkRef> {
         match self {
             Choice::Deliver { link, .. }
             | Choice::Reorder { link, .. }
             | Choice::Drop { link, .. }
-            | Choice::Duplicate { link } => Some(&mut link.0),
+            | Choice::Duplicate { link } => Some(link),
+            _ => None,
+        }
+    }
+
+    /// Returns the node on which the choice acts, if any.
+    pub fn node_mut(&mut self) -> Option<&mut NodeRef> {
+        match self {
             Choice::Timeout { node }
             | Choice::Tick { node, .. }
-            | Choice::Write { node, .. }
-            | Choice::Read { node }
             | Choice::Crash { node, .. }
             | Choice::Restart { node }
             | Choice::Fault(Fault { node, .. })
-            | Choice::Call { node, .. } => Some(&mut node.0),
-            Choice::Partition { sides } => Some(sides),
-            Choice::Heal | Choice::Configure(_) => None,
+            | Choice::Call { node, .. } => Some(node),
+            _ => None,
         }
+    }
+
+    /// Replaces the node, link or partition with a random one. Returns `false` if the choice has no
+    /// such operand.
+    pub fn redraw_operand(&mut self, rng: &mut Rng) -> bool {
+        if let Some(node) = self.node_mut() {
+            *node = NodeRef(rng.byte());
+        } else if let Some(link) = self.link_mut() {
+            *link = LinkRef::random(rng);
+        } else if let Choice::Partition { side } = self {
+            side.0.fill_with(|| rng.byte());
+        } else {
+            return false;
+        }
+        true
     }
 
     /// Returns the kind of the choice.
@@ -268,8 +322,6 @@ impl Choice {
             Choice::Duplicate { .. } => ChoiceKind::Duplicate,
             Choice::Timeout { .. } => ChoiceKind::Timeout,
             Choice::Tick { .. } => ChoiceKind::Tick,
-            Choice::Write { .. } => ChoiceKind::Write,
-            Choice::Read { .. } => ChoiceKind::Read,
             Choice::Crash { .. } => ChoiceKind::Crash,
             Choice::Restart { .. } => ChoiceKind::Restart,
             Choice::Partition { .. } => ChoiceKind::Partition,
@@ -296,10 +348,6 @@ pub enum ChoiceKind {
     Timeout,
     /// [`Choice::Tick`]
     Tick,
-    /// [`Choice::Write`]
-    Write,
-    /// [`Choice::Read`]
-    Read,
     /// [`Choice::Crash`]
     Crash,
     /// [`Choice::Restart`]
@@ -317,16 +365,14 @@ pub enum ChoiceKind {
 }
 
 impl ChoiceKind {
-    /// The kinds that schedulers draw for all targets, in the order of their codes in the byte format.
-    pub const COMMON: [ChoiceKind; 13] = [
+    /// The kinds that schedulers draw for all targets.
+    pub const COMMON: [ChoiceKind; 11] = [
         ChoiceKind::Deliver,
         ChoiceKind::Reorder,
         ChoiceKind::Drop,
         ChoiceKind::Duplicate,
         ChoiceKind::Timeout,
         ChoiceKind::Tick,
-        ChoiceKind::Write,
-        ChoiceKind::Read,
         ChoiceKind::Crash,
         ChoiceKind::Restart,
         ChoiceKind::Partition,
@@ -344,8 +390,6 @@ impl ChoiceKind {
             ChoiceKind::Duplicate => "duplicate",
             ChoiceKind::Timeout => "timeout",
             ChoiceKind::Tick => "tick",
-            ChoiceKind::Write => "write",
-            ChoiceKind::Read => "read",
             ChoiceKind::Crash => "crash",
             ChoiceKind::Restart => "restart",
             ChoiceKind::Partition => "partition",
@@ -382,17 +426,25 @@ impl NodeRef {
 }
 
 impl LinkRef {
-    /// Creates an operand that names the link between two nodes, which must be among the first
-    /// sixteen.
-    pub fn between(from: NodeId, to: NodeId) -> LinkRef {
-        LinkRef((from.0 & 15) << 4 | (to.0 & 15))
+    /// An operand that resolves to the first link on which the choice is possible.
+    pub const ANY: LinkRef = LinkRef::between(NodeId(0), NodeId(0));
+
+    /// Creates an operand that names the link between two nodes.
+    pub const fn between(from: NodeId, to: NodeId) -> LinkRef {
+        LinkRef { from, to }
+    }
+
+    /// Draws an operand that can name any link of any cluster.
+    pub fn random(rng: &mut Rng) -> LinkRef {
+        let [from, to, ..] = rng.bits().to_be_bytes();
+        LinkRef::between(NodeId(from), NodeId(to))
     }
 
     /// Returns the sender and receiver of the link on which a choice with this operand acts, in a
     /// cluster of `nodes` nodes.
     ///
     /// This is the named link if `possible` accepts it. Otherwise, if `possible` accepts `k` links,
-    /// it is the link at index `operand mod k` among them, ordered by sender and then by receiver.
+    /// it is the link at index `(16 * from + to) mod k` among them, ordered by sender and then by receiver.
     /// If `possible` accepts no link, the result is `None`. `possible` is never called with two
     /// equal nodes.
     pub fn resolve(
@@ -400,15 +452,15 @@ impl LinkRef {
         nodes: u8,
         possible: impl Fn(NodeId, NodeId) -> bool,
     ) -> Option<(NodeId, NodeId)> {
-        let from = NodeId((self.0 >> 4).checked_rem(nodes)?);
-        let to = NodeId((self.0 & 15).checked_rem(nodes)?);
+        let from = NodeId(self.from.0.checked_rem(nodes)?);
+        let to = NodeId(self.to.0.checked_rem(nodes)?);
         if from != to && possible(from, to) {
             return Some((from, to));
         }
 
         // Two passes avoid an allocation for each choice.
         let candidates = || links(nodes).filter(|(from, to)| possible(*from, *to));
-        let index = usize::from(self.0).checked_rem(candidates().count())?;
+        let index = (16 * self.from.index() + self.to.index()).checked_rem(candidates().count())?;
         candidates().nth(index)
     }
 }
@@ -425,7 +477,10 @@ fn links(nodes: u8) -> impl Iterator<Item = (NodeId, NodeId)> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
+    use crate::node::MAX_NODES;
 
     fn node(operand: u8, nodes: u8, possible: &[u8]) -> Option<u8> {
         NodeRef(operand)
@@ -450,7 +505,8 @@ mod tests {
     }
 
     fn link(operand: u8, nodes: u8, possible: &[(u8, u8)]) -> Option<(u8, u8)> {
-        let found = LinkRef(operand).resolve(nodes, |from, to| possible.contains(&(from.0, to.0)));
+        let link = LinkRef::between(NodeId(operand >> 4), NodeId(operand & 15));
+        let found = link.resolve(nodes, |from, to| possible.contains(&(from.0, to.0)));
         found.map(|(from, to)| (from.0, to.0))
     }
 
@@ -468,6 +524,27 @@ mod tests {
         assert_eq!(link(0x11, 3, &possible), Some((2, 0)));
         assert_eq!(link(0x12, 1, &[]), None);
         assert_eq!(link(0x12, 0, &possible), None);
+    }
+
+    #[test]
+    fn random_choices_reach_every_link_and_separate_every_pair_in_the_largest_cluster() {
+        let rng = &mut Rng::new(1);
+        let pairs = BTreeSet::from_iter(links(MAX_NODES));
+
+        let mut unused = pairs.clone();
+        for _ in 0..60_000 {
+            let link = LinkRef::random(rng).resolve(MAX_NODES, |_, _| true);
+            unused.remove(&link.unwrap());
+        }
+        assert_eq!(unused, BTreeSet::new());
+
+        let mut together = pairs;
+        for _ in 0..30 {
+            if let Choice::Partition { side } = Choice::random(ChoiceKind::Partition, rng) {
+                together.retain(|(one, other)| !side.separates(*one, *other));
+            }
+        }
+        assert_eq!(together, BTreeSet::new());
     }
 
     #[test]

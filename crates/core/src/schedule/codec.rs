@@ -5,19 +5,17 @@
 //!
 //! | code | kind | small number | operand | other bytes |
 //! | --- | --- | --- | --- | --- |
-//! | 0 | deliver | count | link: sender in the upper four bits, receiver in the lower four | |
-//! | 1 | reorder | depth | link | |
-//! | 2 | drop | count | link | |
-//! | 3 | duplicate | | link | |
+//! | 0 | deliver | count | link: the low nibbles of the sender and the receiver | their high nibbles |
+//! | 1 | reorder | depth | link | as above |
+//! | 2 | drop | count | link | as above |
+//! | 3 | duplicate | | link | as above |
 //! | 4 | timeout | | node | |
 //! | 5 | tick | count, which may be 0 | node | |
-//! | 6 | write | count | node | |
-//! | 7 | read | | node | |
 //! | 8 | crash | lowest bit: unsynced writes are lost (0) or kept (1) | node | |
 //! | 9 | restart | | node | |
-//! | 10 | partition | | sides: one bit for each node | |
+//! | 10 | partition | | one side: a bit for each of n1 to n8 | the bits for n9 to n56 |
 //! | 11 | heal | | | |
-//! | 12 | call | | node | the number, the operation and four arguments |
+//! | 12 | call | count | node | the number, the operation and four arguments |
 //! | 13 | fault | | node | the kind, the variant, and two bytes for the number, the higher first |
 //! | 14 | configure | | the values of two options | the values of twelve more options |
 //!
@@ -30,13 +28,14 @@
 //! All choices have the same width, so an execution can replace a choice of its input without
 //! moving the other choices.
 //!
-//! Every byte string is a valid schedule. Higher codes wrap around, and a count outside its range
-//! means the nearest valid count. The decoder ignores unused bits and an incomplete choice at the
+//! Every byte string is a valid schedule. The spare codes 6 and 7 decode as `call`, and 15 as `deliver`.
+//! A count outside its range means the nearest valid count. The decoder ignores unused bits and an incomplete choice at the
 //! end. There is no header, because libFuzzer may shorten or create any input.
 
 use super::choice::{Call, Choice, ChoiceKind, LinkRef, NodeRef, Unsynced};
 use super::configuration::Configuration;
 use super::fault::Fault;
+use crate::node::{NodeId, NodeSet};
 
 /// The version of the format. It changes whenever a byte string decodes to other choices.
 pub const VERSION: u32 = 1;
@@ -44,50 +43,41 @@ pub const VERSION: u32 = 1;
 /// The number of bytes of an encoded choice.
 pub const CHOICE_BYTES: usize = 8;
 
-/// The code of all faults. The lower codes are the positions in [`ChoiceKind::COMMON`].
-const FAULT: u8 = ChoiceKind::COMMON.len() as u8;
-const CONFIGURE: u8 = FAULT + 1;
-
 impl Choice {
-    /// Decodes a choice.
+    /// Decodes a choice. Every bit pattern is valid.
     #[inline]
     pub fn decode(bytes: [u8; CHOICE_BYTES]) -> Choice {
-        let [head, operand, rest @ ..] = bytes;
-        let kind = match (head >> 4) % (CONFIGURE + 1) {
-            FAULT => ChoiceKind::Fault(rest[0]),
-            CONFIGURE => ChoiceKind::Configure,
-            code => ChoiceKind::COMMON[usize::from(code)],
-        };
+        let [head, operands @ ..] = bytes;
+        let [first, rest @ ..] = operands;
+        let link = decode_link(first, rest[0]);
+        let node = NodeRef(first);
+        let count = head & 15;
 
-        let (link, node, count) = (LinkRef(operand), NodeRef(operand), head & 15);
-        let choice = match kind {
-            ChoiceKind::Deliver => Choice::Deliver { link, count },
-            ChoiceKind::Reorder => Choice::Reorder { link, depth: count },
-            ChoiceKind::Drop => Choice::Drop { link, count },
-            ChoiceKind::Duplicate => Choice::Duplicate { link },
-            ChoiceKind::Timeout => Choice::Timeout { node },
-            ChoiceKind::Tick => Choice::Tick { node, count },
-            ChoiceKind::Write => Choice::Write { node, count },
-            ChoiceKind::Read => Choice::Read { node },
-            ChoiceKind::Crash => Choice::from_parts(ChoiceKind::Crash, head, operand),
-            ChoiceKind::Restart => Choice::Restart { node },
-            ChoiceKind::Partition => Choice::Partition { sides: operand },
-            ChoiceKind::Heal => Choice::Heal,
-            ChoiceKind::Configure => {
-                let [_, values @ ..] = bytes;
-                Choice::Configure(Configuration(values))
-            }
-            ChoiceKind::Call => {
+        let choice = match head >> 4 {
+            0 | 15 => Choice::Deliver { link, count },
+            1 => Choice::Reorder { link, depth: count },
+            2 => Choice::Drop { link, count },
+            3 => Choice::Duplicate { link },
+            4 => Choice::Timeout { node },
+            5 => Choice::Tick { node, count },
+            8 => Choice::from_parts(ChoiceKind::Crash, head, first),
+            9 => Choice::Restart { node },
+            10 => Choice::Partition {
+                side: NodeSet(operands),
+            },
+            11 => Choice::Heal,
+            6 | 7 | 12 => {
                 let [number, operation, arguments @ ..] = rest;
                 let call = Call {
                     number,
                     operation,
                     arguments,
+                    count,
                 };
                 Choice::Call { node, call }
             }
-            ChoiceKind::Fault(kind) => {
-                let [_, variant, high, low, ..] = rest;
+            13 => {
+                let [kind, variant, high, low, ..] = rest;
                 Choice::Fault(Fault {
                     kind,
                     node,
@@ -95,11 +85,13 @@ impl Choice {
                     variant,
                 })
             }
+            14 => Choice::Configure(Configuration(operands)),
+            16.. => unreachable!("the code has four bits"),
         };
         choice.clamped()
     }
 
-    /// Encodes the choice. Unused bits are zero, and a count is limited to its valid range.
+    /// Encodes the choice. Unused bits are zero, and the count is clamped to its valid range.
     #[inline]
     pub fn encode(self) -> [u8; CHOICE_BYTES] {
         let mut choice = self.clamped();
@@ -108,21 +100,54 @@ impl Choice {
             _ => choice.count_mut().map_or(0, |count| *count),
         };
         let head = choice.kind().code() << 4 | small;
-        let operand = choice.operand_mut().map_or(0, |operand| *operand);
 
         match choice {
-            Choice::Call { call, .. } => {
+            Choice::Deliver { link, .. }
+            | Choice::Reorder { link, .. }
+            | Choice::Drop { link, .. }
+            | Choice::Duplicate { link } => {
+                let [low, high] = encode_link(link);
+                [head, low, high, 0, 0, 0, 0, 0]
+            }
+            Choice::Timeout { node }
+            | Choice::Tick { node, .. }
+            | Choice::Crash { node, .. }
+            | Choice::Restart { node } => [head, node.0, 0, 0, 0, 0, 0, 0],
+            Choice::Call { node, call } => {
                 let [a, b, c, d] = call.arguments;
-                [head, operand, call.number, call.operation, a, b, c, d]
+                [head, node.0, call.number, call.operation, a, b, c, d]
             }
-            Choice::Fault(fault) => {
-                let [high, low] = fault.number.to_be_bytes();
-                [head, operand, fault.kind, fault.variant, high, low, 0, 0]
+            Choice::Fault(Fault {
+                kind,
+                node,
+                number,
+                variant,
+            }) => {
+                let [high, low] = number.to_be_bytes();
+                [head, node.0, kind, variant, high, low, 0, 0]
             }
-            Choice::Configure(Configuration([a, b, c, d, e, f, g])) => [head, a, b, c, d, e, f, g],
-            _ => [head, operand, 0, 0, 0, 0, 0, 0],
+            Choice::Partition {
+                side: NodeSet(operands),
+            }
+            | Choice::Configure(Configuration(operands)) => {
+                let [a, b, c, d, e, f, g] = operands;
+                [head, a, b, c, d, e, f, g]
+            }
+            Choice::Heal => [head, 0, 0, 0, 0, 0, 0, 0],
         }
     }
+}
+
+/// Interleaves the two ends, so that one byte names any link in a cluster of up to 16 nodes.
+fn encode_link(link: LinkRef) -> [u8; 2] {
+    let (from, to) = (link.from.0, link.to.0);
+    [(from << 4) | (to & 0x0f), (from & 0xf0) | (to >> 4)]
+}
+
+fn decode_link(low: u8, high: u8) -> LinkRef {
+    let from = (high & 0xf0) | (low >> 4);
+    let to = (high << 4) | (low & 0x0f);
+    LinkRef::between(NodeId(from), NodeId(to))
 }
 
 impl ChoiceKind {
@@ -135,15 +160,13 @@ impl ChoiceKind {
             ChoiceKind::Duplicate => 3,
             ChoiceKind::Timeout => 4,
             ChoiceKind::Tick => 5,
-            ChoiceKind::Write => 6,
-            ChoiceKind::Read => 7,
             ChoiceKind::Crash => 8,
             ChoiceKind::Restart => 9,
             ChoiceKind::Partition => 10,
             ChoiceKind::Heal => 11,
             ChoiceKind::Call => 12,
-            ChoiceKind::Fault(_) => FAULT,
-            ChoiceKind::Configure => CONFIGURE,
+            ChoiceKind::Fault(_) => 13,
+            ChoiceKind::Configure => 14,
         }
     }
 }
@@ -166,14 +189,13 @@ mod tests {
             for operand in 0..=255 {
                 let choice = Choice::decode([head, operand, 1, 2, 3, 4, 5, 6]);
                 assert_eq!(Choice::decode(choice.encode()), choice);
-                assert_eq!(choice.kind().code(), (head >> 4) % 15);
             }
         }
     }
 
     #[test]
     fn the_meaning_of_bytes_never_changes() {
-        let cases: [(u64, &str); 18] = [
+        let cases: [(u64, &str); 19] = [
             (0x0100_0000_0000_0000, "deliver n1->n1 1"),
             (0x0812_0000_0000_0000, "deliver n2->n3 8"),
             (0x1121_0000_0000_0000, "reorder n3->n2 1"),
@@ -182,14 +204,15 @@ mod tests {
             (0x4002_0000_0000_0000, "timeout n3"),
             (0x5000_0000_0000_0000, "tick 0"),
             (0x5400_0000_0000_0000, "tick n1 4"),
-            (0x68ff_0000_0000_0000, "write n256 8"),
-            (0x7001_0000_0000_0000, "read n2"),
+            (0x0130_1200_0000_0000, "deliver n20->n33 1"),
             (0x8001_0000_0000_0000, "crash n2 lose"),
             (0x8101_0000_0000_0000, "crash n2 keep"),
             (0x9002_0000_0000_0000, "restart n3"),
             (0xa081_0000_0000_0000, "partition {n1, n8}"),
             (0xb000_0000_0000_0000, "heal"),
-            (0xc001_0702_0304_0506, "call 7 n2 2 3 4 5 6"),
+            (0xa000_0100_0000_0080, "partition {n9, n56}"),
+            (0xc8ff_0001_0000_0000, "call n256 1 x8"),
+            (0xc101_0702_0304_0506, "call 7 n2 2 3 4 5 6"),
             (0xd001_0502_fffe_0000, "fault 5 n2 -2 2"),
             (0xe021_0000_0000_00f0, "configure 0=1 1=2 13=15"),
         ];
@@ -204,7 +227,7 @@ mod tests {
     #[test]
     fn invalid_counts_are_limited() {
         let deliver = |count| Choice::Deliver {
-            link: LinkRef(0x12),
+            link: LinkRef::between(NodeId(1), NodeId(2)),
             count,
         };
 

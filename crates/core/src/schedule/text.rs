@@ -7,14 +7,13 @@
 //! duplicate n1->n2      append a copy of the next message
 //! timeout n1            fire the timer of n1
 //! tick n1 4             advance the clock of n1 by 4 ticks
-//! write n1 1            send one write of a client to n1
-//! read n1               send a read of a client to n1
 //! crash n1 lose         crash n1 and lose its unsynced writes
 //! crash n1 keep         crash n1 and keep its unsynced writes
 //! restart n1            restart n1 from its disk
 //! partition {n1, n3}    separate n1 and n3 from the other nodes
 //! heal                  end the partition, and the faults that last
 //! call 7 n1 get key=a   let a client call the operation `get` on n1; 7 is the number of the call
+//! call n1 write x3      call `write` three times
 //! configure batch=4     start the nodes with this value of an option; only as the first choice
 //! ```
 //!
@@ -40,12 +39,12 @@ use std::error::Error;
 use std::fmt;
 use std::str::FromStr;
 
-use super::call_text::{Head, parse_call, show_call};
+use super::call_text::{parse_call, show_call, show_operands};
 use super::fault::{Fault, FaultTable, Role};
 use super::fault_text::{parse_fault, parse_operands};
 use super::line::Line;
 use super::{Choice, ChoiceKind, Configuration, LinkRef, NodeRef, Schedule, Unsynced};
-use crate::node::NodeId;
+use crate::node::{MAX_NODES, NodeId, NodeSet};
 use crate::operation::Operations;
 use crate::{Options, Profile, Target, TargetError, TargetOption};
 
@@ -124,9 +123,7 @@ impl TextFormat {
             | Choice::Drop { .. }
             | Choice::Duplicate { .. }
             | Choice::Crash { .. }
-            | Choice::Partition { .. }
-            | Choice::Write { .. }
-            | Choice::Read { .. } => Some(choice.kind().word()),
+            | Choice::Partition { .. } => Some(choice.kind().word()),
             Choice::Deliver { .. }
             | Choice::Timeout { .. }
             | Choice::Tick { .. }
@@ -209,7 +206,7 @@ impl fmt::Display for NodeRef {
 
 impl fmt::Display for LinkRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}->{}", NodeId(self.0 >> 4), NodeId(self.0 & 15))
+        write!(f, "{}->{}", self.from, self.to)
     }
 }
 
@@ -234,14 +231,14 @@ impl fmt::Display for Choice {
             }
             Choice::Duplicate { link } => write!(f, " {link}"),
             Choice::Tick { count: 0, .. } => write!(f, " 0"),
-            Choice::Tick { node, count } | Choice::Write { node, count } => {
+            Choice::Tick { node, count } => {
                 write!(f, " {node} {count}")
             }
-            Choice::Timeout { node } | Choice::Read { node } | Choice::Restart { node } => {
+            Choice::Timeout { node } | Choice::Restart { node } => {
                 write!(f, " {node}")
             }
             Choice::Crash { node, unsynced } => write!(f, " {node} {unsynced}"),
-            Choice::Partition { sides } => write_sides(f, *sides),
+            Choice::Partition { side } => write!(f, " {side}"),
             Choice::Heal => Ok(()),
             Choice::Configure(configuration) => f.write_str(&configuration.values_text(&[])),
             Choice::Fault(Fault {
@@ -250,23 +247,9 @@ impl fmt::Display for Choice {
                 number,
                 variant,
             }) => write!(f, " {kind} {node} {number} {variant}"),
-            Choice::Call { node, call } => {
-                let [a, b, c, d] = call.arguments;
-                let head = Head(call.number, *node);
-                write!(f, "{head} {} {a} {b} {c} {d}", call.operation)
-            }
+            Choice::Call { node, call } => f.write_str(&show_operands(*node, *call)),
         }
     }
-}
-
-fn write_sides(f: &mut fmt::Formatter<'_>, sides: u8) -> fmt::Result {
-    f.write_str(" {")?;
-    let nodes = (0..8).filter(|bit| sides >> bit & 1 == 1).map(NodeId);
-    for (index, node) in nodes.enumerate() {
-        let separator = if index == 0 { "" } else { ", " };
-        write!(f, "{separator}{node}")?;
-    }
-    f.write_str("}")
 }
 
 impl FromStr for Schedule {
@@ -330,13 +313,6 @@ fn parse_words(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, TextE
             node: parse_node(line)?,
             count: parse_count(line)?,
         },
-        ChoiceKind::Write => Choice::Write {
-            node: parse_node(line)?,
-            count: parse_count(line)?,
-        },
-        ChoiceKind::Read => Choice::Read {
-            node: parse_node(line)?,
-        },
         ChoiceKind::Crash => Choice::Crash {
             node: parse_node(line)?,
             unsynced: parse_unsynced(line)?,
@@ -345,7 +321,7 @@ fn parse_words(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, TextE
             node: parse_node(line)?,
         },
         ChoiceKind::Partition => Choice::Partition {
-            sides: parse_sides(line)?,
+            side: parse_side(line)?,
         },
         ChoiceKind::Heal => Choice::Heal,
         ChoiceKind::Configure => Choice::Configure(Configuration::parse(line, &format.varying)?),
@@ -381,9 +357,9 @@ pub(super) fn parse_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
 }
 
 fn parse_link(line: &mut Line<'_>) -> Result<LinkRef, TextError> {
-    let from = parse_node_number(line, 16)?;
+    let from = parse_node(line)?.0;
     line.expect("->")?;
-    let to = parse_node_number(line, 16)?;
+    let to = parse_node(line)?.0;
     Ok(LinkRef::between(NodeId(from), NodeId(to)))
 }
 
@@ -408,20 +384,19 @@ fn parse_unsynced(line: &mut Line<'_>) -> Result<Unsynced, TextError> {
     }
 }
 
-/// Parses a set of nodes and returns one bit for each node.
-fn parse_sides(line: &mut Line<'_>) -> Result<u8, TextError> {
+fn parse_side(line: &mut Line<'_>) -> Result<NodeSet, TextError> {
     line.expect("{")?;
     if line.accept("}") {
-        return Ok(0);
+        return Ok(NodeSet::default());
     }
 
-    let mut sides = 0;
+    let mut nodes = Vec::new();
     loop {
-        sides |= 1 << parse_node_number(line, 8)?;
+        nodes.push(NodeId(parse_node_number(line, MAX_NODES.into())?));
         let token = line.next();
         match token.text {
             "," => {}
-            "}" => return Ok(sides),
+            "}" => return Ok(NodeSet::from_iter(nodes)),
             _ => return Err(line.error(token, "`,` or `}`")),
         }
     }
@@ -444,23 +419,23 @@ mod tests {
 
     #[test]
     fn errors_have_a_place_and_the_expected_text() {
-        let kinds = "deliver, reorder, drop, duplicate, timeout, tick, write, read, crash, \
+        let kinds = "deliver, reorder, drop, duplicate, timeout, tick, crash, \
                      restart, partition, heal, call";
         let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");
         let cases = [
             ("delivr n1->n2", unknown.as_str()),
             (
                 "deliver",
-                "1, column 8: expected a node from n1 to n16, found the end of the line",
+                "1, column 8: expected a node from n1 to n256, found the end of the line",
             ),
             (
-                "deliver n17->n2",
-                "1, column 9: expected a node from n1 to n16, found `n17`",
+                "deliver n257->n2",
+                "1, column 9: expected a node from n1 to n256, found `n257`",
             ),
             ("deliver n1=>n2", "1, column 11: expected `->`, found `=`"),
             (
                 "heal\n\n deliver n1->x",
-                "3, column 14: expected a node from n1 to n16, found `x`",
+                "3, column 14: expected a node from n1 to n256, found `x`",
             ),
             (
                 "deliver n1->n2 9",
@@ -471,7 +446,7 @@ mod tests {
                 "1, column 9: expected a count from 1 to 8, found `0`",
             ),
             (
-                "write n1 1 2",
+                "tick n10 1 2",
                 "1, column 12: expected the end of the line, found `2`",
             ),
             (
@@ -492,8 +467,8 @@ mod tests {
             ),
             ("partition n1", "1, column 11: expected `{`, found `n1`"),
             (
-                "partition {n9}",
-                "1, column 12: expected a node from n1 to n8, found `n9`",
+                "partition {n57}",
+                "1, column 12: expected a node from n1 to n56, found `n57`",
             ),
             (
                 "partition {n1 n2}",
@@ -501,7 +476,7 @@ mod tests {
             ),
             (
                 "partition {n1,}",
-                "1, column 15: expected a node from n1 to n8, found `}`",
+                "1, column 15: expected a node from n1 to n56, found `}`",
             ),
             (
                 "partition {n1",

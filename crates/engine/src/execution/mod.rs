@@ -75,7 +75,7 @@ impl From<TargetError> for SetUpError {
 ///     }
 ///     fn reset(&mut self, _: &mut Trace) {}
 ///     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-///         let Choice::Write { .. } = choice else { return Applied::Skipped };
+///         let Choice::Call { .. } = choice else { return Applied::Skipped };
 ///         trace.push(Event::new("Add").with("value", Value::Int(1)));
 ///         Applied::Done(choice)
 ///     }
@@ -109,7 +109,7 @@ impl From<TargetError> for SetUpError {
 /// }
 ///
 /// let mut execution = Execution::new(&CounterTarget, &Options::default())?;
-/// let schedule = "write n1 1\nwrite n1 1".parse().unwrap();
+/// let schedule = "call n1 0\ncall n1 0".parse().unwrap();
 /// let failure = execution.run(&schedule, &mut ()).unwrap_err();
 /// assert_eq!(failure.signature.to_string(), "conformance: Add needs value = count + 1");
 /// assert_eq!(failure.choice, Some(1));

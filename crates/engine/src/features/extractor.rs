@@ -327,7 +327,7 @@ impl Extractor {
 impl Observer for Extractor {
     fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
         self.receiver = match applied {
-            Applied::Done(Choice::Deliver { link, .. }) => Some(NodeId(link.0 & 15)),
+            Applied::Done(Choice::Deliver { link, .. }) => Some(link.to),
             _ => None,
         };
 

@@ -77,11 +77,9 @@ fn ends(choice: Choice) -> Ends {
         Choice::Deliver { link, .. }
         | Choice::Reorder { link, .. }
         | Choice::Drop { link, .. }
-        | Choice::Duplicate { link } => Ends::Link(NodeId(link.0 >> 4), NodeId(link.0 & 15)),
+        | Choice::Duplicate { link } => Ends::Link(link.from, link.to),
         Choice::Timeout { node }
         | Choice::Tick { node, .. }
-        | Choice::Write { node, .. }
-        | Choice::Read { node }
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
         | Choice::Fault(Fault { node, .. })
@@ -101,16 +99,16 @@ mod tests {
             timeout n1
             timeout n3              # n3's message to n2 is never delivered to anyone who matters
             deliver n1->n2 1
-            write n4 1              # reaches n3 alone
+            call n4 0              # reaches n3 alone
             deliver n4->n3 1
             heal
             deliver n2->n1 1
             crash n3 lose
-            write n1 1"
+            call n1 0"
             .parse()
             .unwrap();
 
-        let expected = "timeout n1\ndeliver n1->n2 1\nheal\ndeliver n2->n1 1\nwrite n1 1";
+        let expected = "timeout n1\ndeliver n1->n2 1\nheal\ndeliver n2->n1 1\ncall n1 0";
         assert_eq!(Schedule(cone(&schedule.0)).to_string(), expected);
         assert_eq!(cone(&[]), []);
     }

@@ -21,8 +21,9 @@ pub use applied_choices::AppliedChoices;
 
 use crate::failure::{LIVENESS, Signature};
 use modelfuzz_core::Runtime;
+use modelfuzz_core::node::{MAX_NODES, NodeId};
 use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number, Role};
-use modelfuzz_core::schedule::{Choice, Schedule, codec};
+use modelfuzz_core::schedule::{Call, Choice, Schedule, codec};
 use modelfuzz_tla::hash::{Set, stable128};
 use simpler::{plain_crashes, simpler, weight};
 
@@ -358,10 +359,11 @@ impl<R: Runner> Minimizer<'_, R> {
     }
 }
 
-/// Returns the count of a delivery or a write.
+/// Returns the count of a delivery or a call.
 fn count(choice: Choice) -> Option<u8> {
     match choice {
-        Choice::Deliver { count, .. } | Choice::Write { count, .. } => Some(count),
+        Choice::Deliver { count, .. } => Some(count),
+        Choice::Call { call, .. } => Some(call.count),
         _ => None,
     }
 }
@@ -369,7 +371,10 @@ fn count(choice: Choice) -> Option<u8> {
 fn with_count(choice: Choice, count: u8) -> Choice {
     match choice {
         Choice::Deliver { link, .. } => Choice::Deliver { link, count }.clamped(),
-        Choice::Write { node, .. } => Choice::Write { node, count }.clamped(),
+        Choice::Call { node, call } => {
+            let call = Call { count, ..call };
+            Choice::Call { node, call }.clamped()
+        }
         other => other,
     }
 }
@@ -424,9 +429,9 @@ impl<R: Runner> Minimizer<'_, R> {
         }
 
         // Schedules are ordered by their bytes last, so `attempt` runs only the swaps that lower
-        // the numbers. A cluster has at most 16 nodes.
-        for low in 0..16 {
-            for high in low + 1..16 {
+        // the numbers.
+        for low in 0..MAX_NODES {
+            for high in low + 1..MAX_NODES {
                 if uses_node(&self.best, high, self.faults) {
                     let renamed = self
                         .best
@@ -458,10 +463,11 @@ impl<R: Runner> Minimizer<'_, R> {
 
 /// Returns whether a choice names the node.
 fn uses_node(choices: &[Choice], node: u8, faults: FaultTable) -> bool {
-    // No cluster has the node 16, so the swap changes only choices that name `node`.
-    choices
-        .iter()
-        .any(|choice| swapped(*choice, node, 16, faults) != *choice)
+    choices.iter().any(|choice| match choice {
+        Choice::Partition { side } => side.contains(NodeId(node)),
+        // No cluster has this other node, so the swap changes only choices that name `node`.
+        _ => swapped(*choice, node, MAX_NODES, faults) != *choice,
+    })
 }
 
 /// Returns the choice with two nodes swapped.
@@ -481,14 +487,11 @@ fn swapped(mut choice: Choice, one: u8, other: u8, faults: FaultTable) -> Choice
         | Choice::Reorder { link, .. }
         | Choice::Drop { link, .. }
         | Choice::Duplicate { link } => {
-            let from = rename(link.0 >> 4);
-            let to = rename(link.0 & 15);
-            link.0 = (from << 4) | (to & 15);
+            link.from.0 = rename(link.from.0);
+            link.to.0 = rename(link.to.0);
         }
         Choice::Timeout { node }
         | Choice::Tick { node, .. }
-        | Choice::Write { node, .. }
-        | Choice::Read { node }
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
         | Choice::Call { node, .. } => node.0 = rename(node.0),
@@ -501,24 +504,12 @@ fn swapped(mut choice: Choice, one: u8, other: u8, faults: FaultTable) -> Choice
                 fault.number = rename(fault.number as u8).into();
             }
         }
-        Choice::Partition { sides } => *sides = swapped_bits(*sides, one, other),
+        Choice::Partition { side } => {
+            *side = side.iter().map(|node| NodeId(rename(node.0))).collect();
+        }
         Choice::Heal | Choice::Configure(_) => {}
     }
     choice
-}
-
-fn swapped_bits(sides: u8, one: u8, other: u8) -> u8 {
-    // Only the first eight nodes have a bit.
-    let bit = |node: u8| 1u8.checked_shl(u32::from(node)).unwrap_or(0);
-
-    let mut swapped = sides & !bit(one) & !bit(other);
-    if sides & bit(one) != 0 {
-        swapped |= bit(other);
-    }
-    if sides & bit(other) != 0 {
-        swapped |= bit(one);
-    }
-    swapped
 }
 
 #[cfg(test)]
@@ -547,8 +538,8 @@ mod tests {
             for choice in &schedule.0 {
                 match choice {
                     Choice::Timeout { node } if node.0 == 1 => ready = true,
-                    Choice::Write { node, count } if node.0 == 1 && ready => {
-                        writes += u64::from(*count)
+                    Choice::Call { node, call } if node.0 == 1 && ready => {
+                        writes += u64::from(call.count)
                     }
                     Choice::Heal => continue,
                     _ => {}
@@ -570,7 +561,7 @@ mod tests {
     fn schedule() -> Schedule {
         let noise = "heal\ntimeout n1\ndeliver n1->n2 8\ncrash n3 keep\nrestart n3\n".repeat(8);
         format!(
-            "{noise}timeout n2\n{noise}write n2 1\n{noise}write n2 1\n{noise}write n2 5\n{noise}"
+            "{noise}timeout n2\n{noise}call n2 0\n{noise}call n2 0\n{noise}call n2 0 x5\n{noise}"
         )
         .parse()
         .unwrap()
@@ -583,7 +574,7 @@ mod tests {
     #[test]
     fn only_the_necessary_choices_remain() {
         let minimized = minimized(u64::MAX).unwrap();
-        assert_eq!(minimized.schedule.to_string(), "timeout n2\nwrite n2 3");
+        assert_eq!(minimized.schedule.to_string(), "timeout n2\ncall n2 0 x3");
         assert!(
             minimized.complete && minimized.executions < 200,
             "{} executions",
@@ -608,7 +599,7 @@ mod tests {
 
     #[test]
     fn a_schedule_without_a_failure_has_no_result() {
-        let none: Schedule = "timeout n2\nwrite n2 2".parse().unwrap();
+        let none: Schedule = "timeout n2\ncall n2 0 x2".parse().unwrap();
         assert_eq!(minimize(&mut Sum, &none, FAULTS, 9), Ok(None));
     }
 

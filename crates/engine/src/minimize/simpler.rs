@@ -6,20 +6,14 @@ use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 /// Returns a higher weight for higher counts and for less common kinds of choice.
 pub(super) fn weight(choice: Choice, faults: FaultTable) -> u8 {
     match choice {
-        Choice::Deliver { count, .. }
-        | Choice::Tick { count, .. }
-        | Choice::Write { count, .. } => count,
+        Choice::Deliver { count, .. } | Choice::Tick { count, .. } => count,
         Choice::Drop { count, .. } | Choice::Reorder { depth: count, .. } => count + 1,
         Choice::Duplicate { .. } | Choice::Partition { .. } => 2,
         Choice::Fault(fault) => fault_count(fault, faults).unwrap_or(1) + 1,
         // A call with a number keeps its meaning when other calls are removed.
-        Choice::Call { call, .. } => 1 + u8::from(call.number == 0),
+        Choice::Call { call, .. } => call.count + u8::from(call.number == 0),
         Choice::Configure(configuration) => 1 + configuration.simpler().len() as u8,
-        Choice::Crash { .. }
-        | Choice::Restart { .. }
-        | Choice::Timeout { .. }
-        | Choice::Read { .. }
-        | Choice::Heal => 1,
+        Choice::Crash { .. } | Choice::Restart { .. } | Choice::Timeout { .. } | Choice::Heal => 1,
     }
 }
 

@@ -1,9 +1,9 @@
 //! Schedules whose faults come directly at a call, or at a rare line of the output.
 //!
 //! ```text
-//! write n2 1
+//! call n2 put
 //! partition {n2}     the fault comes before the messages of the call
-//! write n2 2         clients still reach the node
+//! call n2 get        clients still reach the node
 //! await n3 8         n3 prints that it is the new leader, which is rare
 //! crash n3 lose      so n3 gets a fault, too
 //! tick n3 8
@@ -149,17 +149,14 @@ impl Aimed {
         for _ in 0..rng.within(0, 3) {
             let node = node.unwrap_or_else(|| self.draw_node(rng));
             let count = one_of([1, 1, 2], rng);
-            choices.extend([Choice::Write { node, count }, Choice::INSTANT]);
+            choices.extend([Choice::calls(node, count), Choice::INSTANT]);
         }
         choices
     }
 
     fn fault_at_call(&self, node: NodeRef, rng: &mut Rng) -> Vec<Choice> {
         // A call on another node reaches this node as a message.
-        let call = Choice::Write {
-            node: one_of([node, node, self.draw_node(rng)], rng),
-            count: 1,
-        };
+        let call = Choice::calls(one_of([node, node, self.draw_node(rng)], rng), 1);
         let fault = self.fault(node, rng);
 
         match rng.below(3) {
@@ -168,11 +165,7 @@ impl Aimed {
             _ => {
                 let mut choices = vec![call];
                 for _ in 0..rng.within(0, 3) {
-                    choices.push(Choice::from_parts(
-                        ChoiceKind::Deliver,
-                        rng.byte(),
-                        rng.byte(),
-                    ));
+                    choices.push(Choice::random(ChoiceKind::Deliver, rng));
                 }
                 [choices, fault].concat()
             }
@@ -192,9 +185,7 @@ impl Aimed {
             Harm::Crash => self.kinds.push(&mut choices, crash, rng),
             // The crash of a node that is down goes to another node.
             Harm::CrashAll => choices.resize(self.nodes.into(), crash),
-            Harm::Isolate => choices.push(Choice::Partition {
-                sides: 1 << (node.0 % 8),
-            }),
+            Harm::Isolate => choices.push(Choice::isolate(NodeId(node.0 % self.nodes))),
             Harm::Restart(position) => {
                 choices.push(crash);
                 self.kinds.push(&mut choices, from_table(position), rng);
@@ -302,7 +293,7 @@ mod tests {
     fn victim(choice: Choice) -> Option<u8> {
         match choice {
             Choice::Crash { node, .. } => Some(node.0),
-            Choice::Partition { sides } => Some(sides.trailing_zeros() as u8),
+            Choice::Partition { side } => side.iter().next().map(|node| node.0),
             _ => None,
         }
     }
@@ -328,11 +319,8 @@ mod tests {
     #[test]
     fn faults_come_before_during_and_after_calls() {
         let choices = schedules(|_| "").concat();
-        let call = Choice::Write {
-            node: NodeRef(1),
-            count: 1,
-        };
-        let fault = Choice::Partition { sides: 0b10 };
+        let call = Choice::calls(NodeRef(1), 1);
+        let fault = Choice::isolate(NodeId(1));
         let count = |part: &[Choice]| choices.windows(part.len()).filter(|is| *is == part).count();
 
         for part in [

@@ -1,13 +1,12 @@
-//! Draws calls of named operations.
-//!
-//! Schedulers know where a request of a client is useful, for example just before a crash. They
-//! put a `write` or a `read` there, and [`Calls`] replaces this choice, unless the target has
-//! only these predefined operations:
+//! Draws the operations and arguments of calls.
 //!
 //! ```text
-//! write n2 2    becomes    call n2 put key=key1
-//!                          call n2 failover
+//! call n2 0 x2    becomes    call n2 put key=key1
+//!                            call n2 failover
 //! ```
+//!
+//! Schedulers decide when and where clients act, for example just before a crash. [`Calls`] decides
+//! what they ask for.
 
 use modelfuzz_core::cluster::System;
 use modelfuzz_core::operation::{Domain, Operation, Operations};
@@ -30,10 +29,10 @@ const SUBSET_PERCENT: u8 = 50;
 const MIN_SUBSET: usize = 2;
 const MAX_SUBSET: usize = 4;
 
-/// The percentage of further calls of one `write` that go to a random node.
+/// The percentage of later calls in a burst that go to a random node.
 const OTHER_NODE_PERCENT: u8 = 50;
 
-/// Replaces the writes and reads of a scheduler by calls.
+/// Fills in a scheduler's [placeholder calls](Choice::calls).
 #[derive(Clone, Debug)]
 pub struct Calls {
     operations: Operations,
@@ -134,12 +133,14 @@ impl Calls {
 
     /// Appends a choice, or the calls that replace it.
     fn push(&mut self, choices: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
-        let (node, mut count) = match choice {
-            Choice::Write { node, count } => (node, count),
-            Choice::Read { node } => (node, 1),
-            _ => return choices.push(choice),
+        let Choice::Call { node, call } = choice else {
+            return choices.push(choice);
         };
 
+        let mut count = call.count;
+        if self.operations.are_predefined() {
+            return choices.push(self.draw_batch(node, count, rng));
+        }
         if self.sessions.is_some() {
             count = count.saturating_mul(STATEMENTS_PER_CALL);
         }
@@ -150,6 +151,16 @@ impl Calls {
             let node = if is_other { NodeRef(rng.byte()) } else { node };
             choices.push(self.draw(node, rng));
         }
+    }
+
+    /// Draws one read, or a batch of writes. These have no arguments to vary, so a single choice can
+    /// fill a log and leave the rest of the schedule for faults.
+    fn draw_batch(&mut self, node: NodeRef, count: u8, rng: &mut Rng) -> Choice {
+        let mut call = self.draw_call(rng);
+        if self.operations[usize::from(call.operation)].has_fresh_argument() {
+            call.count = count;
+        }
+        Choice::Call { node, call }
     }
 
     fn draw(&mut self, node: NodeRef, rng: &mut Rng) -> Choice {
@@ -179,13 +190,13 @@ impl Calls {
     }
 }
 
-/// A scheduler whose writes and reads become calls.
+/// A scheduler whose calls are filled in.
 struct WithCalls {
     inner: Box<dyn Scheduler>,
     calls: Calls,
     /// Whether an argument is a part of an earlier result.
     needs_results: bool,
-    /// The remaining calls that replace a write, in reverse order.
+    /// The remaining calls of a burst, in reverse order.
     rest: Vec<Choice>,
 }
 
@@ -244,7 +255,6 @@ mod tests {
             Operation::new("follow").with("leader", Domain::Node),
         ])
         .unwrap();
-        let unused = [ChoiceKind::Write, ChoiceKind::Read];
         let calls = Calls::new(operations.clone());
 
         let schedulers: [Box<dyn Scheduler>; 2] = [
@@ -264,8 +274,6 @@ mod tests {
 
         let format = TextFormat::from(operations);
         for mut choices in drawn {
-            assert!(!choices.iter().any(|choice| unused.contains(&choice.kind())));
-
             choices.retain(|choice| choice.kind() == ChoiceKind::Call);
             let texts = BTreeSet::from_iter(choices.iter().map(|call| format.show(*call)));
             assert_eq!(texts.len(), 3 * (2 + 3), "{texts:?}");

@@ -50,7 +50,7 @@ impl Factory {
     /// Prepares the schedulers for a target.
     pub fn new(description: &Description, profile: &Profile) -> Factory {
         let unused = profile.not_drawn();
-        let has_calls = !unused.contains(&ChoiceKind::Call);
+        let has_calls = !profile.operations.is_empty() && !unused.contains(&ChoiceKind::Call);
 
         Factory {
             kinds: Kinds::new(description.faults, &unused),
@@ -205,14 +205,13 @@ mod tests {
         };
         let profile = Profile {
             operations: Operations::new([Operation::new("get")]).unwrap(),
-            unused: vec![ChoiceKind::Write, ChoiceKind::Read],
             ..Profile::default()
         };
 
         let schedule = Factory::new(&description, &profile).random_schedule(&mut Rng::new(1), 100);
 
         let kinds = Vec::from_iter(schedule.0.iter().map(|choice| choice.kind()));
-        assert!(kinds.contains(&ChoiceKind::Call) && !kinds.contains(&ChoiceKind::Write));
+        assert!(kinds.contains(&ChoiceKind::Call));
         assert_eq!(
             kinds[97..],
             [ChoiceKind::Heal, ChoiceKind::Restart, ChoiceKind::Tick]

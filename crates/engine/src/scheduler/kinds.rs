@@ -31,17 +31,10 @@ impl Default for Kinds {
 
 impl Kinds {
     /// Selects the kinds that are not `unused`. `heal` always stays, so the result is not empty.
-    ///
-    /// If the target has calls, schedulers draw writes and reads instead.
-    /// The module `calls` replaces them.
     pub fn new(faults: FaultTable, unused: &[ChoiceKind]) -> Kinds {
-        let has_calls = !unused.contains(&ChoiceKind::Call);
-        let all = faults.all_kinds().filter(|kind| match kind {
-            ChoiceKind::Heal => true,
-            ChoiceKind::Call => false,
-            ChoiceKind::Write | ChoiceKind::Read if has_calls => true,
-            _ => !unused.contains(kind),
-        });
+        let all = faults
+            .all_kinds()
+            .filter(|kind| *kind == ChoiceKind::Heal || !unused.contains(kind));
 
         let mut kinds = Kinds {
             all: all.collect(),
@@ -126,7 +119,7 @@ impl Kinds {
 
     /// Draws a single choice of the same kind.
     pub(super) fn another(&self, choice: Choice, rng: &mut Rng) -> Choice {
-        let other = Choice::from_parts(choice.kind(), rng.byte(), rng.byte());
+        let other = Choice::random(choice.kind(), rng);
         let Choice::Fault(fault) = other else {
             return other;
         };

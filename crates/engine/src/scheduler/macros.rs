@@ -5,7 +5,7 @@
 //! node and one to four peers: the nodes after the first one. Node numbers wrap around, so the same
 //! macro works in clusters of any size.
 
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::node::{MAX_NODES, NodeId};
 use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef, Rng, Unsynced};
 
 /// The maximum number of peers.
@@ -20,7 +20,7 @@ pub struct Macro {
 }
 
 /// All macros.
-pub const ALL: [Macro; 11] = [
+pub const ALL: [Macro; 10] = [
     Macro {
         name: "elect",
         build: elect,
@@ -30,12 +30,8 @@ pub const ALL: [Macro; 11] = [
         build: replicate,
     },
     Macro {
-        name: "write_unheard",
-        build: write_unheard,
-    },
-    Macro {
-        name: "read_through",
-        build: read_through,
+        name: "call_while_isolated",
+        build: call_while_isolated,
     },
     Macro {
         name: "exchange",
@@ -72,8 +68,8 @@ impl Macro {
     pub fn build(&self, first: u8, peers: u8) -> Vec<Choice> {
         let peers = peers.clamp(1, MAX_PEERS);
         (self.build)(Group {
-            // A link can name only 16 nodes, and the last peer must be among them.
-            first: first % (16 - MAX_PEERS),
+            // The last peer must exist in the largest cluster.
+            first: first % (MAX_NODES - MAX_PEERS),
             peers,
         })
     }
@@ -91,7 +87,7 @@ impl Macro {
     }
 }
 
-/// A node and its peers. All numbers stay below 16, so that links can name them.
+/// A node and its peers.
 #[derive(Clone, Copy)]
 struct Group {
     first: u8,
@@ -116,9 +112,7 @@ impl Group {
     }
 
     fn isolate(self) -> Choice {
-        Choice::Partition {
-            sides: 1 << (self.first % 8),
-        }
+        Choice::isolate(NodeId(self.first))
     }
 
     /// Delivers all messages from the first node to its peers, then all messages in the other
@@ -145,32 +139,15 @@ fn elect(group: Group) -> Vec<Choice> {
     choices
 }
 
-/// A write reaches the peers, and their answers reach the node.
+/// A call reaches the peers, and their answers reach the node.
 fn replicate(group: Group) -> Vec<Choice> {
-    let mut choices = vec![Choice::Write {
-        node: group.node(),
-        count: 1,
-    }];
+    let mut choices = vec![Choice::calls(group.node(), 1)];
     choices.extend(group.round());
     choices
 }
 
-/// A write on an isolated node.
-fn write_unheard(group: Group) -> Vec<Choice> {
-    vec![
-        group.isolate(),
-        Choice::Write {
-            node: group.node(),
-            count: 1,
-        },
-    ]
-}
-
-/// A read, with the messages that it causes.
-fn read_through(group: Group) -> Vec<Choice> {
-    let mut choices = vec![Choice::Read { node: group.node() }];
-    choices.extend(group.round());
-    choices
+fn call_while_isolated(group: Group) -> Vec<Choice> {
+    vec![group.isolate(), Choice::calls(group.node(), 1)]
 }
 
 /// A node exchanges messages with its peers twice.
@@ -248,7 +225,7 @@ mod tests {
     fn macros_read_as_their_names_say() {
         let round = "deliver n2->n3 8\ndeliver n2->n4 8\ndeliver n3->n2 8\ndeliver n4->n2 8";
         assert_eq!(text("elect", 1, 2), format!("timeout n2\n{round}\n{round}"));
-        assert_eq!(text("replicate", 1, 2), format!("write n2 1\n{round}"));
+        assert_eq!(text("replicate", 1, 2), format!("call n2 0\n{round}"));
         assert_eq!(
             text("isolate_and_crash", 2, 2),
             "partition {n3}\ncrash n3 lose"

@@ -175,8 +175,6 @@ impl NoveltyScheduler {
             }
             Choice::Timeout { node }
             | Choice::Tick { node, .. }
-            | Choice::Write { node, .. }
-            | Choice::Read { node }
             | Choice::Crash { node, .. }
             | Choice::Restart { node }
             | Choice::Fault(Fault { node, .. })
@@ -197,8 +195,8 @@ impl NoveltyScheduler {
         let Some((queue, first)) = next_message(link, nodes, pending) else {
             // All empty links are alike. But a system that reports no messages may still have some.
             if !self.reports_messages {
-                situation.sender = self.last_event(resolve(link.0 >> 4, nodes));
-                situation.node = self.last_event(resolve(link.0 & 15, nodes));
+                situation.sender = self.last_event(resolve(link.from.0, nodes));
+                situation.node = self.last_event(resolve(link.to.0, nodes));
             }
             return;
         };
@@ -362,7 +360,7 @@ mod tests {
         let links = pending(&[(0, 1, &[1]), (2, 1, &[9])]);
         let deliver = |from: u8| {
             [Choice::Deliver {
-                link: LinkRef(from << 4 | 1),
+                link: LinkRef::between(NodeId(from), NodeId(1)),
                 count: 1,
             }]
         };
@@ -385,7 +383,9 @@ mod tests {
     #[test]
     fn messages_may_be_out_of_order() {
         let scheduler = NoveltyScheduler::new(&Kinds::default());
-        let choice = [Choice::Duplicate { link: LinkRef(1) }];
+        let choice = [Choice::Duplicate {
+            link: LinkRef::between(NodeId(0), NodeId(1)),
+        }];
 
         let links = pending(&[(0, 1, &[7, 1])]);
         assert_eq!(scheduler.situation(&choice, 3, &links).age, 0);
@@ -400,7 +400,7 @@ mod tests {
         scheduler.event(&Event::new("Restart").with("i", Value::Node(NodeId(1))));
         let deliver = |link| {
             [Choice::Deliver {
-                link: LinkRef(link),
+                link: LinkRef::between(NodeId(link >> 4), NodeId(link & 15)),
                 count: 1,
             }]
         };

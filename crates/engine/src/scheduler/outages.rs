@@ -51,9 +51,8 @@ impl Scheduler for Outages {
                 ChoiceKind::Heal => weight,
                 _ if self.kinds.is_replacement(*kind) => 0,
                 _ if rng.percent(25) => 0,
-                ChoiceKind::Crash | ChoiceKind::Deliver | ChoiceKind::Write | ChoiceKind::Read => {
-                    2 * weight
-                }
+                ChoiceKind::Crash | ChoiceKind::Deliver => 2 * weight,
+                ChoiceKind::Call => 3 * weight,
                 _ => weight,
             });
         }
@@ -73,7 +72,7 @@ impl Scheduler for Outages {
             self.kinds[drawn.expect("`heal` always has a weight")]
         };
 
-        let choice = Choice::from_parts(kind, rng.byte(), rng.byte());
+        let choice = Choice::random(kind, rng);
         self.kinds.push_reversed(&mut self.rest, choice, rng);
         self.rest.pop().expect("a draw has at least one choice")
     }

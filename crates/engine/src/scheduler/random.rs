@@ -14,15 +14,14 @@ const FAULT_PERCENT: u8 = 4;
 /// With a small consensus protocol of three nodes, these frequencies reached 36 % more distinct
 /// states in 20,000 schedules than 17 deliveries and 2 each of reorderings, timeouts and writes.
 /// With fewer timeouts and writes, many deliveries find no message.
-const FREQUENCIES: [(ChoiceKind, u32); 12] = [
+const FREQUENCIES: [(ChoiceKind, u32); 11] = [
     (ChoiceKind::Deliver, 15),
     (ChoiceKind::Reorder, 1),
     (ChoiceKind::Drop, 1),
     (ChoiceKind::Duplicate, 1),
     (ChoiceKind::Timeout, 4),
     (ChoiceKind::Tick, 1),
-    (ChoiceKind::Write, 3),
-    (ChoiceKind::Read, 1),
+    (ChoiceKind::Call, 4),
     (ChoiceKind::Crash, 1),
     (ChoiceKind::Restart, 2),
     (ChoiceKind::Partition, 1),
@@ -96,13 +95,10 @@ impl Random {
 
 /// Draws a choice that every target supports.
 fn random_choice(rng: &mut Rng) -> Choice {
-    // The upper five bits select the kind, and the lower three bits are the small number.
-    let [head, operand] = [rng.byte(), rng.byte()];
-
-    let mut rest = u32::from(head >> 3);
+    let mut rest = rng.below(32) as u32;
     for (kind, frequency) in FREQUENCIES {
         if rest < frequency {
-            return Choice::from_parts(kind, head & 7, operand);
+            return Choice::random(kind, rng);
         }
         rest -= frequency;
     }

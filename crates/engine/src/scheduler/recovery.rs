@@ -211,7 +211,7 @@ mod tests {
         fn begin(&mut self, _: usize, _: Option<Place>, _: &mut Rng) {}
 
         fn next(&mut self, _: &dyn System, _: &mut Rng) -> Choice {
-            Choice::Read { node: NodeRef(0) }
+            Choice::calls(NodeRef(0), 1)
         }
     }
 

@@ -8,7 +8,7 @@ use super::macros::Macro;
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
 use modelfuzz_core::cluster::{Pending, PendingLinks, System};
-use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, Rng};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
 
 /// The weight of deliveries. The weights of the other kinds are random.
 const DELIVERY_WEIGHT: u32 = 1500;
@@ -43,7 +43,7 @@ struct Phase {
     /// The links, by sender and then by receiver.
     links: Vec<Link>,
     max_deliveries: usize,
-    max_writes: usize,
+    max_calls: usize,
     macro_percent: u8,
 }
 
@@ -76,10 +76,9 @@ impl Swarm {
                 ChoiceKind::Deliver => DELIVERY_WEIGHT,
                 // Repairs have an effect only after a fault, so they are always on.
                 ChoiceKind::Restart | ChoiceKind::Heal => 4 * weight,
-                ChoiceKind::Timeout | ChoiceKind::Write | ChoiceKind::Read if rng.percent(75) => {
-                    2 * weight
-                }
-                ChoiceKind::Timeout | ChoiceKind::Write | ChoiceKind::Read => 10,
+                ChoiceKind::Timeout if rng.percent(75) => 2 * weight,
+                ChoiceKind::Call if rng.percent(85) => 3 * weight,
+                ChoiceKind::Timeout | ChoiceKind::Call => 10,
                 _ if self.kinds.is_replacement(*kind) => 0,
                 _ if rng.percent(50) => weight,
                 _ => 0,
@@ -87,7 +86,7 @@ impl Swarm {
         }
 
         phase.max_deliveries = one_of([1, 2, 8], rng);
-        phase.max_writes = one_of([1, 2, 8], rng);
+        phase.max_calls = one_of([1, 2, 8], rng);
         phase.macro_percent = one_of([0, 0, 5, 20], rng);
     }
 
@@ -122,17 +121,19 @@ impl Swarm {
 
         let drawn = rng.weighted(self.phase.weights.iter().copied());
         let kind = self.kinds[drawn.expect("`heal` always has a weight")];
-        let small = match kind {
+        let choice = match kind {
             ChoiceKind::Deliver => {
                 let mut pending = std::mem::take(&mut self.pending);
                 self.draw_delivery(pending.read(system), rng);
                 self.pending = pending;
                 return;
             }
-            ChoiceKind::Write => rng.below(self.phase.max_writes) as u8,
-            _ => rng.byte(),
+            ChoiceKind::Call => {
+                let count = rng.within(1, self.phase.max_calls) as u8;
+                Choice::calls(NodeRef(rng.byte()), count)
+            }
+            _ => Choice::random(kind, rng),
         };
-        let choice = Choice::from_parts(kind, small, rng.byte());
         self.kinds.push_reversed(&mut self.rest, choice, rng);
     }
 
@@ -141,7 +142,7 @@ impl Swarm {
 
         // A system that does not list its messages may still have some.
         if pending.is_empty() {
-            let link = LinkRef(rng.byte());
+            let link = LinkRef::random(rng);
             self.rest.push(Choice::Deliver { link, count });
             return;
         }
@@ -211,11 +212,14 @@ mod tests {
         let mut swarm = Swarm::new(3, &Kinds::default());
         let mut rng = Rng::new(1);
 
+        let crash = swarm
+            .kinds
+            .iter()
+            .position(|kind| *kind == ChoiceKind::Crash);
         let mut without_crashes = 0;
         for _ in 0..200 {
             swarm.begin(0, None, &mut rng);
-            without_crashes +=
-                usize::from(swarm.phase.weights[usize::from(ChoiceKind::Crash.code())] == 0);
+            without_crashes += usize::from(swarm.phase.weights[crash.unwrap()] == 0);
         }
         assert!((70..130).contains(&without_crashes), "{without_crashes}");
     }

@@ -144,10 +144,7 @@ impl Mutator {
             && let Some(count) = choice.count_mut()
         {
             *count = rng.within(1, usize::from(Choice::MAX_COUNT)) as u8;
-        } else if part <= 1
-            && let Some(operand) = choice.operand_mut()
-        {
-            *operand = rng.byte();
+        } else if part <= 1 && choice.redraw_operand(rng) {
             *choice = choice.clamped();
         } else {
             *choice = self.factory.random_schedule(rng, RANDOM_LENGTH).0[0];
@@ -187,7 +184,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the texts of 100 results of a mutation, for the schedule `read n1` to `read n6`.
+    /// Returns the texts of 100 results of a mutation, for the schedule `tick n1` to `tick n6`.
     fn results(mutation: Mutation) -> Vec<Vec<String>> {
         let mut mutator = Mutator::new(Factory::new(&Description::default(), &Profile::default()));
         mutator.dictionary = vec!["timeout n1\ntimeout n2".parse().unwrap()];
@@ -206,7 +203,7 @@ mod tests {
     }
 
     fn original() -> Vec<String> {
-        (1..=6).map(|node| format!("read n{node}")).collect()
+        (1..=6).map(|node| format!("tick n{node} 1")).collect()
     }
 
     fn is_subsequence(short: &[String], long: &[String]) -> bool {
@@ -254,7 +251,7 @@ mod tests {
             assert!(result.len() == 6 && changes(&result) <= 1);
         }
         for result in results(Mutation::Bytes) {
-            assert!(changes(&result) == 1 && result.contains(&"read n9".to_owned()));
+            assert!(changes(&result) == 1 && result.contains(&"tick n9 1".to_owned()));
         }
     }
 
@@ -298,7 +295,7 @@ mod tests {
     #[test]
     fn a_crossing_joins_a_start_and_an_end() {
         for result in results(Mutation::CrossOver) {
-            let length = result.iter().take_while(|text| text.starts_with("read"));
+            let length = result.iter().take_while(|text| text.starts_with("tick"));
             assert!(original().starts_with(&result[..length.count()]));
             assert_eq!(result.last().unwrap(), "restart n2");
         }

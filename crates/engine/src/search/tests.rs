@@ -49,12 +49,12 @@ impl System for Sum {
         self.watched.borrow_mut().push(self.watches_messages);
 
         match choice {
-            Choice::Write { .. } => {
+            Choice::Call { call, .. } if call.operation % 2 == 0 => {
                 self.total += self.amount;
                 let event = Event::new("Add").with("amount", Value::Int(self.amount));
                 trace.push(event.with("total", Value::Int(self.total)));
             }
-            Choice::Read { .. } => trace.push(Event::new("Read")),
+            Choice::Call { .. } => trace.push(Event::new("Read")),
             _ => return Applied::Skipped,
         }
         Applied::Done(choice)
@@ -134,21 +134,21 @@ fn features(schedule: &str, plans: u64) -> Vec<Feature> {
 
 #[test]
 fn features_depend_on_the_order_of_numbers_and_not_on_their_size() {
-    let equal = features("write n1 1\nread n1", 0);
-    assert_eq!(features("write n1 1\nwrite n1 1\nread n1", 0), equal);
-    assert!(features("write n1 1\nread n1\nwrite n1 1", 0).len() > equal.len());
+    let equal = features("call n1 0\ncall n1 1", 0);
+    assert_eq!(features("call n1 0\ncall n1 0\ncall n1 1", 0), equal);
+    assert!(features("call n1 0\ncall n1 1\ncall n1 0", 0).len() > equal.len());
 }
 
 #[test]
 fn the_features_of_a_schedule_do_not_depend_on_earlier_executions() {
-    let schedule = "write n1 1\nread n1\nwrite n1 1";
+    let schedule = "call n1 0\ncall n1 1\ncall n1 0";
     assert_eq!(features(schedule, 300), features(schedule, 0));
 }
 
 /// Returns ten choices. Only the state after `position` choices has `read = sum`.
 fn one_read(position: usize) -> Schedule {
-    let mut lines = ["write n1 1"; 10];
-    lines[position - 1] = "read n1";
+    let mut lines = ["call n1 0"; 10];
+    lines[position - 1] = "call n1 1";
     lines.join("\n").parse().unwrap()
 }
 
@@ -174,7 +174,7 @@ fn noticed_reads(target: &Sum, is_from_corpus: bool) -> Vec<usize> {
         };
         result.unwrap();
 
-        let equal = features("write n1 1\nread n1", 0);
+        let equal = features("call n1 0\ncall n1 1", 0);
         if equal.iter().all(|one| search.features().contains(one)) {
             noticed.push(position);
         }
@@ -217,7 +217,7 @@ impl Scheduler for Script {
 
 /// Runs a write as the prefix, and then a tail. Returns the focus of the scheduler.
 fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Option<Place> {
-    let schedule: Schedule = format!("write n1 1\n{}", tail.join("\n")).parse().unwrap();
+    let schedule: Schedule = format!("call n1 0\n{}", tail.join("\n")).parse().unwrap();
     let focus = Rc::default();
     search.schedulers[0] = Box::new(Script {
         choices: Vec::from(&schedule.0[1..]).into_iter(),
@@ -238,12 +238,12 @@ fn run_tail(search: &mut Search, execution: &mut Execution, tail: &[&str]) -> Op
 
 #[test]
 fn the_end_of_a_long_tail_is_checked_but_has_no_features() {
-    let equal = features("write n1 1\nread n1", 0);
+    let equal = features("call n1 0\ncall n1 1", 0);
 
     for (position, is_noticed) in [(32, true), (36, false), (40, false)] {
         let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
-        let mut tail = ["write n1 1"; 40];
-        tail[position - 1] = "read n1";
+        let mut tail = ["call n1 0"; 40];
+        tail[position - 1] = "call n1 1";
         run_tail(&mut search, &mut execution, &tail);
 
         let has_all = equal.iter().all(|one| search.features().contains(one));
@@ -262,7 +262,7 @@ fn each_tail_watches_messages_only_while_it_has_features() {
 
     // The second tail starts at the checkpoint of the first tail.
     for _ in 0..2 {
-        run_tail(&mut search, &mut execution, &["write n1 1"; 40]);
+        run_tail(&mut search, &mut execution, &["call n1 0"; 40]);
 
         let watched = target.watched.take();
         assert_eq!(watched[1..33], [true; 32]);
@@ -291,7 +291,7 @@ fn the_scheduler_of_a_tail_gets_the_place_of_the_prefix() {
         search.feedback.budget.spend(budget::Work::Model, 100);
     }
     assert_eq!(
-        run_tail(&mut search, &mut execution, &["read n1"]),
+        run_tail(&mut search, &mut execution, &["call n1 1"]),
         Some(PLACE)
     );
 }
@@ -390,7 +390,7 @@ fn a_third_of_the_plans_start_with_the_selected_input() {
 #[test]
 fn many_inputs_are_continued_at_their_last_new_feature() {
     let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
-    let known = "write n1 1\nwrite n1 1".parse().unwrap();
+    let known = "call n1 0\ncall n1 0".parse().unwrap();
     let input = one_read(4);
     for schedule in [&known, &input] {
         search

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::schedule::Choice;
 
 use super::Row;
@@ -174,9 +174,9 @@ impl Diagram<'_> {
             }
 
             match step.choice {
-                Some(Choice::Partition { sides }) => {
+                Some(Choice::Partition { side }) => {
                     // A new partition ends the band of the previous partition.
-                    self.partition(partition.replace((y, sides)), y)
+                    self.partition(partition.replace((y, side)), y)
                 }
                 Some(Choice::Heal) => self.partition(partition.take(), y),
                 _ => {}
@@ -204,9 +204,9 @@ impl Diagram<'_> {
         );
     }
 
-    /// Draws a partition that ends at the height `to`. `partition` has its start and its sides.
-    fn partition(&mut self, partition: Option<(usize, u8)>, to: usize) {
-        let Some((from, sides)) = partition else {
+    /// Draws a partition that ends at the height `to`. `partition` has its start and one side.
+    fn partition(&mut self, partition: Option<(usize, NodeSet)>, to: usize) {
+        let Some((from, side)) = partition else {
             return;
         };
 
@@ -219,7 +219,7 @@ impl Diagram<'_> {
         );
 
         for node in self.explanation.nodes() {
-            let class = if sides >> (node.0 % 8) & 1 == 1 {
+            let class = if side.contains(node) {
                 "side-a"
             } else {
                 "side-b"
@@ -371,9 +371,7 @@ impl Diagram<'_> {
         push_line!(self.page, "<g class=\"{class}\"><title>{title}</title>");
 
         let source = step.choice.and_then(|choice| match choice {
-            Choice::Write { .. } | Choice::Read { .. } | Choice::Call { .. } => {
-                Some((self.lanes.client(), "client"))
-            }
+            Choice::Call { .. } => Some((self.lanes.client(), "client")),
             Choice::Deliver { .. } | Choice::Timeout { .. } | Choice::Tick { .. } => None,
             Choice::Reorder { .. }
             | Choice::Drop { .. }

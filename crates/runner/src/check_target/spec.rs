@@ -150,7 +150,6 @@ fn check_choices(
         unused.len()
     );
     let mut result = CheckResult::new("choices", checked);
-    let has_calls = !unused.contains(&ChoiceKind::Call);
 
     for kind in faults.all_kinds() {
         let (done, skipped) = counts.choices(kind);
@@ -172,7 +171,7 @@ fn check_choices(
             let fact = format!("{word}: had no effect in any of {skipped} cases");
 
             // The user of a cluster file has no adapter to change.
-            match advice_for_no_effect(kind, has_calls).filter(|_| !is_server) {
+            match advice_for_no_effect(kind).filter(|_| !is_server) {
                 Some(advice) => result.problems.push(format!("{fact}; {advice}")),
                 None => result.notes.push(fact),
             }
@@ -186,20 +185,15 @@ fn check_choices(
 }
 
 /// Returns the remedy for a kind of choice that never has an effect, or `None` if this is usual.
-fn advice_for_no_effect(kind: ChoiceKind, has_calls: bool) -> Option<&'static str> {
+fn advice_for_no_effect(kind: ChoiceKind) -> Option<&'static str> {
     match kind {
-        // Nodes have clocks, timeouts and reads only if their adapter asks for them.
-        ChoiceKind::Tick | ChoiceKind::Timeout | ChoiceKind::Read => None,
+        // Nodes have clocks and timeouts only if their adapter asks for them.
+        ChoiceKind::Tick | ChoiceKind::Timeout => None,
         // TCP duplicates nothing, and an async node may use no other transport.
         ChoiceKind::Duplicate => None,
-        ChoiceKind::Write if has_calls => None,
-        ChoiceKind::Write => Some(
-            "declare the operations of clients and let a node accept their calls; if the system \
-             has no clients, add `ChoiceKind::Write` to `Simulation::unused`",
-        ),
         ChoiceKind::Call => Some(
-            "the target declares operations, but no node accepts calls, or each operation needs \
-             the result of an earlier call",
+            "declare a client operation that needs no earlier result, and let a node accept it; \
+             if the system has no clients, add `ChoiceKind::Call` to `Simulation::unused`",
         ),
         _ => Some(
             "if the system does not support it, add it to `Simulation::unused`, or to the \

@@ -142,7 +142,7 @@ fn wrong_options_in_a_file_are_explained() {
         ("--nodes", "a value is required for '--nodes <N>'"),
         ("nodes", "unexpected argument 'nodes' found"),
     ] {
-        let text = format!("# modelfuzz schedule, format 1\n# options {options}\nwrite n1 1\n");
+        let text = format!("# modelfuzz schedule, format 1\n# options {options}\ncall n1 0\n");
         let file = folder.file("found.txt", text.as_bytes());
         for command in commands {
             let (_, err, exit) = run_line(&format!("{command} {file}"));
@@ -156,7 +156,7 @@ fn wrong_options_in_a_file_are_explained() {
 
     let file = folder.file(
         "found.txt",
-        b"# modelfuzz schedule, format 1\n# options --nodes=9\nwrite n1 1\n",
+        b"# modelfuzz schedule, format 1\n# options --nodes=9\ncall n1 0\n",
     );
     for command in commands {
         let (_, err, exit) = run_line(&format!("{command} {file}"));
@@ -169,7 +169,7 @@ fn wrong_options_in_a_file_are_explained() {
 
     let file = folder.file(
         "found.txt",
-        b"# modelfuzz schedule, format 1\n# options --nodes=8\nwrite n1 1\n",
+        b"# modelfuzz schedule, format 1\n# options --nodes=8\ncall n1 0\n",
     );
     assert_eq!(
         run_line(&format!("replay {file} --nodes=3")).2,

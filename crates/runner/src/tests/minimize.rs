@@ -10,9 +10,9 @@ fn minimize_writes_the_smallest_schedule_to_a_new_file() {
     assert_eq!(exit, Exit::Success);
 
     let small = format!("{file}.min");
-    let start = "write n1 1\n\
-                 write n1 1\n\
-                 write n1 1\n\n\
+    let start = "call n1 0\n\
+                 call n1 0\n\
+                 call n1 0\n\n\
                  failure: conformance: Bad has no action\n\
                  minimised from 7 to 3 choices in ";
     let end = format!("\nreplay: modelfuzz replay toy {small} --inject=bad\n");
@@ -69,9 +69,9 @@ fn the_files_of_a_folder_are_grouped_by_cause() {
     let expected = format!(
         "conformance: Bad has no action\n  \
          3 files, such as {path}/3; minimised to 3 choices:\n    \
-         write n1 1\n    \
-         write n1 1\n    \
-         write n1 1\n"
+         call n1 0\n    \
+         call n1 0\n    \
+         call n1 0\n"
     );
     assert!(out.starts_with(&expected), "{out}");
     assert!(

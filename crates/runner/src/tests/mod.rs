@@ -60,12 +60,5 @@ impl Folder {
 
 /// Returns the bytes of a schedule with `count` writes to the first node.
 fn writes(count: usize) -> Vec<u8> {
-    Schedule(vec![
-        Choice::Write {
-            node: NodeRef(0),
-            count: 1
-        };
-        count
-    ])
-    .to_bytes()
+    Schedule(vec![Choice::calls(NodeRef(0), 1); count]).to_bytes()
 }

@@ -32,7 +32,7 @@ fn replay_shows_the_steps_and_the_failure() {
 
     let (out, _, exit) = run_line(&format!("replay {file}"));
     assert!(
-        out.starts_with("   1. write n1 1\n       Add(node = n1)\n         count: 0 -> 1\n"),
+        out.starts_with("   1. call n1 0\n       Add(node = n1)\n         count: 0 -> 1\n"),
         "{out}"
     );
     assert!(out.ends_with("\nno failure in 4 choices\n"), "{out}");
@@ -123,7 +123,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
     assert!(!out.contains("differs"), "{out}");
 
     let choices = run_line(&format!("replay --format=schedule {text}")).0;
-    assert_eq!(choices, "write n1 1\nwrite n1 1\nwrite n1 1\n");
+    assert_eq!(choices, "call n1 0\ncall n1 0\ncall n1 0\n");
 
     let fixed = fs::read_to_string(&text)
         .unwrap()
@@ -134,7 +134,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
     let notes = "note: the spec has changed since the schedule was recorded
 \
                  note: the recorded failure no longer happens; the execution differs at choice 3 \
-                 (write n1 1), event 1
+                 (call n1 0), event 1
   \
                  recorded: Bad(node = n1)
   \
@@ -147,7 +147,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
         .replace("#> Bad(", "#> Worse(");
     let changed = folder.file("changed", changed.as_bytes());
     let (out, _, exit) = run_line(&format!("replay {changed}"));
-    let difference = "the execution differs from the recorded one at choice 3 (write n1 1), \
+    let difference = "the execution differs from the recorded one at choice 3 (call n1 0), \
                       event 1
   \
                       recorded: Worse(node = n1)
@@ -174,9 +174,9 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
                 # target toy\n\
                 # options --inject=bad --no-model\n\
                 # finding conformance: Bad has no action\n\
-                write n1 1\n\
-                write n1 1\n\
-                write n1 1\n";
+                call n1 0\n\
+                call n1 0\n\
+                call n1 0\n";
     let (out, err, exit) = run_line(&format!(
         "replay {}",
         folder.file("old.txt", text.as_bytes())

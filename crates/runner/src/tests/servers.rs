@@ -56,11 +56,11 @@ impl System for Servers {
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         match choice {
-            Choice::Write { .. } => {
+            Choice::Call { call, .. } if call.operation == 0 => {
                 self.print(LAST, "\x1b[2J<b>\tbye\u{9b}\n   9. heal");
                 trace.push(Event::new("Crash").with("i", Value::Node(LAST)));
             }
-            Choice::Read { .. } => {
+            Choice::Call { .. } => {
                 self.print(LAST, "last words");
                 self.print(NodeId(LAST.0 + 1), "no reply");
                 panic!("no reads");
@@ -137,7 +137,7 @@ fn replay(schedule: &str, options: &str) -> (String, String, Exit) {
     run_servers(&format!("replay {file} {options}"))
 }
 
-const SCHEDULE: &str = "crash-at n6 1 keep\nwrite n1 1\nupgrade n6\nheal";
+const SCHEDULE: &str = "crash-at n6 1 keep\ncall n1 0\nupgrade n6\nheal";
 
 #[test]
 fn the_page_shows_the_nodes_of_the_system() {
@@ -148,7 +148,7 @@ fn the_page_shows_the_nodes_of_the_system() {
 #[test]
 fn a_stored_failure_has_the_nodes_of_the_system() {
     let folder = Folder::new();
-    let file = folder.file("schedule", b"heal\nread n1");
+    let file = folder.file("schedule", b"heal\ncall n1 1");
     run_servers(&format!("minimize {file}"));
 
     let text = fs::read_to_string(format!("{file}.min.txt")).unwrap();
@@ -183,7 +183,7 @@ fn the_text_has_the_output_only_on_request() {
     let expected = [
         "       n1 | ready",
         "   1. crash-at n6 1 keep",
-        "   2. write n1 1",
+        "   2. call n1 0",
         "       n6 | \u{fffd}[2J<b>\tbye\u{fffd}    9. heal",
         "       Crash(i = n6)",
         "   3. upgrade n6",
@@ -196,9 +196,9 @@ fn the_text_has_the_output_only_on_request() {
 
 #[test]
 fn the_output_before_a_panic_belongs_to_its_choice() {
-    let (out, _, _) = replay("heal\nread n1", "--format=verbose");
+    let (out, _, _) = replay("heal\ncall n1 1", "--format=verbose");
     assert!(
-        out.contains("2. read n1\n       n6 | last words\n       client | no reply\n"),
+        out.contains("2. call n1 1\n       n6 | last words\n       client | no reply\n"),
         "{out}"
     );
 }
@@ -227,7 +227,7 @@ fn the_page_has_the_escaped_output() {
 /// Returns the text file of a failure, as it would be with this program and this processor.
 fn stored_failure(program: &str, processor: &str) -> String {
     let folder = Folder::new();
-    let file = folder.file("schedule", b"read n1");
+    let file = folder.file("schedule", b"call n1 1");
     run_servers(&format!("minimize {file}"));
 
     let text = fs::read_to_string(format!("{file}.min.txt")).unwrap();
@@ -242,7 +242,7 @@ fn a_failure_that_vanishes_on_another_processor_is_not_fixed() {
         ("v0", "Z80", Exit::Success),
         ("v1", "Z80", Exit::Success),
     ] {
-        let passing = stored_failure(program, processor).replace("read n1", "heal");
+        let passing = stored_failure(program, processor).replace("call n1 1", "heal");
         for format in ["text", "html", "events"] {
             let (_, err, exit) = replay(&passing, &format!("--format={format}"));
             assert_eq!(exit, expected, "{format}: {err}");

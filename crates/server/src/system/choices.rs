@@ -1,7 +1,7 @@
 //! Applies the choices of a schedule to the cluster.
 
 use modelfuzz_core::cluster::System;
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::schedule::{Call, Choice, LinkRef, NodeRef, Unsynced};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::MILLISECOND;
@@ -21,10 +21,8 @@ impl Servers {
             Choice::Timeout { node } => self.time_out(node, trace),
             Choice::INSTANT => self.deliver_all(trace),
             Choice::Tick { node, count } => self.tick(node, count, trace),
-            // The clients of servers only call operations.
-            Choice::Write { .. } | Choice::Read { .. } => None,
             Choice::Call { node, call } => self.call(node, call, trace),
-            Choice::Partition { sides } => self.partition(sides),
+            Choice::Partition { side } => self.partition(side),
             Choice::Heal => self.heal(trace),
             // A cluster file has no options that vary.
             Choice::Configure(_) => None,
@@ -90,7 +88,7 @@ impl Servers {
     }
 
     fn deliver_all(&mut self, trace: &mut Trace) -> Option<Choice> {
-        self.pick_link(LinkRef(0), |_, _| true)?;
+        self.pick_link(LinkRef::ANY, |_, _| true)?;
         self.cluster.operate(0, trace);
         Some(Choice::INSTANT)
     }
@@ -153,9 +151,15 @@ impl Servers {
     fn call(&mut self, node: NodeRef, call: Call, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
 
+        let clients = &mut self.cluster.clients;
+        let mut done = clients.call(id, Call { count: 1, ..call }, trace)?;
+        while done.count < call.count && clients.call(id, done, trace).is_some() {
+            done.count += 1;
+        }
+
         Some(Choice::Call {
             node: NodeRef::to(id),
-            call: self.cluster.clients.call(id, call, trace)?,
+            call: done,
         })
     }
 
@@ -191,17 +195,14 @@ impl Servers {
         }
     }
 
-    fn partition(&mut self, sides: u8) -> Option<Choice> {
-        // `sides` has one bit for each node. The bits of nodes that do not exist are cleared.
-        let all_nodes = u8::MAX >> (8 - self.nodes().min(8));
-        let sides = sides & all_nodes;
-        let has_one_side = sides == 0 || sides == all_nodes;
-        if has_one_side || self.cluster.network.sides == Some(sides) {
+    fn partition(&mut self, side: NodeSet) -> Option<Choice> {
+        let side = side.resolve(self.nodes())?;
+        if self.cluster.network.partition == Some(side) {
             return None;
         }
 
-        self.cluster.network.sides = Some(sides);
-        Some(Choice::Partition { sides })
+        self.cluster.network.partition = Some(side);
+        Some(Choice::Partition { side })
     }
 
     fn heal(&mut self, trace: &mut Trace) -> Option<Choice> {

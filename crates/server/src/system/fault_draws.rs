@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! crash-at n1 2 keep
-//! write n1 1
+//! call n1 put
 //! ```
 //!
 //! A fault of the disk matters only while the node writes, and `heal` soon cancels the fault. So
@@ -117,7 +117,7 @@ fn with_number(fault: Fault, number: usize) -> Choice {
 
 fn write(node: NodeRef, count: usize) -> Choice {
     let count = u8::try_from(count).expect("a count is at most 8");
-    Choice::Write { node, count }
+    Choice::calls(node, count)
 }
 
 fn crash(node: NodeRef, rng: &mut Rng) -> Choice {

@@ -161,7 +161,7 @@ impl System for Servers {
             damaged: cluster.damaged_nodes(),
             refusing: cluster.refusing_nodes(),
             new_nodes: cluster.new_nodes.clone(),
-            partition: cluster.network.sides,
+            partition: cluster.network.partition,
             time: Time::ClusterTicks(Duration::from_millis(self.file.tick.into())),
         }
     }

@@ -32,7 +32,7 @@ const SLOW: u32 = 5000;
 /// The time between a write and the next look at the cluster. A slower write counts later.
 const WRITE_TIME: u32 = 100;
 
-/// The number of nodes that the experiments use. A partition can cut off only these nodes alone.
+/// The experiments use at most this many nodes, which keeps them short in a large cluster.
 const MAX_NODES: u8 = 8;
 
 /// The maximum number of timeouts in a row that a schedule is likely to have for one node.
@@ -183,7 +183,7 @@ impl Experiments<'_> {
         usual: &BTreeSet<String>,
     ) -> Result<Option<Reaction>, String> {
         self.reset();
-        if !self.apply(Choice::Partition { sides: 1 << node.0 })? {
+        if !self.apply(Choice::isolate(node))? {
             return Ok(None);
         }
 

@@ -66,7 +66,7 @@ struct Servers {
 enum Bug {
     #[default]
     None,
-    /// The bug needs `crash-at n1 2 keep`, `write n1` and `restart n1`.
+    /// The bug needs `crash-at n1 2 keep`, `call n1 0` and `restart n1`.
     HalfRecord,
     /// The bug needs any crash after the start of a write, and a restart.
     AnyCrash,
@@ -110,12 +110,13 @@ impl Servers {
         let is_possible = |id: NodeId| match table().word(kind) {
             "crash-at" => true,
             "restart" | "upgrade" => self.nodes[id.index()].is_down,
-            "duplicate" | "reorder" => false,
             _ => !self.nodes[id.index()].is_down,
         };
-        let operand = choice.operand_mut()?;
-        let id = NodeRef(*operand).resolve(NODES, is_possible)?;
-        *operand = id.0;
+        let Some(operand) = choice.node_mut() else {
+            return (!["duplicate", "reorder"].contains(&word(choice))).then_some(choice);
+        };
+        let id = operand.resolve(NODES, is_possible)?;
+        *operand = NodeRef::to(id);
 
         let node = &mut self.nodes[id.index()];
         let was_down = node.is_down;
@@ -124,9 +125,9 @@ impl Servers {
                 node.crash_at = Some((fault.number as u8, fault.variant))
             }
             ("crash" | "tear", _) => node.is_down = true,
-            (_, Choice::Write { count, .. }) => {
+            (_, Choice::Call { call, .. }) => {
                 node.has_written = true;
-                let crash = (0..count).find_map(|_| node.operate());
+                let crash = (0..call.count).find_map(|_| node.operate());
                 node.has_half_record = crash == Some((2, KEEP));
                 node.has_restarted = false;
             }
@@ -386,7 +387,8 @@ fn variants_of_crashes_cause_few_additional_restarts() {
 
 #[test]
 fn no_node_crashes_again_while_the_cluster_heals() {
-    let schedule = "crash-at n1 1 lose\nwrite n1\ncrash n2 lose\ncrash n3 lose\ncrash-at n3 1 keep";
+    let schedule =
+        "crash-at n1 1 lose\ncall n1 0\ncrash n2 lose\ncrash n3 lose\ncrash-at n3 1 keep";
     let mut execution = execution(&servers(Bug::None, &[]));
     let schedule = TextFormat::from(table()).parse(schedule).unwrap();
     assert_eq!(execution.run(&schedule, &mut ()), Ok(()));
@@ -418,14 +420,14 @@ fn minimized(bug: Bug, schedule: &str) -> String {
 
 #[test]
 fn the_minimiser_keeps_only_the_optional_choices_that_a_bug_needs() {
-    let schedule = "jump n1 -3; crash-at n1 6 keep; tear n2 4; write n1 2; slow n3 2; upgrade n1";
+    let schedule = "jump n1 -3; crash-at n1 6 keep; tear n2 4; call n1 0 x2; slow n3 2; upgrade n1";
 
     assert_eq!(
         minimized(Bug::HalfRecord, schedule),
-        "crash-at n1 2 keep; write n1 1; restart n1"
+        "crash-at n1 2 keep; call n1 0; restart n1"
     );
     assert_eq!(
         minimized(Bug::AnyCrash, schedule),
-        "write n1 1; crash n1 lose; restart n1"
+        "call n1 0; crash n1 lose; restart n1"
     );
 }

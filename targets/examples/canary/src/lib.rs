@@ -26,7 +26,7 @@ pub fn simulation() -> Simulation<Register> {
     .injected_bugs(injected_bugs::NAMES)
     .spec(spec)
     // The registers have no clocks and no clients.
-    .unused(&[ChoiceKind::Tick, ChoiceKind::Write])
+    .unused(&[ChoiceKind::Tick, ChoiceKind::Call])
 }
 
 fn spec(_: &Options) -> Result<SpecFiles, TargetError> {

@@ -2,7 +2,7 @@
 
 use etcd_raft_target::{CONTEXTS_NAME_READS, IS_BUILT, simulation};
 use modelfuzz_testkit::{
-    check_determinism, check_sizes, failure, is_built, options, recorded_schedule,
+    check_determinism, check_sizes, failure, is_built, options, parse_schedule, recorded_schedule,
 };
 
 const GO: &str = "Go 1.26 or newer";
@@ -34,9 +34,8 @@ fn the_system_is_deterministic() {
 #[test]
 fn an_old_heartbeat_response_confirms_a_read_only_in_old_releases() {
     if is_built(IS_BUILT, GO) {
-        let schedule = include_str!("../../../../benches/known_bugs/schedules/B4.txt")
-            .parse()
-            .unwrap();
+        let text = include_str!("../../../../benches/known_bugs/schedules/B4.txt");
+        let schedule = parse_schedule(&simulation(), text);
         let signature = failure(
             &simulation(),
             &schedule,

@@ -1,6 +1,6 @@
 //! A known bug of the crate, and a panic that tokio would hide.
 
-use modelfuzz_testkit::{failure, options, recorded_schedule};
+use modelfuzz_testkit::{failure, options, parse_schedule, recorded_schedule};
 use openraft_target::simulation;
 
 /// README.md describes the bug.
@@ -34,13 +34,17 @@ fn late_entries_of_an_old_leader_lose_a_write() {
 #[test]
 fn a_panic_of_a_task_is_found() {
     let round_trip = "deliver n1->n2 8\ndeliver n2->n1 8\n";
-    let schedule = format!("timeout n1\n{0}{0}write n1\n{0}{0}", round_trip);
+    let schedule = format!("timeout n1\n{0}{0}call n1 write\n{0}{0}", round_trip);
     let options = options(
         &simulation(),
         &["inject=apply_panics", "model=off", "oracles=none"],
     );
 
-    let signature = failure(&simulation(), &schedule.parse().unwrap(), &options);
+    let signature = failure(
+        &simulation(),
+        &parse_schedule(&simulation(), &schedule),
+        &options,
+    );
     let signature = signature.unwrap();
     assert!(
         signature.starts_with("crash: panic at apply.rs:"),

@@ -2,12 +2,12 @@
 
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
-use modelfuzz_testkit::{failure, options, recorded_schedule};
+use modelfuzz_testkit::{failure, options, parse_schedule, recorded_schedule};
 use raft_rs_target::simulation;
 
 /// Runs a schedule, whose choices are separated by line breaks or semicolons.
 fn signature(schedule: &str, changes: &[&str]) -> Option<String> {
-    let schedule = schedule.replace("; ", "\n").parse().unwrap();
+    let schedule = parse_schedule(&simulation(), &schedule.replace("; ", "\n"));
     failure(&simulation(), &schedule, &options(&simulation(), changes))
 }
 
@@ -71,10 +71,10 @@ fn one_response_completes_a_transfer_and_ends_a_joint_consensus() {
     let schedule = "timeout n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; \
                     deliver n2->n1; deliver n2->n3 3; timeout n1; deliver n1->n2 2; \
                     deliver n2->n1; timeout n1; deliver n2->n1; deliver n1->n3 3; \
-                    deliver n3->n1 3; deliver n1->n2 3; deliver n1->n3; write n1 2; \
+                    deliver n3->n1 3; deliver n1->n2 3; deliver n1->n3; call n1 write x2; \
                     deliver n3->n1; deliver n1->n3 2; deliver n3->n1 2; deliver n1->n3 2; \
                     timeout n3; deliver n3->n2 4; deliver n2->n3; deliver n3->n2; deliver n2->n3; \
-                    timeout n3; deliver n3->n2 2; deliver n2->n3 2; deliver n3->n2 2; write n3; \
+                    timeout n3; deliver n3->n2 2; deliver n2->n3 2; deliver n3->n2 2; call n3 write; \
                     deliver n2->n3 2";
     let parts = [
         "pre-vote=on",
@@ -104,7 +104,7 @@ fn an_election_without_pre_votes() {
 #[test]
 fn a_leadership_transfer_to_a_node_that_lacks_entries() {
     // The third write asks for the transfer. n2 has not received the first two.
-    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; write n1 3";
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; call n1 write x3";
     let expected = "conformance: SendTimeoutNow needs matchIndex[i][j] = Len(log[i])";
     check_injected("hasty_transfer", "transfer=on", schedule, expected);
 }
@@ -112,7 +112,7 @@ fn a_leadership_transfer_to_a_node_that_lacks_entries() {
 #[test]
 fn a_snapshot_that_lacks_a_write() {
     // n1 and n2 continue without n3, which then answers a heartbeat.
-    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; write n1 4; \
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; call n1 write x4; \
                     deliver n1->n2 5; deliver n2->n1 5; deliver n1->n2 5; deliver n2->n1 5; \
                     drop n1->n3 8; tick n1 3; deliver n1->n3; deliver n3->n1";
     let expected = "conformance: SendSnapshot needs m = SnapshotRequest(i, m.mdest, m.mlastIndex)";
@@ -123,7 +123,7 @@ fn a_snapshot_that_lacks_a_write() {
 fn a_node_that_does_not_remove_a_member() {
     // The fourth write removes n2. The leader commits and applies it.
     let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; \
-                    write n1 4; deliver n1->n2 8; deliver n2->n1 8";
+                    call n1 write x4; deliver n1->n2 8; deliver n2->n1 8";
     let expected = "conformance: ApplyChange needs members = MembersAt(log[i], k)";
     check_injected("wrong_change", "membership=on", schedule, expected);
 }
@@ -132,7 +132,7 @@ fn a_node_that_does_not_remove_a_member() {
 fn a_change_of_members_without_joint_consensus() {
     // The second write removes n1. The leader commits and applies it.
     let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; \
-                    write n1 2; deliver n1->n2 8; deliver n2->n1 8";
+                    call n1 write x2; deliver n1->n2 8; deliver n2->n1 8";
     let expected = "conformance: ApplyChangeOfHalves needs outgoing = c.outgoing";
     check_injected("skip_joint", "membership=joint", schedule, expected);
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Domain, Operation};
-use modelfuzz_core::schedule::{Call, Choice, ChoiceKind, NodeRef};
+use modelfuzz_core::schedule::{Call, Choice, NodeRef};
 use modelfuzz_core::trace::{Event, Fields, OBSERVATION, Value};
 use modelfuzz_core::{Profile, TargetError};
 use modelfuzz_tla::shorten;
@@ -70,7 +70,7 @@ pub(in crate::execution) fn select_operations(
 
     // The user has turned these operations off.
     positions.retain(|position| {
-        let choice = call(profile, *position, NodeId(0), 0);
+        let choice = call(*position, NodeId(0), 0);
         operations[*position].weight > 0
             && !profile.left_out.contains(choice)
             && !profile.unused.contains(&choice.kind())
@@ -96,20 +96,12 @@ fn is_read(operation: &Operation) -> bool {
 }
 
 /// Returns a call of an operation. Its first argument has the value at the position `first`.
-pub(super) fn call(profile: &Profile, operation: usize, node: NodeId, first: usize) -> Choice {
+pub(super) fn call(operation: usize, node: NodeId, first: usize) -> Choice {
     let node = NodeRef::to(node);
-    if profile.has_predefined_calls() {
-        return if profile.operations[operation].name == ChoiceKind::Write.word() {
-            Choice::Write { node, count: 1 }
-        } else {
-            Choice::Read { node }
-        };
-    }
-
     let call = Call {
-        number: 0,
         operation: operation as u8,
         arguments: [first as u8, 0, 0, 0],
+        ..Call::default()
     };
     Choice::Call { node, call }
 }
@@ -285,7 +277,7 @@ impl StablePhase<'_> {
             }
 
             self.attempts.calling = Some((operation, node));
-            let has_effect = self.apply(call(&self.execution.profile, operation, node, key))?;
+            let has_effect = self.apply(call(operation, node, key))?;
             self.attempts.calling = None;
             if !has_effect {
                 return Ok(false);

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use modelfuzz_core::cluster::Time;
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::schedule::{Choice, NodeRef};
 
 use super::StablePhase;
@@ -20,7 +20,7 @@ pub(super) struct Outage {
     /// The smaller side of the partition.
     cut_off: Vec<NodeId>,
     /// The operand of the choice `partition`.
-    sides: Option<u8>,
+    side: Option<NodeSet>,
 }
 
 impl Outage {
@@ -63,11 +63,11 @@ impl StablePhase<'_> {
         let status = self.execution.system.status();
         let mut outage = Outage::default();
 
-        if let Some(sides) = status.partition {
-            let cut_off = smaller_side(sides, self.execution.nodes());
+        if let Some(side) = status.partition {
+            let cut_off = smaller_side(side, self.execution.nodes());
             if self.tolerates(&cut_off)? {
                 outage.cut_off = cut_off;
-                outage.sides = Some(sides);
+                outage.side = Some(side);
             }
         }
 
@@ -101,8 +101,8 @@ impl StablePhase<'_> {
         // `heal` comes first, because it cancels delayed crashes. Otherwise, a node could crash
         // again while it restarts.
         self.apply(Choice::Heal)?;
-        if let Some(sides) = self.outage.sides {
-            self.apply(Choice::Partition { sides })?;
+        if let Some(side) = self.outage.side {
+            self.apply(Choice::Partition { side })?;
         }
 
         // Until servers have run, the state of the spec may be the state from before the faults.
@@ -139,11 +139,11 @@ impl StablePhase<'_> {
     }
 }
 
-/// Lists the nodes on the smaller side of a partition. `n9` shares the bit of `n1`.
-fn smaller_side(sides: u8, nodes: u8) -> Vec<NodeId> {
+/// Lists the nodes on the smaller side of a partition.
+fn smaller_side(side: NodeSet, nodes: u8) -> Vec<NodeId> {
     let (ones, zeros): (Vec<NodeId>, Vec<NodeId>) = (0..nodes)
         .map(NodeId)
-        .partition(|node| (sides >> (node.0 % 8)) & 1 == 1);
+        .partition(|node| side.contains(*node));
 
     if ones.len() <= zeros.len() {
         ones

@@ -53,13 +53,7 @@ impl StablePhase<'_> {
 
         for (position, operation) in profile.operations.iter().enumerate() {
             if operation.weight > 0 {
-                choices.extend(all_nodes().map(|node| call(profile, position, node, 0)));
-            }
-        }
-        // Systems without operations may still react to `write` and `read`.
-        if profile.operations.is_empty() {
-            for node in all_nodes().map(NodeRef::to) {
-                choices.extend([Choice::Write { node, count: 1 }, Choice::Read { node }]);
+                choices.extend(all_nodes().map(|node| call(position, node, 0)));
             }
         }
 
@@ -67,7 +61,7 @@ impl StablePhase<'_> {
             choices.push(Choice::Timeout { node });
         }
 
-        let link = LinkRef(0);
+        let link = LinkRef::ANY;
         choices.extend([Choice::Duplicate { link }, Choice::Drop { link, count: 1 }]);
         for node in all_nodes().map(NodeRef::to) {
             let unsynced = Unsynced::Kept;

@@ -71,7 +71,7 @@ impl Recorded {
             ..Options::default()
         };
         let mut execution = Execution::new(self, &options).unwrap();
-        let schedule = "write n1".parse().unwrap();
+        let schedule = "call n1 0".parse().unwrap();
 
         let first = execution.run(&schedule, &mut ());
         assert_eq!(execution.run(&schedule, &mut ()), first);

@@ -186,12 +186,9 @@ impl Rounds {
         self.round.deliveries_left = rng.within(2 * peers, FOCUS_DELIVERIES_PER_PEER * peers);
 
         let kind = match one_of(
-            [ChoiceKind::Timeout, ChoiceKind::Crash, ChoiceKind::Write],
+            [ChoiceKind::Timeout, ChoiceKind::Crash, ChoiceKind::Call],
             rng,
         ) {
-            ChoiceKind::Write if self.kinds.contains(&ChoiceKind::Read) && rng.percent(50) => {
-                ChoiceKind::Read
-            }
             kind if self.kinds.contains(&kind) => kind,
             _ => ChoiceKind::Timeout,
         };
@@ -279,11 +276,10 @@ impl Rounds {
                 return;
             }
             ChoiceKind::Crash => return self.crash(rng),
-            ChoiceKind::Write => (
-                rng.below(self.settings.max_writes) as u8,
-                self.settings.forward_write_percent,
+            ChoiceKind::Call => (
+                rng.below(self.settings.max_calls) as u8,
+                self.settings.forward_percent,
             ),
-            ChoiceKind::Read => (rng.byte(), self.settings.forward_read_percent),
             _ => (rng.byte(), 0),
         };
 

@@ -26,11 +26,9 @@ pub struct Settings {
     pub restart_percent: u8,
     /// The weight with which each supported kind begins the other rounds.
     pub weights: Vec<u32>,
-    pub max_writes: usize,
-    /// The percentage of writes that go to any node of the group. This node may forward the write.
-    pub forward_write_percent: u8,
-    /// The same percentage for reads.
-    pub forward_read_percent: u8,
+    pub max_calls: usize,
+    /// The percentage of calls that go to any node of the group. This node may forward the call.
+    pub forward_percent: u8,
     pub crashes: Crashes,
 
     pub max_deliveries_per_peer: usize,
@@ -84,9 +82,8 @@ impl Settings {
                 .iter()
                 .map(|kind| draw_weight(*kind, kinds, rng))
                 .collect(),
-            max_writes: one_of([1, 2, 4, 8], rng),
-            forward_write_percent: one_of([0, 0, 50], rng),
-            forward_read_percent: one_of([0, 0, 30], rng),
+            max_calls: one_of([1, 2, 4, 8], rng),
+            forward_percent: one_of([0, 0, 50], rng),
             crashes: one_of(
                 [
                     Crashes::AnyNode,
@@ -119,8 +116,7 @@ impl Settings {
 fn draw_weight(kind: ChoiceKind, kinds: &Kinds, rng: &mut Rng) -> u32 {
     match kind {
         ChoiceKind::Timeout => one_of([5, 10, 20, 40], rng),
-        ChoiceKind::Write => one_of([20, 40, 80, 160], rng),
-        ChoiceKind::Read => one_of([0, 10, 20, 40, 80, 80], rng),
+        ChoiceKind::Call => one_of([40, 80, 120, 200], rng),
         ChoiceKind::Deliver => one_of([2, 5, 10, 20], rng),
         ChoiceKind::Tick => one_of([0, 0, 0, 10, 40], rng),
         ChoiceKind::Crash => one_of([0, 0, 5, 10, 20], rng),

@@ -104,15 +104,10 @@ fn drawn_kinds(unused: &[ChoiceKind]) -> BTreeSet<ChoiceKind> {
 #[test]
 fn rounds_draw_only_the_faults_and_requests_that_the_target_supports() {
     let all = drawn_kinds(&[]);
-    for kind in [
-        ChoiceKind::Duplicate,
-        ChoiceKind::Crash,
-        ChoiceKind::Read,
-        ChoiceKind::Write,
-    ] {
+    for kind in [ChoiceKind::Duplicate, ChoiceKind::Crash, ChoiceKind::Call] {
         assert!(all.contains(&kind), "{kind:?}");
 
-        let unused = [ChoiceKind::Call, kind];
+        let unused = [kind];
         assert!(!drawn_kinds(&unused).contains(&kind), "{kind:?}");
     }
 }
@@ -137,11 +132,10 @@ fn after_a_focus_its_node_acts_first_and_can_hear_the_sender() {
     }
 
     let expected = [
+        "call n5 0",
         "crash n5 keep, restart n5, timeout n5",
         "crash n5 lose, restart n5, timeout n5",
-        "read n5",
         "timeout n5",
-        "write n5 1",
     ];
     assert_eq!(Vec::from_iter(beginnings), expected);
 }
@@ -169,9 +163,9 @@ fn a_write_goes_to_the_acting_node_or_to_another_node_of_its_group() {
     for _ in 0..1000 {
         rounds.begin(0, None, &mut rng);
         rounds.round.group = vec![NodeId(3), NodeId(1)];
-        rounds.act(ChoiceKind::Write, &mut rng);
+        rounds.act(ChoiceKind::Call, &mut rng);
 
-        let Some(Choice::Write { node, .. }) = rounds.rest.pop() else {
+        let Some(Choice::Call { node, .. }) = rounds.rest.pop() else {
             panic!("the round must begin with the write");
         };
         writes[usize::from(node.0)] += 1;

@@ -210,11 +210,15 @@ impl Cause {
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_core::operation::{Operation, Operations};
+
     use super::*;
 
     fn failing(text: &str) -> Failing {
-        let schedule: Schedule = text.replace("; ", "\n").parse().unwrap();
-        Failing::new(&schedule, &schedule.0, &TextFormat::default())
+        let format =
+            TextFormat::from(Operations::new([Operation::write(), Operation::read()]).unwrap());
+        let schedule = format.parse(&text.replace("; ", "\n")).unwrap();
+        Failing::new(&schedule, &schedule.0, &format)
     }
 
     fn stored(text: &str) -> Stored {
@@ -224,18 +228,20 @@ mod tests {
     #[test]
     fn a_further_schedule_lacks_something_of_each_minimised_schedule() {
         let mut cause = Cause::new("lost");
-        cause.stored = vec![stored("write n1 1; read n1; crash n1 lose")];
+        cause.stored = vec![stored("call n1 write; call n1 read; crash n1 lose")];
 
-        assert!(!cause.offer(&failing("crash n2 lose; read n3; heal; write n2 4")));
-        assert!(cause.offer(&failing("write n1 1; crash n1 lose")));
-        assert!(cause.offer(&failing("write n1 1; partition {n1}; read n1")));
-        assert!(cause.offer(&failing("write n1 1; partition {n1}")));
+        assert!(!cause.offer(&failing(
+            "crash n2 lose; call n3 read; heal; call n2 write x4"
+        )));
+        assert!(cause.offer(&failing("call n1 write; crash n1 lose")));
+        assert!(cause.offer(&failing("call n1 write; partition {n1}; call n1 read")));
+        assert!(cause.offer(&failing("call n1 write; partition {n1}")));
 
         // The minimiser shows that the first failure needs no read.
-        cause.stored = vec![stored("write n1 1; crash n1 lose")];
+        cause.stored = vec![stored("call n1 write; crash n1 lose")];
 
         let next = cause.take_waiting().unwrap();
-        assert_eq!(next.schedule().to_string(), "write n1 1\npartition {n1}");
+        assert_eq!(next.schedule().to_string(), "call n1 0\npartition {n1}");
         assert!(cause.take_waiting().is_none());
     }
 
@@ -243,26 +249,34 @@ mod tests {
     fn a_schedule_that_is_minimised_to_an_earlier_one_is_not_listed() {
         let mut cause = Cause::new("stale");
         cause.stored = vec![
-            stored("write n1 1; read n2"),
-            stored("write n1 1; partition {n1}"),
-            stored("read n1; crash n1 lose; partition {n1}"),
+            stored("call n1 write; call n2 read"),
+            stored("call n1 write; partition {n1}"),
+            stored("call n1 read; crash n1 lose; partition {n1}"),
         ];
 
-        cause.set_minimized(1, "second".to_owned(), failing("write n2 1; read n1"));
-        cause.set_minimized(2, "third".to_owned(), failing("read n1; crash n1 lose"));
+        cause.set_minimized(
+            1,
+            "second".to_owned(),
+            failing("call n2 write; call n1 read"),
+        );
+        cause.set_minimized(
+            2,
+            "third".to_owned(),
+            failing("call n1 read; crash n1 lose"),
+        );
 
         let paths = Vec::from_iter(cause.listed().map(|stored| stored.path.as_str()));
         assert_eq!(paths, ["", "third"]);
-        assert!(!cause.offer(&failing("write n3 1; partition {n2}")));
-        assert!(cause.offer(&failing("write n3 1; partition {n2}; crash n1 lose")));
+        assert!(!cause.offer(&failing("call n3 write; partition {n2}")));
+        assert!(cause.offer(&failing("call n3 write; partition {n2}; crash n1 lose")));
     }
 
     #[test]
     fn the_number_of_stored_schedules_has_a_limit() {
         let mut cause = Cause::new("lost");
-        assert!(cause.offer(&failing("read n1")));
+        assert!(cause.offer(&failing("call n1 read")));
 
-        cause.stored = Vec::from_iter((0..MAX_LISTED).map(|_| stored("write n1 1")));
+        cause.stored = Vec::from_iter((0..MAX_LISTED).map(|_| stored("call n1 write")));
         assert!(cause.take_waiting().is_none());
     }
 }

@@ -5,9 +5,9 @@ use super::*;
 
 const DESCRIPTION: &str = "# modelfuzz schedule, format 1\n# target toy\n# options --nodes=4\n";
 
-/// The bytes of `heal` and of `write n2 1`.
+/// The bytes of `heal` and of `call n2 0`.
 const HEAL: [u8; 8] = [0xb0, 0, 0, 0, 0, 0, 0, 0];
-const WRITE: [u8; 8] = [0x61, 1, 0, 0, 0, 0, 0, 0];
+const WRITE: [u8; 8] = [0xc1, 1, 0, 0, 0, 0, 0, 0];
 
 /// Creates a folder for a test, and returns the folder and a prefix for artifacts.
 fn folder() -> (TempDir, String) {
@@ -104,7 +104,7 @@ fn only_the_inputs_of_dead_processes_are_recovered() {
     assert_eq!(fs::read(&path).unwrap(), WRITE);
     assert_eq!(
         fs::read_to_string(format!("{path}.txt")).unwrap(),
-        format!("{DESCRIPTION}write n2 1\n")
+        format!("{DESCRIPTION}call n2 0\n")
     );
     assert!(
         messages[0].contains(&format!("modelfuzz replay toy {path}.txt\n")),

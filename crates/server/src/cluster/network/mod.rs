@@ -6,7 +6,7 @@ mod timers;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_loader::protocol::{Connection, Port, node_of};
 
 use tcp::Socket;
@@ -87,8 +87,8 @@ pub(crate) struct Network {
     servers: u8,
     /// The connection that delivers next, if this is not the one with the oldest packet.
     preferred: Option<End>,
-    /// The current partition: one bit for the side of each node.
-    pub sides: Option<u8>,
+    /// One side of the current partition.
+    pub partition: Option<NodeSet>,
     /// The links that are cut in one direction, as sender and receiver.
     pub cut_links: BTreeSet<(NodeId, NodeId)>,
     /// The links from and to the client program whose packets wait.
@@ -116,13 +116,7 @@ impl Network {
         if self.cut_links.contains(&(from, to)) || self.powered_off.contains(&to) {
             return true;
         }
-        let Some(sides) = self.sides else {
-            return false;
-        };
-
-        // There are only eight bits, so the ninth node is on the side of the first node.
-        let side = |id: NodeId| (sides >> (id.0 % 8)) & 1;
-        side(from) != side(to)
+        self.partition.is_some_and(|side| side.separates(from, to))
     }
 
     /// Returns whether a packet from one node would reach another node now.
@@ -138,7 +132,7 @@ impl Network {
 
     /// Ends the partition and each `cut`. Returns whether there was one.
     pub(crate) fn heal(&mut self) -> bool {
-        self.sides.take().is_some() | !std::mem::take(&mut self.cut_links).is_empty()
+        self.partition.take().is_some() | !std::mem::take(&mut self.cut_links).is_empty()
     }
 
     /// Returns whether packets between a server and the client program wait.
