@@ -16,12 +16,12 @@ use std::process::Command;
 const ORDER_PACKAGE: &str = "modelfuzz/order";
 
 fn main() {
-    println!("cargo:rerun-if-changed=../../sdk/go");
+    println!("cargo:rerun-if-changed=../../../sdk/go");
     println!("cargo:rerun-if-env-changed=PATH");
     println!("cargo:rustc-check-cfg=cfg(go)");
 
     // The Go that `.ci/setup` installs is the second choice.
-    let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/go/bin/go");
+    let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/tools/go/bin/go");
     let mut built = build(Path::new("go"));
     if built.is_err() && installed.is_file() {
         built = build(&installed);

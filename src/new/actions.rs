@@ -5,7 +5,7 @@ mod operator;
 #[cfg(test)]
 mod tests;
 
-use modelfuzz_core::cluster::EVENTS as CLUSTER_EVENTS;
+use modelfuzz_simulator::EVENTS as CLUSTER_EVENTS;
 use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Pattern};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::Value;

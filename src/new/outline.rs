@@ -8,9 +8,9 @@ pub mod tests;
 
 use std::path::{Path, PathBuf};
 
+use modelfuzz_bridge::node_value;
 use modelfuzz_core::Options;
 use modelfuzz_engine::model::Model;
-use modelfuzz_engine::values::node_value;
 use modelfuzz_quint::QuintSpec;
 use modelfuzz_runner::{CommandError, folder, name, not_there, regular};
 use modelfuzz_tla::ast::Module;

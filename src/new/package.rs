@@ -25,11 +25,14 @@ const GO_RUNTIME: [&str; 5] = [
 ];
 
 /// The packages of the library that a test compiles.
-const LIBRARY: [&str; 6] = [
+const LIBRARY: [&str; 9] = [
     "modelfuzz",
+    "modelfuzz-bridge",
     "modelfuzz-core",
     "modelfuzz-engine",
+    "modelfuzz-history",
     "modelfuzz-report",
+    "modelfuzz-simulator",
     "modelfuzz-syntax",
     "modelfuzz-tla",
 ];

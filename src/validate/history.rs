@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use modelfuzz_core::{Api, ApiSpec, Consistency};
-use modelfuzz_engine::history::shipped;
+use modelfuzz_history::shipped;
 use modelfuzz_report::printable;
 use modelfuzz_runner::{CommandError, Console, Progress};
 use modelfuzz_validate::{HistorySettings, HistoryValidator, Log, LogReport};

@@ -15,7 +15,7 @@ use std::sync::mpsc;
 use std::thread;
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_engine::history::shipped;
+use modelfuzz_history::shipped;
 use modelfuzz_report::create;
 use modelfuzz_runner::{CommandError, Console, Progress, creatable};
 use modelfuzz_tla::{LoadError, Spec, load_modules};

@@ -1,10 +1,10 @@
 //! A small system. A node becomes a primary when its timeout expires, and copies all writes to the
 //! other nodes.
 
-use modelfuzz_core::cluster::{Boot, Context, Durable, Node};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Request};
 use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_simulator::{Boot, Context, Durable, Node};
 
 /// The contents of a disk: all written values, in order.
 #[derive(Debug, Default)]

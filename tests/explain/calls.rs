@@ -8,7 +8,7 @@ use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Api, ApiSpec};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{Failure, Signature};
-use modelfuzz_engine::history::{Checker, History, Verdict};
+use modelfuzz_history::{Checker, History, Verdict};
 use modelfuzz_report::{Explanation, Recording, Subject, html, text, text_with_output};
 
 use crate::page::{attribute, open, tags};

@@ -19,7 +19,7 @@ static BUCKETS: [[OnceLock<Box<str>>; 4]; 1 << BUCKET_BITS] =
     [const { [const { OnceLock::new() }; 4] }; 1 << BUCKET_BITS];
 
 /// Returns the permanent copy of a string, or a new copy if the table has no room for the string.
-pub(crate) fn intern(text: &str) -> Text {
+pub fn intern(text: &str) -> Text {
     if (1..=MAX_BYTES).contains(&text.len()) {
         for slot in &BUCKETS[bucket(text.as_bytes())] {
             let stored: &'static str = slot.get_or_init(|| text.into());
@@ -32,7 +32,7 @@ pub(crate) fn intern(text: &str) -> Text {
 }
 
 /// Returns the permanent copy of a text of any length. Use it only for the fixed texts of a system.
-pub(crate) fn permanent(text: &str) -> &'static str {
+pub fn permanent(text: &str) -> &'static str {
     static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
 
     let mut texts = TEXTS.lock().expect("no code panics with this lock");

@@ -1,19 +1,19 @@
-//! The simulated cluster, and the interface between the engine of modelfuzz and its kinds of system.
+//! Schedules, events, and the traits that connect the engine to a system under test.
 //!
 //! Adapters do not import this crate. They use `Node` and `Simulation` from the crate `modelfuzz`,
 //! whose documentation has an example.
 //!
 //! The engine knows a system through two traits. [`Target`] describes the system and its specs, and
 //! [`cluster::System`] executes [choices](schedule::Choice) and reports [events](trace::Event).
-//! [`cluster::Cluster`] is the system for all nodes that run in the process of modelfuzz.
 
 mod api;
 pub mod assertion;
 pub mod cluster;
 mod description;
+pub mod environment;
 mod error;
 mod injected_bug;
-mod interned;
+pub mod interned;
 mod left_out;
 mod liveness;
 mod lossless;

@@ -159,19 +159,8 @@ pub fn declared(event: &Event, observations: &mut Vec<Observation>) {
 }
 
 /// Returns whether [`Observation`] has a variant with this name.
-pub(crate) fn exists(name: &str) -> bool {
+pub fn exists(name: &str) -> bool {
     parse_observation(name, &Fields(&[])).is_some()
-}
-
-/// Fails if the event is a call without the name of an operation.
-pub(crate) fn check_operation(event: &Event) -> Result<(), String> {
-    let is_call = event.name.strip_prefix(OBSERVATION) == Some("Called");
-    if is_call && !matches!(event.field("operation"), Some(Value::Str(_))) {
-        return Err(format!(
-            "no operation in {event}: expected a field `operation` with a string such as \"get\""
-        ));
-    }
-    Ok(())
 }
 
 /// Creates the variant with this name, or returns `None` if there is no such variant.

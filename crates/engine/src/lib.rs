@@ -49,7 +49,6 @@
 pub mod execution;
 pub mod failure;
 pub mod features;
-pub mod history;
 pub mod minimize;
 pub mod model;
 pub mod observer;
@@ -62,6 +61,5 @@ pub mod search;
 pub mod state_counter;
 pub mod totals;
 mod unknown_name;
-pub mod values;
 
 pub use unknown_name::UnknownName;

@@ -6,45 +6,9 @@ use modelfuzz_core::cluster::{Applied, Movement};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::trace::Event;
-use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
-use modelfuzz_tla::hash::stable64;
-use modelfuzz_tla::{Spec, State};
 
-use crate::history::Call;
-
-/// A state in the memory of the model. Most observers do not need its values, so a [`State`] is
-/// only created on request.
-#[derive(Clone, Copy)]
-pub struct ModelState<'a> {
-    evaluator: &'a FastEvaluator,
-    state: StateRef,
-}
-
-impl<'a> ModelState<'a> {
-    /// Refers to a state in the memory of an evaluator.
-    pub fn new(evaluator: &'a FastEvaluator, state: StateRef) -> ModelState<'a> {
-        ModelState { evaluator, state }
-    }
-
-    pub(crate) fn evaluator(self) -> &'a FastEvaluator {
-        self.evaluator
-    }
-
-    /// Returns the values of the variables.
-    pub(crate) fn values(self) -> &'a [Word] {
-        self.evaluator.values(self.state)
-    }
-
-    /// Returns a copy of the state.
-    pub fn to_state(self) -> State {
-        self.evaluator.export(self.state)
-    }
-
-    /// Returns the [fingerprint](State::fingerprint) of the state.
-    pub fn fingerprint(self) -> u64 {
-        self.evaluator.state_fingerprint(self.state)
-    }
-}
+pub use modelfuzz_bridge::ModelState;
+pub use modelfuzz_history::ApiVisit;
 
 /// A model state that an execution reached.
 #[derive(Clone, Copy)]
@@ -59,32 +23,6 @@ pub struct Visit<'a> {
     pub before: Option<ModelState<'a>>,
     /// This state.
     pub after: ModelState<'a>,
-}
-
-/// A state of the API spec, at the end of an order that explains the calls so far. If the spec
-/// has independent keys, the order has only the calls on one key.
-#[derive(Clone, Copy)]
-pub struct ApiVisit<'a> {
-    /// The call that has just begun, ended or received an item.
-    pub call: &'a Call,
-    pub(crate) spec: &'a Spec,
-    pub(crate) initial: ModelState<'a>,
-    pub(crate) state: ModelState<'a>,
-    /// The index of the variable `result`. Its value may come from another execution.
-    pub(crate) result: usize,
-}
-
-impl ApiVisit<'_> {
-    /// Returns a hash of all variables except `result`.
-    pub fn fingerprint(self) -> u64 {
-        let mut bytes = Vec::new();
-        for (index, value) in self.state.values().iter().enumerate() {
-            if index != self.result {
-                bytes.extend(self.state.evaluator.fingerprint(*value).to_le_bytes());
-            }
-        }
-        stable64(&bytes)
-    }
 }
 
 /// Observes an execution. All methods do nothing by default.

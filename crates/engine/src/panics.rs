@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 
 use modelfuzz_core::Owner;
-use modelfuzz_core::cluster::environment;
+use modelfuzz_core::environment;
 
 use crate::failure::{Failure, panicked};
 

@@ -3,7 +3,7 @@
 
 use std::panic::resume_unwind;
 
-use modelfuzz_core::cluster::environment;
+use modelfuzz_core::environment;
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::{Options, Target};
 

@@ -4,10 +4,11 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use modelfuzz_core::TargetError;
-use modelfuzz_core::cluster::foreign::ForeignCode;
-use modelfuzz_core::cluster::{NODES, System};
+use modelfuzz_core::cluster::System;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
+use modelfuzz_simulator::NODES;
+use modelfuzz_simulator::foreign::ForeignCode;
 
 use crate::machine::{Call, Machine, Snapshot};
 use crate::node::{Disk, find_mistake};

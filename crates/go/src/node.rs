@@ -4,11 +4,11 @@ use std::rc::Rc;
 
 use modelfuzz_core::CheckError;
 use modelfuzz_core::Owner;
-use modelfuzz_core::cluster::{Boot, Context, Durable, Links, Node, Restorable};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Request};
 use modelfuzz_core::schedule::Unsynced;
 use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_simulator::{Boot, Context, Durable, Links, Node, Restorable};
 
 use crate::machine::Call;
 use crate::machines::{Machines, Running, SavedMachine};

@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use modelfuzz_core::cluster::System;
-use modelfuzz_core::cluster::foreign::ForeignCode;
 use modelfuzz_core::operation::Declaration;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::{Options, Runtime, TargetError};
+use modelfuzz_simulator::foreign::ForeignCode;
 use wasmtime::{Config, Engine, InstancePre, Linker, Module};
 
 use crate::machine::Machine;

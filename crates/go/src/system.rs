@@ -2,12 +2,13 @@
 
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::{Applied, Cluster, Movement, PendingLinks, Snapshot, Status, System};
+use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Status, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, TargetError};
+use modelfuzz_simulator::{Cluster, Snapshot};
 
 use crate::machines::{Crashes, Machines};
 use crate::node::GoNode;

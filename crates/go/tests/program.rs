@@ -7,13 +7,13 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use modelfuzz_core::assertion::{Assertion, Claim};
-use modelfuzz_core::cluster::foreign::ForeignCode;
 use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, TargetError};
 use modelfuzz_go::Program;
+use modelfuzz_simulator::foreign::ForeignCode;
 
 /// The operations that the program declares.
 static OPERATIONS: OnceLock<Operations> = OnceLock::new();

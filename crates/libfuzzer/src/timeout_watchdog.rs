@@ -10,7 +10,7 @@ use std::ptr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use modelfuzz_core::cluster::environment;
+use modelfuzz_core::environment;
 use modelfuzz_runner::fuzz::signals::{check, current_action, write};
 
 use crate::signals;

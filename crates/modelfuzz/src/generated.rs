@@ -9,7 +9,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::loader::Memory;
 
-pub use modelfuzz_core::cluster::check_nodes;
+pub use modelfuzz_simulator::check_nodes;
 
 /// Checks that the next-state relation still has this hash.
 ///

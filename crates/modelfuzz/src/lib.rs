@@ -99,10 +99,6 @@ mod traced;
 #[cfg(feature = "libfuzzer")]
 pub use macros::execute;
 pub use modelfuzz_assert::{assert_always, assert_sometimes, assert_unreachable};
-pub use modelfuzz_core::cluster::foreign::Library;
-pub use modelfuzz_core::cluster::{
-    Boot, Cluster, Context, Disk, Durable, Links, Node, Timer, Verdict,
-};
 pub use modelfuzz_core::node::NodeId;
 pub use modelfuzz_core::operation::{
     AdapterError, Argument, Domain, FIRST_READ, Operation, Request,
@@ -111,10 +107,13 @@ pub use modelfuzz_core::schedule::{ChoiceKind, Schedule, Unsynced};
 pub use modelfuzz_core::trace::{Event, Fields, Text, Value};
 pub use modelfuzz_core::{
     Api, ApiSpec, CheckError, Consistency, Options, SpecFiles, TargetError, TargetOption, as_set,
-    injected_bugs, linked_library, observation,
+    injected_bugs, observation,
 };
 #[cfg(feature = "go")]
 pub use modelfuzz_go as go;
+pub use modelfuzz_simulator::foreign::Library;
+pub use modelfuzz_simulator::linked_library;
+pub use modelfuzz_simulator::{Boot, Cluster, Context, Disk, Durable, Links, Node, Timer, Verdict};
 pub use simulation::Simulation;
 pub use test::{Summary, Test, TestError, test};
 

@@ -8,7 +8,7 @@ use std::ffi::{c_int, c_long, c_uint, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering};
 use std::time::Duration;
 
-use modelfuzz_core::cluster::environment;
+use modelfuzz_core::environment;
 
 /// The value of `SystemTime` at the start of an execution: 1 January 2026.
 const FIRST_DATE: Duration = Duration::from_secs(1_767_225_600);
@@ -29,7 +29,7 @@ macro_rules! replace {
             static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
 
             let simulate = || -> Option<$result> { $body };
-            if modelfuzz_core::cluster::environment::is_simulated()
+            if modelfuzz_core::environment::is_simulated()
                 && let Some(result) = simulate()
             {
                 return result;

@@ -10,9 +10,10 @@ use modelfuzz::{
     AdapterError, ApiSpec, Boot, Cluster, Context, Domain, Node, NodeId, Operation, Request,
     Simulation, TestError, Value,
 };
-use modelfuzz_core::cluster::{Applied, Restorable, System};
+use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_simulator::Restorable;
 use tempfile::tempdir;
 
 /// A list on each node. `push` returns the position of its value when the value is durable. `drop`

@@ -80,7 +80,7 @@ impl Node for Replica {
             }
             Bug::FailsOnce => self.went_back |= CHANCES.fetch_add(1, Ordering::Relaxed) == 0,
             Bug::OtherThreadPanics if value == 1 => std::thread::scope(|scope| {
-                let _real = modelfuzz_core::cluster::environment::enter(None);
+                let _real = modelfuzz_core::environment::enter(None);
                 scope.spawn(|| panic!("another test")).join().unwrap_err();
             }),
             _ => {}

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::{Observation, declared};
 use modelfuzz_core::trace::Event;
-use modelfuzz_engine::history::History;
+use modelfuzz_history::History;
 
 use crate::printable;
 use crate::recording::ReplayStep;

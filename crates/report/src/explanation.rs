@@ -10,8 +10,8 @@ use modelfuzz_core::schedule::fault::Fault;
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::failure::{ASSERTION, CHECK, CRASH, Failure, INVARIANT, LIVENESS};
-use modelfuzz_engine::history;
 use modelfuzz_engine::model::INTERNAL_ACTION;
+use modelfuzz_history as history;
 use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
 

@@ -24,12 +24,12 @@
 use std::path::Path;
 
 use modelfuzz_core::cluster::System;
-use modelfuzz_core::cluster::foreign::{ForeignCode, Library};
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::{
     ApiSpec, Description, Options, Owner, Profile, SpecFiles, Target, TargetError, TargetOption,
 };
+use modelfuzz_simulator::foreign::{ForeignCode, Library};
 
 /// The target `shared_library`.
 #[derive(Clone, Copy, Debug, Default)]

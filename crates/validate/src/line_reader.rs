@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_engine::values::convert;
+use modelfuzz_bridge::convert;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, Spec, State};
 

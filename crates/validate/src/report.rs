@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use modelfuzz_engine::history::Explanation;
+use modelfuzz_history::Explanation;
 use modelfuzz_tla::shorten;
 use serde_json::{Value as Json, json};
 

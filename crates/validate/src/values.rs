@@ -7,8 +7,8 @@
 use std::borrow::Cow;
 use std::rc::Rc;
 
+use modelfuzz_bridge::{NULLS, named_constants};
 use modelfuzz_core::trace::Value;
-use modelfuzz_engine::values::{NULLS, named_constants};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::{Set, Symbol, Value as Tla};
 use modelfuzz_tla::{Comparison, Spec};

@@ -5,7 +5,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_engine::values::NODE_SEQUENCE;
+use modelfuzz_bridge::NODE_SEQUENCE;
 use modelfuzz_tla::cfg::{Config, Constant};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Declarations, Spec};

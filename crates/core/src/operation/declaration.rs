@@ -61,7 +61,7 @@ impl Declaration {
     }
 
     /// Returns whether a line of a declaration can start with this word.
-    pub(crate) fn is_keyword(word: &str) -> bool {
+    pub fn is_keyword(word: &str) -> bool {
         LINES.iter().any(|(keyword, _)| *keyword == word)
     }
 

@@ -1,8 +1,11 @@
 //! Executions: a system runs a schedule, and the model and the oracles check every event.
 
 mod assertions;
+mod call_check;
 mod checkpoint;
 mod stable_phase;
+#[cfg(test)]
+mod tests;
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -10,11 +13,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 pub use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
 use crate::failure::{Failure, wrong};
-use crate::history::{CallCheck, Explanation, History};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::Oracles;
 use crate::panics;
 use crate::totals::check_required;
+use call_check::CallCheck;
 use checkpoint::Checkpoint;
 use modelfuzz_core::assertion::{self, recording};
 use modelfuzz_core::cluster::{Applied, System};
@@ -25,6 +28,7 @@ use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
+use modelfuzz_history::{Explanation, History};
 use modelfuzz_tla::LoadError;
 use modelfuzz_tla::value::Symbol;
 

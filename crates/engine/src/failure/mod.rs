@@ -8,7 +8,8 @@ use std::panic::PanicHookInfo;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::{Choice, Schedule};
 use modelfuzz_tla::shorten;
-use modelfuzz_tla::source::{SourceMap, Span};
+
+pub(crate) use modelfuzz_bridge::{one_line, place};
 
 pub use ignored::IgnoredFailures;
 
@@ -236,21 +237,6 @@ pub(crate) const SEQUENTIAL: &str = "sequential consistency";
 
 /// The name of the oracle for transactions.
 pub(crate) const ISOLATION: &str = "isolation";
-
-/// Replaces each sequence of spaces and line breaks by one space.
-pub(crate) fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-/// Returns the file, line and column of a part of the spec.
-pub(crate) fn place(span: Span, sources: &SourceMap) -> String {
-    let Some((file, span)) = sources.locate(span) else {
-        return "an unknown position".to_owned();
-    };
-
-    let (line, column) = file.position(span.start);
-    format!("{}:{line}:{column}", file.path.display())
-}
 
 #[cfg(test)]
 mod tests {

@@ -16,8 +16,8 @@ use super::pairs::{RelationSet, Round, Table};
 use super::relations::Group;
 use super::scalar::{Units, mix};
 use super::state::StateReader;
-use crate::history::{Call, Outcome};
 use crate::observer::ApiVisit;
+use modelfuzz_history::{Call, Outcome};
 
 /// The kind of the table. The tables of the extractor have other kinds.
 const API: u64 = 3;

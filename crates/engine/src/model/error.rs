@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::values::UnknownConstant;
+use modelfuzz_bridge::UnknownConstant;
 
 /// The reason why an event can never be a step of the spec.
 #[derive(Clone, Debug, PartialEq, Eq)]

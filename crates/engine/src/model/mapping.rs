@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use super::MappingError;
 use super::literal_cache::LiteralCache;
-use crate::values::{convert, node_value};
+use modelfuzz_bridge::{convert, node_value};
 use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;

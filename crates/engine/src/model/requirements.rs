@@ -14,7 +14,7 @@ use modelfuzz_tla::{Condition, EvalError, ExprId, Fairness, Formula, Requirement
 use super::frontier::CheckedState;
 use super::{Model, failures};
 use crate::failure::Failure;
-use crate::values::node_value;
+use modelfuzz_bridge::node_value;
 
 /// The states that matched the events of an execution. The position `n` has the states after `n`
 /// steps.

@@ -10,7 +10,7 @@ use modelfuzz_tla::{ActionId, EvalError, ExprId, Spec};
 use super::Model;
 use super::failures;
 use crate::failure::Failure;
-use crate::values::node_value;
+use modelfuzz_bridge::node_value;
 
 /// The name of the predicate that must become true when all nodes run again.
 pub const AFTER_HEALING: &str = "AfterHealing";

@@ -6,7 +6,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::value::{Permutation, Set, Value};
 
-use crate::values::node_value;
+use modelfuzz_bridge::node_value;
 
 /// The maximum number of nodes with symmetry. Five nodes have 120 permutations.
 pub const MAX_SYMMETRIC_NODES: u8 = 5;

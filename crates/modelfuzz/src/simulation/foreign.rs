@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use modelfuzz_core::cluster::System;
-use modelfuzz_core::cluster::foreign::ForeignCode;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::{Options, Profile, TargetError};
+use modelfuzz_simulator::foreign::ForeignCode;
 
 use super::{FromOptions, Nodes, Simulation};
 

@@ -9,13 +9,14 @@ use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::{NODES, System, check_nodes};
+use modelfuzz_core::cluster::System;
 use modelfuzz_core::observation::Observe;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{ChoiceKind, Configuration};
 use modelfuzz_core::{
     Api, Description, Liveness, Options, Profile, SpecFiles, Target, TargetError, TargetOption,
 };
+use modelfuzz_simulator::{NODES, check_nodes};
 
 use varying::Varying;
 

@@ -2,11 +2,12 @@
 
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::{Checks, Cluster, Faults, Links, Node, System, Verdict};
+use modelfuzz_core::cluster::System;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::operation::{Operation, Operations};
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::{Liveness, Options, Profile, TargetError};
+use modelfuzz_simulator::{Checks, Cluster, Faults, Links, Node, Verdict};
 
 use super::{FromOptions, Nodes, Simulation};
 

@@ -2,7 +2,7 @@
 //! something, and the spec has seen their events.
 
 use modelfuzz_core::assertion;
-use modelfuzz_core::cluster::{EVENTS, Moved, Movement};
+use modelfuzz_core::cluster::{Moved, Movement};
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::trace::{Event, OBSERVATION, Value};
 use modelfuzz_core::{Options, Profile};
@@ -10,6 +10,7 @@ use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::ExecutionLog;
+use modelfuzz_simulator::EVENTS;
 
 use super::TestError;
 

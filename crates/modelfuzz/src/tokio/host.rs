@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use modelfuzz_core::cluster::callback;
+use modelfuzz_simulator::callback;
 use tokio::sync::Notify;
 
 use super::channel::Mailboxes;

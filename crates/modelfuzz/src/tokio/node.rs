@@ -8,7 +8,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use modelfuzz_core::cluster::{callback, environment};
+use modelfuzz_core::environment;
+use modelfuzz_simulator::callback;
 
 use super::channel::Envelope;
 use super::disk::{Cache, Contents};

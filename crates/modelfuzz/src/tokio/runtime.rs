@@ -12,7 +12,7 @@ use std::pin::{Pin, pin};
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
-use modelfuzz_core::cluster::environment::{self, Clock};
+use modelfuzz_core::environment::{self, Clock};
 use tokio::runtime::{LocalOptions, LocalRuntime};
 
 use super::{seed, sockets};

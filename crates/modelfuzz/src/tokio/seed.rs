@@ -7,7 +7,7 @@
 use std::sync::LazyLock;
 use std::{io, thread};
 
-use modelfuzz_core::cluster::environment;
+use modelfuzz_core::environment;
 use tokio::runtime::Builder;
 
 const WORDS: usize = size_of::<Builder>() / size_of::<u32>();

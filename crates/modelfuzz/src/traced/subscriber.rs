@@ -2,8 +2,8 @@
 
 use std::fmt::Debug;
 
-use modelfuzz_core::cluster::callback;
 use modelfuzz_core::trace::{Event, Value};
+use modelfuzz_simulator::callback;
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Metadata, Subscriber};

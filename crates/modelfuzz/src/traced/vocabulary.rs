@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_core::cluster::NODES;
+use modelfuzz_bridge::{NULLS, named_constants};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Value;
 use modelfuzz_core::{SpecFiles, TargetError};
-use modelfuzz_engine::values::{NULLS, named_constants};
+use modelfuzz_simulator::NODES;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use serde_json::Value as Json;

@@ -1,6 +1,6 @@
 //! Draws the transactions of an anomaly as boxes, and their dependencies as arrows.
 
-use modelfuzz_engine::history::{Anomaly, Fact, Transaction};
+use modelfuzz_history::{Anomaly, Fact, Transaction};
 
 use super::cut;
 use crate::escape;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use modelfuzz_core::trace::{Fields, Value};
-use modelfuzz_engine::history::{CallPart, Explanation, Outcome};
+use modelfuzz_history::{CallPart, Explanation, Outcome};
 
 use super::{LAST_STEPS, last_ended_before, state_before};
 

@@ -5,9 +5,7 @@ mod anomaly;
 mod importance;
 mod time_line;
 
-use modelfuzz_engine::history::{
-    Blocked, Call, CallPart, Consistency, Explanation, Outcome, Variables,
-};
+use modelfuzz_history::{Blocked, Call, CallPart, Consistency, Explanation, Outcome, Variables};
 
 use anomaly::add_anomaly;
 use importance::times;

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use modelfuzz_core::trace::Value;
-use modelfuzz_engine::history::{CallPart, Explanation, Outcome};
+use modelfuzz_history::{CallPart, Explanation, Outcome};
 use unicode_width::UnicodeWidthStr;
 
 use super::importance::{by_importance, times};

@@ -1,12 +1,12 @@
 //! Checks that a system fits the description of its target, and its spec.
 
-use modelfuzz_core::cluster::{EVENTS, NODES};
+use modelfuzz_bridge::node_value;
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::{Profile, Target};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::totals::Reached;
-use modelfuzz_engine::values::node_value;
+use modelfuzz_simulator::{EVENTS, NODES};
 use modelfuzz_tla::Spec;
 
 use super::CheckResult;

@@ -227,6 +227,7 @@ fn call_everywhere(cluster: &mut Cluster, position: usize) {
 fn call_round(cluster: &mut Cluster, position: usize, round: u8) {
     for id in listeners(cluster) {
         let call = Call {
+            count: 1,
             number: 0,
             operation: position as u8,
             // Some operations need two equal arguments, and others need different ones.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use modelfuzz_core::trace::{Text, Value};
-use modelfuzz_engine::history::{Call, Outcome};
+use modelfuzz_history::{Call, Outcome};
 
 use super::records::{FORMATS, Record};
 use super::spellings::is_nemesis;

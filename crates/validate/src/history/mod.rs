@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 
 use modelfuzz_core::Api;
 use modelfuzz_core::trace::Value;
-use modelfuzz_engine::history::{
-    self, ApiError, Call, Checker, Explanation, History, Outcome, WorkCounter,
+use modelfuzz_history::{
+    self as history, ApiError, Call, Checker, Explanation, History, Outcome, WorkCounter,
 };
 
 use crate::format::LogFormat;

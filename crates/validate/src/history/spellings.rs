@@ -6,7 +6,7 @@
 //! only if no other value of the history has the same text.
 
 use modelfuzz_core::trace::{Text, Value};
-use modelfuzz_engine::history::{Call, Outcome};
+use modelfuzz_history::{Call, Outcome};
 use modelfuzz_tla::hash::{Map, Set};
 
 use super::records::Record;

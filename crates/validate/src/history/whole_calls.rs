@@ -1,7 +1,7 @@
 //! Converts records that each describe a whole call, with its times and its outcome.
 
 use modelfuzz_core::trace::Value;
-use modelfuzz_engine::history::{Call, Item, Outcome};
+use modelfuzz_history::{Call, Item, Outcome};
 use serde_json::Value as Json;
 
 use super::records::{FORMATS, Record};

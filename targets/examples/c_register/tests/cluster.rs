@@ -2,7 +2,7 @@
 
 use c_register_target::simulation;
 use modelfuzz::{Options, TargetError, linked_library};
-use modelfuzz_core::cluster::foreign::ForeignCode;
+use modelfuzz_simulator::foreign::ForeignCode;
 use modelfuzz_testkit::{check_determinism, check_sizes, options};
 
 #[test]

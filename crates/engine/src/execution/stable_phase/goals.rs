@@ -6,8 +6,8 @@ use modelfuzz_core::cluster::Time;
 
 use super::{StablePhase, Waited};
 use crate::failure::Failure;
-use crate::history::Call;
 use crate::model::Model;
+use modelfuzz_history::Call;
 
 /// The number of rounds for which `P` must hold to fulfil `<>[]P`.
 const LASTING_ROUNDS: usize = 16;

@@ -1,7 +1,7 @@
 //! Tests of the conversion from the fields of events to TLA+ values.
 
 use super::*;
-use crate::values::convert;
+use modelfuzz_bridge::convert;
 
 pub(super) fn register() -> Model {
     let module = "---- MODULE Register ----

@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use libc::{epoll_event, iovec, mmsghdr, msghdr, sockaddr, socklen_t};
 use modelfuzz_core::Owner;
-use modelfuzz_core::cluster::environment;
+use modelfuzz_core::environment;
 
 use super::{Errno, Kind, SocketId, Sockets, address};
 use crate::replaced::{replace, set_errno};

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use modelfuzz_core::cluster::environment;
+use modelfuzz_core::environment;
 
 use super::timers::Timers;
 use super::{Errno, Kind, Packet, SocketId, Sockets, describe};

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};
 
-use modelfuzz_core::cluster::environment;
+use modelfuzz_core::environment;
 
 use super::{Errno, Kind, Packet, SocketId, Sockets};
 

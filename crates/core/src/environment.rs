@@ -1,0 +1,139 @@
+//! The time and the random bytes that the code of a node gets from the operating system.
+//!
+//! The crate `modelfuzz` replaces some functions of the C library. They ask this module whether a
+//! node is running on their thread. Adapters do not need this module.
+
+use std::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use crate::schedule::Rng;
+
+/// The number of sequences of random bytes.
+const SEQUENCES: usize = 67;
+
+// These values have no destructors, because a thread calls the C library until its very end.
+thread_local! {
+    static CLOCK: Cell<Option<Clock>> = const { Cell::new(None) };
+    static HAS_READ_CLOCK: Cell<bool> = const { Cell::new(false) };
+    static SEED: Cell<u8> = const { Cell::new(0) };
+    static DRAWS: [Cell<u32>; SEQUENCES] = const { [const { Cell::new(0) }; SEQUENCES] };
+    static UNSUPPORTED: Cell<Option<&'static str>> = const { Cell::new(None) };
+    static IGNORES_PANICS: Cell<bool> = const { Cell::new(false) };
+}
+
+/// The clock that a node reads, with the time since the start of the execution.
+#[derive(Clone, Copy, Debug)]
+pub enum Clock {
+    /// The clock that all nodes share.
+    Cluster(Duration),
+    /// A clock that the node advances itself.
+    Own(Duration),
+}
+
+/// A guard that restores the previous environment when it is dropped.
+#[derive(Debug)]
+#[must_use]
+pub struct Scope {
+    outer: Option<Clock>,
+}
+
+impl Drop for Scope {
+    #[inline]
+    fn drop(&mut self) {
+        CLOCK.set(self.outer);
+    }
+}
+
+/// Gives this thread the simulated environment with a clock, or the real environment for `None`.
+#[inline]
+pub fn enter(clock: Option<Clock>) -> Scope {
+    Scope {
+        outer: CLOCK.replace(clock),
+    }
+}
+
+/// Returns whether this thread has the simulated environment.
+#[inline]
+pub fn is_simulated() -> bool {
+    // The panic hook is no part of the node.
+    CLOCK.get().is_some() && !std::thread::panicking()
+}
+
+/// Forgets the last execution of this thread.
+pub fn reset() {
+    HAS_READ_CLOCK.set(false);
+    UNSUPPORTED.set(None);
+    SEED.set(0);
+    DRAWS.with(|draws| {
+        for count in draws {
+            count.set(0);
+        }
+    });
+}
+
+/// Follows a change of the cluster's clock.
+pub fn set_time(now: Duration) {
+    if let Some(Clock::Cluster(_)) = CLOCK.get() {
+        CLOCK.set(Some(Clock::Cluster(now)));
+    }
+}
+
+/// Returns the time since the start of the execution, or `None` in the real environment.
+pub fn read_clock() -> Option<Duration> {
+    match CLOCK.get()? {
+        Clock::Cluster(now) => {
+            HAS_READ_CLOCK.set(true);
+            Some(now)
+        }
+        Clock::Own(now) => Some(now),
+    }
+}
+
+/// Returns whether the system under test has read the simulated clock.
+pub fn has_read_clock() -> bool {
+    HAS_READ_CLOCK.get()
+}
+
+/// Selects other random bytes for the rest of this execution.
+pub fn set_seed(seed: u8) {
+    SEED.set(seed);
+}
+
+/// Returns the source for a request of `length` random bytes.
+///
+/// Each length has its own sequence. So a library that draws its seed only once in a process does
+/// not change the seeds of `HashMap` and `rand`.
+pub fn random_source(length: usize) -> Rng {
+    let sequence = length % SEQUENCES;
+    let count = DRAWS.with(|draws| draws[sequence].replace(draws[sequence].get() + 1));
+    Rng::new(u64::from(SEED.get()) << 40 | (sequence as u64) << 32 | u64::from(count))
+}
+
+/// Records that a node does something that the cluster cannot simulate, such as "starts a thread".
+/// The execution then ends without a verdict.
+pub fn report_unsupported(action: &'static str) {
+    UNSUPPORTED.set(UNSUPPORTED.get().or(Some(action)));
+}
+
+/// Returns the error for the first call of [`report_unsupported`] in this execution.
+pub fn error() -> Option<String> {
+    let action = UNSUPPORTED.get()?;
+    Some(format!(
+        "a node {action}, which a simulation in this process cannot control\n\
+         help: test the whole program with the mode for servers, which simulates threads, sockets \
+         and files: see docs/tutorial-program.md"
+    ))
+}
+
+/// Runs destructors that a real crash would not run. So their panics are no failures.
+pub fn ignore_panics(destructors: impl FnOnce()) {
+    let outer = IGNORES_PANICS.replace(true);
+    let _ = catch_unwind(AssertUnwindSafe(destructors));
+    IGNORES_PANICS.set(outer);
+}
+
+/// Returns whether the simulation may be the cause of a panic that happens now.
+pub fn excuses_panic() -> bool {
+    IGNORES_PANICS.get() || CLOCK.get().is_some() && UNSUPPORTED.get().is_some()
+}

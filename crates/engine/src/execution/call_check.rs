@@ -1,0 +1,324 @@
+//! Checks the calls of an execution against the API spec of the target, and converts a rejected
+//! history to a failure.
+//!
+//! Calls are linearizable if each call takes effect at some time between its start and its return
+//! (Herlihy and Wing, 1990).
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::observation::Observation;
+use modelfuzz_core::operation::Operation;
+use modelfuzz_core::oracle::OracleKind;
+use modelfuzz_core::trace::Event;
+use modelfuzz_core::{Api, Consistency};
+use modelfuzz_history::{ApiError, Call, Checker, Explanation, History, Monitor, Outcome, Verdict};
+
+use crate::failure::{Failure, ISOLATION, SEQUENTIAL, Signature};
+use crate::observer::Observer;
+
+/// The limit of the work for one search during an execution.
+const LIMIT: u64 = 1_000_000;
+
+/// The check of the calls, for one execution after the other.
+#[derive(Debug)]
+pub(crate) struct CallCheck {
+    /// The number of observations in this execution.
+    now: u64,
+    pub history: History,
+    pub monitor: Monitor,
+    /// The numbers of the calls that can get no further items.
+    closed: Vec<u64>,
+    /// The reason why the history of this execution was rejected.
+    pub explanation: Option<Box<Explanation>>,
+    /// Whether a search of this execution has reached its limit.
+    is_undecided: bool,
+    /// The number of executions in which a search has reached its limit.
+    pub undecided: u64,
+}
+
+impl CallCheck {
+    /// Loads the spec of an API. Fails if the spec has errors, or cannot check these operations.
+    pub fn new(api: &Api, operations: &[Operation]) -> Result<CallCheck, ApiError> {
+        let mut checker = Checker::new(api)?;
+        checker.check_operations(operations)?;
+        checker.set_limit(LIMIT);
+
+        Ok(CallCheck {
+            now: 0,
+            history: History::default(),
+            monitor: Monitor::new(checker),
+            closed: Vec::new(),
+            explanation: None,
+            is_undecided: false,
+            undecided: 0,
+        })
+    }
+
+    /// Forgets the last execution.
+    pub fn begin(&mut self) {
+        self.now = 0;
+        self.history.calls.clear();
+        self.closed.clear();
+        self.explanation = None;
+        self.is_undecided = false;
+        self.monitor.begin();
+    }
+
+    /// Checks an observation. `event` is the event that it comes from.
+    pub fn observe(
+        &mut self,
+        observation: &Observation,
+        event: &Event,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        if let Observation::Failed { call, .. } | Observation::Unknown { call, .. } = observation {
+            self.closed.push(*call);
+        }
+
+        self.now += 1;
+        let Some(index) = self.history.observe(self.now, observation) else {
+            return Ok(());
+        };
+
+        match self.monitor.update(&self.history, index, observation) {
+            Ok(Verdict::Accepted) => {
+                if let Some(visit) = self.monitor.visit(&self.history.calls[index], index) {
+                    observer.api_visit(visit);
+                }
+            }
+            Ok(Verdict::Unknown) => self.count_undecided(),
+            Ok(Verdict::Rejected(explanation)) => {
+                return Err(self.reject(explanation, observation, event));
+            }
+            Err(error) => return Err(Failure::from_setup_error(error.to_string())),
+        }
+        Ok(())
+    }
+
+    /// Ends the streams of a node that has crashed.
+    pub fn close_streams(&mut self, node: NodeId) {
+        let calls = self.history.calls.iter();
+        let of_node = calls.filter(|call| call.node == Some(node));
+        self.closed.extend(of_node.map(|call| call.number));
+    }
+
+    /// Returns the first call whose stream is open and lacks an item.
+    pub fn incomplete_stream(&mut self) -> Result<Option<Call>, Failure> {
+        for call in &self.history.calls {
+            if !matches!(call.outcome, Outcome::Success(_)) || self.closed.contains(&call.number) {
+                continue;
+            }
+
+            match self.monitor.is_complete(&self.history, call, self.now) {
+                Ok(true) => {}
+                Ok(false) => return Ok(Some(call.clone())),
+                Err(error) => return Err(Failure::from_setup_error(error.to_string())),
+            }
+        }
+        Ok(None)
+    }
+
+    fn count_undecided(&mut self) {
+        self.undecided += u64::from(!self.is_undecided);
+        self.is_undecided = true;
+    }
+
+    fn reject(
+        &mut self,
+        mut explanation: Box<Explanation>,
+        observation: &Observation,
+        event: &Event,
+    ) -> Failure {
+        if explanation.anomaly.is_some() {
+            let signature = Signature {
+                oracle: ISOLATION,
+                detail: explanation.cause(),
+            };
+            let failure = Failure::new(signature, event.to_string(), explanation.to_string());
+            self.explanation = Some(explanation);
+            return failure;
+        }
+
+        // The history was correct before this observation, so its call is the most likely cause.
+        let (Observation::Returned { call: number, .. }
+        | Observation::Streamed { call: number, .. }
+        | Observation::Failed { call: number, .. }) = observation
+        else {
+            unreachable!("{observation:?} cannot make a history wrong");
+        };
+        let index = explanation
+            .calls
+            .iter()
+            .rposition(|call| call.number == *number);
+        let index = index.expect("the explanation has all calls on the key");
+        explanation
+            .blocked
+            .sort_by_key(|blocked| blocked.step.call != index);
+
+        let (mut detail, mut reason) = (explanation.cause(), explanation.to_string());
+        if let Observation::Failed { .. } = observation {
+            let call = &explanation.calls[index];
+            detail = format!(
+                "{} failed, but other results show its effect",
+                call.operation
+            );
+            reason = format!("{call}, so this call must have no effect\n{reason}");
+        }
+
+        let oracle = match explanation.consistency {
+            Consistency::Linearizable => OracleKind::Linearizability.name(),
+            Consistency::Sequential => SEQUENTIAL,
+        };
+        self.explanation = Some(explanation);
+        Failure::new(Signature { oracle, detail }, event.to_string(), reason)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_core::ApiSpec;
+    use modelfuzz_core::observation::declared;
+    use modelfuzz_core::operation::Domain;
+    use modelfuzz_core::trace::Value;
+
+    use super::*;
+
+    fn called(call: u64, operation: &'static str) -> Event {
+        Event::new("observe Called")
+            .with("call", call)
+            .with("operation", operation)
+    }
+
+    fn returned(call: u64, result: impl Into<Value>) -> Event {
+        Event::new("observe Returned")
+            .with("call", call)
+            .with("result", result)
+    }
+
+    fn observe(check: &mut CallCheck, events: &[Event]) -> Result<(), Failure> {
+        for event in events {
+            let mut observations = Vec::new();
+            declared(event, &mut observations);
+            check.observe(&observations[0], event, &mut ())?;
+        }
+        Ok(())
+    }
+
+    /// Checks the events twice, because the check must forget the first execution.
+    fn check(spec: &str, events: &[Event]) -> Result<(), Failure> {
+        let mut check = CallCheck::new(&Api::new(ApiSpec::shipped(spec)), &[]).unwrap();
+        let mut run = || {
+            check.begin();
+            observe(&mut check, events)?;
+            assert_eq!(check.undecided, 0);
+            Ok(())
+        };
+
+        let first = run();
+        assert_eq!(first, run());
+        first
+    }
+
+    #[test]
+    fn a_stream_needs_the_writes_of_other_clients_with_each_consistency() {
+        let revision = |number: u64| ("revision", Value::from(number));
+        let events = [
+            called(1, "watch").with("key", 0).with("client", "a"),
+            returned(1, Value::record([revision(1)])),
+            called(2, "put")
+                .with("key", 0)
+                .with("value", 7)
+                .with("client", "b"),
+            returned(2, Value::record([revision(2)])),
+        ];
+        let item = Value::record([revision(2), ("value", Value::Int(7))]);
+        let streamed = [Event::new("observe Streamed")
+            .with("call", 1)
+            .with("item", item)];
+
+        for consistency in [Consistency::Linearizable, Consistency::Sequential] {
+            let mut api = Api::new(ApiSpec::shipped("RevisionStore"));
+            api.consistency = consistency;
+            let mut check = CallCheck::new(&api, &[]).unwrap();
+
+            observe(&mut check, &events).unwrap();
+            assert!(
+                check.incomplete_stream().unwrap().is_some(),
+                "{consistency:?}"
+            );
+
+            observe(&mut check, &streamed).unwrap();
+            assert!(check.incomplete_stream().unwrap().is_none());
+        }
+    }
+
+    #[test]
+    fn a_stale_read_is_reported_with_its_history() {
+        let events = [
+            called(1, "write").with("value", 7),
+            returned(1, ()),
+            called(2, "read"),
+            returned(2, ()),
+        ];
+
+        let failure = check("Register", &events).unwrap_err();
+        assert_eq!(failure.signature.oracle, "linearizability");
+        assert!(
+            failure.reason.contains("time 1 to 2: write(value = 7)"),
+            "{failure}"
+        );
+    }
+
+    #[test]
+    fn the_second_step_of_a_call_is_checked() {
+        let events = |elements: &[u64]| {
+            [
+                called(1, "add").with("value", 7),
+                returned(1, ()),
+                called(2, "final_read"),
+                returned(2, elements.to_vec()),
+            ]
+        };
+
+        assert_eq!(check("EventualSet", &events(&[7])), Ok(()));
+        assert!(check("EventualSet", &events(&[7, 8])).is_err());
+    }
+
+    #[test]
+    fn sessions_need_a_commit() {
+        let api = Api::new(ApiSpec::shipped("Serializable"));
+        let operations =
+            ["read", "commit"].map(|name| Operation::new(name).with("session", Domain::keys(2)));
+
+        assert!(CallCheck::new(&api, &operations).is_ok());
+        assert!(CallCheck::new(&api, &operations[..1]).is_err());
+    }
+
+    #[test]
+    fn a_wrong_result_is_found_after_more_than_64_operations() {
+        let mut events = Vec::new();
+        for call in 1..=66 {
+            events.push(called(call, "add").with("key", 1).with("value", 1));
+            events.push(returned(call, call.min(65)));
+        }
+
+        let failure = check("NumberStore", &events).unwrap_err();
+        let line = "call 66, time 131 to 132: add(key = 1, value = 1) returned 65";
+        assert!(failure.reason.contains(line), "{failure}");
+    }
+
+    /// Raft loses the writes of old leaders, so most executions have many writes without an answer.
+    #[test]
+    fn reads_of_a_log_get_a_verdict_although_many_writes_are_open() {
+        let history = |last_read: Vec<u64>| {
+            let mut events =
+                Vec::from_iter((1..=60).map(|value| called(value, "write").with("value", value)));
+            events.extend((41..=50).map(|call| returned(call, ())));
+            events.extend([called(1001, "read"), returned(1001, last_read)]);
+            events
+        };
+
+        let log = Vec::from_iter((1..=10).chain((41..=50).rev()));
+        assert_eq!(check("Log", &history(log.clone())), Ok(()));
+        assert!(check("Log", &history(log[..19].to_vec())).is_err());
+    }
+}

@@ -1,0 +1,330 @@
+//! Checks the history of an execution while it grows.
+//!
+//! The monitor keeps the end of an order that explains the history so far. Most new results fit at
+//! this end. The monitor searches for a new order only if they do not.
+
+use modelfuzz_bridge::ModelState;
+use modelfuzz_core::observation::Observation;
+use modelfuzz_tla::Spec;
+use modelfuzz_tla::hash::{Map, stable64};
+
+use super::checker::{Found, Group};
+use super::search::{Model, Request, State};
+use super::transactions::{can_end_transaction, join};
+use super::{ApiError, Call, Checker, History, Outcome, Verdict};
+
+/// A state of the API spec, at the end of an order that explains the calls so far. If the spec
+/// has independent keys, the order has only the calls on one key.
+#[derive(Clone, Copy)]
+pub struct ApiVisit<'a> {
+    /// The call that has just begun, ended or received an item.
+    pub call: &'a Call,
+    /// The API spec.
+    pub spec: &'a Spec,
+    /// The state before the first call.
+    pub initial: ModelState<'a>,
+    /// The state after the last call in the order.
+    pub state: ModelState<'a>,
+    /// The index of the variable `result`. Its value may come from another execution.
+    pub result: usize,
+}
+
+impl ApiVisit<'_> {
+    /// Returns a hash of all variables except `result`.
+    pub fn fingerprint(self) -> u64 {
+        let mut bytes = Vec::new();
+        for (index, value) in self.state.values().iter().enumerate() {
+            if index != self.result {
+                bytes.extend(self.state.evaluator().fingerprint(*value).to_le_bytes());
+            }
+        }
+        stable64(&bytes)
+    }
+}
+
+/// The calls on one key, or all calls.
+#[derive(Debug, Default)]
+struct Part {
+    /// The indices of the calls in the history.
+    calls: Vec<usize>,
+    /// The state at the end of an order that explains the calls, if the monitor has such an order.
+    state: Option<State>,
+    /// The calls that are in this order, although their results were unknown.
+    assumed: Vec<usize>,
+    /// Whether a search has reached its limit. Later searches would be even longer.
+    is_undecided: bool,
+}
+
+/// Checks one execution after the other.
+#[derive(Debug)]
+pub struct Monitor {
+    checker: Checker,
+    /// The parts by the numbers of their keys. If the part `None` exists, it has all calls.
+    parts: Map<Option<u64>, Part>,
+    successors: Vec<State>,
+    /// The `RequiredActions` of the spec that have not succeeded in any execution.
+    pub missing_actions: Vec<String>,
+}
+
+impl Monitor {
+    /// Starts with an empty history.
+    pub fn new(checker: Checker) -> Monitor {
+        let required = checker.model.conventions.required.iter();
+        Monitor {
+            missing_actions: required.map(ToString::to_string).collect(),
+            checker,
+            parts: Map::default(),
+            successors: Vec::new(),
+        }
+    }
+
+    /// Forgets the last execution.
+    pub fn begin(&mut self) {
+        self.parts.clear();
+        self.checker.key_numbers.clear();
+        self.checker.free_memory();
+    }
+
+    /// Returns the name of the argument by which the calls of this execution are split, if they are.
+    pub fn separating_argument(&self) -> Option<&str> {
+        let independent = self.checker.model.conventions.independent.as_ref()?;
+        (self.parts.len() > 1).then_some(&independent.name)
+    }
+
+    /// Checks a history after `observation` has changed its call with this index. The verdict is
+    /// about the key of this call.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Checker::check`].
+    pub fn update(
+        &mut self,
+        history: &History,
+        index: usize,
+        observation: &Observation,
+    ) -> Result<Verdict, ApiError> {
+        let call = &history.calls[index];
+
+        // A commit can change the order of all earlier transactions.
+        if self.checker.joins_transactions() {
+            if !can_end_transaction(self.checker.api(), call) {
+                return Ok(Verdict::Accepted);
+            }
+
+            let transactions = join(self.checker.api(), &Vec::from_iter(&history.calls))?;
+            return self.checker.check_transactions(transactions);
+        }
+
+        let Some(operation) = self.checker.operation(call)? else {
+            return Ok(Verdict::Accepted);
+        };
+
+        if let Observation::Returned { .. } = observation {
+            self.missing_actions
+                .retain(|name| **name != *operation.success.name);
+        }
+
+        // The other calls of this client would have the wrong parameter while they are open.
+        if matches!(
+            observation,
+            Observation::Returned {
+                client: Some(_),
+                ..
+            }
+        ) && operation.success.has_parameter("client")
+        {
+            return Err(ApiError::at(
+                call,
+                format!(
+                    "the action `{}` has the parameter `client`, but only the result of the call \
+                     names its client\n\
+                     help: give the operation an argument `client`, and remove the field `client` \
+                     from its outcome",
+                    operation.success.name
+                ),
+            ));
+        }
+
+        let is_split = !self.parts.contains_key(&None);
+        let key = self.checker.key(call, &operation).filter(|_| is_split);
+
+        if let Observation::Called { .. } = observation {
+            self.add(key, index);
+            return Ok(Verdict::Accepted);
+        }
+
+        let part = &self.parts[&key];
+        if part.is_undecided {
+            return Ok(Verdict::Unknown);
+        }
+
+        let is_assumed = part.assumed.contains(&index);
+        let is_ordered = is_assumed || matches!(call.outcome, Outcome::Success(_));
+        let is_explained = match observation {
+            Observation::Returned { .. } if !is_assumed => {
+                let first = self.checker.step_of_call(call)?;
+                let mut fits = self.extend(key, first.request);
+
+                if let Some(second) = self.checker.second_step(call, &first)? {
+                    fits &= self.extend(key, second.request);
+                }
+                fits
+            }
+            Observation::Streamed { item, .. } if is_ordered => {
+                let action = self.checker.item_action(call)?;
+                let request = self.checker.request(&action, call, Some(item))?;
+                self.extend(key, request)
+            }
+            Observation::Failed { .. } => !is_assumed && part.state.is_some(),
+            Observation::Unknown { .. } => true,
+            _ => false,
+        };
+
+        if is_explained {
+            return Ok(Verdict::Accepted);
+        }
+        self.search(history, key)
+    }
+
+    /// Returns the state at the end of the order for the call with this index, if an order is known.
+    pub fn visit<'a>(&'a self, call: &'a Call, index: usize) -> Option<ApiVisit<'a>> {
+        let mut parts = self.parts.values();
+        let part = parts.find(|part| part.calls.binary_search(&index).is_ok())?;
+
+        let model = &self.checker.model;
+        let state = |number| ModelState::new(&model.evaluator, model.state(number));
+        Some(ApiVisit {
+            call,
+            spec: &model.spec,
+            initial: state(model.initial()[0]),
+            state: state(part.state?),
+            result: model.conventions.result,
+        })
+    }
+
+    /// Returns whether the stream of a call may have all its items at the time `now`. That is true
+    /// if the spec has no condition for it, or if the search reaches its limit.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Checker::check`].
+    pub fn is_complete(
+        &mut self,
+        history: &History,
+        stream: &Call,
+        now: u64,
+    ) -> Result<bool, ApiError> {
+        if self.checker.joins_transactions() {
+            return Ok(true);
+        }
+        let Some(operation) = self.checker.operation(stream)? else {
+            return Ok(true);
+        };
+        let Some(done) = &operation.done else {
+            return Ok(true);
+        };
+
+        let is_split = !self.parts.contains_key(&None);
+        let key = self.checker.key(stream, &operation).filter(|_| is_split);
+        let part = &self.parts[&key];
+        if part.is_undecided {
+            return Ok(true);
+        }
+
+        // The condition becomes a call that follows all other calls.
+        let last = Call {
+            operation: done.name.to_string().into(),
+            called: now + 1,
+            returned: Some(now + 2),
+            items: Vec::new(),
+            ..stream.clone()
+        };
+        if let Some(state) = part.state {
+            let request = self.checker.step_of_call(&last)?.request;
+            self.successors.clear();
+            self.checker
+                .model
+                .successors(state, request, &mut self.successors);
+            if !self.successors.is_empty() {
+                return Ok(true);
+            }
+        }
+
+        // Calls with unknown outcomes may allow another order.
+        let calls = part.calls.iter().map(|index| &history.calls[*index]);
+        let group = Group {
+            calls: calls.chain([&last]).collect(),
+            has_key: key.is_some(),
+        };
+        Ok(!matches!(
+            self.checker.search(&[group], self.checker.limit)?,
+            Found::Rejected(_)
+        ))
+    }
+
+    /// Adds a new call to its part.
+    fn add(&mut self, key: Option<u64>, index: usize) {
+        // From now on, the keys depend on each other.
+        if key.is_none() && !self.parts.is_empty() && !self.parts.contains_key(&None) {
+            let mut all = Part::default();
+            all.calls
+                .extend(self.parts.drain().flat_map(|(_, part)| part.calls));
+            all.calls.sort_unstable();
+            self.parts.insert(None, all);
+        }
+
+        let part = self.parts.entry(key).or_insert_with(|| Part {
+            state: Some(self.checker.model.initial()[0]),
+            ..Part::default()
+        });
+        part.calls.push(index);
+    }
+
+    /// Tries to append a step to the order of a part. Returns whether the spec allows that.
+    fn extend(&mut self, key: Option<u64>, request: Request) -> bool {
+        let part = self.parts.get_mut(&key).expect("each call has a part");
+
+        // If the evaluation fails, the search decides whether the error matters.
+        self.successors.clear();
+        if let Some(state) = part.state {
+            self.checker
+                .model
+                .successors(state, request, &mut self.successors);
+        }
+
+        part.state = self.successors.first().copied();
+        part.state.is_some()
+    }
+
+    /// Searches for a new order of a part.
+    fn search(&mut self, history: &History, key: Option<u64>) -> Result<Verdict, ApiError> {
+        let part = self.parts.get_mut(&key).expect("each call has a part");
+        let group = Group {
+            calls: part
+                .calls
+                .iter()
+                .map(|index| &history.calls[*index])
+                .collect(),
+            has_key: key.is_some(),
+        };
+
+        match self.checker.search(&[group], self.checker.limit)? {
+            Found::Rejected(explanation) => Ok(Verdict::Rejected(explanation)),
+            Found::Unknown => {
+                part.is_undecided = true;
+                Ok(Verdict::Unknown)
+            }
+            Found::Order(order, meaning) => {
+                part.state = Some(order.last_state());
+                part.assumed.clear();
+                for (step, _) in order.steps {
+                    let index = part.calls[meaning[step].call];
+                    if !matches!(history.calls[index].outcome, Outcome::Success(_)) {
+                        part.assumed.push(index);
+                    }
+                }
+                Ok(Verdict::Accepted)
+            }
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! The callback of a node that this thread is running.
+//!
+//! Code without a [`Context`](super::Context), such as a logger, reports its events here. They keep
+//! their order relative to the events of the context.
+
+use std::cell::{Cell, RefCell};
+
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::trace::{Event, Trace};
+
+thread_local! {
+    static NODE: Cell<Option<NodeId>> = const { Cell::new(None) };
+    /// The events that are not in the trace yet.
+    static EVENTS: RefCell<Trace> = const { RefCell::new(Vec::new()) };
+}
+
+/// Returns the node whose callback is running. Only callbacks with a context count.
+pub fn running_node() -> Option<NodeId> {
+    NODE.get()
+}
+
+/// Reports an event of the [running node](running_node).
+///
+/// # Panics
+///
+/// Panics if no callback is running.
+pub fn emit(event: Event) {
+    assert!(running_node().is_some(), "no node is running: {event}");
+    EVENTS.with_borrow_mut(|events| events.push(event));
+}
+
+/// Forgets the events that are not in the trace yet.
+#[inline]
+pub fn discard() {
+    EVENTS.with_borrow_mut(Vec::clear);
+}
+
+/// Moves the reported events to the trace.
+#[inline]
+pub(crate) fn flush(trace: &mut Trace) {
+    EVENTS.with_borrow_mut(|events| {
+        if !events.is_empty() {
+            trace.append(events);
+        }
+    });
+}
+
+/// A guard for the time of a callback.
+pub(crate) struct Callback;
+
+impl Callback {
+    #[inline]
+    pub(crate) fn begin(node: NodeId) -> Callback {
+        NODE.set(Some(node));
+        Callback
+    }
+
+    #[inline]
+    pub(crate) fn end(self, trace: &mut Trace) {
+        flush(trace);
+    }
+}
+
+impl Drop for Callback {
+    #[inline]
+    fn drop(&mut self) {
+        NODE.set(None);
+
+        // After a panic, the remaining events must not reach the next execution.
+        discard();
+    }
+}

@@ -1,0 +1,109 @@
+//! Conditions in Rust over all nodes of a cluster.
+
+use std::fmt::Display;
+use std::rc::Rc;
+
+use super::{Cluster, Node};
+use modelfuzz_core::CheckError;
+
+/// The result of a condition: a `bool`, or a `Result` whose error explains why the condition is
+/// false.
+pub trait Verdict {
+    /// Returns `None` if the condition holds. Otherwise returns the explanation, which may be
+    /// empty.
+    fn violation(self) -> Option<String>;
+}
+
+impl Verdict for bool {
+    fn violation(self) -> Option<String> {
+        (!self).then(String::new)
+    }
+}
+
+impl<E: Display> Verdict for Result<(), E> {
+    fn violation(self) -> Option<String> {
+        self.err().map(|error| error.to_string())
+    }
+}
+
+/// A function that returns the [`Verdict::violation`] of a condition.
+type Condition<N> = Rc<dyn Fn(&Cluster<N>) -> Option<String>>;
+
+/// The invariants of a [`Cluster`], and the conditions that must hold after the cluster has healed.
+pub struct Checks<N: Node> {
+    invariants: Vec<(&'static str, Condition<N>)>,
+    after_healing: Vec<(&'static str, Condition<N>)>,
+}
+
+// Derived implementations would require that nodes implement these traits, too.
+impl<N: Node> Default for Checks<N> {
+    fn default() -> Checks<N> {
+        Checks {
+            invariants: Vec::new(),
+            after_healing: Vec::new(),
+        }
+    }
+}
+
+impl<N: Node> Clone for Checks<N> {
+    fn clone(&self) -> Checks<N> {
+        Checks {
+            invariants: self.invariants.clone(),
+            after_healing: self.after_healing.clone(),
+        }
+    }
+}
+
+impl<N: Node> Checks<N> {
+    /// Adds a condition that must hold after each choice.
+    pub fn add_invariant<V: Verdict>(
+        &mut self,
+        name: &'static str,
+        condition: impl Fn(&Cluster<N>) -> V + 'static,
+    ) {
+        let condition = move |cluster: &Cluster<N>| condition(cluster).violation();
+        self.invariants.push((name, Rc::new(condition)));
+    }
+
+    /// Adds a condition that must become true after the cluster has healed.
+    pub fn add_after_healing<V: Verdict>(
+        &mut self,
+        name: &'static str,
+        condition: impl Fn(&Cluster<N>) -> V + 'static,
+    ) {
+        let condition = move |cluster: &Cluster<N>| condition(cluster).violation();
+        self.after_healing.push((name, Rc::new(condition)));
+    }
+
+    /// Returns whether any condition must hold after the cluster has healed.
+    pub fn needs_healing(&self) -> bool {
+        !self.after_healing.is_empty()
+    }
+
+    pub(crate) fn check_invariants(&self, cluster: &Cluster<N>) -> Result<(), CheckError> {
+        match first_violation(&self.invariants, cluster) {
+            Some((name, why)) => Err(format!("the invariant `{name}` is false\n{why}").into()),
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn check_healed(&self, cluster: &Cluster<N>) -> Result<(), CheckError> {
+        match first_violation(&self.after_healing, cluster) {
+            Some((name, why)) => Err(format!("`{name}` does not become true\n{why}").into()),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Returns the name and the explanation of the first condition that is false.
+fn first_violation<N: Node>(
+    conditions: &[(&'static str, Condition<N>)],
+    cluster: &Cluster<N>,
+) -> Option<(&'static str, String)> {
+    for (name, condition) in conditions {
+        if let Some(why) = N::OWNER.run(|| condition(cluster)) {
+            return Some((name, why));
+        }
+    }
+    None
+}

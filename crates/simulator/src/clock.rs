@@ -1,0 +1,129 @@
+//! The clock of the simulated cluster, and the timers of its nodes.
+//!
+//! All nodes share one clock. A timer can fire late, but never early, and no clock drifts. So a
+//! correct system that relies on leases does not fail because of the simulation.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::node::{Context, Node};
+use modelfuzz_core::environment;
+use modelfuzz_core::node::NodeId;
+
+/// The time that passes in the choice `tick` with the count 1. Each higher count multiplies the
+/// time by four, so the count 8 gives about 16 seconds.
+const SHORTEST_TICK: Duration = Duration::from_millis(1);
+
+/// A timer that [`Context::set_timer`] has set.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Timer {
+    // Timers fire in the order of these fields.
+    deadline: Duration,
+    number: u64,
+}
+
+/// The function that a timer calls. A snapshot shares the function with the running cluster.
+pub(crate) type Handler<N> = Rc<dyn Fn(&mut N, &mut Context<'_, N>)>;
+
+pub(crate) struct Clock<N: Node> {
+    now: Duration,
+    /// Whether a node has read the clock or set a timer in this execution.
+    is_used: Cell<bool>,
+    timers: BTreeMap<Timer, (NodeId, Handler<N>)>,
+    timers_set: u64,
+}
+
+// A derived implementation would require that nodes implement `Clone`, too.
+impl<N: Node> Clone for Clock<N> {
+    fn clone(&self) -> Clock<N> {
+        Clock {
+            now: self.now,
+            is_used: self.is_used.clone(),
+            timers: self.timers.clone(),
+            timers_set: self.timers_set,
+        }
+    }
+}
+
+impl<N: Node> Clock<N> {
+    pub(crate) fn new() -> Clock<N> {
+        Clock {
+            now: Duration::ZERO,
+            is_used: Cell::new(false),
+            timers: BTreeMap::new(),
+            timers_set: 0,
+        }
+    }
+
+    pub(crate) fn now(&self) -> Duration {
+        self.is_used.set(true);
+        self.now
+    }
+
+    /// Returns the time, for callers that are no nodes.
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.now
+    }
+
+    pub(crate) fn is_used(&self) -> bool {
+        self.is_used.get() || environment::has_read_clock()
+    }
+
+    /// Advances the clock for the choice `tick`, whose count is between 1 and 8.
+    pub(crate) fn tick(&mut self, count: u8) {
+        let time = SHORTEST_TICK * 4_u32.pow(u32::from(count - 1));
+        self.now = self.now.saturating_add(time);
+        environment::set_time(self.now);
+    }
+
+    pub(crate) fn set(&mut self, node: NodeId, delay: Duration, handler: Handler<N>) -> Timer {
+        self.timers_set += 1;
+        let timer = Timer {
+            deadline: self.now().saturating_add(delay),
+            number: self.timers_set,
+        };
+
+        self.timers.insert(timer, (node, handler));
+        timer
+    }
+
+    pub(crate) fn cancel(&mut self, timer: Timer) {
+        self.timers.remove(&timer);
+    }
+
+    pub(crate) fn cancel_all(&mut self, node: NodeId) {
+        self.timers.retain(|_, (owner, _)| *owner != node);
+    }
+
+    /// Removes the earliest timer of a node, and advances the clock to its deadline.
+    pub(crate) fn take_next(&mut self, node: NodeId) -> Option<Handler<N>> {
+        let (&timer, _) = self.timers.iter().find(|(_, (owner, _))| *owner == node)?;
+        self.now = self.now.max(timer.deadline);
+        environment::set_time(self.now);
+
+        self.timers.remove(&timer).map(|(_, handler)| handler)
+    }
+
+    pub(crate) fn has_timer(&self, node: NodeId) -> bool {
+        self.timers.values().any(|(owner, _)| *owner == node)
+    }
+
+    /// Returns whether a node has the earliest timer.
+    pub(crate) fn is_next(&self, node: NodeId) -> bool {
+        let first = self.timers.values().next();
+        first.is_some_and(|(owner, _)| *owner == node)
+    }
+
+    /// Lists the nodes that have timers. The node with the earliest timer comes first.
+    pub(crate) fn waiting_nodes(&self) -> Vec<NodeId> {
+        let mut nodes = Vec::new();
+        for (node, _) in self.timers.values() {
+            if !nodes.contains(node) {
+                nodes.push(*node);
+            }
+        }
+        nodes
+    }
+}

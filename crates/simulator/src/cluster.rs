@@ -1,0 +1,692 @@
+//! The simulation of a cluster: it applies choices to nodes, their disks and the network.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use super::callback::Callback;
+use super::checks::Checks;
+use super::clock::Clock;
+use super::faults::{Faults, LastingFaults};
+use super::network::{Network, Route};
+use super::node::{Boot, Context, Disk, Links, Node, SendWhen};
+use modelfuzz_core::cluster::PendingLinks;
+use modelfuzz_core::cluster::{Applied, Moved, Movement, Status, System, Time};
+use modelfuzz_core::environment;
+use modelfuzz_core::node::{NodeId, NodeSet};
+use modelfuzz_core::operation::Workload;
+use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef, Unsynced};
+use modelfuzz_core::trace::{Event, Trace, Value};
+use modelfuzz_core::{CheckError, Owner, TargetError};
+
+/// The supported cluster sizes. The C interface promises libraries at most 16 nodes.
+pub const NODES: RangeInclusive<u8> = 1..=16;
+
+/// The maximum number of syncs in a row. Most systems need one or two. The limit prevents a hang if
+/// a node writes again after every sync.
+const MAX_SYNCS: usize = 16;
+
+/// Checks the number of nodes, for a system that does not work with all of [`NODES`].
+///
+/// ```
+/// use modelfuzz_simulator::check_nodes;
+///
+/// let error = check_nodes(2, 3..=7).unwrap_err();
+/// assert_eq!(error.to_string(), "invalid number of nodes 2: expected 3 to 7");
+/// ```
+///
+/// # Errors
+///
+/// Fails if `nodes` is not within `supported`.
+pub fn check_nodes(nodes: u8, supported: RangeInclusive<u8>) -> Result<(), TargetError> {
+    if !supported.contains(&nodes) {
+        return Err(TargetError::Nodes { nodes, supported });
+    }
+    Ok(())
+}
+
+/// A machine with a disk.
+pub(crate) struct Host<N: Node> {
+    /// The node that runs on the machine, or `None` after a crash.
+    pub(crate) node: Option<N>,
+    pub(crate) disk: Disk<N::Durable>,
+    pub(crate) faults: LastingFaults,
+}
+
+impl<N: Node> Default for Host<N> {
+    fn default() -> Host<N> {
+        Host {
+            node: None,
+            disk: Disk::default(),
+            faults: LastingFaults::default(),
+        }
+    }
+}
+
+/// A cluster of nodes with simulated disks and a simulated network. Choices control it through
+/// [`System`].
+pub struct Cluster<N: Node> {
+    pub(crate) options: N::Options,
+    pub(crate) hosts: Vec<Host<N>>,
+    pub(crate) network: Network<N::Message>,
+    pub(crate) clock: Clock<N>,
+    checks: Checks<N>,
+    pub(crate) faults: Faults,
+    /// The messages that the node sent in the current call. The vector is reused to avoid
+    /// allocations.
+    sent: Vec<(NodeId, N::Message, SendWhen)>,
+    pub(crate) workload: Workload,
+    /// The first mistake of the adapter in this execution.
+    pub(crate) mistake: Option<String>,
+    /// The recorded movements of messages, if recording is enabled.
+    pub(crate) movements: Option<Vec<Movement>>,
+}
+
+impl<N: Node> Cluster<N> {
+    /// Creates a cluster of `nodes` running nodes. Call [`System::reset`] to see the events of
+    /// their start.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `nodes` is not within [`NODES`].
+    pub fn new(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
+        let mut cluster = Cluster::stopped(nodes, options)?;
+        cluster.start_all(&mut Trace::new());
+        Ok(cluster)
+    }
+
+    /// Creates a cluster whose nodes start with the first [`System::reset`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if `nodes` is not within [`NODES`].
+    pub fn stopped(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
+        check_nodes(nodes, NODES)?;
+
+        Ok(Cluster {
+            options,
+            hosts: (0..nodes).map(|_| Host::default()).collect(),
+            network: Network::new(nodes),
+            clock: Clock::new(),
+            checks: Checks::default(),
+            faults: Faults::default(),
+            sent: Vec::new(),
+            workload: Workload::default(),
+            mistake: None,
+            movements: None,
+        })
+    }
+
+    /// Sets the conditions that the cluster must fulfil.
+    #[must_use]
+    pub fn with_checks(self, checks: Checks<N>) -> Cluster<N> {
+        Cluster { checks, ..self }
+    }
+
+    /// Iterates over the nodes that are not down.
+    pub fn running(&self) -> impl Iterator<Item = &N> + Clone {
+        self.hosts.iter().filter_map(|host| host.node.as_ref())
+    }
+
+    /// Iterates over the synced contents of all disks, including those of nodes that are down.
+    pub fn disks(&self) -> impl ExactSizeIterator<Item = &N::Durable> + Clone {
+        self.hosts.iter().map(|host| host.disk.contents())
+    }
+
+    /// Returns a node, or `None` if it is down or does not exist.
+    pub fn node(&self, id: NodeId) -> Option<&N> {
+        self.hosts
+            .get(id.index())
+            .and_then(|host| host.node.as_ref())
+    }
+
+    /// Returns the number of nodes, including those that are down.
+    pub(crate) fn size(&self) -> u8 {
+        u8::try_from(self.hosts.len()).expect("`new` limits the number of nodes")
+    }
+
+    pub(crate) fn is_up(&self, id: NodeId) -> bool {
+        self.node(id).is_some()
+    }
+
+    /// Gives Rust code the clock of the cluster. The runtimes of other languages need the real
+    /// environment.
+    fn enter_environment(&self) -> environment::Scope {
+        let clock = environment::Clock::Cluster(self.clock.elapsed());
+        environment::enter((N::OWNER == Owner::System).then_some(clock))
+    }
+
+    /// Empties all disks and the network, and starts every node for the first time.
+    fn start_all(&mut self, trace: &mut Trace) {
+        let _scope = Owner::Modelfuzz.enter();
+
+        // Dropping a node may release resources that a new node needs.
+        self.stop();
+        self.workload.reset();
+        self.mistake = None;
+        if let Some(movements) = &mut self.movements {
+            movements.clear();
+        }
+
+        // The effects of the destructors depend on the previous execution.
+        modelfuzz_core::assertion::recording::clear();
+        environment::reset();
+
+        let _environment = self.enter_environment();
+        for id in (0..self.size()).map(NodeId) {
+            self.start(id, Boot::First, trace);
+        }
+        if N::LINKS == Links::Connections {
+            self.connect_all(trace);
+        }
+    }
+
+    /// Starts a node from its disk.
+    pub(crate) fn start(&mut self, id: NodeId, boot: Boot, trace: &mut Trace) {
+        let nodes = self.size();
+        let host = &mut self.hosts[id.index()];
+        let mut cx = Context {
+            disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
+            lacks_method: false,
+            sent: &mut self.sent,
+            trace,
+            declared_faults: &self.faults,
+            faults: &mut host.faults,
+            mistake: &mut self.mistake,
+        };
+
+        let callback = Callback::begin(id);
+        host.node = Some(N::OWNER.run(|| N::start(id, nodes, &self.options, boot, &mut cx)));
+        callback.end(trace);
+        self.send_messages(id);
+    }
+
+    /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay
+    /// in the network.
+    fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
+        let nodes = self.size();
+        let host = &mut self.hosts[id.index()];
+        match unsynced {
+            Unsynced::Lost => host.disk.lose_unsynced(),
+            Unsynced::Kept => N::OWNER.run(|| host.disk.sync()),
+        }
+
+        let node = host.node.take().expect("only running nodes crash");
+        let mut cx = Context {
+            disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
+            lacks_method: false,
+            sent: &mut self.sent,
+            trace,
+            declared_faults: &self.faults,
+            faults: &mut host.faults,
+            mistake: &mut self.mistake,
+        };
+        let callback = Callback::begin(id);
+        N::OWNER.run(|| node.crash(unsynced, &mut cx));
+        callback.end(trace);
+
+        // A node that crashes may still report events, but it cannot write. Only its kernel sends.
+        host.disk.lose_unsynced();
+        host.faults.end();
+        if N::HAS_KERNEL {
+            self.send_messages(id);
+        }
+        self.sent.clear();
+        N::OWNER.run(|| self.clock.cancel_all(id));
+
+        if self.movements.is_some() {
+            for (to, message) in self.network.waiting(id) {
+                self.record(Route { from: id, to }, message, Moved::Unsent);
+            }
+        }
+        self.network.discard_waiting(id);
+
+        let kept = Value::Bool(unsynced == Unsynced::Kept);
+        trace.push(
+            Event::new("Crash")
+                .with("i", Value::Node(id))
+                .with("kept", kept),
+        );
+    }
+
+    /// Lets a node handle an input.
+    pub(crate) fn handle(
+        &mut self,
+        id: NodeId,
+        trace: &mut Trace,
+        act: impl FnOnce(&mut N, &mut Context<'_, N>),
+    ) {
+        self.sync_before_input(id, trace);
+        self.call(id, trace, act);
+    }
+
+    /// Syncs the disk of a node until it is clean, unless the disk is slow.
+    pub(crate) fn sync_before_input(&mut self, id: NodeId, trace: &mut Trace) {
+        if !self.hosts[id.index()].faults.delays_sync() {
+            self.sync_until_clean(id, trace);
+        }
+    }
+
+    pub(crate) fn sync_until_clean(&mut self, id: NodeId, trace: &mut Trace) {
+        for _ in 0..MAX_SYNCS {
+            if !self.sync(id, trace) {
+                break;
+            }
+        }
+    }
+
+    /// Syncs the disk of a node if it is dirty, and releases the messages that waited for it.
+    /// Returns whether the disk was dirty.
+    fn sync(&mut self, id: NodeId, trace: &mut Trace) -> bool {
+        let disk = &mut self.hosts[id.index()].disk;
+        if !disk.is_dirty() {
+            return false;
+        }
+
+        N::OWNER.run(|| disk.sync());
+        self.network.release(id);
+
+        let first_event = trace.len();
+        self.call(id, trace, N::synced);
+        for event in &mut trace[first_event..] {
+            event.after_sync = true;
+        }
+        true
+    }
+
+    /// Syncs the sender's disk if a message waits for it.
+    fn release_message(&mut self, route: Route, depth: usize, trace: &mut Trace) {
+        if self.network.is_waiting(route, depth) {
+            self.sync(route.from, trace);
+        }
+    }
+
+    /// Calls a running node and sends its messages.
+    pub(crate) fn call(
+        &mut self,
+        id: NodeId,
+        trace: &mut Trace,
+        act: impl FnOnce(&mut N, &mut Context<'_, N>),
+    ) {
+        let nodes = self.size();
+        let host = &mut self.hosts[id.index()];
+        let node = host.node.as_mut().expect("only running nodes are called");
+        let mut cx = Context {
+            disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
+            lacks_method: false,
+            sent: &mut self.sent,
+            trace,
+            declared_faults: &self.faults,
+            faults: &mut host.faults,
+            mistake: &mut self.mistake,
+        };
+
+        let callback = Callback::begin(id);
+        N::OWNER.run(|| act(node, &mut cx));
+        callback.end(trace);
+        self.send_messages(id);
+    }
+
+    /// Puts the messages that a node sent into the network.
+    fn send_messages(&mut self, from: NodeId) {
+        for (to, message, when) in self.sent.drain(..) {
+            // On a connection, no message may pass a message that waits for the disk. Otherwise a
+            // crash would leave a gap.
+            let route = Route { from, to };
+            let waits = when == SendWhen::AfterSync
+                || N::LINKS == Links::Connections && self.network.has_waiting(route);
+
+            // Describing a message takes time, so fuzz runs record nothing.
+            let Some(movements) = &mut self.movements else {
+                self.network.send(route, message, waits);
+                continue;
+            };
+
+            let content = N::OWNER.run(|| N::describe(&message));
+            if let Some(message) = self.network.send(route, message, waits) {
+                movements.push(Movement {
+                    message,
+                    from,
+                    to,
+                    what: Moved::Sent {
+                        content,
+                        label: None,
+                        waits,
+                    },
+                });
+            }
+        }
+    }
+
+    /// Records the movement of a message, if recording is enabled.
+    fn record(&mut self, Route { from, to }: Route, message: u64, what: Moved) {
+        if let Some(movements) = &mut self.movements {
+            movements.push(Movement {
+                message,
+                from,
+                to,
+                what,
+            });
+        }
+    }
+}
+
+impl<N: Node> System for Cluster<N> {
+    fn nodes(&self) -> u8 {
+        self.size()
+    }
+
+    fn reset(&mut self, trace: &mut Trace) {
+        self.start_all(trace);
+    }
+
+    fn stop(&mut self) {
+        let _environment = self.enter_environment();
+
+        // Dropping a message or a timer can run code of the system, too.
+        N::OWNER.run(|| {
+            self.network.reset();
+            self.clock = Clock::new();
+
+            for host in &mut self.hosts {
+                host.node = None;
+                host.disk.wipe();
+                host.faults.end();
+            }
+        });
+    }
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        let _scope = Owner::Modelfuzz.enter();
+        let _environment = self.enter_environment();
+
+        let first_event = trace.len();
+        let Some(resolved) = self.try_apply(choice, trace) else {
+            return Applied::Skipped;
+        };
+        self.announce_network_change(resolved, trace);
+
+        if !self.workload.operations().is_empty() {
+            self.record_outcomes(&trace[first_event..]);
+        }
+        Applied::Done(resolved)
+    }
+
+    fn setup_error(&self) -> Option<String> {
+        environment::error().or_else(|| self.mistake.clone())
+    }
+
+    fn pending(&self, links: &mut PendingLinks) {
+        let _scope = Owner::Modelfuzz.enter();
+        self.network.list_pending(links);
+    }
+
+    fn check(&mut self) -> Result<(), CheckError> {
+        let _environment = self.enter_environment();
+
+        for host in &mut self.hosts {
+            if let Some(node) = &mut host.node {
+                N::OWNER.run(|| node.check())?;
+            }
+        }
+        self.checks.check_invariants(self)
+    }
+
+    fn check_healed(&mut self) -> Result<(), CheckError> {
+        let _environment = self.enter_environment();
+        self.checks.check_healed(self)
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.clock.elapsed()
+    }
+
+    fn status(&self) -> Status {
+        let ids = (0..self.size()).map(NodeId);
+
+        // Nodes in other languages always have `HAS_TICKS`, but may accept no tick.
+        let accepts_ticks = ids.clone().any(|id| self.fulfils(id, N::accepts_tick));
+        let time = if N::TICKS_FIRE_TIMERS && accepts_ticks {
+            Time::Ticks
+        } else {
+            // A sync is due at once, so nodes with unsynced writes come first.
+            let mut waiting = self.clock.waiting_nodes();
+            waiting.sort_by_key(|id| !self.hosts[id.index()].disk.is_dirty());
+            let now = self.clock.elapsed();
+            Time::Timers { now, waiting }
+        };
+
+        Status {
+            down: ids.filter(|id| !self.is_up(*id)).collect(),
+            partition: self.network.side(),
+            time,
+            ..Status::default()
+        }
+    }
+
+    fn accepts_call(&self, node: NodeId, operation: &str) -> bool {
+        self.fulfils(node, |node| node.accepts_call(operation))
+    }
+
+    fn watch_messages(&mut self, on: bool) {
+        self.movements = on.then(Vec::new);
+    }
+
+    fn take_movements(&mut self) -> Vec<Movement> {
+        match &mut self.movements {
+            Some(movements) => std::mem::take(movements),
+            None => Vec::new(),
+        }
+    }
+}
+
+impl<N: Node> Cluster<N> {
+    /// Applies a choice. Returns the choice with its operands resolved, or `None` if it was not
+    /// possible.
+    fn try_apply(&mut self, choice: Choice, trace: &mut Trace) -> Option<Choice> {
+        match choice.clamped() {
+            Choice::Deliver { link, count } => self.deliver(link, count, trace),
+            Choice::Reorder { link, depth } => self.reorder(link, depth, trace),
+            Choice::Drop { link, count } => self.drop_messages(link, count, trace),
+            Choice::Duplicate { link } => self.duplicate(link, trace),
+            Choice::Timeout { node } => self.time_out(node, trace),
+            // Only servers have ticks without a length.
+            Choice::Tick { node, count } => self.tick(node, count.max(1), trace),
+            Choice::Call { node, call } => self.call_operation(node, call, trace),
+            Choice::Crash { node, unsynced } => self.crash_one(node, unsynced, trace),
+            Choice::Restart { node } => self.restart(node, trace),
+            Choice::Partition { side } => self.partition(side),
+            Choice::Heal => self.heal(),
+            Choice::Fault(fault) => self.cause(fault),
+            Choice::Configure(_) => None,
+        }
+    }
+
+    fn deliver(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
+        let route = self.pick_link(link, |route| self.can_deliver(route))?;
+
+        // The link can grow meanwhile, because the sender continues when its disk is synced.
+        let mut delivered = 0;
+        while delivered < count && self.holds(route, 1) {
+            self.deliver_next(route, trace);
+            delivered += 1;
+        }
+
+        Some(Choice::Deliver {
+            link: LinkRef::between(route.from, route.to),
+            count: delivered,
+        })
+    }
+
+    /// Delivers the message at the head of a link. If the receiver is down, the message is lost.
+    fn deliver_next(&mut self, route: Route, trace: &mut Trace) {
+        if !self.is_up(route.to) {
+            self.drop_next(route, trace);
+            return;
+        }
+
+        self.release_message(route, 0, trace);
+        let (number, message) = self.network.take(route);
+
+        self.record(route, number, Moved::Delivered);
+        self.handle(route.to, trace, |node, cx| {
+            node.receive(route.from, message, cx)
+        });
+    }
+
+    fn reorder(&mut self, link: LinkRef, depth: u8, trace: &mut Trace) -> Option<Choice> {
+        if N::LINKS != Links::Unordered {
+            return None;
+        }
+        let route = self.pick_link(link, |route| self.holds(route, 2))?;
+
+        // The depth wraps around, so that every depth names a message behind the head.
+        let behind_head = self.network.len(route) - 1;
+        let depth = usize::from(depth - 1) % behind_head + 1;
+        self.release_message(route, depth, trace);
+        self.network.advance(route, depth);
+
+        Some(Choice::Reorder {
+            link: LinkRef::between(route.from, route.to),
+            depth: u8::try_from(depth).expect("wrapping does not increase the depth"),
+        })
+    }
+
+    fn drop_messages(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
+        let route = self.pick_link(link, |route| self.holds(route, 1))?;
+
+        if N::LINKS == Links::Connections {
+            self.break_connection(route, trace);
+            let link = LinkRef::between(route.from, route.to);
+            return Some(Choice::Drop { link, count: 1 });
+        }
+
+        let mut dropped = 0;
+        while dropped < count && self.holds(route, 1) {
+            self.drop_next(route, trace);
+            dropped += 1;
+        }
+
+        Some(Choice::Drop {
+            link: LinkRef::between(route.from, route.to),
+            count: dropped,
+        })
+    }
+
+    pub(crate) fn drop_next(&mut self, route: Route, trace: &mut Trace) {
+        self.release_message(route, 0, trace);
+        let (number, message) = self.network.take(route);
+
+        self.record(route, number, Moved::Lost);
+        trace.push(message_event::<N>("DropMessage", route, &message));
+
+        for id in [route.from, route.to] {
+            if self.is_up(id) {
+                self.call(id, trace, |node, cx| node.lost(&message, cx));
+            }
+        }
+    }
+
+    fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
+        if N::LINKS != Links::Unordered {
+            return None;
+        }
+        let route = self.pick_link(link, |route| {
+            self.network.head(route).is_some_and(N::can_duplicate)
+        })?;
+
+        self.release_message(route, 0, trace);
+        // Cloning the message runs code of the system.
+        let (original, message) = N::OWNER.run(|| self.network.duplicate(route));
+        trace.push(message_event::<N>("DuplicateMessage", route, message));
+        self.record(route, self.network.newest(), Moved::Copied { of: original });
+
+        Some(Choice::Duplicate {
+            link: LinkRef::between(route.from, route.to),
+        })
+    }
+
+    fn crash_one(
+        &mut self,
+        node: NodeRef,
+        unsynced: Unsynced,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
+        let id = self.pick_node(node, |_| true)?;
+        self.crash(id, unsynced, trace);
+
+        Some(Choice::Crash {
+            node: NodeRef::to(id),
+            unsynced,
+        })
+    }
+
+    fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
+        let id = node.resolve(self.size(), |id| !self.is_up(id))?;
+        for peer in self.running_ids() {
+            self.call(peer, trace, |node, cx| node.peer_restarts(id, cx));
+        }
+
+        if N::LINKS == Links::Connections {
+            self.restart_connected(id, trace);
+        } else {
+            self.start(id, Boot::Restart, trace);
+        }
+
+        Some(Choice::Restart {
+            node: NodeRef::to(id),
+        })
+    }
+
+    fn partition(&mut self, side: NodeSet) -> Option<Choice> {
+        let side = side.resolve(self.size())?;
+        self.network
+            .partition(side)
+            .then_some(Choice::Partition { side })
+    }
+
+    /// Returns whether a node is running and fulfils the condition.
+    pub(crate) fn fulfils(&self, id: NodeId, condition: impl Fn(&N) -> bool) -> bool {
+        let _environment = self.enter_environment();
+        N::OWNER.run(|| self.node(id).is_some_and(condition))
+    }
+
+    /// Resolves an operand to a running node that fulfils the condition.
+    pub(crate) fn pick_node(
+        &self,
+        named: NodeRef,
+        condition: impl Fn(&N) -> bool,
+    ) -> Option<NodeId> {
+        named.resolve(self.size(), |id| self.fulfils(id, &condition))
+    }
+
+    /// Resolves an operand to a link that fulfils the condition.
+    fn pick_link(&self, named: LinkRef, condition: impl Fn(Route) -> bool) -> Option<Route> {
+        let (from, to) = named.resolve(self.size(), |from, to| condition(Route { from, to }))?;
+        Some(Route { from, to })
+    }
+
+    fn can_deliver(&self, route: Route) -> bool {
+        self.holds(route, 1) && !self.network.is_cut(route)
+    }
+
+    /// Returns whether a link holds at least `count` messages.
+    pub(crate) fn holds(&self, route: Route, count: usize) -> bool {
+        self.network.len(route) >= count
+    }
+}
+
+fn message_event<N: Node>(name: &'static str, route: Route, message: &N::Message) -> Event {
+    Event::new(name)
+        .with("i", Value::Node(route.from))
+        .with("j", Value::Node(route.to))
+        .with("m", N::OWNER.run(|| N::describe(message)))
+}

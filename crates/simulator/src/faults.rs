@@ -1,0 +1,158 @@
+//! The faults of the simulated cluster: slow disks, and decisions of an adapter.
+//!
+//! ```text
+//! slow-disk n1 3        n1 handles its next 3 inputs without waiting for its disk
+//! decide n1 2 batch     the next 2 calls of `cx.decide("batch")` on n1 return true
+//! ```
+//!
+//! Both faults end when their node crashes, and with the choice `heal`.
+
+use std::sync::Mutex;
+
+use super::cluster::Cluster;
+use super::node::{Context, Node};
+use modelfuzz_core::schedule::fault::{Fault, FaultKind, FaultTable, Number};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef};
+
+/// The positions of the faults in their table.
+const SLOW_DISK: u8 = 0;
+const DECIDE: u8 = 1;
+
+/// The faults that an adapter has asked for.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Faults {
+    /// Whether a node can handle an input while its disk has writes that are not synced.
+    pub has_slow_disks: bool,
+    /// The names that nodes may pass to [`Context::decide`].
+    pub decisions: &'static [&'static str],
+}
+
+impl Faults {
+    /// Creates the table, which is empty if the adapter has asked for no fault.
+    ///
+    /// The memory of the table is never freed, so call this method only to declare a target.
+    pub fn table(self) -> FaultTable {
+        if !self.has_slow_disks && self.decisions.is_empty() {
+            return FaultTable::default();
+        }
+
+        let with_count = |word, variants| FaultKind {
+            number: Number::Count,
+            variants,
+            feature: |fault| fault.variant.into(),
+            ..FaultKind::new(word)
+        };
+        let rows = [
+            with_count("slow-disk", &[]),
+            with_count("decide", self.decisions),
+        ];
+        let rows: &'static [FaultKind] = Box::leak(Box::new(rows));
+
+        // LeakSanitizer would report a table that a later table has replaced.
+        static TABLES: Mutex<Vec<&[FaultKind]>> = Mutex::new(Vec::new());
+        let mut tables = TABLES.lock().expect("no code panics with this lock");
+        tables.push(rows);
+
+        FaultTable(rows)
+    }
+
+    /// Lists the rows of the table that the adapter has not asked for.
+    pub fn unused(self) -> Vec<ChoiceKind> {
+        match (self.has_slow_disks, self.decisions.is_empty()) {
+            (true, true) => vec![ChoiceKind::Fault(DECIDE)],
+            (false, false) => vec![ChoiceKind::Fault(SLOW_DISK)],
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// The faults that last on one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LastingFaults {
+    /// The number of inputs that the node handles before its disk is synced.
+    early_inputs: u8,
+    /// The name of each decision that will be true, once for each time.
+    decisions: Vec<&'static str>,
+}
+
+impl LastingFaults {
+    /// Returns whether the next input comes before the sync, and counts this input.
+    pub fn delays_sync(&mut self) -> bool {
+        let delays = self.early_inputs > 0;
+        self.early_inputs -= u8::from(delays);
+        delays
+    }
+
+    /// Ends all faults. Returns whether there was a fault.
+    pub fn end(&mut self) -> bool {
+        std::mem::take(self) != LastingFaults::default()
+    }
+}
+
+impl<N: Node> Context<'_, N> {
+    /// Lets the schedule decide something that the real application decides by chance or by its
+    /// timing. The result is usually false, so the condition should describe the unusual case:
+    ///
+    /// ```ignore
+    /// if cx.decide("batch") {
+    ///     return; // Take another input before the messages are sent.
+    /// }
+    /// ```
+    ///
+    /// In the stable phase, the result is always false. The simulation must declare the name with
+    /// `Simulation::decisions`. Otherwise the test or the command stops without a verdict.
+    pub fn decide(&mut self, name: &str) -> bool {
+        if !self.declared_faults.decisions.contains(&name) {
+            self.mistake.get_or_insert_with(|| {
+                format!(
+                    "the adapter asks for the decision `{name}`, which is not declared\n\
+                     help: add the name to `Simulation::decisions`"
+                )
+            });
+        }
+
+        let decisions = &mut self.faults.decisions;
+        let position = decisions.iter().position(|known| *known == name);
+        position
+            .map(|position| decisions.remove(position))
+            .is_some()
+    }
+}
+
+impl<N: Node> Cluster<N> {
+    /// Lets schedules cause these faults.
+    #[must_use]
+    pub fn with_faults(mut self, faults: Faults) -> Cluster<N> {
+        self.faults = faults;
+        self
+    }
+
+    pub(crate) fn cause(&mut self, fault: Fault) -> Option<Choice> {
+        let count = u8::try_from(fault.number).ok();
+        let count = count.filter(|count| (1..=Choice::MAX_COUNT).contains(count))?;
+        let id = self.pick_node(fault.node, |_| true)?;
+        let lasting = &mut self.hosts[id.index()].faults;
+
+        match (fault.kind, fault.variant) {
+            (SLOW_DISK, 0) if self.faults.has_slow_disks => lasting.early_inputs = count,
+            (DECIDE, variant) => {
+                let name = *self.faults.decisions.get(usize::from(variant))?;
+                lasting.decisions.retain(|known| *known != name);
+                lasting.decisions.extend((0..count).map(|_| name));
+            }
+            _ => return None,
+        }
+
+        let node = NodeRef::to(id);
+        Some(Choice::Fault(Fault { node, ..fault }))
+    }
+
+    /// Ends the partition and all faults that last.
+    pub(crate) fn heal(&mut self) -> Option<Choice> {
+        let mut has_effect = self.network.heal();
+        for host in &mut self.hosts {
+            has_effect |= host.faults.end();
+        }
+        has_effect.then_some(Choice::Heal)
+    }
+}

@@ -1,0 +1,167 @@
+//! Systems in C, C++, Zig, Go and other languages, behind the C interface in `sdk/c/modelfuzz.h`.
+//!
+//! A [`Library`] contains the state machines of the nodes and the contents of their disks. It is
+//! loaded from a shared object ([`Library::open`]) or linked into the program
+//! ([`linked_library!`](crate::linked_library)). Network, crashes and choices work as in every
+//! [`Cluster`].
+//!
+//! The header documents the interface. If a library writes invalid output, the execution ends with
+//! a failure: [`System::check`] returns the error.
+
+mod abi;
+mod assertions;
+mod call;
+mod instance;
+mod library;
+mod node;
+mod records;
+
+use std::cell::RefCell;
+use std::ffi::CString;
+use std::rc::Rc;
+
+pub use abi::{ABI, Config, Functions, NodeStep, Opaque, StepKind};
+pub use assertions::{AssertionHandler, connect_assertions};
+pub use library::{Library, LibraryError};
+pub use records::SchemaError;
+
+use super::{Cluster, NODES, check_nodes};
+use instance::{Instance, Plan};
+use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Status, System};
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::operation::Declaration;
+use modelfuzz_core::schedule::{Choice, ChoiceKind};
+use modelfuzz_core::trace::Trace;
+use modelfuzz_core::{CheckError, Options, Runtime, TargetError};
+use node::{LibraryNode, SharedInstance};
+
+/// The code of nodes in another language than Rust: a [`Library`] or a Go program.
+pub trait ForeignCode {
+    /// The way in which the nodes run.
+    const RUNTIME: Runtime;
+
+    /// The kinds of choice that have no effect on any such nodes.
+    const UNUSED: &[ChoiceKind];
+
+    /// Returns the operations and the API spec that the code declares.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if the code fails or its declaration is invalid.
+    fn declaration(&self) -> Result<Declaration, TargetError>;
+
+    /// Starts a cluster that has the declared operations.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if the nodes do not start with these options.
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
+}
+
+impl ForeignCode for Library {
+    const RUNTIME: Runtime = Runtime::Native;
+    const UNUSED: &[ChoiceKind] = &[];
+
+    fn declaration(&self) -> Result<Declaration, TargetError> {
+        Ok(self.declaration.clone())
+    }
+
+    fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(Foreign::new(options.nodes, self)?))
+    }
+}
+
+/// A cluster of nodes inside a library, on a simulated network.
+struct Foreign {
+    cluster: Cluster<LibraryNode>,
+    instance: SharedInstance,
+}
+
+impl Foreign {
+    /// Creates a cluster of `nodes` nodes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if an option is invalid, if the library cannot create the cluster, or if
+    /// [`Cluster::new`] fails.
+    fn new(nodes: u8, library: &Library) -> Result<Foreign, TargetError> {
+        // Libraries keep their nodes in arrays of a fixed size, so they must not see other numbers.
+        check_nodes(nodes, NODES)?;
+
+        let options = option_lines(&library.options)?;
+        let operations = library.declaration.operations();
+        let instance = Instance::new(Plan {
+            library: library.clone(),
+            nodes,
+            seed: library.seed,
+            options,
+        })?;
+        let instance = Rc::new(RefCell::new(instance));
+
+        let cluster = Cluster::new(nodes, Rc::clone(&instance))?.with_operations(operations);
+        Ok(Foreign { cluster, instance })
+    }
+}
+
+impl System for Foreign {
+    fn nodes(&self) -> u8 {
+        self.cluster.nodes()
+    }
+
+    fn reset(&mut self, trace: &mut Trace) {
+        self.instance.borrow_mut().reset();
+        self.cluster.reset(trace);
+    }
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        self.cluster.apply(choice, trace)
+    }
+
+    fn setup_error(&self) -> Option<String> {
+        self.cluster.setup_error()
+    }
+
+    fn status(&self) -> Status {
+        self.cluster.status()
+    }
+
+    fn accepts_call(&self, node: NodeId, operation: &str) -> bool {
+        self.cluster.accepts_call(node, operation)
+    }
+
+    fn pending(&self, links: &mut PendingLinks) {
+        self.cluster.pending(links);
+    }
+
+    fn check(&mut self) -> Result<(), CheckError> {
+        Ok(self.instance.borrow().check()?)
+    }
+
+    fn digest(&mut self) -> Option<u64> {
+        self.instance.borrow().digest()
+    }
+
+    fn watch_messages(&mut self, on: bool) {
+        self.cluster.watch_messages(on);
+    }
+
+    fn take_movements(&mut self) -> Vec<Movement> {
+        self.cluster.take_movements()
+    }
+}
+
+/// Formats options for `mf_config`.
+fn option_lines(options: &[(String, String)]) -> Result<CString, TargetError> {
+    let mut lines = String::new();
+    for (key, value) in options {
+        if key.contains(['=', '\n']) || value.contains('\n') {
+            return Err(TargetError::Other(format!(
+                "invalid option {key:?} = {value:?}: \
+                 the name contains `=`, or there is a line break"
+            )));
+        }
+        lines += &format!("{key}={value}\n");
+    }
+
+    CString::new(lines).map_err(|_| "an option contains a zero byte".into())
+}

@@ -1,0 +1,362 @@
+//! The simulated network: one queue of messages for each ordered pair of distinct nodes.
+
+use std::collections::VecDeque;
+
+use modelfuzz_core::cluster::PendingLinks;
+use modelfuzz_core::node::{NodeId, NodeSet};
+
+/// The sender and the receiver of a link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Route {
+    pub(crate) from: NodeId,
+    pub(crate) to: NodeId,
+}
+
+/// A message in a link.
+#[derive(Clone)]
+struct Packet<M> {
+    message: M,
+    /// The number of the message: 1, 2, 3 and so on, in the order in which messages are sent and
+    /// copied.
+    number: u64,
+    /// Whether the message waits until its sender's disk is synced.
+    waiting: bool,
+}
+
+#[derive(Clone)]
+struct Link<M> {
+    packets: VecDeque<Packet<M>>,
+    cut: bool,
+}
+
+/// All links. A link from a node to itself exists but is always empty, which makes it easy to
+/// compute the index of a link.
+#[derive(Clone)]
+pub(crate) struct Network<M> {
+    nodes: u8,
+    links: Vec<Link<M>>,
+    /// The number of messages that were sent or copied so far.
+    sent: u64,
+}
+
+impl<M> Network<M> {
+    pub(crate) fn new(nodes: u8) -> Network<M> {
+        let mut links = Vec::new();
+        links.resize_with(usize::from(nodes).pow(2), || Link {
+            packets: VecDeque::new(),
+            cut: false,
+        });
+
+        Network {
+            nodes,
+            links,
+            sent: 0,
+        }
+    }
+
+    /// Empties and heals every link.
+    pub(crate) fn reset(&mut self) {
+        self.sent = 0;
+        for link in &mut self.links {
+            link.packets.clear();
+            link.cut = false;
+        }
+    }
+
+    fn index(&self, route: Route) -> usize {
+        debug_assert!(route.from.0 < self.nodes && route.to.0 < self.nodes);
+        route.from.index() * usize::from(self.nodes) + route.to.index()
+    }
+
+    fn link(&self, route: Route) -> &Link<M> {
+        &self.links[self.index(route)]
+    }
+
+    fn link_mut(&mut self, route: Route) -> &mut Link<M> {
+        let index = self.index(route);
+        &mut self.links[index]
+    }
+
+    fn links_from(&mut self, from: NodeId) -> impl Iterator<Item = &mut Link<M>> {
+        let nodes = usize::from(self.nodes);
+        self.links.iter_mut().skip(from.index() * nodes).take(nodes)
+    }
+
+    /// Returns whether the link exists, and holds a message that waits for the sender's disk.
+    pub(crate) fn has_waiting(&self, route: Route) -> bool {
+        route.to.0 < self.nodes && self.link(route).packets.iter().any(|packet| packet.waiting)
+    }
+
+    /// Appends a message to its link and returns its number. If there is no such link, the message
+    /// is lost.
+    pub(crate) fn send(&mut self, route: Route, message: M, waiting: bool) -> Option<u64> {
+        if route.to == route.from || route.to.0 >= self.nodes {
+            return None;
+        }
+
+        self.sent += 1;
+        let packet = Packet {
+            message,
+            number: self.sent,
+            waiting,
+        };
+        self.link_mut(route).packets.push_back(packet);
+        Some(self.sent)
+    }
+
+    /// Adds the links that have messages and are not cut to a list.
+    pub(crate) fn list_pending(&self, pending: &mut PendingLinks) {
+        for (from, links) in (0..).zip(self.links.chunks(usize::from(self.nodes))) {
+            for (to, link) in (0..).zip(links) {
+                if !link.packets.is_empty() && !link.cut {
+                    let numbers = link.packets.iter().map(|packet| packet.number);
+                    pending.push(NodeId(from), NodeId(to), numbers);
+                }
+            }
+        }
+    }
+
+    /// Returns the number of the message that was sent or copied last.
+    pub(crate) fn newest(&self) -> u64 {
+        self.sent
+    }
+
+    /// Returns the receivers and numbers of the messages that wait for the disk of `from`.
+    pub(crate) fn waiting(&self, from: NodeId) -> Vec<(NodeId, u64)> {
+        let mut waiting = Vec::new();
+        for to in (0..self.nodes).map(NodeId) {
+            for packet in &self.link(Route { from, to }).packets {
+                if packet.waiting {
+                    waiting.push((to, packet.number));
+                }
+            }
+        }
+        waiting
+    }
+
+    /// Returns the number of messages in a link.
+    pub(crate) fn len(&self, route: Route) -> usize {
+        self.link(route).packets.len()
+    }
+
+    /// Returns the side of the current partition that does not contain the first node.
+    pub(crate) fn side(&self) -> Option<NodeSet> {
+        let from = NodeId(0);
+        let others = (1..self.nodes).map(NodeId);
+        let side = NodeSet::from_iter(others.filter(|&to| self.is_cut(Route { from, to })));
+        side.resolve(self.nodes)
+    }
+
+    /// Returns whether a partition cuts a link.
+    pub(crate) fn is_cut(&self, route: Route) -> bool {
+        self.link(route).cut
+    }
+
+    /// Returns whether the message `depth` places behind the head of a link waits for its sender's
+    /// disk.
+    pub(crate) fn is_waiting(&self, route: Route, depth: usize) -> bool {
+        self.link(route).packets[depth].waiting
+    }
+
+    /// Releases the messages that wait for the disk of `from`.
+    pub(crate) fn release(&mut self, from: NodeId) {
+        for packet in self.links_from(from).flat_map(|link| &mut link.packets) {
+            packet.waiting = false;
+        }
+    }
+
+    /// Discards the messages that wait for the disk of `from`.
+    pub(crate) fn discard_waiting(&mut self, from: NodeId) {
+        for link in self.links_from(from) {
+            link.packets.retain(|packet| !packet.waiting);
+        }
+    }
+
+    /// Removes the message at the head of a link and returns it with its number.
+    pub(crate) fn take(&mut self, route: Route) -> (u64, M) {
+        let packets = &mut self.link_mut(route).packets;
+        let packet = packets.pop_front().expect("the link holds a message");
+        (packet.number, packet.message)
+    }
+
+    /// Returns the message at the head of a link.
+    pub(crate) fn head(&self, route: Route) -> Option<&M> {
+        Some(&self.link(route).packets.front()?.message)
+    }
+
+    /// Moves the message `depth` places behind the head of a link to its head.
+    pub(crate) fn advance(&mut self, route: Route, depth: usize) {
+        let packets = &mut self.link_mut(route).packets;
+        let packet = packets.remove(depth).expect("the link holds the message");
+        packets.push_front(packet);
+    }
+
+    /// Appends a copy of the message at the head of a link. Returns the original with its number.
+    pub(crate) fn duplicate(&mut self, route: Route) -> (u64, &M)
+    where
+        M: Clone,
+    {
+        let copy = self.link(route).packets[0].message.clone();
+        self.send(route, copy, false);
+
+        let original = &self.link(route).packets[0];
+        (original.number, &original.message)
+    }
+
+    /// Cuts the links between the two sides and heals all others. Returns whether this changed a
+    /// link.
+    pub(crate) fn partition(&mut self, side: NodeSet) -> bool {
+        let nodes = usize::from(self.nodes);
+        let side = |node: usize| side.contains(NodeId(node as u8));
+
+        let mut changed = false;
+        for (index, link) in self.links.iter_mut().enumerate() {
+            // The quotient is the sender of the link, and the remainder is the receiver.
+            let between = side(index / nodes) != side(index % nodes);
+            changed |= between != link.cut;
+            link.cut = between;
+        }
+        changed
+    }
+
+    /// Heals every link. Returns whether a link was cut.
+    pub(crate) fn heal(&mut self) -> bool {
+        let mut was_cut = false;
+        for link in &mut self.links {
+            was_cut |= link.cut;
+            link.cut = false;
+        }
+        was_cut
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ROUTE: Route = Route {
+        from: NodeId(0),
+        to: NodeId(1),
+    };
+
+    fn filled(messages: &[(char, bool)]) -> Network<char> {
+        let mut network = Network::new(3);
+        for (message, waiting) in messages {
+            network.send(ROUTE, *message, *waiting).unwrap();
+        }
+        network
+    }
+
+    fn drained(mut network: Network<char>) -> String {
+        (0..network.len(ROUTE))
+            .map(|_| network.take(ROUTE).1)
+            .collect()
+    }
+
+    #[test]
+    fn a_link_keeps_the_order_of_messages() {
+        assert_eq!(
+            drained(filled(&[('a', false), ('b', false), ('c', false)])),
+            "abc"
+        );
+    }
+
+    #[test]
+    fn advance_moves_one_message_to_the_head() {
+        let mut network = filled(&[('a', false), ('b', false), ('c', false)]);
+
+        network.advance(ROUTE, 2);
+        assert_eq!(drained(network), "cab");
+    }
+
+    #[test]
+    fn a_copy_goes_to_the_end() {
+        let mut network = filled(&[('a', false), ('b', false)]);
+
+        assert_eq!(network.duplicate(ROUTE), (1, &'a'));
+        assert_eq!(drained(network), "aba");
+    }
+
+    #[test]
+    fn only_waiting_messages_are_discarded() {
+        let mut network = filled(&[('a', false), ('b', true), ('c', false), ('d', true)]);
+        assert!(network.is_waiting(ROUTE, 1) && !network.is_waiting(ROUTE, 2));
+
+        network.discard_waiting(ROUTE.to);
+        assert_eq!(network.len(ROUTE), 4);
+        network.discard_waiting(ROUTE.from);
+        assert_eq!(drained(network), "ac");
+    }
+
+    #[test]
+    fn messages_are_numbered_as_they_are_sent_and_copied() {
+        let mut network = filled(&[('a', false), ('b', true)]);
+        assert_eq!(network.waiting(ROUTE.from), [(ROUTE.to, 2)]);
+        network.duplicate(ROUTE);
+        assert_eq!(network.newest(), 3);
+        assert_eq!(network.take(ROUTE), (1, 'a'));
+
+        let mut pending = PendingLinks::default();
+        network.list_pending(&mut pending);
+        assert_eq!(pending[0].messages, [2, 3]);
+
+        network.reset();
+        assert_eq!((network.newest(), network.len(ROUTE)), (0, 0));
+    }
+
+    #[test]
+    fn released_messages_are_not_discarded() {
+        let mut network = filled(&[('a', true), ('b', true)]);
+        network.release(ROUTE.from);
+        network.discard_waiting(ROUTE.from);
+        assert_eq!(drained(network), "ab");
+    }
+
+    #[test]
+    fn a_partition_lasts_until_the_next_or_until_the_network_heals() {
+        let between = |from, to| Route {
+            from: NodeId(from),
+            to: NodeId(to),
+        };
+        let mut network: Network<char> = Network::new(3);
+        assert!(network.partition(0b001));
+        assert!(
+            network.is_cut(between(0, 1))
+                && network.is_cut(between(2, 0))
+                && !network.is_cut(between(1, 2))
+        );
+
+        assert!(
+            !network.partition(0b110),
+            "the same partition changes nothing"
+        );
+        assert!(
+            !network.partition(0b111) && !network.partition(0b1000),
+            "a partition with one side changes nothing"
+        );
+
+        assert!(network.partition(0b100));
+        assert!(
+            !network.is_cut(between(0, 1))
+                && network.is_cut(between(2, 0))
+                && network.is_cut(between(1, 2))
+        );
+
+        assert!(network.heal() && !network.heal());
+        assert!(!network.is_cut(between(1, 2)));
+    }
+
+    #[test]
+    fn a_message_without_a_link_is_lost() {
+        let mut network = Network::new(2);
+        for to in [0, 2, 255] {
+            let route = Route {
+                to: NodeId(to),
+                ..ROUTE
+            };
+            assert_eq!(network.send(route, 'a', false), None);
+        }
+
+        assert!(network.links.iter().all(|link| link.packets.is_empty()));
+    }
+}

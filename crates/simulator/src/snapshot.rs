@@ -1,0 +1,88 @@
+//! Snapshots of a cluster whose nodes can save their state.
+
+use super::clock::Clock;
+use super::cluster::Cluster;
+use super::faults::LastingFaults;
+use super::network::Network;
+use super::node::{Disk, Durable, Node};
+use modelfuzz_core::cluster::Movement;
+use modelfuzz_core::operation::Workload;
+
+/// A node that can save its state and return to it.
+///
+/// Nodes in Rust and C repeat a prefix quickly. The system of Go programs is slow, so it
+/// wraps its [`Cluster`], and calls [`Cluster::save`] in
+/// [`System::save_snapshot`](modelfuzz_core::cluster::System::save_snapshot).
+pub trait Restorable: Node<Durable: Clone + Durable<Write: Clone>> {
+    /// The state of a running node, without its disk.
+    type Saved;
+
+    /// Returns the current state. The call must not change the behaviour of the node.
+    fn save(&mut self) -> Self::Saved;
+
+    /// Creates a node in a saved state. The cluster has dropped all earlier nodes.
+    fn restore(saved: &Self::Saved, options: &Self::Options) -> Self;
+}
+
+/// The state of a cluster between two choices.
+pub struct Snapshot<N: Restorable> {
+    /// The state of each node, or `None` if the node is down.
+    nodes: Vec<Option<N::Saved>>,
+    disks: Vec<Disk<N::Durable>>,
+    faults: Vec<LastingFaults>,
+    network: Network<N::Message>,
+    clock: Clock<N>,
+    workload: Workload,
+    mistake: Option<String>,
+    movements: Option<Vec<Movement>>,
+}
+
+impl<N: Restorable> Cluster<N> {
+    /// Returns the state of the nodes, their disks and the network.
+    pub fn save(&mut self) -> Snapshot<N> {
+        // Cloning disks and messages runs code of the system, too.
+        let _scope = N::OWNER.enter();
+
+        let mut nodes = Vec::new();
+        let mut disks = Vec::new();
+        for host in &mut self.hosts {
+            nodes.push(host.node.as_mut().map(N::save));
+            disks.push(host.disk.clone());
+        }
+
+        Snapshot {
+            nodes,
+            disks,
+            faults: self.hosts.iter().map(|host| host.faults.clone()).collect(),
+            network: self.network.clone(),
+            clock: self.clock.clone(),
+            workload: self.workload.clone(),
+            mistake: self.mistake.clone(),
+            movements: self.movements.clone(),
+        }
+    }
+
+    /// Returns to a snapshot of this cluster.
+    pub fn restore(&mut self, snapshot: &Snapshot<N>) {
+        let _scope = N::OWNER.enter();
+
+        // Dropping a node may release resources that a new node needs.
+        for host in &mut self.hosts {
+            host.node = None;
+        }
+
+        for (index, host) in self.hosts.iter_mut().enumerate() {
+            host.disk = snapshot.disks[index].clone();
+            host.faults = snapshot.faults[index].clone();
+            if let Some(saved) = &snapshot.nodes[index] {
+                host.node = Some(N::restore(saved, &self.options));
+            }
+        }
+
+        self.network = snapshot.network.clone();
+        self.clock = snapshot.clock.clone();
+        self.workload = snapshot.workload.clone();
+        self.mistake = snapshot.mistake.clone();
+        self.movements = snapshot.movements.clone();
+    }
+}

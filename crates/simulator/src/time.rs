@@ -1,0 +1,86 @@
+//! The choices `timeout` and `tick`.
+
+use std::time::Duration;
+
+use super::cluster::Cluster;
+use super::faults::LastingFaults;
+use super::node::Node;
+use modelfuzz_core::node::NodeId;
+use modelfuzz_core::schedule::{Choice, NodeRef};
+use modelfuzz_core::trace::Trace;
+
+/// The limits of one `timeout` whose timers have no visible effect.
+const MAX_SILENT_TIMERS: usize = 64;
+const MAX_SILENT_TIME: Duration = Duration::from_secs(16);
+
+impl<N: Node> Cluster<N> {
+    pub(crate) fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
+        let id = self.pick_node(node, |_| true)?;
+        let mut has_effect = self.hosts[id.index()].disk.is_dirty();
+
+        if has_effect && self.clock.has_timer(id) {
+            // A sync must be possible without a jump to a distant timer.
+            self.sync_until_clean(id, trace);
+        } else if N::SKIPS_SILENT_TIMERS && self.clock.has_timer(id) {
+            self.fire_until_effect(id, trace);
+            has_effect = true;
+        } else {
+            // A timeout without any other effect still counts as an input for a slow disk.
+            has_effect |= self.hosts[id.index()].faults != LastingFaults::default();
+            self.handle(id, trace, |node, cx| {
+                match cx.clock.take_next(id) {
+                    Some(handler) => handler(node, cx),
+                    None => node.timeout(cx),
+                }
+                has_effect |= !cx.lacks_method;
+            });
+        }
+
+        has_effect.then_some(Choice::Timeout {
+            node: NodeRef::to(id),
+        })
+    }
+
+    /// Fires the timers of a node until the node sends, writes or reports something.
+    fn fire_until_effect(&mut self, id: NodeId, trace: &mut Trace) {
+        let start = self.clock.elapsed();
+        let was_next = self.clock.is_next(id);
+        let before = (trace.len(), self.network.newest());
+
+        for _ in 0..MAX_SILENT_TIMERS {
+            let Some(handler) = self.clock.take_next(id) else {
+                break;
+            };
+            self.call(id, trace, |node, cx| handler(node, cx));
+
+            let has_effect = before != (trace.len(), self.network.newest())
+                || self.hosts[id.index()].disk.is_dirty();
+
+            // The stable phase always fires the earliest timer, and must make no other timer late.
+            let is_unfair = was_next && !self.clock.is_next(id);
+            if has_effect || is_unfair || self.clock.elapsed() - start >= MAX_SILENT_TIME {
+                break;
+            }
+        }
+    }
+
+    pub(crate) fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
+        // A tick is also possible if it only advances the clock.
+        let has_clock = self.clock.is_used();
+        let id = self.pick_node(node, |node| has_clock || node.accepts_tick())?;
+        if has_clock {
+            self.clock.tick(count);
+        }
+
+        if self.fulfils(id, N::accepts_tick) {
+            for _ in 0..count {
+                self.handle(id, trace, N::tick);
+            }
+        }
+
+        Some(Choice::Tick {
+            node: NodeRef::to(id),
+            count,
+        })
+    }
+}
