@@ -1,4 +1,4 @@
-//! Translates the built-in operators of Quint.
+//! Translates Quint's built-in operators.
 //!
 //! Lists and tuples become sequences, and maps become functions. A variant becomes a record with
 //! the fields `tag` and `value`, as in the traces that Quint writes.
@@ -8,7 +8,7 @@ use crate::ir::{Expr, ExprKind, Id};
 use crate::translator::Assigns;
 use crate::{Result, names};
 
-/// The operators that have the same meaning as an infix operator of TLA+.
+/// Operators that map directly to a TLA+ infix operator.
 const INFIX: [(&str, &str); 20] = [
     ("eq", "="),
     ("neq", "#"),
@@ -32,7 +32,7 @@ const INFIX: [(&str, &str); 20] = [
     ("concat", r"\o"),
 ];
 
-/// The operators that have the same meaning as a prefix operator of TLA+.
+/// Operators that map directly to a TLA+ prefix operator.
 const PREFIX: [(&str, &str); 9] = [
     ("not", "~"),
     ("iuminus", "-"),
@@ -45,7 +45,7 @@ const PREFIX: [(&str, &str); 9] = [
     ("enabled", "ENABLED "),
 ];
 
-/// The operators that have the same parameters as an operator of TLA+ or of `prelude.tla.txt`.
+/// Operators that take the same parameters as their counterpart in TLA+ or `prelude.tla.txt`.
 const NAMED: [(&str, &str); 26] = [
     ("Bool", "BOOLEAN"),
     ("Int", "Int"),
@@ -75,7 +75,7 @@ const NAMED: [(&str, &str); 26] = [
     ("foldr", "Quint_foldr"),
 ];
 
-/// Translates a call of a built-in operator.
+/// Translates a call to a built-in operator.
 pub fn call(body: &mut Body, id: Id, name: &str, args: &[Expr]) -> Result<String> {
     match (name, args) {
         ("exists" | "forall" | "filter" | "map" | "mapBy", [set, operator]) => {
@@ -128,7 +128,7 @@ fn from_tables(name: &str, args: &[String]) -> Option<String> {
     Some(with_arguments(find(&NAMED)?, args))
 }
 
-/// Translates the other operators for data.
+/// Translates the remaining data operators.
 fn value(name: &str, args: &[String]) -> Option<String> {
     let code = match (name, args) {
         ("Set", _) => format!("{{{}}}", args.join(", ")),
@@ -193,7 +193,7 @@ fn binder(body: &mut Body, name: &str, set: &Expr, operator: &Expr) -> Result<St
     })
 }
 
-/// Translates `match`. Each case is a tag and a lambda, and the first case with the tag counts.
+/// Translates `match`. Each case is a tag and a lambda, and the first matching case wins.
 fn match_variant(body: &mut Body, variant: &Expr, cases: &[Expr]) -> Result<String> {
     body.with_new_name("matched", |body, matched| {
         let mut code = format!("(LET {matched} == {} IN", body.expression(variant)?);
@@ -202,7 +202,7 @@ fn match_variant(body: &mut Body, variant: &Expr, cases: &[Expr]) -> Result<Stri
             let (params, result) = body.operator(&case[1], 1)?;
             let result = format!("(LET {} == {matched}.value IN {result})", params.concat());
 
-            // Quint has checked that the cases are complete, so the last case needs no condition.
+            // Quint has checked that the cases are exhaustive, so the last case needs no condition.
             let is_default = matches!(&case[0].kind, ExprKind::Str { value } if value == "_");
             if is_default || index + 1 == cases.len() / 2 {
                 return Ok(format!("{code} {result})"));

@@ -18,10 +18,10 @@ const INSTALL: &str = "npm install --global @informalsystems/quint@0.35.0";
 /// On Windows, npm installs a batch file.
 const PROGRAM: &str = if cfg!(windows) { "quint.cmd" } else { "quint" };
 
-/// The results of this process. A target reads its spec several times, and Quint takes seconds.
+/// A per-process cache. A target reads its spec several times, and each Quint run takes seconds.
 static RESULTS: Mutex<Vec<(PathBuf, Arc<Compiled>)>> = Mutex::new(Vec::new());
 
-/// A spec whose names, types and effects are correct.
+/// A spec that passed Quint's name, type and effect checks.
 pub struct Compiled {
     pub program: Program,
     pub sources: Sources,
@@ -49,7 +49,7 @@ fn compile_again(file: &Path) -> Result<Compiled> {
     let locations = folder.path().join("locations.json");
     let program = folder.path().join("program.json");
 
-    // Only `parse` writes the locations. Both commands give the same numbers to expressions.
+    // Only `parse` writes the locations. Both commands assign the same IDs to expressions.
     run("parse", file, Some(option("--source-map=", &locations)))?;
     let sources = Sources::new(file, read_json(file, &locations)?)?;
 
@@ -60,7 +60,7 @@ fn compile_again(file: &Path) -> Result<Compiled> {
     }
     if !sources.are_current() {
         return Err(Error(format!(
-            "{} has changed while Quint was reading it\nhelp: run the command again",
+            "{} changed while Quint was reading it\nhelp: run the command again",
             file.display()
         )));
     }
@@ -85,7 +85,7 @@ fn run(command: &str, file: &Path, option: Option<OsString>) -> Result<()> {
         .output()
         .map_err(|error| {
             Error(format!(
-                "could not start the program `quint` to read {}: {error}\n\
+                "could not start `quint` to read {}: {error}\n\
                  help: install Node.js, and run `{INSTALL}`",
                 file.display()
             ))
@@ -111,7 +111,7 @@ fn read_json<T: DeserializeOwned>(file: &Path, output: &Path) -> Result<T> {
 
     T::deserialize(&mut json).map_err(|error| {
         Error(format!(
-            "unexpected output of Quint for {}: {error}\n\
+            "unexpected output from Quint for {}: {error}\n\
              help: install the tested version with `{INSTALL}`",
             file.display()
         ))

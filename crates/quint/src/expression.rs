@@ -1,7 +1,7 @@
 //! Translates expressions, and the names that they bind.
 //!
-//! The code for an expression is always an atom or has parentheses. So neither precedence nor
-//! indentation can change its meaning.
+//! The generated code is always atomic or parenthesised, so neither precedence nor indentation can
+//! change its meaning.
 
 use crate::ir::{Definition, Expr, ExprKind, Id, Named, Qualifier};
 use crate::scope::ScopeId;
@@ -88,7 +88,7 @@ impl<'t, 'p> Body<'t, 'p> {
             _ => return Err(self.unsupported(operator.id, "an operator as a value")),
         };
 
-        // Quint gives the number 0 to no expression, and its names contain no blanks.
+        // Quint never uses 0 as an expression ID, and its names cannot contain spaces.
         let mut params = Vec::new();
         let mut args = Vec::new();
         for index in 0..arity {
@@ -141,7 +141,7 @@ impl<'t, 'p> Body<'t, 'p> {
         })
     }
 
-    /// Runs `translate` with a new name in TLA+, to which no name in Quint refers.
+    /// Runs `translate` with a fresh TLA+ name that no Quint name refers to.
     pub fn with_new_name(
         &mut self,
         name: &str,
@@ -176,7 +176,8 @@ impl<'t, 'p> Body<'t, 'p> {
     fn nondet(&mut self, choice: &Definition, rest: &Expr) -> Result<String> {
         let set = match &choice.expr.kind {
             ExprKind::App { opcode, args } if opcode == "oneOf" && args.len() == 1 => &args[0],
-            // Without `oneOf`, there is no choice. Other operators with a choice are unsupported.
+            // Without `oneOf`, there is no choice. Other nondeterministic operators are
+            // unsupported.
             _ => return self.local_definition(choice, rest),
         };
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-/// The number of a declaration or an expression.
+/// The ID of a declaration or an expression.
 pub type Id = u64;
 
 /// The output of `quint typecheck`.
@@ -98,7 +98,7 @@ pub struct Import {
     pub def_name: Option<String>,
     /// The name after `as`.
     pub qualified_name: Option<String>,
-    /// The values that an instance gives to constants.
+    /// The values that an instance assigns to constants.
     #[serde(default)]
     pub overrides: Vec<(Named, Expr)>,
 }
@@ -145,11 +145,11 @@ pub enum ExprKind {
 pub struct Locations {
     /// The absolute path of each file, by its number.
     pub source_index: BTreeMap<u64, PathBuf>,
-    /// The number of the file, the first character and the last character.
+    /// The file index and the positions of the first and last characters.
     pub map: BTreeMap<Id, (u64, Position, Position)>,
 }
 
-/// A line and a character in this line, both counted from 0.
+/// A zero-based line and character position.
 #[derive(Deserialize)]
 pub struct Position {
     pub line: Option<usize>,

@@ -6,8 +6,8 @@
 //! # Ok::<(), modelfuzz_core::TargetError>(())
 //! ```
 //!
-//! The program `quint` parses the spec and checks its types. This crate translates the result to a
-//! TLA+ module, which ends with the Quint files. So reports show the lines that the user wrote.
+//! The `quint` executable parses and type-checks the spec. This crate translates the result to a
+//! TLA+ module and appends the Quint sources, so that reports can show the lines the user wrote.
 
 mod builtin;
 mod compiler;
@@ -29,7 +29,7 @@ pub struct Error(String);
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The caller prints this prefix, but the messages of compilers already have it.
+        // The caller prints this prefix, but compiler messages already include it.
         let message = self.0.strip_prefix("error: ").unwrap_or(&self.0);
         f.write_str(message.trim_end())
     }

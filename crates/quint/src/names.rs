@@ -1,4 +1,4 @@
-//! Converts names and strings of Quint to TLA+.
+//! Converts Quint names and strings to TLA+.
 
 /// The keywords of TLA+, and the operators of the standard modules that a translation extends.
 const RESERVED: &str = "\
@@ -29,7 +29,7 @@ pub fn valid(name: &str) -> String {
     name
 }
 
-/// Returns a valid name that is not taken. TLA+ does not let one name hide another.
+/// Returns a valid name that is not taken. TLA+ does not allow shadowing.
 pub fn unused(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
     let mut name = valid(name);
     while is_taken(&name) {

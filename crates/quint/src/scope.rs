@@ -1,7 +1,6 @@
 //! Follows imports, instances and exports, to find the declaration of each name in a module.
 //!
-//! Quint can flatten modules itself. But the result has other names for parameters, and its
-//! expressions have no locations.
+//! Quint can flatten modules itself, but doing so renames parameters and discards source locations.
 
 use std::collections::BTreeMap;
 
@@ -231,8 +230,8 @@ impl<'p> Scopes<'p> {
         Ok(copy)
     }
 
-    /// Adds a name to a scope. Fails if the name has another meaning, because the choice of Quint
-    /// then depends on the original order of the imports.
+    /// Adds a name to a scope. Fails if the name is already bound to something else, because the
+    /// binding that Quint picks depends on the original import order.
     fn make_visible(&mut self, scope: ScopeId, name: String, symbol: SymbolId) -> Result<()> {
         let old = self.scopes[scope].visible.insert(name.clone(), symbol);
         if old.is_none_or(|old| old == symbol || self.is_equal_in_all_copies(symbol)) {

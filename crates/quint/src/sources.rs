@@ -1,4 +1,4 @@
-//! The Quint files of a spec, and the places of expressions in these files.
+//! A spec's Quint source files and the locations of expressions in them.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -27,7 +27,8 @@ pub fn mark(id: Id, code: &str) -> String {
     format!("{ID_START}{id}{CODE_START}{code}{CODE_END}")
 }
 
-/// Reads a file with the same rules for links as a TLA+ module. Lines end with `\n` in the result.
+/// Reads a file, applying the same symlink rules as for TLA+ modules. Normalises line endings to
+/// `\n`.
 pub fn read(path: &Path) -> Result<String> {
     let loader = Directories::new(vec![PathBuf::new()]);
     match loader.load(&path.to_string_lossy()) {
@@ -58,7 +59,7 @@ impl Sources {
             )));
         };
 
-        // Users commit the translation, so it must not contain the folders of their machine.
+        // Users commit the translation, so it must not contain machine-specific paths.
         let mut files = BTreeMap::new();
         for (number, path) in &locations.source_index {
             files.insert(
@@ -74,7 +75,7 @@ impl Sources {
         self.locations.source_index.values().cloned().collect()
     }
 
-    /// Returns whether all files still have the same text.
+    /// Returns whether all files are unchanged.
     pub fn are_current(&self) -> bool {
         let mut files = self.paths().into_iter().zip(self.files.values());
         files.all(|(path, file)| read(&path).is_ok_and(|text| text == file.text))
@@ -100,7 +101,7 @@ impl Sources {
         Error(format!("{}help: {help}", error.render(&sources)))
     }
 
-    /// Removes the marks from a module, and appends the Quint files with the marked places.
+    /// Removes the marks from a module, and appends the Quint files with the marked locations.
     pub fn attach_to(&self, marked: &str) -> String {
         let mut origins = BTreeMap::new();
         for (number, file) in self.files.clone() {
@@ -127,7 +128,7 @@ impl Sources {
         origin::append(&module, &origins.into_values().collect::<Vec<_>>())
     }
 
-    /// Returns the file and the bytes of an expression, unless Quint has generated the expression.
+    /// Returns an expression's file and byte range, unless Quint generated the expression.
     fn range(&self, id: Id) -> Option<(u64, Range<usize>)> {
         let (number, first, last) = self.locations.map.get(&id)?;
         let file = self.files.get(number)?;
@@ -138,7 +139,7 @@ impl Sources {
     }
 }
 
-/// Returns the bytes of the character at a position.
+/// Returns the byte range of the character at a position.
 fn character(file: &SourceFile, position: &Position) -> Option<Range<usize>> {
     let line_start = file.offset(position.line? + 1, 0)?;
     let (offset, found) = file.text[line_start..].char_indices().nth(position.col?)?;
@@ -147,7 +148,7 @@ fn character(file: &SourceFile, position: &Position) -> Option<Range<usize>> {
     Some(start..start + found.len_utf8())
 }
 
-/// Returns the code without marks, and the bytes of each marked expression.
+/// Returns the code without marks, and the byte range of each marked expression.
 fn remove_marks(marked: &str) -> (String, Vec<(Id, Range<usize>)>) {
     let mut code = String::new();
     let mut open = Vec::new();
@@ -168,7 +169,7 @@ fn remove_marks(marked: &str) -> (String, Vec<(Id, Range<usize>)>) {
     (code, expressions)
 }
 
-/// Returns the path from a folder to a file.
+/// Returns a file's path relative to a directory.
 fn relative(folder: &Path, file: &Path) -> PathBuf {
     let mut path = PathBuf::new();
     for ancestor in folder.ancestors() {

@@ -17,7 +17,7 @@ use crate::scope::{MAIN, Scopes};
 use crate::translator::translate;
 use crate::{Error, Result, names, sources};
 
-/// The stack for a translation, in bytes. Quint's own stack limits the depth of expressions.
+/// The stack size for a translation, in bytes. Quint's own stack limits the depth of expressions.
 const STACK_SIZE: usize = 256 << 20;
 
 /// A Quint spec that was translated to TLA+. As a [`Loader`], it provides all files of the spec.
@@ -33,7 +33,7 @@ pub struct QuintSpec {
     pub own_config: Option<(PathBuf, String)>,
     /// A warning with advice, if the spec has no invariant.
     pub warning: Option<String>,
-    /// The name, the path and the text of each file.
+    /// The name, path and contents of each file.
     files: Vec<(String, PathBuf, String)>,
 }
 
@@ -43,7 +43,7 @@ impl QuintSpec {
     ///
     /// # Errors
     ///
-    /// Fails if the program `quint` is missing or rejects the spec, or if the spec needs a
+    /// Fails if the `quint` executable is missing or rejects the spec, or if the spec needs a
     /// construct that has no exact translation.
     pub fn read(
         root: &Path,
@@ -105,7 +105,7 @@ impl QuintSpec {
             config_path.display()
         );
 
-        // The defaults come last, so that errors have the lines of the user's configuration.
+        // The defaults come last, so that line numbers in errors match the user's configuration.
         let config_text = format!("{config_text}\n{}", translation.defaults);
         let module_path = PathBuf::from(format!("{} (translated)", file_name(file)));
         let (module, config) = (format!("{name}.tla"), format!("{name}.cfg"));
@@ -140,7 +140,7 @@ impl Loader for QuintSpec {
     }
 
     fn places(&self) -> Vec<String> {
-        vec!["the folders of the spec".to_owned()]
+        vec!["the spec directories".to_owned()]
     }
 
     fn available(&self) -> Vec<String> {
@@ -162,7 +162,7 @@ pub fn read_spec(
     };
 
     if let Some(warning) = &spec.warning {
-        // A target reads its spec several times. A closed output must not end the run.
+        // A target reads its spec several times. A closed output stream must not abort the run.
         static WARNED: Once = Once::new();
         WARNED.call_once(|| _ = writeln!(io::stderr(), "warning: {warning}"));
     }
@@ -184,7 +184,7 @@ pub fn read_api(root: &Path, config: Option<&Path>) -> std::result::Result<ApiSp
 /// A loader that records the files of a spec.
 struct UsedFiles {
     folders: Vec<PathBuf>,
-    /// The name, the path and the text of each TLA+ module.
+    /// The name, path and contents of each TLA+ module.
     modules: RefCell<Vec<(String, PathBuf, String)>>,
     /// The Quint files that have the names of missing modules.
     quint: RefCell<Vec<PathBuf>>,
@@ -207,7 +207,7 @@ impl UsedFiles {
         used
     }
 
-    /// Lists the Quint files in all folders. The loader of TLA+ reports unreadable folders.
+    /// Lists the Quint files in all search directories. The TLA+ loader reports unreadable ones.
     fn quint_files(&self) -> Vec<PathBuf> {
         let mut files = Vec::new();
         for folder in &self.folders {
@@ -267,8 +267,8 @@ fn default_config(root: &Path, file: &Path) -> Result<Option<PathBuf>> {
     Ok(None)
 }
 
-/// Selects the module with the name of the configuration or of the file, or else the only module
-/// that can run.
+/// Selects the module named after the configuration or the file, falling back to the only runnable
+/// module.
 fn main_module<'p>(
     compiled: &'p Compiled,
     file: &Path,
@@ -292,7 +292,7 @@ fn main_module<'p>(
     }
     candidates.retain(Scopes::has_variables);
 
-    // Usually, a module with constants has the name of the file, and another module sets them.
+    // Typically the module named after the file declares constants, and another module sets them.
     let sets_constants = !config.assignments.is_empty() || !config.substitutions.is_empty();
     if !sets_constants && !candidates.iter().all(Scopes::has_constants) {
         candidates.retain(|scopes| !scopes.has_constants());

@@ -73,7 +73,7 @@ pub fn translate(
     })
 }
 
-/// A module that is being written. It gets each declaration before the first use.
+/// A module under construction. Every declaration is emitted before its first use.
 pub struct Translator<'p> {
     pub compiled: &'p Compiled,
     pub scopes: &'p Scopes<'p>,
@@ -179,7 +179,7 @@ impl<'p> Translator<'p> {
         Ok("INIT init\n".to_owned())
     }
 
-    /// Translates the symbol with a name in TLA+. Returns whether the symbol exists.
+    /// Translates the symbol with the given TLA+ name. Returns whether it exists.
     fn require(&mut self, name: &str) -> Result<bool> {
         let Some(symbol) = self.find(name) else {
             return Ok(false);
@@ -280,7 +280,7 @@ impl<'p> Translator<'p> {
             return result.clone();
         }
 
-        // Quint forbids recursion, but an instance can define a constant by itself.
+        // Quint forbids recursion, but an instance can define a constant in terms of itself.
         let name = &self.names[&symbol];
         let cycle = Error(format!(
             "`{name}` depends on itself\nhelp: remove the recursion"
@@ -296,7 +296,7 @@ impl<'p> Translator<'p> {
         let symbol = &self.scopes.symbols[id];
         let mut name = self.names[&id].clone();
 
-        // No name of the user has the prefix `Quint_`, so these names cannot hide a parameter.
+        // User-defined names never start with `Quint_`, so these names cannot shadow a parameter.
         let is_init = self.init == Some(id);
         if assigns == Assigns::InitialState && !is_init {
             name = format!("Quint_initial_{name}");

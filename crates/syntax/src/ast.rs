@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use super::source::Span;
 
-/// A name and its place.
+/// A name and its location.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Ident {
     /// The canonical name. Each operator has one, whatever its spelling in the source: `\leq`
@@ -18,12 +18,12 @@ pub struct Ident {
     /// symbols become their ASCII forms. `ℕ`, `ℤ` and `ℝ` become `Nat`, `Int` and `Real`. Unary
     /// minus is `-.`.
     pub name: Rc<str>,
-    /// Its place.
+    /// The source location.
     pub span: Span,
 }
 
 impl Ident {
-    /// Creates a name that has no place in a file.
+    /// Creates a name that has no source location.
     pub fn new(name: &str) -> Ident {
         Ident {
             name: Rc::from(name),
@@ -86,11 +86,11 @@ pub enum Unit {
 pub struct OpDecl {
     /// Its name.
     pub name: Ident,
-    /// The number of its arguments.
+    /// The number of arguments.
     pub arity: usize,
 }
 
-/// The definition of an operator.
+/// An operator definition.
 #[derive(Clone, Debug)]
 pub struct OpDef {
     /// Whether it is `LOCAL`: hidden from modules that extend or instantiate this one.
@@ -105,7 +105,7 @@ pub struct OpDef {
     pub span: Span,
 }
 
-/// The definition of a function.
+/// A function definition.
 #[derive(Clone, Debug)]
 pub struct FunctionDef {
     /// Whether it is `LOCAL`: hidden from modules that extend or instantiate this one.
@@ -120,7 +120,7 @@ pub struct FunctionDef {
     pub span: Span,
 }
 
-/// An instance of a module.
+/// A module instance.
 #[derive(Clone, Debug)]
 pub struct InstanceDef {
     /// Whether it is `LOCAL`: hidden from modules that extend or instantiate this one.
@@ -138,16 +138,16 @@ pub struct InstanceDef {
 /// An expression.
 #[derive(Clone, Debug)]
 pub struct Expr {
-    /// Its form and its parts.
+    /// The expression kind and its operands.
     pub kind: Box<ExprKind>,
-    /// Its place.
+    /// The source location.
     pub span: Span,
-    /// Whether it is a junction list, and not a chain such as `a /\ b`.
+    /// Whether it is a junction list rather than a chain such as `a /\ b`.
     pub(crate) has_bullets: bool,
 }
 
 impl Expr {
-    /// Creates an expression that is not written as a list with bullets.
+    /// Creates an expression that is not written as a bulleted list.
     pub fn new(kind: ExprKind, span: Span) -> Expr {
         Expr {
             kind: Box::new(kind),
@@ -156,19 +156,19 @@ impl Expr {
         }
     }
 
-    /// Creates a name without arguments. It has no place in a file.
+    /// Creates a name without arguments. It has no source location.
     pub fn name(name: &str) -> Expr {
         Expr::apply(name, Vec::new())
     }
 
-    /// Creates a call of the operator with this canonical name. It has no place in a file.
+    /// Creates a call to the operator with this canonical name. It has no source location.
     pub fn apply(name: &str, args: Vec<Expr>) -> Expr {
         ExprKind::apply(Ident::new(name), args).into()
     }
 }
 
 impl From<ExprKind> for Expr {
-    /// Creates an expression that has no place in a file.
+    /// Creates an expression that has no source location.
     fn from(kind: ExprKind) -> Expr {
         Expr::new(kind, Span::default())
     }
@@ -192,7 +192,7 @@ pub enum ExprKind {
     Number(i64),
     /// A decimal number such as `1.5`, as written.
     Decimal(Rc<str>),
-    /// A string without its quotes, with its escapes replaced.
+    /// An unescaped string, without its quotes.
     String(Rc<str>),
     /// `TRUE` or `FALSE`.
     Bool(bool),
@@ -395,7 +395,7 @@ pub enum Pattern {
     Tuple(Vec<Ident>),
 }
 
-/// One change of an `EXCEPT`.
+/// One update in an `EXCEPT`.
 #[derive(Clone, Debug)]
 pub struct Update {
     /// The path to the changed value, with at least one step.
@@ -406,7 +406,7 @@ pub struct Update {
     pub span: Span,
 }
 
-/// One step of the path of a change.
+/// One step in an update's path.
 #[derive(Clone, Debug)]
 pub enum ExceptStep {
     /// `[a]` or `[a, b]`.

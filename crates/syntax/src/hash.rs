@@ -62,8 +62,7 @@ mod tests {
 
     #[test]
     fn stable_hashes_never_change() {
-        // Corpora and coverage files contain these hashes. If the hashes change, STABLE_VERSION
-        // must change, too.
+        // Corpora and coverage files contain these hashes. Bump STABLE_VERSION if they change.
         assert_eq!(stable64(b"modelfuzz"), 1_147_505_073_107_247_134);
         assert_eq!(stable128(b"") as u64, 0x6001_c324_468d_497f);
     }

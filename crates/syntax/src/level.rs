@@ -93,7 +93,7 @@ impl<'t> Checker<'t> {
         // loop ends because levels only rise.
         loop {
             let before = self.levels.clone();
-            // Only the errors of the last pass count.
+            // Only errors from the last pass are reported.
             self.errors.clear();
 
             for (index, def) in self.tree.defs.iter().enumerate() {
@@ -372,7 +372,7 @@ impl<'t> Checker<'t> {
             self.errors
                 .push(Diagnostic::new(expr.span, message).label(span, "used here"));
         }
-        // Go on with the allowed level, so that the expressions around do not repeat the error.
+        // Continue with the allowed level, so that enclosing expressions do not repeat the error.
         level.min(max)
     }
 }

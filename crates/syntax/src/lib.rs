@@ -1,5 +1,5 @@
 //! A parser for TLA+ specifications, with name resolution and level checking. The crate accepts the
-//! same modules as SANY, the parser of TLC. The crate `modelfuzz-tla` evaluates the specifications.
+//! same modules as SANY, TLC's parser. The `modelfuzz-tla` crate evaluates the specifications.
 //!
 //! # Parse a module or an expression
 //!

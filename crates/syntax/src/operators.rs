@@ -1,9 +1,9 @@
-//! The operator symbols of TLA+ with their spellings, positions and precedence.
+//! TLA+ operator symbols, with their spellings, positions and precedence.
 //!
 //! Precedence ranges and associativity are those of "Summary of TLA+" (Lamport). `SUBSET`, `UNION`
 //! and `DOMAIN` have 10-13, as in the reference parser SANY. If the ranges of two neighbouring
-//! operators overlap, they need parentheses between them. An operator that associates to the left
-//! needs none next to itself.
+//! operators overlap, they need parentheses between them. A left-associative operator needs none
+//! next to itself.
 
 /// The position of an operator relative to its operands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub(crate) struct Operator {
     pub low: u8,
     /// The high end of its precedence range.
     pub high: u8,
-    /// Whether it associates to the left. If not, `a op b op c` is an error.
+    /// Whether it is left-associative. If not, `a op b op c` is an error.
     pub left_associative: bool,
 }
 
@@ -106,7 +106,7 @@ const fn postfix(name: &'static str, synonyms: &'static [&'static str]) -> Opera
     }
 }
 
-/// Creates an infix operator that is not associative.
+/// Creates a non-associative infix operator.
 const fn infix(
     name: &'static str,
     synonyms: &'static [&'static str],
@@ -123,7 +123,7 @@ const fn infix(
     }
 }
 
-/// Creates an infix operator that associates to the left.
+/// Creates a left-associative infix operator.
 const fn left(
     name: &'static str,
     synonyms: &'static [&'static str],

@@ -1,7 +1,7 @@
 //! The origin of a module that was translated from another language, such as Quint.
 //!
-//! The file of such a module ends with comments that contain the original files. So each copy of
-//! the module can report the lines that the user wrote:
+//! Such a module ends with comments that embed the original files, so any copy of it can report the
+//! lines that the user wrote:
 //!
 //! ```text
 //! \* modelfuzz translated this module from the following files.
@@ -10,9 +10,9 @@
 //! \* places 7,10,7,21,1,15,1,24
 //! ```
 //!
-//! A place has four positions: the start and the end of an expression in the module, and in the
-//! last named file. A position is a line and a byte in this line, because git may change the ends
-//! of lines.
+//! A location consists of four positions: an expression's start and end in the module, and in the
+//! most recently named file. A position is a line and a byte offset within it, because git may
+//! convert line endings.
 
 use std::ops::Range;
 use std::path::Path;
@@ -38,9 +38,9 @@ pub struct Origin {
 /// An expression and its translation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// The bytes in the translated module.
+    /// The byte range in the translated module.
     pub translated: Range<usize>,
-    /// The bytes in the original file.
+    /// The byte range in the original file.
     pub original: Range<usize>,
 }
 
@@ -77,8 +77,8 @@ fn write_range(file: &SourceFile, range: &Range<usize>) -> String {
     positions.join(",")
 }
 
-/// Reads the original files of a module. Skips damaged places, so that reports show the module
-/// itself there.
+/// Reads a module's original files. Malformed locations are skipped, so reports fall back to
+/// showing the module itself.
 pub(crate) fn read(module: &SourceFile) -> Vec<Origin> {
     let Some((_, comments)) = module.text.split_once(&format!("\n{HEADER}")) else {
         return Vec::new();
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_show_the_original_with_any_ends_of_lines() {
+    fn reports_show_the_original_with_any_line_endings() {
         for module in [translation(), translation().replace('\n', "\r\n")] {
             let (text, error) = report(&module, r"1 \in s");
             assert_eq!(text, "s.contains(1)");
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_places_are_skipped() {
+    fn malformed_locations_are_skipped() {
         for line in ["0", "99", "x"] {
             let module = translation().replace("places 2", &format!("places {line}"));
             assert!(report(&module, "1").1.contains("a.tla:2:2"));

@@ -1,4 +1,4 @@
-//! Source files, and places in them.
+//! Source files, and locations in them.
 
 use std::path::{Path, PathBuf};
 
@@ -33,7 +33,7 @@ impl Span {
     }
 }
 
-/// The end of the path of a standard module that is part of this crate.
+/// The path suffix that marks a built-in standard module.
 pub(crate) const STANDARD_MODULE: &str = " (standard module)";
 
 /// One source file.
@@ -78,7 +78,7 @@ impl SourceMap {
         }
     }
 
-    /// Returns the file that a report names for a span, and the bytes in that file. For a
+    /// Returns the file that a report names for a span, and the byte range in that file. For a
     /// [translated module](origin), this is the original file.
     pub fn locate(&self, span: Span) -> Option<(&SourceFile, Span)> {
         let file = self.file(span.file)?;
@@ -91,12 +91,12 @@ impl SourceMap {
         Some((original, Span { start, end, ..span }))
     }
 
-    /// Returns the text of a span as the user wrote it, or an empty text if the span is not valid.
+    /// Returns the text of a span as the user wrote it, or an empty string if the span is invalid.
     pub fn text(&self, span: Span) -> &str {
         if let Some(file) = self.file(span.file)
             && let Some((original, place)) = file.place_around(span)
         {
-            // A part of a translation may have another value than the original expression.
+            // A part of a translation may have a different value from the original expression.
             let padding = ['(', ')', ' ', '\r', '\n'];
             let whole = &file.text[place.translated.clone()];
             if whole.trim_matches(padding) == self.code(span).trim_matches(padding) {
@@ -106,7 +106,7 @@ impl SourceMap {
         self.code(span)
     }
 
-    /// Returns the TLA+ code of a span, or an empty text if the span is not valid.
+    /// Returns the TLA+ code of a span, or an empty string if the span is invalid.
     pub fn code(&self, span: Span) -> &str {
         let Some(file) = self.file(span.file) else {
             return "";
@@ -148,7 +148,8 @@ impl SourceFile {
             .min_by_key(|(_, place)| place.translated.len())
     }
 
-    /// Returns the offset of a byte of a line, if the line exists. Lines are counted from 1.
+    /// Converts a one-based line number and a byte within that line to a file offset, if the line
+    /// exists.
     pub fn offset(&self, line: usize, byte: usize) -> Option<usize> {
         let start = *self.line_starts.get(line.checked_sub(1)?)?;
         byte.checked_add(start as usize)
@@ -161,7 +162,7 @@ impl SourceFile {
 
     /// Returns the line and the column of a byte, both counted from 1. Columns count characters.
     pub fn position(&self, byte: u32) -> (usize, usize) {
-        // The number of lines that start at or before the byte is the number of its line.
+        // A byte's line number equals the count of lines that start at or before it.
         let line = self.line_starts.partition_point(|start| *start <= byte);
         let end = floor_char_boundary(&self.text, byte as usize);
         let before = &self.text[self.line_start(line)..end];

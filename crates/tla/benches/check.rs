@@ -1,5 +1,4 @@
-//! Compares the speed of the model checker with that of TLC, and the speed of two workers with that
-//! of one.
+//! Benchmarks the model checker against TLC, and two workers against one.
 //!
 //! The benchmark prints the number of generated states per second of CPU time. Usage:
 //!
@@ -8,8 +7,8 @@
 //! cargo bench -p modelfuzz-tla --bench check [-- ROUNDS [MODEL ...]]
 //! ```
 //!
-//! The CPU time is that of the whole process, as Linux reports it. For TLC, it includes the start
-//! of the Java machine.
+//! CPU time is measured for the whole process, as reported by Linux. For TLC, it includes JVM
+//! start-up.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark stops at the first error")]
 
@@ -21,7 +20,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::checker::{CheckLimits, Verdict, Workers, check_with};
 use modelfuzz_tla::loader::Directories;
 
-/// The name of each model, its folder, its module and its configuration.
+/// Each model's name, directory, module and configuration.
 const MODELS: &[(&str, &str, &str, &str)] = &[
     ("raft", "specs/raft", "MCRaft", "MCRaft"),
     ("paxos", "tests/tla/specs", "Paxos", "PaxosBench"),
@@ -74,7 +73,7 @@ fn cpu_seconds() -> f64 {
     let text = std::fs::read_to_string("/proc/self/stat").expect("this benchmark needs Linux");
     let after_name = text.rsplit_once(')').unwrap().1;
 
-    // The fields 14 to 17 are the user and system times in hundredths of a second.
+    // Fields 14 to 17 are the user and system times in hundredths of a second.
     after_name
         .split_whitespace()
         .skip(11)
@@ -207,7 +206,7 @@ fn main() {
                 assert_eq!(one.generated, two.generated, "{name}");
                 assert!(
                     tlc.is_none_or(|tlc| tlc.generated == one.generated),
-                    "{name}: TLC generates other states"
+                    "{name}: TLC generates a different number of states"
                 );
                 (one, two, tlc)
             })

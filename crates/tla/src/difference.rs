@@ -3,21 +3,21 @@
 use crate::State;
 use crate::value::{Set, Symbol, Value};
 
-/// The number of differences that are listed.
+/// The maximum number of differences to list.
 const MAX_LISTED: usize = 12;
 
-/// The number of differences after which the search stops. Parts that a value shares are compared
-/// each time, so there can be a huge number of differences.
+/// The number of differences after which the search stops. Shared parts are compared at every
+/// occurrence, so there can be a huge number of differences.
 const MAX_FOUND: usize = 1_000;
 
 /// The length of a path such as `log[2].term`, in bytes, above which parts are not compared one by
 /// one.
 const MAX_PATH: usize = 1_000;
 
-/// The length of a value in [`Comparison::differences`], in bytes.
+/// The maximum length of a value in [`Comparison::differences`], in bytes.
 const MAX_DIFFERENCE_VALUE: usize = 300;
 
-/// The length of a value in [`changes`], in bytes.
+/// The maximum length of a value in [`changes`], in bytes.
 const MAX_CHANGE_VALUE: usize = 10_000;
 
 /// Two values that should be equal.
@@ -133,7 +133,7 @@ fn has_parts(value: &Value) -> bool {
 }
 
 /// Describes the changes from one state to the next, one per line, like [`changes`]. `variables`
-/// has the names of the variables in the order of their values.
+/// names the variables in the same order as their values.
 pub fn state_changes(variables: &[Symbol], before: &State, after: &State) -> Vec<String> {
     let values = before.values().iter().zip(after.values());
 
@@ -144,10 +144,10 @@ pub fn state_changes(variables: &[Symbol], before: &State, after: &State) -> Vec
     lines
 }
 
-/// Describes the changes of a variable, one per line.
+/// Describes the changes to a variable, one per line.
 ///
-/// A line is `term[n1]: 1 -> 2` for a new value, or `votes: -n1 +n2` for elements that a set has
-/// lost and gained.
+/// A line is `term[n1]: 1 -> 2` for a new value, or `votes: -n1 +n2` for elements removed from and
+/// added to a set.
 pub fn changes(name: &str, old: &Value, new: &Value) -> Vec<String> {
     let mut lines = Vec::new();
     compare(name, old, new, &mut lines);
@@ -333,8 +333,8 @@ mod tests {
         );
     }
 
-    /// Nests pairs of two equal values. The text of the result is exponentially longer than its
-    /// memory.
+    /// Nests pairs of two equal values. The printed result is exponentially larger than its
+    /// in-memory representation.
     fn doubled(times: usize) -> Value {
         (0..times).fold(Value::Int(1), |value, _| {
             Value::seq(vec![value.clone(), value])

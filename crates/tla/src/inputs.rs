@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::loader::{self, ReadError};
 
-/// The data outside of a spec that the operators of `IOUtils` and `Json` may read.
+/// The data outside a spec that the operators of `IOUtils` and `Json` may read.
 ///
 /// ```
 /// use modelfuzz_tla::inputs::Inputs;
@@ -14,17 +14,17 @@ use crate::loader::{self, ReadError};
 /// assert!(inputs.read("Cargo.toml").is_err());
 /// ```
 ///
-/// The default allows nothing. A spec never sees the environment of the process.
+/// The default allows nothing. A spec never sees the process environment.
 #[derive(Clone, Debug, Default)]
 pub struct Inputs {
     /// `None` if the command offers no inputs at all.
     variables: Option<Vec<(String, String)>>,
-    /// The files and folders that the spec may read.
+    /// The files and directories that the spec may read.
     allowed: Vec<PathBuf>,
 }
 
 impl Inputs {
-    /// Allows these files, and all files in these folders and below.
+    /// Allows access to these files, and to everything under these directories.
     pub fn new(allowed: Vec<PathBuf>) -> Inputs {
         Inputs {
             variables: Some(Vec::new()),
@@ -32,7 +32,7 @@ impl Inputs {
         }
     }
 
-    /// Allows another file or folder.
+    /// Allows another file or directory.
     #[must_use]
     pub fn with_path(mut self, path: PathBuf) -> Inputs {
         self.allowed.push(path);
@@ -53,8 +53,8 @@ impl Inputs {
         self.variables.as_deref()
     }
 
-    /// Reads an allowed file. A relative path starts in the current folder, in an allowed folder,
-    /// or next to an allowed file.
+    /// Reads an allowed file. A relative path is resolved against the current directory, an allowed
+    /// directory, or the directory of an allowed file.
     ///
     /// # Errors
     ///
@@ -77,7 +77,7 @@ impl Inputs {
         Err(InputError::NotAllowed(path.to_owned()))
     }
 
-    /// Returns the files that a path in a spec can mean.
+    /// Returns the files that a path in a spec can refer to.
     fn candidates(&self, path: &str) -> Vec<PathBuf> {
         let mut candidates = vec![PathBuf::from(path)];
         for allowed in &self.allowed {
@@ -103,7 +103,8 @@ impl Inputs {
 pub enum InputError {
     /// The spec tried to read this path, but it was loaded without inputs.
     Disabled(String),
-    /// This path leads to no allowed file. The error does not reveal whether the file exists.
+    /// This path does not resolve to an allowed file. The error does not reveal whether the file
+    /// exists.
     NotAllowed(String),
     /// The file is allowed, but it cannot be read.
     Unreadable(ReadError),
@@ -119,7 +120,7 @@ impl fmt::Display for InputError {
             InputError::NotAllowed(path) => write!(
                 f,
                 "cannot read `{path}`: the file does not exist or is not allowed; \
-                 name the file or its folder with `--allow-read=PATH`"
+                 name the file or its directory with `--allow-read=PATH`"
             ),
             InputError::Unreadable(error) => error.fmt(f),
         }

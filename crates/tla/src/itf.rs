@@ -7,19 +7,19 @@ use serde_json::{Value as Json, json};
 use crate::State;
 use crate::value::Value;
 
-/// The largest nesting depth of a value in a trace. Deeper values are written as text.
+/// The maximum nesting depth of a value in a trace. Deeper values are written as text.
 const MAX_DEPTH: u32 = 60;
 
-/// The largest number of values in a trace, including their parts. The rest of the trace is left
-/// out.
+/// The maximum number of values in a trace, including their parts. The rest of the trace is
+/// omitted.
 const MAX_VALUES: usize = 2_000_000;
 
 /// The largest integer that every JSON parser reads exactly.
 const MAX_EXACT: i64 = (1 << 53) - 1;
 
-/// Returns a trace of states. `variables` has the names of the variables in the order of their
-/// values. `actions` has the action that led to each state, and may be empty. If the trace is too
-/// large, [`cut`] returns a message.
+/// Returns a trace of states. `variables` names the variables in the same order as their values.
+/// `actions` holds the action that led to each state, and may be empty. If the trace is too large,
+/// [`cut`] returns a message.
 pub fn trace(variables: &[&str], states: &[State], actions: &[String]) -> Json {
     let mut named = Vec::new();
     for state in states {
@@ -58,7 +58,7 @@ pub fn trace_of(states: &[Vec<(String, Value)>], actions: &[String]) -> Json {
         "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
     });
     if writer.cut {
-        let reason = format!("the trace has more than {MAX_VALUES} values; the rest is left out");
+        let reason = format!("the trace has more than {MAX_VALUES} values; the rest is omitted");
         meta[CUT] = json!(reason);
     }
 
@@ -71,7 +71,7 @@ pub fn trace_of(states: &[Vec<(String, Value)>], actions: &[String]) -> Json {
 /// The key of the message that [`cut`] returns.
 const CUT: &str = "cut";
 
-/// Returns a message if a part of the trace was left out because the trace is too large.
+/// Returns a message if a part of the trace was omitted because the trace is too large.
 pub fn cut(trace: &Json) -> Option<&str> {
     trace.get("#meta")?.get(CUT)?.as_str()
 }
@@ -86,7 +86,7 @@ impl Writer {
     fn value(&mut self, value: &Value) -> Json {
         let Some(left) = self.left.checked_sub(1) else {
             self.cut = true;
-            let reason = format!("left out: the trace has more than {MAX_VALUES} values");
+            let reason = format!("omitted: the trace has more than {MAX_VALUES} values");
             return json!({"#unserializable": reason});
         };
         self.left = left;
@@ -188,9 +188,9 @@ mod tests {
 
         assert_eq!(
             cut(&trace),
-            Some("the trace has more than 2000000 values; the rest is left out")
+            Some("the trace has more than 2000000 values; the rest is omitted")
         );
-        let last = json!({"#unserializable": "left out: the trace has more than 2000000 values"});
+        let last = json!({"#unserializable": "omitted: the trace has more than 2000000 values"});
         assert_eq!(trace["states"][0]["n"][1], last);
     }
 

@@ -1,8 +1,7 @@
 //! TLA+ for Rust: a parser, an evaluator and a model checker for TLA+ specifications.
 //!
 //! The crate reads the same modules and `.cfg` files as TLC, including the CommunityModules that
-//! specs use most. The parser is the crate [`modelfuzz_syntax`]. The other crates of modelfuzz are
-//! not needed.
+//! specs use most. The parser lives in [`modelfuzz_syntax`]; no other modelfuzz crate is needed.
 //!
 //! # Evaluate a spec
 //!

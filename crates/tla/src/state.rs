@@ -1,4 +1,4 @@
-//! States of a spec.
+//! Spec states.
 
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
@@ -43,7 +43,7 @@ impl State {
     pub(crate) fn fingerprint_of(fingerprints: impl Iterator<Item = u64>) -> u64 {
         let mut hash = 0x9e37_79b9_7f4a_7c15_u64;
         for fingerprint in fingerprints {
-            // These are the first steps of the finaliser of SplitMix64. The order of the variables
+            // These are the first steps of the SplitMix64 finaliser. The order of the variables
             // matters.
             hash = hash.rotate_left(5).wrapping_add(fingerprint);
             hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -1,10 +1,10 @@
-//! Configurations inside of a module's file, between `---- CONFIG Name ----` and `====`.
+//! Configurations embedded in a module file, between `---- CONFIG Name ----` and `====`.
 
 use crate::lexer::config_header;
 
 /// Returns the configuration `name` in the text of a `.tla` file, or `None` if there is none.
 ///
-/// All other text is replaced by spaces, so that places in the configuration are places in the
+/// All other text is replaced by spaces, so that locations in the configuration match those in the
 /// file.
 ///
 /// ```
@@ -51,7 +51,7 @@ mod tests {
     use crate::source::SourceMap;
 
     #[test]
-    fn errors_have_their_place_in_the_file() {
+    fn errors_are_located_in_the_module_file() {
         let text =
             "Ü ---- CONFIG M ----\n------- CONFIG   M   -----\r\nINIT A\nINIT B\n======\nNEXT C\n";
         let mut sources = SourceMap::default();
@@ -78,7 +78,7 @@ mod tests {
             assert_eq!(embedded_config(text, "M"), None, "{text}");
         }
 
-        // A configuration may end with the file.
+        // The end of the file also terminates a configuration.
         assert_eq!(
             embedded_config("---- CONFIG M ----\nNEXT N", "M")
                 .as_deref()

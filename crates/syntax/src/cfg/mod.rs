@@ -77,21 +77,21 @@ pub struct Substitution {
     pub replacement: Ident,
 }
 
-/// The value of a constant, and its place.
+/// The value of a constant, and its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Constant {
     /// The value.
     pub kind: ConstantKind,
-    /// Its place.
+    /// The source location.
     pub span: Span,
 }
 
-/// The kinds of value that a configuration file can give.
+/// The kinds of value that a configuration file can specify.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConstantKind {
     /// An integer.
     Number(i64),
-    /// A string without its quotes, with its escapes replaced.
+    /// An unescaped string, without its quotes.
     String(Rc<str>),
     /// `TRUE` or `FALSE`.
     Bool(bool),
@@ -170,7 +170,7 @@ struct Parser<'t> {
     file: FileId,
     text: &'t str,
     tokens: Vec<Token>,
-    /// The error of the lexer, if the last token is invalid.
+    /// The lexer error, if the last token is invalid.
     error: Option<Box<Diagnostic>>,
     /// The index of the current token. The parser never moves past the last token.
     at: usize,
@@ -204,7 +204,7 @@ impl<'t> Parser<'t> {
         matches!(self.kind(), TokenKind::End | TokenKind::Bad)
     }
 
-    /// Skips the current token if it has this kind, and returns whether it has.
+    /// Consumes the current token if it is of this kind. Returns whether it matched.
     fn eat(&mut self, kind: TokenKind) -> bool {
         let found = self.kind() == kind;
         if found {
@@ -353,7 +353,7 @@ impl<'t> Parser<'t> {
 
     fn simple_name(&mut self, what: &str) -> Parse<Ident> {
         let name = match self.kind() {
-            // The lexer is that of TLA+, but its reserved words are ordinary names here.
+            // We reuse the TLA+ lexer, but reserved words are ordinary names here.
             TokenKind::Name | TokenKind::Keyword(_) => self.word(),
             TokenKind::Operator(operator) => operator.name,
             _ => return Err(self.unexpected(what)),
@@ -376,7 +376,7 @@ impl<'t> Parser<'t> {
 
     /// Parses one assignment or replacement after `CONSTANT`.
     fn constant(&mut self) -> Parse<()> {
-        let name = self.name("the name of a constant, or a keyword")?;
+        let name = self.name("a constant name or a keyword")?;
         if self.eat(TokenKind::Substitute) {
             let module = self.module()?;
             let replacement = self.name("the name of a definition")?;
@@ -427,7 +427,7 @@ impl<'t> Parser<'t> {
             return Ok(None);
         }
 
-        let name = self.simple_name("the name of a module")?;
+        let name = self.simple_name("a module name")?;
         if self.eat(TokenKind::RightBracket) {
             Ok(Some(name))
         } else {
@@ -435,7 +435,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// Parses values that are separated by commas, up to the closing bracket.
+    /// Parses comma-separated values up to the closing bracket.
     fn values(&mut self, close: TokenKind, what: &str, depth: usize) -> Parse<Vec<Constant>> {
         let mut values = Vec::new();
         if self.eat(close) {
@@ -487,7 +487,7 @@ impl<'t> Parser<'t> {
         parse_number(self.word()).expect("the lexer rejects numbers that are too large")
     }
 
-    /// Parses a negative number. The minus sign is a token of its own.
+    /// Parses a negative number. The minus sign is a separate token.
     fn negative(&mut self, start: Span) -> Parse<Constant> {
         self.at += 1;
         if self.kind() != TokenKind::Number {
@@ -572,7 +572,7 @@ struct Binding<'c> {
     value: String,
 }
 
-/// Returns a value as text, so that values can be compared without their places.
+/// Returns a value as text, so that values can be compared without their locations.
 fn show(value: &Constant) -> String {
     match &value.kind {
         ConstantKind::Number(number) => number.to_string(),

@@ -1,4 +1,4 @@
-//! Tests of configuration files.
+//! Tests for configuration parsing.
 
 use std::path::Path;
 
@@ -145,7 +145,7 @@ fn constants_and_definitions_are_substituted() {
 }
 
 #[test]
-fn names_have_their_places() {
+fn names_have_source_locations() {
     let text = "INIT  Init\nNEXT Next";
     let config = parsed(text);
     let span = config.init.unwrap().span;

@@ -57,7 +57,7 @@ pub(crate) fn string_length(text: &str) -> Result<usize, StringError> {
     Err(StringError::Unclosed)
 }
 
-/// Returns the text of a string literal, without its quotes and with its escapes replaced.
+/// Strips the quotes from a string literal and unescapes it.
 pub(crate) fn unescape(quoted: &str) -> String {
     let inner = &quoted[1..quoted.len() - 1];
 

@@ -1,7 +1,7 @@
 //! Splits the text of a module or a configuration file into tokens.
 //!
-//! Text before the header of a module and after its last line is skipped. The lexer stops at the
-//! first invalid token. The parser reports the error when it reaches this token.
+//! Text before a module's header and after its last line is skipped. The lexer stops at the first
+//! invalid token, and the parser reports the error when it gets there.
 
 mod literals;
 mod symbols;
@@ -19,7 +19,7 @@ pub(crate) use literals::{parse_number, unescape};
 
 type LexResult<T> = Result<T, Box<Diagnostic>>;
 
-/// The tokens of a text. The last token is [`TokenKind::End`] or [`TokenKind::Bad`].
+/// The lexer's output. The last token is [`TokenKind::End`] or [`TokenKind::Bad`].
 pub(crate) struct Tokens {
     /// The tokens, in order.
     pub tokens: Vec<Token>,
@@ -34,7 +34,7 @@ pub(crate) fn module_tokens(file: FileId, text: &str, from: usize) -> Tokens {
     Lexer::new(file, text, start).run(true)
 }
 
-/// Returns the tokens of a whole text, such as an expression or a configuration.
+/// Tokenises an entire string, such as an expression or a configuration.
 pub(crate) fn text_tokens(file: FileId, text: &str) -> Tokens {
     Lexer::new(file, text, 0).run(false)
 }
@@ -149,7 +149,7 @@ impl<'t> Lexer<'t> {
         self.at = end;
     }
 
-    /// Counts headers and ends of modules. Returns true at the end of the outermost module.
+    /// Counts module headers and terminators. Returns true at the end of the outermost module.
     fn closes_last_module(&mut self, kind: TokenKind) -> bool {
         match kind {
             TokenKind::Keyword(Keyword::Module) if self.previous_is_dashes() => self.modules += 1,
@@ -209,7 +209,7 @@ impl<'t> Lexer<'t> {
             }
         }
 
-        let note = "each `(*` needs its own `*)`, also inside a comment";
+        let note = "each `(*` needs its own `*)`, even inside a comment";
         Err(self.error(0..2, "unterminated comment", note))
     }
 
@@ -256,7 +256,7 @@ impl<'t> Lexer<'t> {
             return self.number(rest);
         }
 
-        // In `WF_vars`, the subscript is a token of its own.
+        // In `WF_vars`, the subscript is a separate token.
         if word.starts_with("WF_") || word.starts_with("SF_") {
             let strong = word.starts_with('S');
             return Ok((TokenKind::Fairness { strong }, "WF_".len()));
@@ -292,7 +292,7 @@ impl<'t> Lexer<'t> {
         Ok((TokenKind::Number, text.len()))
     }
 
-    /// Reads an operator, punctuation, the number of a proof step, or a number such as `\hFF`.
+    /// Reads an operator, punctuation, a proof step number, or a number such as `\hFF`.
     fn symbol(&self, rest: &str) -> LexResult<(TokenKind, usize)> {
         if let Some(length) = step_length(rest) {
             return Ok((TokenKind::Step, length));
@@ -308,7 +308,10 @@ impl<'t> Lexer<'t> {
 
         symbol.ok_or_else(|| {
             let character = rest.chars().next().expect("the text has not ended");
-            let message = format!("`{}` is not a character of TLA+", character.escape_debug());
+            let message = format!(
+                "`{}` is not a valid character in TLA+",
+                character.escape_debug()
+            );
             let note = "names consist of ASCII letters, digits and `_`";
             self.error(0..character.len_utf8(), &message, note)
         })
@@ -343,8 +346,8 @@ fn word_length(text: &str) -> usize {
         .count()
 }
 
-/// Returns the length of the number of a proof step (`<1>`, `<1>name`, `<1>2.`, `<+>`, `<*>`) at
-/// the start of `text`.
+/// Returns the length of a proof step number (`<1>`, `<1>name`, `<1>2.`, `<+>`, `<*>`) at the start
+/// of `text`.
 fn step_length(text: &str) -> Option<usize> {
     let after = text.strip_prefix('<')?;
     // `level`, `name` and `dots` are the lengths of the three parts.
@@ -367,7 +370,7 @@ fn step_length(text: &str) -> Option<usize> {
     Some("<>".len() + level + name + dots)
 }
 
-/// A counter of columns for a text that is read from front to back.
+/// Tracks columns while the input is read from start to end.
 struct Columns<'t> {
     text: &'t str,
     at: usize,
@@ -383,8 +386,7 @@ impl<'t> Columns<'t> {
         }
     }
 
-    /// Returns the column of a byte, counted from 1. No call may ask for an earlier byte than the
-    /// call before.
+    /// Returns a byte's one-based column. Offsets must not decrease between calls.
     fn of(&mut self, byte: usize) -> u32 {
         for character in self.text[self.at..byte].chars() {
             self.column = match character {

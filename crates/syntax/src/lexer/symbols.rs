@@ -1,4 +1,4 @@
-//! Finds punctuation and operators in a text.
+//! Recognises punctuation and operators.
 
 use std::cmp::Reverse;
 use std::sync::LazyLock;

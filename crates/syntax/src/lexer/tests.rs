@@ -1,10 +1,10 @@
-//! Tests of the lexer.
+//! Lexer tests.
 
 use super::token::TokenKind;
 use super::*;
 use crate::source::FileId;
 
-/// Returns the texts of the tokens, without the end token.
+/// Returns the text of each token, without the end token.
 fn texts(text: &str) -> Vec<&str> {
     let Tokens { mut tokens, error } = text_tokens(FileId(0), text);
     assert_eq!(error, None);
@@ -75,7 +75,7 @@ fn words_and_numbers() {
 }
 
 #[test]
-fn steps_of_proofs() {
+fn proof_steps() {
     assert_eq!(
         texts("<1>2. <1> <+>a <*>. <12>ab_c... 3 <4 <<1>> <1>*"),
         [
@@ -137,7 +137,7 @@ fn numbers_of_every_base() {
 }
 
 #[test]
-fn a_base_needs_digits_of_its_own() {
+fn digits_must_be_valid_for_the_base() {
     assert_eq!(based_number(r"\b12"), Some(3));
     assert_eq!(based_number(r"\o x"), None);
     assert_eq!(based_number(r"\bigcirc"), None);

@@ -1,4 +1,4 @@
-//! Tokens of TLA+.
+//! TLA+ tokens.
 
 use crate::ast::Quantifier;
 use crate::operators::Operator;

@@ -27,14 +27,14 @@ pub trait Loader {
     /// Fails if the file cannot be read.
     fn load(&self, file_name: &str) -> Option<LoadResult>;
 
-    /// Returns the places that are searched, in order, for messages.
+    /// Returns the search locations in order, for use in error messages.
     fn places(&self) -> Vec<String>;
 
     /// Returns the names of all files, in a fixed order, for suggestions.
     fn available(&self) -> Vec<String>;
 }
 
-/// The path and the text of a file, or the reason why the file cannot be read.
+/// A file's path and contents, or the read error.
 pub type LoadResult = Result<(PathBuf, String), ReadError>;
 
 /// The reason why a text file cannot be read.
@@ -56,7 +56,7 @@ pub enum ReadError {
         /// The offset of this byte in the file.
         offset: usize,
     },
-    /// The file is a symbolic link to a file with another extension.
+    /// The file is a symbolic link to a file with a different extension.
     Link {
         /// The path of the link.
         path: PathBuf,
@@ -69,7 +69,8 @@ impl fmt::Display for ReadError {
             ReadError::Io { path, error } => write!(f, "cannot read `{}`: {error}", path.display()),
             ReadError::Link { path } => write!(
                 f,
-                "`{}` is a symbolic link to a file with another extension; replace it by a copy",
+                "`{}` is a symbolic link to a file with a different extension; \
+                 replace it with a copy",
                 path.display()
             ),
             ReadError::InvalidUtf8 { path, line, offset } => write!(
@@ -97,8 +98,8 @@ pub struct LoadedModules {
     pub standard: Vec<Rc<str>>,
 }
 
-/// Loads the root module, and all modules that it extends or instantiates, directly or through
-/// others.
+/// Loads the root module, and all modules that it extends or instantiates, directly or
+/// transitively.
 ///
 /// ```
 /// use modelfuzz_syntax::load_modules;
@@ -112,8 +113,8 @@ pub struct LoadedModules {
 /// assert_eq!(&*loaded.modules[0].name.name, "Base");
 /// ```
 ///
-/// An inner module hides the file of the same name. So does a standard module, unless it is written
-/// in TLA+; then the file hides the standard module.
+/// Inner modules and native standard modules shadow a file of the same name. A standard module
+/// written in TLA+ is instead shadowed by the file.
 ///
 /// # Errors
 ///
@@ -191,8 +192,8 @@ impl<'l> Loading<'l> {
         if root_file.ends_with(".qnt") {
             let error = Diagnostic::nowhere(format!("`{root_file}` is not translated to TLA+"));
             self.errors.push(error.note(
-                "run `modelfuzz new NAME --spec=FILE.qnt`, or read the file with the crate \
-                 `modelfuzz-quint`",
+                "run `modelfuzz new NAME --spec=FILE.qnt`, \
+                 or read the file with the `modelfuzz-quint` crate",
             ));
             return;
         }
@@ -277,8 +278,8 @@ impl<'l> Loading<'l> {
     /// Loads a module that follows an open module in its file. Returns false if there is no such
     /// module.
     ///
-    /// TLC only searches the file of the root module. But a spec with several modules in one file
-    /// must also load if a mapping module extends the spec.
+    /// TLC searches only the root module's file, but a spec with several modules in one file must
+    /// still load when a mapping module extends it.
     fn open_following_module(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
         let found = self.open.iter().find_map(|open| {
             let Span { file, end, .. } = open.module.span;
@@ -297,7 +298,7 @@ impl<'l> Loading<'l> {
     }
 
     /// Loads a standard module that is written in TLA+. Returns false if there is no such module.
-    /// The root module is always a file of the user.
+    /// The root module is always supplied by the user.
     fn open_library(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
         let Some(text) = standard::text(name).filter(|_| reference.is_some()) else {
             return false;
@@ -353,7 +354,7 @@ impl<'l> Loading<'l> {
         self.errors.push(error);
     }
 
-    /// Adds the places that were searched for a file, and a similar name.
+    /// Adds notes that list the search locations and suggest a similar name.
     fn with_search_notes(&self, error: Diagnostic, file: &str) -> Diagnostic {
         let mut available = self.loader.available();
         available.extend(standard::names().map(str::to_owned));
@@ -395,8 +396,8 @@ pub struct Memory {
 }
 
 impl Memory {
-    /// Creates a loader from the names of files, such as `Protocol.tla`, and their texts. If a name
-    /// occurs twice, the first file counts.
+    /// Creates a loader from file names, such as `Protocol.tla`, and contents. If a name occurs
+    /// twice, the first file wins.
     pub fn new(files: Vec<(String, String)>) -> Memory {
         Memory { files }
     }
@@ -440,7 +441,7 @@ impl Loader for Directories {
             .map(|directory| directory.join(file_name))
             .find(|path| path.is_file())?;
 
-        // A syntax error shows a line of the file. So a link must not lead to a private file.
+        // Syntax errors quote a line of the file, so a symlink must not point to a private file.
         let has_same_extension = |target: PathBuf| target.extension() == path.extension();
         if path.is_symlink() && !path.canonicalize().is_ok_and(has_same_extension) {
             return Some(Err(ReadError::Link { path }));
@@ -468,8 +469,8 @@ impl Loader for Directories {
     }
 }
 
-/// Returns the modules in a directory. An unreadable directory has none, because the names only
-/// serve suggestions.
+/// Returns the modules in a directory. An unreadable directory is treated as empty, because the
+/// names are only used for suggestions.
 fn files_of(directory: &Path) -> Vec<String> {
     let Ok(entries) = fs::read_dir(directory) else {
         return Vec::new();
@@ -505,8 +506,8 @@ pub fn read(path: &Path) -> Result<String, ReadError> {
     })
 }
 
-/// A loader that reads each file once and keeps its text. All loads of a spec then see the same
-/// files, also from several threads.
+/// A loader that reads each file once and caches it, so that every load of a spec sees the same
+/// contents, even across threads.
 pub struct Snapshot<L> {
     inner: L,
     files: Mutex<Map<String, Option<LoadResult>>>,

@@ -6,7 +6,7 @@ use crate::source::{SourceMap, Span};
 
 /// Returns an error if a spec has an algorithm but no variables.
 pub(super) fn untranslated(modules: &[Module], sources: &SourceMap) -> Option<Diagnostic> {
-    // The comment `BEGIN TRANSLATION` proves nothing. Users remove it, or write it in advance.
+    // A `BEGIN TRANSLATION` comment is unreliable: users remove it or write it in advance.
     let own = || modules.iter().filter(|module| !module.standard);
     let mut units = own().flat_map(|module| &module.units);
     if units.any(|unit| matches!(unit, Unit::Variables(..))) {

@@ -1,4 +1,4 @@
-//! Tests of the loader: the order of modules, standard modules, inner modules and errors.
+//! Loader tests: module order, standard modules, inner modules and errors.
 
 use super::*;
 use tempfile::TempDir;
@@ -217,7 +217,7 @@ error: module `A` depends on itself
 }
 
 #[test]
-fn a_module_has_the_name_of_its_file() {
+fn module_name_must_match_file_name() {
     let (_, text) = module("Other", "");
     let loader = Memory::new(vec![
         module("Root", "EXTENDS A"),
@@ -307,7 +307,7 @@ fn files_that_are_not_utf8_are_reported() {
 }
 
 #[test]
-fn a_snapshot_keeps_the_text_of_files() {
+fn a_snapshot_caches_file_contents() {
     let directory = directory(&[("M.tla", b"first")]);
     let snapshot = Snapshot::new(Directories::new(vec![directory.path().to_owned()]));
     let text = || snapshot.load("M.tla").map(|found| found.unwrap().1);

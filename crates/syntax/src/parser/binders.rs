@@ -201,7 +201,7 @@ impl Parser<'_> {
         Ok(Pattern::Tuple(names))
     }
 
-    /// Returns true if the token at distance `ahead` is `\in`.
+    /// Returns true if the token at offset `ahead` is `\in`.
     pub(super) fn is_in(&self, ahead: usize) -> bool {
         self.is_operator(ahead, r"\in")
     }
@@ -220,7 +220,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Counts the tokens of a list of names that starts at distance `ahead`.
+    /// Counts the tokens of a list of names that starts at offset `ahead`.
     fn names_length(&self, ahead: usize) -> usize {
         if self.ahead(ahead) != TokenKind::Name {
             return 0;

@@ -71,7 +71,7 @@ impl Parser<'_> {
     /// Parses the fields of a record or of a set of records, and the closing bracket.
     fn fields(&mut self, between: TokenKind, what: &str) -> Parse<Vec<(Ident, Expr)>> {
         let fields = self.list(|parser| {
-            let name = parser.expect_any_name("the name of a field")?;
+            let name = parser.expect_any_name("a field name")?;
             parser.expect(between, what)?;
             Ok((name, parser.expression()?))
         })?;
@@ -126,9 +126,7 @@ impl Parser<'_> {
                 TokenKind::LeftBracket => path.push(ExceptStep::Index(self.indices()?)),
                 TokenKind::Dot => {
                     self.bump();
-                    path.push(ExceptStep::Field(
-                        self.expect_any_name("the name of a field")?,
-                    ));
+                    path.push(ExceptStep::Field(self.expect_any_name("a field name")?));
                 }
                 TokenKind::Operator(operator) if operator.name == "=" && !path.is_empty() => break,
                 _ if path.is_empty() => return Err(self.unexpected("`[` or `.`")),

@@ -1,4 +1,4 @@
-//! Reads tokens, and reports unexpected ones.
+//! Token access and unexpected-token errors.
 
 use super::{Parse, Parser};
 use crate::ast::Ident;
@@ -7,14 +7,14 @@ use crate::lexer::token::{Keyword, Token, TokenKind};
 use crate::source::Span;
 
 impl Parser<'_> {
-    /// Returns the token at distance `ahead`, whatever its column.
+    /// Returns the token at offset `ahead`, whatever its column.
     pub(super) fn token(&self, ahead: usize) -> Token {
         // The last token marks the end, and stands for everything after the end.
         let last = self.tokens.len() - 1;
         self.tokens[last.min(self.at + ahead)]
     }
 
-    /// Returns the kind of the token at distance `ahead`. Tokens outside the current item of a
+    /// Returns the kind of the token at offset `ahead`. Tokens outside the current item of a
     /// junction list have the kind `Outdented`.
     pub(super) fn ahead(&self, ahead: usize) -> TokenKind {
         let token = self.token(ahead);
@@ -43,7 +43,7 @@ impl Parser<'_> {
         self.tokens[self.at - 1]
     }
 
-    /// Returns true if the token at distance `ahead` is the operator with this canonical name.
+    /// Returns true if the token at offset `ahead` is the operator with this canonical name.
     pub(super) fn is_operator(&self, ahead: usize, name: &str) -> bool {
         matches!(self.ahead(ahead), TokenKind::Operator(operator) if operator.name == name)
     }
@@ -92,7 +92,7 @@ impl Parser<'_> {
         Ok(self.ident(token))
     }
 
-    /// Returns true if the token at distance `ahead` is a name or a reserved word.
+    /// Returns true if the token at offset `ahead` is a name or a reserved word.
     pub(super) fn is_any_name(&self, ahead: usize) -> bool {
         match self.ahead(ahead) {
             TokenKind::Name | TokenKind::Keyword(_) | TokenKind::Fairness { .. } => true,
@@ -116,7 +116,7 @@ impl Parser<'_> {
         Box::new(self.explain(token, error))
     }
 
-    /// Returns the place to mark for a token. The end of the text is marked right after the last
+    /// Returns the location to mark for a token. The end of the text is marked right after the last
     /// token.
     fn place(&self, token: Token) -> Span {
         let span = self.span(token);

@@ -66,7 +66,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses a primary expression with its suffixes: `'`, `[i]`, `.field` and `::`. `before` has
+    /// Parses a primary expression with its suffixes: `'`, `[i]`, `.field` and `::`. `before` holds
     /// the operands and operators on its left.
     fn operand(&mut self, before: &[Item]) -> Parse<Operand> {
         let (expr, inner) = self.nested(Self::primary)?;
@@ -94,7 +94,7 @@ impl Parser<'_> {
         before: &[Item],
     ) -> Parse<Operand> {
         let place = self.span(token);
-        // A postfix operator is applied before the other operators are grouped. So conflicts such
+        // A postfix operator is applied before the other operators are grouped, so conflicts such
         // as `UNCHANGED x'` must be found here.
         if let Some(Item::Prefix(left, name)) = before.last()
             && !left.yields_to(operator)
@@ -112,7 +112,7 @@ impl Parser<'_> {
 
     fn field(&mut self, operand: Operand) -> Parse<Operand> {
         self.bump();
-        let field = self.expect_any_name("the name of a field")?;
+        let field = self.expect_any_name("a field name")?;
 
         let span = operand.expr.span.to(field.span);
         let kind = ExprKind::Field {
@@ -270,7 +270,7 @@ impl Parser<'_> {
         Ok(Expr::new(kind, self.span(token)))
     }
 
-    /// Parses `(e)`. The place of `e` includes the parentheses.
+    /// Parses `(e)`. The location of `e` includes the parentheses.
     pub(super) fn parenthesised(&mut self) -> Parse<Expr> {
         let open = self.expect(TokenKind::LeftParen, "`(`")?;
         let mut inner = self.expression()?;
@@ -284,7 +284,7 @@ impl Parser<'_> {
         Expr::new(kind, start.to(self.span(self.previous())))
     }
 
-    /// Returns the place of the next token.
+    /// Returns the location of the next token.
     pub(super) fn here(&self) -> Span {
         self.span(self.token(0))
     }
@@ -374,7 +374,7 @@ impl Parser<'_> {
                 Ok((self.ident(token), Vec::new()))
             }
             _ => Err(self.unexpected(
-                "a name, an operator, or the selection of a part (a number, `<<`, `>>`, `:`, `@`, \
+                "a name, an operator, or a subexpression selector (a number, `<<`, `>>`, `:`, `@`, \
                  `(`)",
             )),
         }
@@ -442,7 +442,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Returns true if `next`, the token at distance 1, cannot belong to the current unit.
+    /// Returns true if `next`, the token at offset 1, cannot belong to the current unit.
     fn begins_unit(&self, next: TokenKind) -> bool {
         match next {
             TokenKind::Dashes | TokenKind::EndModule | TokenKind::End => true,
@@ -465,7 +465,7 @@ impl Parser<'_> {
     fn lambda(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
-        let params = self.list(|parser| parser.expect_name("the name of a parameter"))?;
+        let params = self.list(|parser| parser.expect_name("a parameter name"))?;
         self.expect(TokenKind::Colon, "`,` or `:`")?;
 
         let (body, inner) = self.nested(Self::expression)?;

@@ -61,7 +61,7 @@ pub fn parse_module(file: FileId, text: &str) -> Result<Module, Diagnostic> {
 /// it extends or instantiates.
 ///
 /// Each of these modules is returned once, in the order of the first reference. Inner modules, and
-/// modules that only proofs refer to, are left out.
+/// modules that only proofs refer to, are omitted.
 pub(crate) fn parse_with_references(
     file: FileId,
     text: &str,
@@ -74,7 +74,7 @@ pub(crate) fn parse_with_references(
     Ok((module, parser.references))
 }
 
-/// Parses a text that consists of one expression.
+/// Parses a string as a single expression.
 ///
 /// ```
 /// use modelfuzz_syntax::source::FileId;
@@ -94,12 +94,12 @@ pub fn parse_expression(file: FileId, text: &str) -> Result<Expr, Diagnostic> {
     let mut parser = Parser::new(file, text, text_tokens(file, text));
     let expr = parser.expression().map_err(|error| *error)?;
     parser
-        .expect(TokenKind::End, "the end of the text")
+        .expect(TokenKind::End, "the end of the input")
         .map_err(|error| *error)?;
     Ok(expr)
 }
 
-/// Reports texts that are too long for the 32 bits of a [`Span`].
+/// Rejects input that is too long for the 32-bit offsets in a [`Span`].
 fn check_size(text: &str) -> Result<(), Diagnostic> {
     if u32::try_from(text.len()).is_ok() {
         return Ok(());
@@ -127,11 +127,11 @@ struct Parser<'t> {
     height: u32,
     /// Whether the parser is inside a proof, where names of proof steps are expressions.
     in_proof: bool,
-    /// The modules in other files that were referred to.
+    /// The external modules referenced so far.
     references: Vec<Ident>,
     /// The inner modules that are visible here.
     inner_modules: Vec<Rc<str>>,
-    /// The names that were read, so that equal names share memory.
+    /// Interned names, so that equal names share memory.
     names: Map<&'t str, Rc<str>>,
 }
 
@@ -222,7 +222,7 @@ impl<'t> Parser<'t> {
         }
 
         let message = format!("this is nested too deeply; the limit is {MAX_NESTING} levels");
-        let note = "move an inner part to a definition of its own";
+        let note = "extract a subexpression into a separate definition";
         Err(Box::new(Diagnostic::new(self.here(), message).note(note)))
     }
 
@@ -240,6 +240,6 @@ pub(super) fn parent_height(height: u32, span: Span) -> Parse<u32> {
     }
 
     let message = format!("this chain of operators is too long; the limit is {DEPTH_LIMIT}");
-    let note = "move a part of it to a definition of its own";
+    let note = "extract part of it into a separate definition";
     Err(Box::new(Diagnostic::new(span, message).note(note)))
 }

@@ -24,7 +24,7 @@ impl Parser<'_> {
     fn module(&mut self) -> Parse<Module> {
         let start = self.expect(TokenKind::Dashes, "`----`")?;
         self.expect_keyword(Keyword::Module, "`MODULE`")?;
-        let name = self.expect_any_name("the name of the module")?;
+        let name = self.expect_any_name("the module name")?;
         self.expect(TokenKind::Dashes, "`----`")?;
 
         let visible = self.inner_modules.len();
@@ -57,7 +57,7 @@ impl Parser<'_> {
 
     /// Parses the name of another module.
     fn module_name(&mut self) -> Parse<Ident> {
-        let name = self.expect_any_name("the name of a module")?;
+        let name = self.expect_any_name("a module name")?;
         self.refer(&name);
         Ok(name)
     }
@@ -124,21 +124,21 @@ impl Parser<'_> {
     /// Parses `CONSTANTS a, Op(_)`.
     fn constants(&mut self) -> Parse<Unit> {
         self.bump();
-        let decls = self.list(|parser| parser.declaration("the name of a constant"))?;
+        let decls = self.list(|parser| parser.declaration("a constant name"))?;
         Ok(Unit::Constants(decls))
     }
 
     /// Parses `VARIABLES x, y`.
     fn variables(&mut self) -> Parse<Unit> {
         self.bump();
-        let names = self.list(|parser| parser.expect_name("the name of a variable"))?;
+        let names = self.list(|parser| parser.expect_name("a variable name"))?;
         Ok(Unit::Variables(names))
     }
 
     /// Parses `RECURSIVE F(_)`.
     pub(super) fn recursive(&mut self) -> Parse<Unit> {
         self.bump();
-        let decls = self.list(|parser| parser.declaration("the name of an operator"))?;
+        let decls = self.list(|parser| parser.declaration("an operator name"))?;
         Ok(Unit::Recursive(decls))
     }
 
@@ -228,7 +228,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Returns true if the name at distance `ahead` begins a definition: `f ==`, `f(...) ==`,
+    /// Returns true if the name at offset `ahead` begins a definition: `f ==`, `f(...) ==`,
     /// `f[...] ==`, `a + b ==` or `a ^+ ==`.
     pub(super) fn defines(&self, ahead: usize) -> bool {
         let define = |ahead| self.ahead(ahead) == TokenKind::Define;
@@ -246,8 +246,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Returns the distance of the token after the closing bracket, or `None` if a `==` comes
-    /// first.
+    /// Returns the offset of the token after the closing bracket, or `None` if a `==` comes first.
     fn after_group(&self, mut ahead: usize) -> Option<usize> {
         let mut open = 0_usize;
         loop {
@@ -306,7 +305,7 @@ impl Parser<'_> {
 
     fn parameter_name(&mut self) -> Parse<OpDecl> {
         Ok(OpDecl {
-            name: self.expect_name("the name of a parameter")?,
+            name: self.expect_name("a parameter name")?,
             arity: 0,
         })
     }
@@ -317,7 +316,7 @@ impl Parser<'_> {
             return Ok(Vec::new());
         }
 
-        let params = self.list(|parser| parser.declaration("the name of a parameter"))?;
+        let params = self.list(|parser| parser.declaration("a parameter name"))?;
         self.expect(TokenKind::RightParen, "`,` or `)`")?;
         Ok(params)
     }

@@ -2,7 +2,7 @@
 //!
 //! Each operator has a range of precedences. An operand between two operators belongs to the
 //! operator with the higher range. If the ranges overlap, the expression is ambiguous and an error.
-//! An operator that associates to the left is the exception: `a - b - c` means `(a - b) - c`.
+//! A left-associative operator is the exception: `a - b - c` means `(a - b) - c`.
 
 use super::{Parse, parent_height};
 use crate::ast::{Expr, ExprKind, Ident};
@@ -10,7 +10,7 @@ use crate::diagnostic::Diagnostic;
 use crate::operators::{NEGATION, Operator, foreign};
 use crate::source::Span;
 
-/// An operator and its place.
+/// An operator and its location.
 #[derive(Clone, Copy)]
 pub(super) struct Placed {
     pub operator: &'static Operator,
@@ -45,9 +45,9 @@ impl Operand {
 /// An operand or an operator, as read.
 pub(super) enum Item {
     Operand(Operand),
-    /// A prefix operator, and its name with its place.
+    /// A prefix operator, and its name with its location.
     Prefix(&'static Operator, Ident),
-    /// An infix operator, and its name with its place.
+    /// An infix operator, and its name with its location.
     Infix(&'static Operator, Ident),
 }
 
@@ -87,7 +87,7 @@ impl Waiting {
 /// Groups `items` into one expression. They must begin with an operand or a prefix operator, and
 /// end with an operand.
 pub(super) fn resolve(items: Vec<Item>) -> Parse<Operand> {
-    // An operator of another language, such as `&&`, is the likely cause of a conflict.
+    // An operator from another language, such as `&&`, is the likely cause of a conflict.
     let mut operators = items.iter().filter_map(Item::operator);
     let hint = operators.find_map(|placed| foreign(placed.operator.name));
 
@@ -98,7 +98,7 @@ pub(super) fn resolve(items: Vec<Item>) -> Parse<Operand> {
 }
 
 /// Groups items with the shunting-yard algorithm. An operator waits on a stack until the end, or
-/// until an operator follows that does not bind more tightly.
+/// until it is followed by one that does not bind more tightly.
 fn resolve_items(items: Vec<Item>) -> Parse<Operand> {
     let mut waiting: Vec<Waiting> = Vec::new();
     let mut current: Option<Operand> = None;

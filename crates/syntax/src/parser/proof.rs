@@ -46,7 +46,7 @@ impl Parser<'_> {
         self.expression().map(Some)
     }
 
-    /// Returns true if `ASSUME` or `[]ASSUME` is at distance `ahead`, possibly after a label.
+    /// Returns true if `ASSUME` or `[]ASSUME` is at offset `ahead`, possibly after a label.
     fn at_assume(&self, ahead: usize) -> bool {
         match self.ahead(ahead) {
             TokenKind::Keyword(Keyword::Assume) => true,
@@ -84,7 +84,7 @@ impl Parser<'_> {
         match self.peek() {
             TokenKind::Keyword(Keyword::Variable) => {
                 self.bump();
-                self.expect_name("the name of a variable").map(drop)
+                self.expect_name("a variable name").map(drop)
             }
             TokenKind::Keyword(
                 Keyword::Constant | Keyword::State | Keyword::Action | Keyword::Temporal,
@@ -124,7 +124,7 @@ impl OpenProof {
     }
 }
 
-/// The level in the number of a proof step.
+/// The level in a proof step number.
 enum Level {
     /// `<3>`.
     Is(u64),
@@ -163,7 +163,7 @@ impl Parser<'_> {
                 return Ok(());
             }
 
-            let step = self.expect(TokenKind::Step, "a step of the proof, or its `QED`")?;
+            let step = self.expect(TokenKind::Step, "a proof step or `QED`")?;
             self.enter(step, &mut open)?;
             if self.eat_keyword(Keyword::Qed) {
                 innermost(&mut open).closed = true;
@@ -259,7 +259,7 @@ impl Parser<'_> {
     fn wrong_level(&self, step: Token, enclosing: Option<u64>) -> Box<Diagnostic> {
         let level = enclosing.expect("the first step can have any level");
         let message = format!(
-            "this step is outside of the current proof of level {level}, which has no `QED` yet"
+            "this step is outside the current proof at level {level}, which has no `QED` yet"
         );
         Box::new(Diagnostic::new(self.span(step), message))
     }
@@ -357,7 +357,7 @@ impl Parser<'_> {
 
     fn fact(&mut self) -> Parse<()> {
         if self.eat_keyword(Keyword::Module) {
-            return self.expect_any_name("the name of a module").map(drop);
+            return self.expect_any_name("a module name").map(drop);
         }
         self.argument().map(drop)
     }

@@ -126,8 +126,8 @@ fn bracketed(kind: &ExprKind) -> String {
     }
 }
 
-/// Prints an expression in a place where `x \in S` would be read as a bound. In `{... : x \in S}`
-/// this is always so, in `[...]_v` only for other parsers.
+/// Prints an expression in a position where `x \in S` would be read as a bound. This always happens
+/// in `{... : x \in S}`; in `[...]_v` it only affects other parsers.
 fn no_bound(expr: &Expr) -> String {
     let text = print(expr);
     let like_bound = text.left.iter().any(|operator| operator.name == r"\in");
@@ -290,7 +290,7 @@ fn application(op: &OpName, args: &[Expr]) -> Text {
     let mut string = String::new();
     for part in qualifiers.chain([applied(&op.name, args)]) {
         if !string.is_empty() {
-            // `!!` would be another token.
+            // `!!` would lex as a different token.
             string += if part.starts_with('!') { "! " } else { "!" };
         }
         string += &part;
@@ -330,8 +330,8 @@ fn applied(name: &Ident, args: &[Expr]) -> String {
     }
 }
 
-/// Prints arguments in parentheses. Blanks separate operator symbols from them, because `(+)` and
-/// `(*` are other tokens.
+/// Prints arguments in parentheses. Spaces separate operator symbols from them, because `(+)` and
+/// `(*` lex as different tokens.
 fn arguments(args: &[Expr]) -> String {
     let args: Vec<Text> = args.iter().map(print).collect();
     let open = if args[0].symbol { "( " } else { "(" };

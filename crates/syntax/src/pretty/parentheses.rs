@@ -26,7 +26,7 @@ pub(super) struct Text {
 }
 
 impl Text {
-    /// Creates a text that never needs parentheses.
+    /// Creates a fragment that never needs parentheses.
     pub fn closed(string: impl Into<String>) -> Text {
         Text {
             string: string.into(),
@@ -34,7 +34,7 @@ impl Text {
         }
     }
 
-    /// Creates a text that extends as far to the right as possible.
+    /// Creates a fragment that extends as far to the right as possible.
     pub fn open(string: String) -> Text {
         Text {
             string,
@@ -66,7 +66,7 @@ pub(super) fn prefix(operator: &'static Operator, operand: Text) -> Text {
     let needed = clash || operand.loose;
     let operand = operand.wrapped(needed);
 
-    // `--` would be another token.
+    // `--` would lex as a different token.
     let needs_blank =
         operator.is_word() || (operator == NEGATION && operand.string.starts_with('-'));
     let blank = if needs_blank { " " } else { "" };
@@ -116,7 +116,7 @@ fn as_right(operator: &'static Operator, operand: Text) -> Text {
 
 /// Prints an infix operator between two operands that already have their parentheses.
 fn joined(operator: &'static Operator, mut left: Text, right: Text) -> Text {
-    // `1..n` has no blanks, but `1...5` would start with another operator.
+    // `1..n` has no spaces, but `1...5` would start with a different operator.
     let tight = operator.name == ".." && !right.string.starts_with('.');
     let blank = if tight { "" } else { " " };
     for part in [blank, operator.name, blank, &right.string] {

@@ -106,7 +106,7 @@ fn necessary_parentheses_are_printed() {
 }
 
 #[test]
-fn unnecessary_parentheses_are_left_out() {
+fn unnecessary_parentheses_are_omitted() {
     for (text, expected) in [
         ("((a)) + (b * c)", "a + b * c"),
         ("(a - b) - c", "a - b - c"),
@@ -135,7 +135,7 @@ fn with(operator: &'static Operator, left: &str, right: &str) -> String {
     }
 }
 
-/// Checks that the printed text has parentheses exactly if they change the meaning.
+/// Checks that the printed text has parentheses if and only if they change the meaning.
 fn assert_minimal(text: &str) {
     let needed = match parse_expression(FileId(0), &text.replace(['(', ')'], "")) {
         Ok(bare) => shape(&bare) != shape(&parse(text)),

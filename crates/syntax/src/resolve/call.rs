@@ -31,7 +31,8 @@ impl Resolver {
         }
 
         let Some(target) = self.target(op) else {
-            // The arguments can have errors, too. An operator would be rejected as a value.
+            // Check the arguments for errors as well, except for operators, which would be rejected
+            // as values.
             for arg in args {
                 if !may_be_operator(arg) {
                     self.expr(arg);
@@ -112,8 +113,7 @@ impl Resolver {
                 let message =
                     format!("expected an operator with {arity} parameters, found a value");
                 self.report(
-                    Diagnostic::new(arg.span, message)
-                        .note("give the name of an operator, or a LAMBDA"),
+                    Diagnostic::new(arg.span, message).note("pass an operator name or a LAMBDA"),
                 );
                 invalid_operator(arg.span)
             }
@@ -201,15 +201,15 @@ impl Resolver {
         }
     }
 
-    /// Returns true if all instances of the module of this definition are the same, because the
-    /// module declares nothing.
+    /// Returns true if the definition's module declares nothing, which makes all its instances
+    /// identical.
     pub(super) fn is_closed(&self, id: DefId) -> bool {
         // A module that is not finished can still declare a constant or a variable.
         let module = &self.finished[self.out.def(id).module.0 as usize];
         module.as_ref().is_some_and(ModuleScope::is_closed)
     }
 
-    /// Returns the arities of the parameters of a bound name.
+    /// Returns the parameter arities of a bound name.
     fn local_params(&self, local: LocalId) -> Vec<usize> {
         match self.operator_locals.get(&local) {
             Some(arities) => arities.clone(),
@@ -218,7 +218,7 @@ impl Resolver {
         }
     }
 
-    /// Finds the meaning of a qualified name, and the instances that it goes through.
+    /// Looks up a qualified name and the instances that it passes through.
     fn find(&mut self, op: &OpName) -> Option<(Entity, Path)> {
         let Some(((first, first_args), rest)) = op.path.split_first() else {
             let entity = self.look_up(&op.name, "name")?;

@@ -79,7 +79,7 @@ impl Resolver {
         let declared = self.out.def(id);
         self.check_arity(&def.name, &def.params, declared.params.len(), declared.span);
 
-        // Recursive calls need the arities of the parameters, which the declaration does not give.
+        // Recursive calls need the parameter arities, which the declaration does not give.
         let params = def.params.iter().map(|param| Param::unnamed(param.arity));
         self.out.def_mut(id).params = params.collect();
         let Lambda { params, body, .. } = self.operator_body(def);
@@ -115,7 +115,7 @@ impl Resolver {
             return false;
         };
 
-        // A module of the user can have the name of a standard module.
+        // A user module can share its name with a standard module.
         module.standard && natives.iter().any(|native| native.name == operator)
     }
 

@@ -23,8 +23,7 @@ impl Resolver {
         exprs.iter().map(|expr| self.expr(expr)).collect()
     }
 
-    // Groups of cases have functions of their own. This keeps the stack frames of the recursion
-    // small.
+    // Groups of cases are split into separate functions to keep the recursive stack frames small.
     fn kind(&mut self, expr: &ast::Expr) -> ExprKind {
         use ast::ExprKind as Ast;
         match &*expr.kind {
@@ -228,7 +227,7 @@ fn convert_quantifier(quantifier: ast::Quantifier) -> Quantifier {
 
 impl Resolver {
     /// Resolves an expression in the scope of `bounds`. The sets are resolved first, because they
-    /// are outside of this scope.
+    /// are outside this scope.
     pub(super) fn bounded(
         &mut self,
         bounds: &[Bound],

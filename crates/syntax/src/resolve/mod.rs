@@ -23,8 +23,7 @@ use crate::standard::Natives;
 use scope::{ModuleScope, Scopes};
 use tree::{ExprKind, LocalId, ModuleId, Resolved};
 
-/// The expression that replaces an invalid one, so that the resolver can go on and find more
-/// errors.
+/// A placeholder for an invalid expression, so that the resolver can continue and find more errors.
 const INVALID: ExprKind = ExprKind::Bool(false);
 
 /// Resolves the names of `modules`. Each module must follow the modules that it refers to, so the
@@ -52,7 +51,7 @@ pub fn resolve(modules: &[ast::Module], natives: Natives) -> Result<Resolved, Ve
     Ok(resolver.out)
 }
 
-/// The state of a resolution.
+/// The resolver's state.
 #[derive(Debug, Default)]
 struct Resolver {
     out: Resolved,
@@ -67,7 +66,7 @@ struct Resolver {
     scopes: Scopes,
     /// The bound names that were referred to.
     used: Set<LocalId>,
-    /// The arities of the parameters of each `LET` operator.
+    /// The parameter arities of each `LET` operator.
     operator_locals: Map<LocalId, Vec<usize>>,
     /// The bound names of `@`, innermost last.
     at: Vec<LocalId>,
@@ -81,7 +80,7 @@ impl Resolver {
         self.diagnostics.push(diagnostic);
     }
 
-    /// Returns a module that is resolved completely.
+    /// Returns a fully resolved module.
     fn module(&self, id: ModuleId) -> &ModuleScope {
         self.finished[id.0 as usize]
             .as_ref()

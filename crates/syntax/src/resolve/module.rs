@@ -145,7 +145,7 @@ impl Resolver {
         append_missing(&mut current.assumptions, assumptions);
     }
 
-    /// Returns true if `module` only has this member because a standard module passes it on.
+    /// Returns true if `module` only has this member because a standard module re-exports it.
     fn is_passed_on(&self, member: &Member, module: ModuleId) -> bool {
         let scope = self.module(module);
         if scope.weak.contains(&member.name) {
@@ -158,8 +158,8 @@ impl Resolver {
         scope.standard && self.out.def(def).module != module
     }
 
-    /// Returns true if an earlier module defines the same name. Then the first definition counts,
-    /// as in TLC.
+    /// Returns true if an earlier module defines the same name. As in TLC, the first definition
+    /// wins.
     fn is_second_definition(&self, member: &Member) -> bool {
         matches!(member.entity, Entity::Def(..))
             && matches!(self.scopes.get(&member.name), Some(Entity::Def(..)))
@@ -208,7 +208,7 @@ impl Resolver {
     fn theorem(&mut self, name: Option<&Ident>, expr: Option<&ast::Expr>) {
         // The parser keeps no expression for `ASSUME ... PROVE ...`.
         let Some(expr) = expr else { return };
-        // A theorem without a name is also resolved, to report its errors.
+        // Unnamed theorems are also resolved, to report their errors.
         let body = self.expr(expr);
         if let Some(name) = name {
             self.add_def(name, Vec::new(), Body::Expr(body), false);

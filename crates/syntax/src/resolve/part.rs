@@ -12,12 +12,12 @@ use crate::diagnostic::nearest;
 pub enum Piece<'e> {
     /// The whole definition, which may have a label.
     Whole(&'e Expr),
-    /// An expression inside of the definition.
+    /// An expression inside the definition.
     Expr(&'e Expr),
     /// The first two or more operands of a chain. `a /\ b /\ c` means `(a /\ b) /\ c`, so its first
     /// operand is `a /\ b`.
     Chain(&'e Expr, &'e [Expr]),
-    /// A case of a `CASE`: the expression, the guard (`None` for `OTHER`) and the value.
+    /// A `CASE` arm: the expression, the guard (`None` for `OTHER`) and the value.
     Case(&'e Expr, Option<&'e Expr>, &'e Expr),
 }
 
@@ -186,8 +186,8 @@ fn chained<'e>(whole: &'e Expr, parts: &'e [Expr], number: usize) -> Result<Piec
     }
 }
 
-/// Applies the selector of a number. In expressions that bind names, numbers select the sets. In
-/// others, they select the operands.
+/// Applies a numeric selector. In expressions that bind names, numbers select the sets. In others,
+/// they select the operands.
 fn numbered(expr: &Expr, number: usize) -> Result<Found<'_>, String> {
     let parts: Vec<&Expr> = match &*expr.kind {
         ExprKind::And(parts) | ExprKind::Or(parts) if !expr.has_bullets => {

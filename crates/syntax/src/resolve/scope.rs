@@ -1,4 +1,4 @@
-//! Scopes: the meaning of each name at a place, and the names that modules export.
+//! Scopes: the meaning of each name at a location, and the names that modules export.
 
 use std::rc::Rc;
 
@@ -55,7 +55,7 @@ impl Scopes {
     }
 }
 
-/// A name of a module, and its meaning.
+/// A name defined in a module, and the entity it refers to.
 #[derive(Clone, Debug)]
 pub struct Member {
     pub name: Rc<str>,
@@ -64,7 +64,7 @@ pub struct Member {
     pub local: bool,
 }
 
-/// The names of a module, in order. Lookups are fast even in modules with very many names.
+/// The names in a module, in order. Lookups are fast even in modules with very many names.
 #[derive(Debug, Default)]
 pub struct Names {
     list: Vec<Member>,
@@ -86,7 +86,7 @@ impl Names {
         Some(&self.list[*self.places.get(name)?])
     }
 
-    /// Finds a name, to change its meaning.
+    /// Looks up a name for modification.
     pub fn get_mut(&mut self, name: &str) -> Option<&mut Member> {
         Some(&mut self.list[*self.places.get(name)?])
     }
@@ -116,8 +116,8 @@ pub struct ModuleScope {
     pub assumptions: Vec<usize>,
     /// Whether it is a standard module that is written in TLA+.
     pub standard: bool,
-    /// The names that such a module only passes on from the modules that it extends. Other
-    /// definitions may hide them.
+    /// The names that such a module only re-exports from the modules that it extends. Other
+    /// definitions may shadow them.
     pub weak: Set<Rc<str>>,
 }
 
@@ -140,7 +140,7 @@ impl ModuleScope {
         self.decls.is_empty() && !self.nested
     }
 
-    /// Returns the meaning of a name for other modules.
+    /// Looks up an exported name.
     pub fn exported(&self, name: &str) -> Option<&Entity> {
         let member = self.names.get(name)?;
         if member.local {
@@ -186,8 +186,8 @@ impl Resolver {
             .collect()
     }
 
-    /// Defines a name in the innermost scope. Reports an error if the name has another meaning
-    /// already.
+    /// Defines a name in the innermost scope. Reports an error if the name is already bound to
+    /// something else.
     pub(super) fn declare(&mut self, name: &Ident, entity: Entity) {
         // The same entity can arrive twice, for example through two extended modules.
         if let Some(known) = self.scopes.get(&name.name)
@@ -216,7 +216,7 @@ impl Resolver {
     /// Defines a name in the current module, unless it is defined already.
     ///
     /// Versions of the CommunityModules differ in the modules that they extend. A spec may
-    /// therefore use the names that such a module passes on, and it may also define them itself.
+    /// therefore use the names that such a module re-exports, and it may also define them itself.
     pub(super) fn define_weak(&mut self, name: &Ident, entity: Entity) {
         if self.scopes.get(&name.name).is_some() {
             return;
@@ -263,7 +263,7 @@ impl Resolver {
         self.current_module_mut().decls.push(id);
     }
 
-    /// Returns the place where an entity is defined.
+    /// Returns the location where an entity is defined.
     pub(super) fn place(&self, entity: &Entity) -> Option<Span> {
         let span = match entity {
             Entity::Decl(id) => self.out.decl(*id).span,
@@ -273,7 +273,7 @@ impl Resolver {
             Entity::Module(_) => return None,
         };
 
-        // Native operators have no place.
+        // Native operators have no location.
         (span != Span::default()).then_some(span)
     }
 
@@ -305,7 +305,8 @@ impl Resolver {
     }
 }
 
-/// The number of errors with a suggestion. Each suggestion compares all names, which takes time.
+/// The maximum number of errors that include a suggestion. Each suggestion requires a scan of all
+/// names.
 pub(super) const MAX_SUGGESTIONS: usize = 20;
 
 /// Returns true if two entities are the same.

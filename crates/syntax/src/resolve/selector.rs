@@ -134,7 +134,7 @@ impl Resolver {
             .collect();
         if let Some(given) = names.iter().find(|name| !name.args.is_empty()) {
             let message = format!(
-                "`{}` is part of the name of an operator here and takes no arguments",
+                "`{}` is part of an operator name here and takes no arguments",
                 given.name.name
             );
             self.report(Diagnostic::new(given.name.span, message));

@@ -1,4 +1,4 @@
-//! Tests of name resolution and levels. `modelfuzz-tla` has more tests, which load whole specs.
+//! Tests for name resolution and levels. `modelfuzz-tla` has more tests, which load whole specs.
 
 use super::resolve;
 use super::tree::{Entity, Resolved};

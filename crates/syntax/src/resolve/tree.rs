@@ -42,7 +42,7 @@ pub struct Resolved {
     pub instances: Vec<Instance>,
     /// The names of all modules.
     pub modules: Vec<Rc<str>>,
-    /// The names that the root module sees, in order.
+    /// The names visible in the root module, in order.
     pub visible: Vec<(Rc<str>, Entity)>,
     /// The constants and variables of the root module and of the modules that it extends, in order.
     pub root_decls: Vec<DeclId>,
@@ -56,11 +56,11 @@ pub struct Resolved {
 /// A declared constant or variable.
 #[derive(Clone, Debug)]
 pub struct Decl {
-    /// The name in its module, without the names of instances.
+    /// The name in its module, without instance qualifiers.
     pub name: Rc<str>,
-    /// The number of its arguments.
+    /// The number of arguments.
     pub arity: usize,
-    /// Whether it is a variable and not a constant.
+    /// Whether it is a variable rather than a constant.
     pub variable: bool,
     /// Where it is declared.
     pub span: Span,
@@ -80,11 +80,11 @@ impl Decl {
 /// A defined operator.
 #[derive(Debug)]
 pub struct Def {
-    /// The name in its module, without the names of instances.
+    /// The name in its module, without instance qualifiers.
     pub name: Rc<str>,
     /// The formal parameters.
     pub params: Vec<Param>,
-    /// Its meaning.
+    /// The definition's body.
     pub body: Body,
     /// Where its name is defined.
     pub span: Span,
@@ -98,7 +98,7 @@ pub struct Def {
     pub standard: bool,
 }
 
-/// The meaning of a definition.
+/// The body of a definition.
 #[derive(Debug)]
 pub enum Body {
     /// An ordinary definition, `Op(a) == e`.
@@ -106,8 +106,7 @@ pub enum Body {
     /// `f[x \in S] == e`, where `e` uses `f`. The expression is the function, in which the
     /// `LocalId` refers to `f`.
     Function(LocalId, Expr),
-    /// The evaluator implements the operator. The name of the module and the name of the operator
-    /// identify it.
+    /// An operator that the evaluator implements, identified by module name and operator name.
     Native,
     /// An operator that was declared by `RECURSIVE` but is not defined yet.
     Missing,
@@ -118,12 +117,12 @@ pub enum Body {
 pub struct Param {
     /// The bound name of the parameter in the body.
     pub local: LocalId,
-    /// The number of its arguments.
+    /// The number of arguments.
     pub arity: usize,
 }
 
 impl Param {
-    /// Creates a parameter that takes a value and not an operator.
+    /// Creates a parameter that takes a value rather than an operator.
     pub(crate) fn value(local: LocalId) -> Param {
         Param { local, arity: 0 }
     }
@@ -142,7 +141,7 @@ impl Param {
 pub struct Local {
     /// The name as written.
     pub name: Rc<str>,
-    /// The number of its arguments.
+    /// The number of arguments.
     pub arity: usize,
     /// Where it is bound.
     pub span: Span,
@@ -161,7 +160,7 @@ pub struct Instance {
     pub members: Vec<(Rc<str>, Entity)>,
     /// The bound name of an instance in a `LET`, which depends on the names around it.
     pub local: Option<LocalId>,
-    /// The place of the whole definition.
+    /// The location of the whole definition.
     pub span: Span,
 }
 
@@ -177,7 +176,7 @@ pub struct PathStep {
     pub args: Rc<Vec<Arg>>,
 }
 
-/// The meaning of a name.
+/// What a name refers to.
 #[derive(Clone, Debug)]
 pub enum Entity {
     /// A constant or a variable.
@@ -195,13 +194,13 @@ pub enum Entity {
 /// A resolved expression.
 #[derive(Debug)]
 pub struct Expr {
-    /// Its form and its parts.
+    /// The expression kind and its operands.
     pub kind: Box<ExprKind>,
-    /// The place in the source.
+    /// The source location.
     pub span: Span,
     /// Its label, if it has one.
     pub label: Option<Rc<Label>>,
-    /// Whether it is a junction list, and not a chain such as `a /\ b`.
+    /// Whether it is a junction list rather than a chain such as `a /\ b`.
     pub(crate) has_bullets: bool,
 }
 
@@ -225,7 +224,7 @@ pub enum Arg {
 }
 
 impl Arg {
-    /// Returns the place of the argument.
+    /// Returns the location of the argument.
     pub fn span(&self) -> Span {
         match self {
             Arg::Value(expr) => expr.span,
@@ -251,7 +250,7 @@ pub struct Lambda {
     pub params: Vec<Param>,
     /// The expression after the colon, or after `==` in a `LET`.
     pub body: Expr,
-    /// The place of the whole expression.
+    /// The location of the whole expression.
     pub span: Span,
 }
 
@@ -383,7 +382,7 @@ pub enum ExprKind {
     Local(LocalId),
     /// A constant or variable of arity 0.
     Decl(DeclId),
-    /// A call. A reference to a definition without parameters is a call, too.
+    /// A call. A reference to a definition without parameters is also a call.
     Call(Callee, Vec<Arg>),
     /// A subexpression of a definition: `Inv!2`.
     Part(Box<Part>),
@@ -453,7 +452,7 @@ pub struct Selector {
     pub kind: SelectorKind,
     /// The values of the names that are bound between the two.
     pub args: Vec<Arg>,
-    /// The place of the name or number after `!`.
+    /// The location of the name or number after `!`.
     pub span: Span,
 }
 
@@ -512,7 +511,7 @@ pub enum Pattern {
     Tuple(Vec<LocalId>),
 }
 
-/// One change of an `EXCEPT`.
+/// One update in an `EXCEPT`.
 #[derive(Debug)]
 pub struct Update {
     /// The path to the changed value, with at least one step.
@@ -521,7 +520,7 @@ pub struct Update {
     pub at: LocalId,
     /// The new value, in which `@` is the old one.
     pub value: Expr,
-    /// The place from `!` to the end of the value.
+    /// The span from `!` to the end of the value.
     pub span: Span,
 }
 
@@ -598,7 +597,7 @@ impl Expr {
     }
 
     /// Calls `visit` with each direct subexpression. Definitions of a `LET` and operators passed as
-    /// arguments are left out.
+    /// arguments are omitted.
     pub fn children<'e>(&'e self, visit: &mut dyn FnMut(&'e Expr)) {
         match &*self.kind {
             ExprKind::Int(_)

@@ -18,7 +18,7 @@ pub type Natives = Map<&'static str, Vec<Signature>>;
 pub struct Signature {
     /// The name, such as `Append` or `+`.
     pub name: &'static str,
-    /// The number of parameters of each parameter: 0 for a value, 1 or more for an operator.
+    /// The arity of each parameter: 0 for a value, 1 or more for an operator.
     pub params: &'static [usize],
 }
 
@@ -44,7 +44,7 @@ macro_rules! text {
     };
 }
 
-/// The modules that are written in TLA+, with their texts.
+/// The modules that are written in TLA+, with their source.
 static TEXTS: &[(&str, &str)] = &[
     text!("Apalache"),
     text!("BagsExt"),

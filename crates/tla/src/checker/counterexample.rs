@@ -1,7 +1,7 @@
 //! The events that stop a search, and the counterexamples that explain them.
 //!
-//! The search does not keep the states that it has left behind. It only keeps which successor of
-//! which other state each one is. A counterexample is found again by repeating these steps.
+//! The search discards explored states, recording only each state's parent and its index among the
+//! parent's successors. A counterexample is reconstructed by replaying these steps.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub(super) struct StopEvent {
     /// The number of successors that were generated before.
     pub successor: u64,
     /// The new state that the event is about, as its fingerprint and key. If another worker finds
-    /// this state earlier in the order of the search, the event does not count.
+    /// this state earlier in search order, the event is discarded.
     pub new_state: Option<(u64, Key)>,
     pub reason: StopReason,
 }
@@ -52,7 +52,7 @@ pub(super) enum StopReason {
 }
 
 impl StopReason {
-    /// Whether the spec violates a condition. Then the search can continue.
+    /// Whether the spec violates a condition, in which case the search can continue.
     pub(super) fn is_violation(self) -> bool {
         !matches!(
             self,
@@ -62,7 +62,7 @@ impl StopReason {
 }
 
 impl StopEvent {
-    /// Returns whether the event is about a successor, and not about the state itself.
+    /// Returns whether the event is about a successor rather than the state itself.
     fn is_about_successor(&self) -> bool {
         let about_state = matches!(
             self.reason,
@@ -94,8 +94,8 @@ impl StopEvent {
     }
 }
 
-/// Returns the result of a search that has ended, and an evaluator for conditions on the result.
-/// The registers are those of the first worker.
+/// Returns the result of a finished search, and an evaluator for conditions on the result. The
+/// registers are those of the first worker.
 pub(super) fn check_result(
     spec: &Spec,
     symmetry: Option<&Symmetry>,
@@ -129,7 +129,7 @@ pub(super) fn check_result(
         }
         Some(Outcome::Limit(limit)) => (Verdict::LimitReached(*limit), Vec::new()),
         Some(Outcome::Event(event)) => replay.verdict(event),
-        // The thread of a worker could not be started.
+        // A worker thread could not be spawned.
         None => (Verdict::LimitReached(Limit::InternalError), Vec::new()),
     };
 
@@ -196,8 +196,8 @@ pub(super) fn check_postconditions(spec: &Spec, evaluator: &mut Evaluator) -> Ve
     Verdict::Ok
 }
 
-/// Returns the verdict for a reason. If the reason is an error, the caller has failed to repeat the
-/// error, and the verdict says so.
+/// Returns the verdict for a reason. If the reason is an error, the caller has failed to reproduce
+/// it, and the verdict says so.
 pub(super) fn violation(spec: &Spec, reason: StopReason, path: Vec<State>) -> Verdict {
     let properties = spec.properties();
     let (conditions, index) = match reason {
@@ -240,7 +240,7 @@ impl Trace {
     }
 }
 
-/// Repeats a part of a search.
+/// Replays part of a search.
 struct Replay<'s> {
     spec: &'s Spec,
     evaluator: Evaluator,
@@ -303,7 +303,7 @@ impl Replay<'_> {
             let key = keys[rank as usize];
             indices.push(key.index());
             if let Some(parent) = key.parent() {
-                // The number of a state counts through all levels, but its rank only within one.
+                // State numbers are global, whereas ranks are relative to a level.
                 rank = parent - first_states[at - 1];
             }
         }
@@ -313,7 +313,8 @@ impl Replay<'_> {
             let level = trace.states.len();
             self.evaluator.registers().set_level(level as u64);
             let Some(step) = self.successor(trace.states.last(), index) else {
-                // A spec that reads `TLCGet` can have other successors than during the search.
+                // A spec that reads `TLCGet` can produce different successors than it did during
+                // the search.
                 break;
             };
             trace.push(step);
@@ -326,7 +327,8 @@ impl Replay<'_> {
         let mut found = None;
         let mut at = 0;
 
-        // After an error, the successor is missing. The path is shorter, but the verdict stays.
+        // An error leaves the successor missing, which truncates the path but does not affect the
+        // verdict.
         let _ = visit_successors(
             &mut self.evaluator,
             self.spec,
@@ -362,7 +364,7 @@ impl Replay<'_> {
             state: state.clone(),
         };
 
-        // The order is that of the search, so the same error comes first.
+        // Evaluate in the same order as the search, to hit the same error first.
         let error = invariants.satisfies_constraints(successor).err();
         let error = error.or_else(|| invariants.fingerprint(successor).err());
         let error = error.or_else(|| invariants.check_state(successor).err());

@@ -19,7 +19,7 @@ pub(super) const INIT: &str = "Init";
 pub struct Coverage {
     /// The name of the action in the next-state relation, or `Init` for the initial predicate.
     pub action: String,
-    /// The number of states that the search found by this action first.
+    /// The number of states first discovered through this action.
     pub distinct: u64,
     /// The number of states that the action generated.
     pub generated: u64,
@@ -74,8 +74,8 @@ impl ActionNames {
 pub(super) struct ActionNumbers<'s> {
     names: &'s ActionNames,
     by_address: Map<usize, u8>,
-    /// The address and the number of the last action. Successors by the same action follow each
-    /// other.
+    /// The address and the number of the last action. Successors from the same action are
+    /// consecutive.
     last: (usize, u8),
 }
 
@@ -103,7 +103,7 @@ impl<'s> ActionNumbers<'s> {
     }
 }
 
-/// The numbers of distinct and of generated states by action.
+/// Distinct and generated state counts for each action.
 #[derive(Clone)]
 pub(super) struct ActionCounts(Box<[Count]>);
 

@@ -36,7 +36,7 @@ pub(super) struct Images {
     all: Vec<u64>,
     /// Maps the fingerprint of a value to those of the permuted values.
     known: Map<u64, Image>,
-    /// Maps the fingerprint of a value to that of its first image in the order of values.
+    /// Maps the fingerprint of a value to that of its first image in value order.
     smallest: Map<u64, u64>,
     /// The permutations that may lead to the least state.
     candidates: Vec<usize>,
@@ -93,7 +93,7 @@ impl Images {
                 Image::Each(first) => first,
             };
 
-            // Later values decide between the permutations that are equally good so far.
+            // Later values break ties between the remaining permutations.
             let images = &self.all[first..];
             let least = self.candidates.iter().map(|at| images[*at]).min();
             let least = least.expect("one candidate always remains");
@@ -106,9 +106,9 @@ impl Images {
         &self.least
     }
 
-    /// Selects the permutations that lead to the first symmetric state in the order of values. With
-    /// a `VIEW` that leaves out variables, the number of states depends on this order, which is
-    /// that of TLC.
+    /// Selects the permutations that lead to the first symmetric state in value order. With a
+    /// `VIEW` that omits variables, the number of states depends on this order, which matches
+    /// TLC's.
     pub(super) fn select_first(
         &mut self,
         permutations: &[Permutation],
@@ -188,7 +188,7 @@ fn smallest_image(
     *fingerprint
 }
 
-/// A computation of the images of a value from those of its parts.
+/// Computes a value's images from those of its parts.
 struct Finder<'f> {
     images: &'f mut Images,
     permutations: &'f [Permutation],

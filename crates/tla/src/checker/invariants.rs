@@ -1,4 +1,4 @@
-//! The conditions that a spec sets for states and steps: constraints, invariants and properties.
+//! The conditions that a spec imposes on states and steps: constraints, invariants and properties.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -187,7 +187,7 @@ impl<'s> InvariantChecker<'s> {
         Ok(self.evaluator.eval(self.spec, view, &least)?.fingerprint())
     }
 
-    /// Returns the first condition that a state violates. The state before it must violate nothing,
+    /// Returns the first condition that a state violates. The previous state must violate nothing,
     /// unless `follows_violations` is set.
     pub(super) fn check_state(
         &mut self,
@@ -210,7 +210,7 @@ impl<'s> InvariantChecker<'s> {
     }
 
     /// Returns the index of the first false predicate. A predicate that the step does not affect is
-    /// skipped, because it was true in the state before.
+    /// skipped, because it was true in the previous state.
     fn first_violated(
         &mut self,
         predicates: &[(Rc<str>, ExprId)],

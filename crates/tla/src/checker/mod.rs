@@ -1,17 +1,17 @@
 //! A breadth-first model checker that can use several threads and counts states as TLC does.
 //!
-//! The search proceeds level by level: a level holds the states that are equally far from the
-//! initial states. The workers share the fingerprints of all states. The states themselves belong
-//! to the worker that found them, because values cannot be shared between threads. A worker that
-//! runs out of states receives some from another one as bytes.
+//! The search proceeds level by level: a level holds the states that are at the same distance from
+//! the initial states. The workers share the fingerprints of all states. The states themselves
+//! belong to the worker that found them, because values cannot be shared between threads. A worker
+//! that runs out of states receives some from another one as bytes.
 //!
 //! If several workers find a state on the same level, the one that a single worker would have found
 //! first keeps it. The counts, the verdict and the counterexample therefore do not depend on the
 //! number of workers or on their speed.
 //!
-//! Like TLC, the checker compares states by 64-bit fingerprints. [`CheckResult::collision`] says
-//! how likely it is that two states had the same one. A distinct state needs 28 to 47 bytes, and
-//! the states of two levels are kept in full.
+//! Like TLC, the checker compares states by 64-bit fingerprints. [`CheckResult::collision`]
+//! estimates how likely it is that two states had the same one. A distinct state needs 28 to 47
+//! bytes, and the states of two levels are kept in full.
 
 mod counterexample;
 mod coverage;
@@ -57,7 +57,7 @@ pub struct CheckLimits {
     pub deadlock: bool,
     /// Whether to check properties about whole behaviours, such as `<>P`.
     pub liveness: bool,
-    /// Whether the search continues after a violation. Then the result has one counterexample for
+    /// Whether the search continues after a violation. If so, the result has one counterexample for
     /// each violated condition.
     pub all_violations: bool,
     /// Bounds on each evaluation.
@@ -86,8 +86,7 @@ pub struct CheckResult {
     pub generated: u64,
     /// The number of distinct states that satisfy the constraints.
     pub distinct: u64,
-    /// The number of states on the longest of the shortest paths from an initial state to each
-    /// state.
+    /// The greatest number of states on a shortest path from an initial state to any other state.
     pub depth: usize,
     /// The number of distinct states whose successors were not generated.
     pub left_on_queue: u64,
@@ -148,9 +147,9 @@ pub enum Verdict {
         name: Rc<str>,
         /// The states of the behaviour. The last ones are repeated forever.
         path: Vec<State>,
-        /// The index of the first repeated state. The step from the last state to this one has its
-        /// action after the others in [`CheckResult::actions`]. If only the last state is repeated,
-        /// nothing changes any more.
+        /// The index of the first repeated state. The action that leads from the last state back to
+        /// this one is the final entry in [`CheckResult::actions`]. If only the last state repeats,
+        /// the behaviour stutters forever.
         repeats_from: usize,
     },
     /// An assumption is false.
@@ -215,7 +214,7 @@ impl Verdict {
 /// The probability that two distinct states had the same fingerprint.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Collision {
-    /// The probability that follows from the number of states.
+    /// The probability calculated from the number of states.
     pub calculated: f64,
     /// An estimate from the smallest difference between two fingerprints. `None` if the search is
     /// incomplete or found fewer than two states.
@@ -233,17 +232,17 @@ pub struct Progress {
     pub depth: usize,
     /// The number of distinct states whose successors have not been generated yet.
     pub queued: u64,
-    /// The current part of the check.
+    /// The current stage of the check.
     pub stage: Stage,
 }
 
-/// A part of a check.
+/// A stage of a check.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Stage {
     /// The search for all reachable states.
     #[default]
     Search,
-    /// The check of liveness properties, which visits all states again.
+    /// Liveness checking, which visits all states again.
     Liveness,
     /// Random behaviours. [`Progress::distinct`] is their number.
     Simulation,
@@ -258,22 +257,22 @@ pub enum Limit {
     Depth,
     /// The number of successors of one state, which must be below 4,194,304.
     Successors,
-    /// The time that the caller allows.
+    /// The caller's time limit.
     Time,
-    /// The memory that the caller allows.
+    /// The caller's memory limit.
     Memory,
     /// A worker could not be started, or could not read the values of another worker.
     InternalError,
 }
 
-/// A callback that receives the progress regularly and can stop the search by returning a limit.
+/// A callback that receives periodic progress reports and can stop the search by returning a limit.
 pub type Watch<'w> = &'w (dyn Fn(&Progress) -> Option<Limit> + Sync);
 
 /// The threads of a search, and their connection to the caller.
 pub struct Workers<'l> {
     /// The number of workers. The first one runs on the caller's thread.
     pub count: usize,
-    /// Loads the same spec again. Each further worker needs its own copy.
+    /// Loads the same spec again. Each additional worker needs its own copy.
     pub load: &'l (dyn Fn() -> Option<Spec> + Sync),
     /// Receives each line that the spec prints.
     pub print: &'l (dyn Fn(&str) + Sync),
@@ -400,7 +399,7 @@ pub fn check_with(
 
 /// Returns the result of a check that ends before its first state.
 fn result_before_search(verdict: Verdict, watch: Watch<'_>) -> CheckResult {
-    // An evaluation also fails when it is interrupted. Then the limit is the verdict.
+    // An evaluation also fails when it is interrupted, in which case the verdict is the limit.
     if matches!(verdict, Verdict::Error { .. })
         && let Some(limit) = watch(&Progress::default())
     {

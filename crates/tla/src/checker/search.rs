@@ -69,7 +69,7 @@ pub(super) struct Search<'w> {
 struct Counters {
     generated: AtomicU64,
     distinct: AtomicU64,
-    /// The number of states without successors so far, on this level and the next.
+    /// The number of unexpanded states on this level and the next.
     queued: AtomicU64,
     depth: AtomicUsize,
     /// The highest rank whose successors were generated. It is only updated if the number of states
@@ -95,8 +95,8 @@ pub(super) struct LevelReport {
 /// The results of the levels that are complete, and the outcome of the search.
 #[derive(Default)]
 pub(super) struct SearchLog {
-    /// The keys of the states of each level, in the order of the search. They are enough to repeat
-    /// the path to a state.
+    /// The keys of the states of each level, in search order. They are enough to reconstruct the
+    /// path to a state.
     pub levels: Vec<Arc<Vec<Key>>>,
     pub generated: u64,
     pub distinct: u64,
@@ -123,7 +123,7 @@ pub(super) enum Outcome {
     Limit(Limit),
 }
 
-/// The next step of the workers after a level.
+/// What the workers do after finishing a level.
 pub(super) enum NextStep {
     /// Generate the successors of the postponed states.
     ResumeLevel,
@@ -235,8 +235,8 @@ impl<'w> Search<'w> {
 
         let is_over = distinct > self.limits.states as u64;
         if is_over {
-            // Finish all states up to the highest rank, so that the end does not depend on the
-            // speed of the workers.
+            // Finish all states up to the highest rank, so that the stopping point does not depend
+            // on worker timing.
             self.last_rank.fetch_min(
                 self.counters.highest_rank.load(Ordering::Relaxed),
                 Ordering::Relaxed,
@@ -245,7 +245,7 @@ impl<'w> Search<'w> {
         is_over
     }
 
-    /// Adds to the counts of generated successors and finished states. The caller's watch may then
+    /// Adds to the counts of generated successors and finished states. The watch callback may then
     /// stop the search.
     pub(super) fn report_progress(&self, generated: u64, finished: u64) {
         let counters = &self.counters;
@@ -410,7 +410,7 @@ impl SearchLog {
         }
     }
 
-    /// Ends the search at an event. The counts are those of a single worker that has come to this
+    /// Ends the search at an event. The counts are those of a single worker that has reached this
     /// event.
     fn end_at_event(&mut self, level: &Level, keys: &[Key], event: StopEvent) {
         let position = event.position(level);
@@ -447,8 +447,7 @@ impl SearchLog {
     }
 }
 
-/// The states that are equally far from the initial states. Their ranks follow the order of the
-/// search.
+/// The states at the same distance from the initial states. Their ranks follow search order.
 ///
 /// Level 0 holds one imaginary state, whose successors are the initial states.
 pub(super) struct Level {

@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard};
 
 use super::sync::lock;
 
-/// The number of the first initial state. Distinct states are numbered in the order of the search.
+/// The number of the first initial state. Distinct states are numbered in search order.
 pub(super) const FIRST_PARENT: u64 = 1 << 33;
 
 /// The number of bits for the action.
@@ -18,10 +18,10 @@ const INDEX_BITS: u32 = 22;
 /// The position at which a state was found. Keys are ordered as a single worker would find the
 /// states.
 ///
-/// From high to low bits, the key of a successor holds the number of the parent, the index of the
-/// state among the parent's successors, and the number of the action. The key of an initial state
-/// holds its index and an action. Parents are numbered from [`FIRST_PARENT`], so that initial
-/// states come first.
+/// From high to low bits, the key of a successor holds the parent number, the index of the state
+/// among the parent's successors, and the action number. The key of an initial state holds its
+/// index and an action. Parents are numbered from [`FIRST_PARENT`], so that initial states come
+/// first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key(pub(super) u64);
 
@@ -38,7 +38,7 @@ impl Key {
 
     /// Returns the key of a successor, or `None` if a number is too large.
     pub(super) fn successor(parent: u64, index: u64, action: u8) -> Option<Key> {
-        // The parent has the 34 bits that the index and the action leave.
+        // The parent occupies the remaining 34 bits.
         if index >= 1 << INDEX_BITS || parent >= FIRST_PARENT << 1 {
             return None;
         }
@@ -73,8 +73,7 @@ impl Key {
     }
 }
 
-/// The number of parts of the set. Each part has its own lock, so that workers rarely wait for each
-/// other.
+/// The number of shards. Each has its own lock, so that workers rarely wait for each other.
 const SHARDS: usize = 256;
 
 /// Spreads fingerprints over the buckets of a table. All fingerprints of a shard have the same
@@ -194,8 +193,8 @@ const CACHE_SIZE: usize = 1 << 16;
 
 /// One worker's cache of states that need no further check. Most generated states are found here.
 ///
-/// A state is given by the fingerprint of its values, which differs from that in [`SeenStates`] if
-/// there is a view or symmetry.
+/// A state is identified by the fingerprint of its values, which differs from that in
+/// [`SeenStates`] if there is a view or symmetry.
 pub(super) struct CheckedStates {
     entries: Box<[(u64, Key)]>,
 }
@@ -208,8 +207,8 @@ impl CheckedStates {
         }
     }
 
-    /// Reads the entries of several states, so that the processor has them in its own cache when
-    /// they are needed. It waits for all of them at once instead of one after another.
+    /// Prefetches the entries for several states into the CPU cache, so that the cache misses
+    /// overlap.
     #[inline]
     pub(super) fn prefetch(&self, fingerprints: impl Iterator<Item = u64>) {
         let entries =
@@ -229,7 +228,7 @@ impl CheckedStates {
     /// state.
     #[inline]
     pub(super) fn insert(&mut self, fingerprint: u64, key: Key) {
-        // The keys in the set only ever become lower.
+        // The keys in the set only ever decrease.
         self.entries[fingerprint as usize % CACHE_SIZE] = (fingerprint, key);
     }
 
@@ -245,7 +244,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_return_their_parts_and_follow_the_order_of_the_search() {
+    fn keys_round_trip_and_follow_search_order() {
         let initial = Key::initial(5_000_000, 0).unwrap();
         assert_eq!(
             (initial.parent(), initial.index(), initial.action()),

@@ -24,7 +24,7 @@ use super::{
     CheckLimits, CheckResult, Limit, Progress, Stage, Verdict, Watch, Workers, check_assumptions,
 };
 
-/// The random behaviours of a simulation.
+/// Settings for simulating random behaviours.
 #[derive(Clone, Copy, Debug)]
 pub struct Simulation {
     /// The number of behaviours.
@@ -43,7 +43,7 @@ struct Shared<'w> {
     registers: StoredRegisters,
     /// The number of the next behaviour.
     next: AtomicU64,
-    /// The lowest number of a behaviour with an error, or the number of all behaviours.
+    /// The number of the first failing behaviour, or else the total behaviour count.
     end: AtomicU64,
     generated: AtomicU64,
     /// The limit that has stopped all workers.
@@ -51,7 +51,7 @@ struct Shared<'w> {
 }
 
 impl Shared<'_> {
-    /// Stops all workers after their current behaviours. The first limit counts.
+    /// Stops all workers after their current behaviours. The first limit wins.
     fn halt(&self, limit: Limit) {
         self.halted.get_or_init(|| limit);
     }
@@ -135,7 +135,7 @@ pub fn simulate(
     let end = shared.end.into_inner();
     let mut result = CheckResult::without_states(Verdict::Ok);
     if end < simulation.behaviours {
-        // The same numbers lead to the same behaviour again.
+        // The same seed and number reproduce the behaviour.
         walker.walk(end, &simulation);
         let path = std::mem::take(&mut walker.path);
         result.actions = std::mem::take(&mut walker.actions);

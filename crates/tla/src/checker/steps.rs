@@ -1,4 +1,4 @@
-//! The steps between reachable states, for drawings of small specs.
+//! The steps between reachable states, for visualising small specs.
 
 use std::collections::VecDeque;
 
@@ -12,24 +12,23 @@ use super::successors::{Successor, visit_successors};
 use super::symmetry::Symmetry;
 use super::{CheckLimits, Workers, check_assumptions};
 
-/// A step between two states. States have numbers in the order in which they are found, beginning
-/// with 0.
+/// A step between two states. States are numbered from 0 in discovery order.
 #[derive(Clone, Copy, Debug)]
 pub struct VisitedStep<'s> {
-    /// The number of the first state. `None` if the second state is an initial one.
+    /// The number of the source state. `None` if the target state is an initial one.
     pub from: Option<usize>,
-    /// The number of the second state.
+    /// The number of the target state.
     pub to: usize,
     /// The action, or `Init`.
     pub action: &'s str,
-    /// The second state.
+    /// The target state.
     pub state: &'s State,
-    /// Whether no earlier step leads to the second state.
+    /// Whether no earlier step leads to the target state.
     pub is_new: bool,
 }
 
 /// Calls `visit` with all steps between states whose depth is at most `limits.depth`. Steps that a
-/// constraint excludes are left out.
+/// constraint excludes are omitted.
 ///
 /// # Errors
 ///

@@ -17,10 +17,10 @@ use super::invariants::{InvariantChecker, fast_conditions};
 use super::search::{Level, Search};
 use super::seen::{CheckedStates, Insertion, Key};
 
-/// The number of successors after which a worker reports its progress.
+/// The number of successors between a worker's progress reports.
 const SUCCESSORS_PER_REPORT: u64 = 1024;
 
-/// The number of finished states after which a worker reports its progress.
+/// The number of finished states between a worker's progress reports.
 const STATES_PER_REPORT: u64 = 8;
 
 /// Calls `visit` with the successors of a state and their actions, or with the initial states if
@@ -40,8 +40,8 @@ pub(super) fn visit_successors(
 /// A successor or an initial state. Most successors are known, so their values are only read if
 /// they are needed.
 pub(super) enum Successor<'f> {
-    /// A state in the memory of the fast evaluator, the state before it, and the changes by the
-    /// step. The state before an initial state is `None`.
+    /// A state in the fast evaluator's memory, its predecessor (`None` for an initial state), and
+    /// the changes made by the step.
     Fast {
         evaluator: &'f mut FastEvaluator,
         before: Option<StateRef>,
@@ -54,7 +54,7 @@ pub(super) enum Successor<'f> {
     },
 }
 
-/// A state that waits for the next level.
+/// A state queued for the next level.
 pub(super) enum StoredState {
     /// A state that the worker's fast evaluator can load.
     Packed(PackedState),
@@ -73,7 +73,7 @@ impl Successor<'_> {
         }
     }
 
-    /// Returns whether a variable may have another value than in the state before.
+    /// Returns whether a variable may have a different value than in the previous state.
     #[inline]
     pub(super) fn has_changed(&self, variable: usize) -> bool {
         let (before, state) = match self {
@@ -114,8 +114,8 @@ impl Successor<'_> {
     }
 }
 
-/// The number by which the failures of the fast evaluator may exceed its successes. After that,
-/// only the complete evaluator generates successors.
+/// How far the fast evaluator's failures may outnumber its successes. After that, only the complete
+/// evaluator generates successors.
 const MAX_FAILURES: u64 = 10;
 
 /// Generates successors.
@@ -157,7 +157,7 @@ impl Generator {
         }
     }
 
-    /// Returns a state with values of its own.
+    /// Returns a state that owns its values.
     pub(super) fn read_state(&mut self, state: &StoredState) -> State {
         match state {
             StoredState::Packed(packed) => {
@@ -460,7 +460,7 @@ impl<'s> SuccessorHandler<'s> {
             }
             Ok(None) => {}
             Ok(Some(violation)) => self.add_event(origin, new_state, violation),
-            // The error is found again for the counterexample, on the caller's thread.
+            // The error is reproduced for the counterexample, on the caller's thread.
             Err(_) => self.add_event(origin, new_state, StopReason::ConditionError),
         }
     }
@@ -513,7 +513,7 @@ impl<'s> SuccessorHandler<'s> {
             reason,
             StopReason::ConditionError | StopReason::SuccessorError
         );
-        // The error of an interrupted evaluation is not a fault of the spec.
+        // An interrupted evaluation does not indicate an error in the spec.
         if is_error && self.is_interrupted() {
             return;
         }
@@ -539,7 +539,7 @@ impl<'s> SuccessorHandler<'s> {
             .last_rank
             .fetch_min(origin.rank, Ordering::Relaxed);
 
-        // Only the first event of a state counts. But an event about a new state is dropped if
+        // Only the first event of a state matters, but an event about a new state is dropped if
         // another worker finds that state earlier.
         let is_final = |last: &StopEvent| last.rank == event.rank && last.new_state.is_none();
         if !self.events.last().is_some_and(is_final) {
@@ -549,7 +549,7 @@ impl<'s> SuccessorHandler<'s> {
 
     /// Whether an evaluation may have failed because it was interrupted.
     fn is_interrupted(&self) -> bool {
-        // The empty report asks the caller's watch whether a limit was reached.
+        // The empty report asks the watch callback whether a limit was reached.
         self.search.report_progress(0, 0);
         self.search.is_halted()
     }
@@ -561,7 +561,8 @@ impl<'s> SuccessorHandler<'s> {
         self.search.report_progress(successors, states);
     }
 
-    /// Finishes the current state. `has_failed` says whether its successors could not be evaluated.
+    /// Finishes the current state. `has_failed` indicates whether its successors could not be
+    /// evaluated.
     pub(super) fn finish_state(&mut self, origin: &Origin<'_>, has_failed: bool) {
         origin.level.set_successors(origin.rank, self.generated);
 

@@ -99,7 +99,7 @@ impl Symmetry {
         images.in_selected(&self.permutations, evaluator, view)
     }
 
-    /// Returns the first of all states that are symmetric to this one, in the order of values.
+    /// Returns the first of all states that are symmetric to this one, in value order.
     pub(super) fn least(&self, state: &State) -> State {
         let mut least: Option<Vec<Value>> = None;
         for permutation in &self.permutations {
@@ -117,8 +117,8 @@ impl Symmetry {
     }
 }
 
-/// Returns whether an expression only consists of variables, their parts, tuples and records. Then
-/// a permutation of the state has the same effect on the value.
+/// Returns whether an expression only consists of variables, their parts, tuples and records. If
+/// so, a permutation of the state has the same effect on the value.
 pub(super) fn copies_values(expr: &Expr) -> bool {
     match &expr.kind {
         Kind::Var(_) => true,

@@ -1,10 +1,10 @@
-//! How workers wait for each other, and how busy workers pass states to idle ones.
+//! Worker synchronisation and work sharing.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-/// Locks a mutex even after a panic, so that the workers can stop in order. The panic reaches the
-/// caller when their threads are joined.
+/// Locks a mutex even if it is poisoned, so that the workers can shut down cleanly. The panic
+/// reaches the caller when their threads are joined.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -62,7 +62,7 @@ impl Barrier {
             return !state.is_broken;
         }
 
-        // A thread can wake up without a reason. Only a new round shows that all have arrived.
+        // Wake-ups can be spurious. Only a new round shows that all have arrived.
         let round = state.round;
         while state.round == round && !state.is_broken {
             state = self
@@ -83,15 +83,15 @@ impl Barrier {
 /// States for another worker: the rank of each in its level, and its values in canonical bytes.
 pub(super) type Batch = Vec<(u64, Vec<u8>)>;
 
-/// The next work of a worker that has run out of states.
+/// The next task for a worker that has run out of states.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Work {
     Batch(Batch),
     /// The level is complete, because all workers are idle.
     LevelIsComplete,
-    /// The level is complete, and only the first worker has worked on it. The other workers still
-    /// wait, so the first one can continue with the next level at once. This makes small levels
-    /// much faster.
+    /// The level is complete, and only the first worker has worked on it. The other workers are
+    /// still waiting, so the first one can continue with the next level at once. This makes small
+    /// levels much faster.
     OthersAreIdle,
 }
 
@@ -128,7 +128,7 @@ impl WorkQueue {
         lock(&self.state)
     }
 
-    /// Whether a worker waits for states.
+    /// Whether a worker is waiting for states.
     #[inline]
     pub(super) fn needs_work(&self) -> bool {
         self.wanted.load(Ordering::Relaxed) > 0
@@ -141,8 +141,8 @@ impl WorkQueue {
         self.changed.notify_one();
     }
 
-    /// Waits for a batch, or for the end of the level. `has_worked` says whether the worker has
-    /// worked on this level.
+    /// Waits for a batch, or for the end of the level. `has_worked` indicates whether the worker
+    /// has worked on this level.
     pub(super) fn pop(&self, is_first: bool, has_worked: bool) -> Work {
         self.wait(is_first, has_worked, true)
     }

@@ -117,7 +117,7 @@ fn a_primed_argument_is_evaluated_again_for_each_step_and_element() {
 }
 
 #[test]
-fn a_primed_definition_has_another_value_in_a_nested_action() {
+fn a_primed_definition_has_a_different_value_in_a_nested_action() {
     let nested_actions = [
         r"ENABLED (x' \in 8..9 /\ next = 10)",
         r"CanJump(2, next = 10)",
@@ -215,7 +215,7 @@ Next == queue' = IF queue = <<>> THEN <<1>> ELSE <<>>
 Own == [][Put \/ Take]_queue";
 
     assert_eq!(violation_length(&load(module, "PROPERTY Own")), Some(3));
-    // The module `Queue` still uses its own `Take`.
+    // The `Queue` module still uses its own `Take`.
     assert_eq!(violation_length(&load(module, "PROPERTY Spec")), None);
 }
 
@@ -249,7 +249,7 @@ fn check_endless(is_simulation: bool, watch: Watch<'_>) -> CheckResult {
     }
 }
 
-/// Lets one worker panic after this number of states, and asserts that the whole check panics.
+/// Makes one worker panic after this number of states, and asserts that the whole check panics.
 #[expect(
     clippy::disallowed_methods,
     reason = "a scoped thread would hang the test if the check hangs"

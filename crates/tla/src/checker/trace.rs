@@ -1,9 +1,9 @@
 //! Checks a trace spec: searches for a behaviour that explains a whole log.
 //!
 //! A trace spec reads a log and lets a protocol take only the steps that the log shows. Its
-//! configuration says when the whole log is explained: with a property such as `<>(l > Len(Log))`,
-//! or with a postcondition. One behaviour that gets there is enough, because a log seldom
-//! determines all variables. For other specs, these properties are about all behaviours.
+//! configuration defines when the whole log is explained: with a property such as
+//! `<>(l > Len(Log))`, or with a postcondition. One behaviour that gets there is enough, because a
+//! log seldom determines all variables. For other specs, these properties are about all behaviours.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -32,7 +32,7 @@ pub struct TraceResult {
     pub generated: u64,
     /// The number of distinct states.
     pub distinct: u64,
-    /// The number of states on the longest of the shortest paths to each state.
+    /// The greatest number of states on a shortest path from an initial state to any other state.
     pub depth: usize,
     /// The number of steps of each action.
     pub actions: BTreeMap<String, u64>,
@@ -47,7 +47,7 @@ pub enum TraceVerdict {
     Accepted,
     /// No behaviour explains the whole log.
     Incomplete {
-        /// The property or postcondition that says so.
+        /// The property or postcondition that is not satisfied.
         name: Rc<str>,
         /// The states that explain the longest part of the log, at most 16.
         furthest: Vec<LastState>,
@@ -70,7 +70,7 @@ pub struct LastState {
     pub condition: Option<FailedCondition>,
 }
 
-/// The variable of a trace spec that counts the lines of the log.
+/// The trace spec variable that tracks the current log line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LineCounter {
     /// The index of the variable. Its value is the number of the next line, starting at 1.
@@ -91,10 +91,10 @@ impl LineCounter {
 
 /// Checks a trace spec on the caller's thread.
 ///
-/// The counter tells which states explain the longest part of the log. Without one, these are the
-/// states with the longest path. If the configuration does not say when the log is explained, this
-/// is so when the counter exceeds the number of lines. `print` receives each line that the spec
-/// prints.
+/// The counter determines which states explain the longest part of the log. Without one, these are
+/// the states with the longest path. If the configuration does not define when the log is
+/// explained, it is considered explained once the counter exceeds the number of lines. `print`
+/// receives each line that the spec prints.
 pub fn check_trace(spec: &Spec, counter: Option<LineCounter>, print: &dyn Fn(&str)) -> TraceResult {
     let mut search = Search::new(spec, counter, print);
     let verdict = match search.run() {
@@ -112,7 +112,7 @@ pub fn check_trace(spec: &Spec, counter: Option<LineCounter>, print: &dyn Fn(&st
     }
 }
 
-/// A distinct state and the way to it.
+/// A distinct state and the path to it.
 struct Node {
     state: State,
     /// The previous state, as an index. `None` for an initial state.
@@ -283,10 +283,10 @@ impl<'s> Search<'s> {
         path
     }
 
-    /// Decides whether the log is explained after all states were visited.
+    /// Decides, once all states have been visited, whether the log is explained.
     fn judge(&mut self) -> TraceVerdict {
         let goals = &self.spec.properties().eventually;
-        // A spec that ends the search itself knows that the log is explained.
+        // A spec that stops the search itself thereby signals that the log is explained.
         let is_over = self.evaluator.registers().is_over();
         if !is_over && let Some(missed) = self.reached.iter().position(|reached| !reached) {
             return TraceVerdict::Incomplete {
@@ -310,7 +310,7 @@ impl<'s> Search<'s> {
         }
     }
 
-    /// Decides whether the log is explained by the number of the next line.
+    /// Uses the line counter to decide whether the log is explained.
     fn judge_counter(&mut self) -> TraceVerdict {
         let Some(counter) = self.counter else {
             return TraceVerdict::NoGoal;
@@ -356,7 +356,7 @@ impl<'s> Search<'s> {
         let level = self.nodes[at].level;
         self.set_progress(level, 0);
 
-        // The log is rejected in any case, so an error only leaves out the explanation.
+        // The log is rejected either way, so an error only means that the explanation is missing.
         let state = &self.nodes[at].state;
         let mut condition = None;
         if let Some(next) = self.spec.next()

@@ -1,4 +1,4 @@
-//! The threads of a search. Each worker generates the successors of the states that belong to it.
+//! Search threads. Each worker generates successors for the states that it owns.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -19,13 +19,13 @@ use super::symmetry::Symmetry;
 use super::sync::{Batch, OnPanic, Work};
 use super::{Limit, Workers};
 
-/// The stack size of a worker in bytes. The limits on evaluation keep it within half of this.
+/// A worker's stack size in bytes. The evaluation limits keep usage within half of this.
 const STACK_SIZE: usize = 4 << 20;
 
 /// The maximum number of states in one batch for another worker.
 const MAX_BATCH: usize = 256;
 
-/// The number of states below which a worker keeps all of them.
+/// The minimum number of states that a worker must have before it shares any.
 const MIN_TO_SHARE: usize = 4;
 
 /// Runs all workers until the search ends. The first one runs on the current thread. Returns its
@@ -47,7 +47,7 @@ pub(super) fn run(
             }
         }
 
-        // The scope passes a panic on to the caller, but only after all workers have stopped.
+        // The scope propagates a panic to the caller, but only after all workers have stopped.
         let _guard = OnPanic(|| stop_all(search));
         let mut leader = Worker::new(spec, symmetry, search, workers, true);
         leader.run();
@@ -69,8 +69,7 @@ fn run_with_own_spec(workers: &Workers<'_>, search: &Search<'_>) {
     }
 }
 
-/// Takes part in a search without generating states. A worker whose spec cannot be loaded does
-/// this.
+/// Takes part in a search without generating states. Used by a worker that failed to load the spec.
 fn idle_worker(search: &Search<'_>) {
     loop {
         let level = search.level();
@@ -108,13 +107,13 @@ struct Worker<'s> {
     generator: Generator,
     successors: SuccessorHandler<'s>,
     interner: Interner,
-    /// The states of this level that are left, sorted by descending rank.
+    /// The remaining states on this level, sorted by descending rank.
     pending: Vec<PendingState>,
     /// The states that are only needed if the search continues.
     postponed: Vec<PendingState>,
     /// Whether this worker combines the reports after each level.
     is_leader: bool,
-    /// Whether this worker has had states of the current level.
+    /// Whether this worker has processed any states on the current level.
     has_worked: bool,
 }
 
@@ -173,7 +172,7 @@ impl<'s> Worker<'s> {
                 }
                 NextStep::NextLevel(keys) => self.start_level(&keys),
                 NextStep::Stop => {
-                    // The other workers may still wait for states.
+                    // The other workers may still be waiting for states.
                     self.search.queue.close();
                     return;
                 }
@@ -207,8 +206,8 @@ impl<'s> Worker<'s> {
         self.search.barrier.wait()
     }
 
-    /// Generates successors until no worker has states of this level left. Returns whether the
-    /// other workers have nothing to report and still wait.
+    /// Generates successors until no worker has states left on this level. Returns whether the
+    /// other workers have nothing to report and are still waiting.
     fn run_level(&mut self) -> bool {
         self.level = self.search.level();
         loop {
@@ -350,7 +349,7 @@ impl<'s> Worker<'s> {
     }
 }
 
-/// Writes the values of a state, so that it can be sent to another thread.
+/// Serialises a state so that it can be sent to another thread.
 fn to_bytes(state: &State) -> Vec<u8> {
     let mut bytes = Vec::new();
     for value in state.values() {
@@ -359,7 +358,7 @@ fn to_bytes(state: &State) -> Vec<u8> {
     bytes
 }
 
-/// Reads a state that [`to_bytes`] has written.
+/// Deserialises the output of [`to_bytes`].
 fn from_bytes(mut bytes: &[u8], interner: &mut Interner) -> Option<State> {
     let mut values = Vec::new();
     while !bytes.is_empty() {

@@ -1,7 +1,6 @@
 //! Compiles actions: separates the parts that assign primed variables from conditions.
 //!
-//! The initial predicate is also compiled as an action. In it, each variable is treated as a primed
-//! one.
+//! The initial predicate is also compiled as an action, with every variable treated as primed.
 
 use std::rc::Rc;
 
@@ -26,7 +25,7 @@ pub(super) type ActionCode = (Action, Info);
 
 /// Expressions as actions.
 impl<'t> Compiler<'t> {
-    /// Compiles an operator as an action whose arguments are given at run time.
+    /// Compiles an operator as an action whose arguments are supplied at run time.
     ///
     /// # Errors
     ///
@@ -88,7 +87,7 @@ impl<'t> Compiler<'t> {
     /// Prepares for the initial predicate or the next-state relation.
     fn start_relation(&mut self, init: bool) {
         self.init = init;
-        // Only primed variables can be assigned, so the initial predicate gets implicit primes.
+        // Only primed variables can be assigned, so the initial predicate is implicitly primed.
         self.primed = init;
         self.exact = true;
     }
@@ -117,7 +116,7 @@ impl<'t> Compiler<'t> {
         Ok((Action::And(actions.into_boxed_slice()), info))
     }
 
-    /// Makes an action an entry point that can be run from outside.
+    /// Turns an action into an externally callable entry point.
     pub(super) fn finish_action(
         &mut self,
         name: &Rc<str>,
@@ -138,7 +137,7 @@ impl<'t> Compiler<'t> {
         ActionId(self.program.actions.len() as u32 - 1)
     }
 
-    /// Compiles an expression as an action. `with_names` says whether the disjuncts keep their
+    /// Compiles an expression as an action. `with_names` indicates whether the disjuncts keep their
     /// names.
     pub(super) fn action_code(
         &mut self,
@@ -147,7 +146,7 @@ impl<'t> Compiler<'t> {
         with_names: bool,
     ) -> Result<ActionCode> {
         // TLC generates a successor for each true disjunct of a condition. If the counts need not
-        // be those of TLC, one test of the whole condition is faster.
+        // match TLC's, one test of the whole condition is faster.
         if !self.exact && !self.assigns(expr, env, &mut Vec::new()) {
             return self.guard(expr, env);
         }
@@ -386,7 +385,7 @@ impl<'t> Compiler<'t> {
         Ok((Action::And(conjuncts), info))
     }
 
-    /// Returns an action that first empties the slots of bindings.
+    /// Returns an action that first clears the bindings' slots.
     pub(super) fn reset_action(
         &self,
         bindings: Vec<Rc<Binding<'t>>>,
@@ -422,7 +421,7 @@ fn is_condition(action: &Action) -> bool {
     }
 }
 
-/// Calls of operators as actions.
+/// Operator calls as actions.
 impl<'t> Compiler<'t> {
     pub(super) fn call_action(
         &mut self,
@@ -502,7 +501,7 @@ impl<'t> Compiler<'t> {
         self.def_action_code(def, env, args, false, span)
     }
 
-    /// Compiles a call of a definition as an action. Only a recursive operator becomes a unit.
+    /// Compiles a call to a definition as an action. Only a recursive operator becomes a unit.
     fn def_action_code(
         &mut self,
         id: DefId,
@@ -575,7 +574,7 @@ impl<'t> Compiler<'t> {
 
         let call = Box::new(CallExpr {
             unit,
-            // A definition at the top level reads no outer frame.
+            // A top-level definition reads no outer frame.
             hops: 0,
             args,
         });
@@ -591,7 +590,7 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
     ) -> Result<ActionCode> {
         match &**binding {
-            // The name may stand for an assignment, so inline the expression and do not read its
+            // The name may stand for an assignment, so inline the expression instead of reading its
             // value.
             Binding::Lazy(suspended) if Rc::ptr_eq(&suspended.frame, &self.frame) => {
                 let call = std::mem::replace(&mut self.call, suspended.call);

@@ -16,20 +16,20 @@ use super::replacement::Meaning;
 /// The definition that contains the next-state relation.
 #[derive(Clone, Copy)]
 pub enum Relation<'t> {
-    /// The definition after `NEXT`.
+    /// The definition named by `NEXT`.
     Next(DefId, &'t Path),
-    /// The definition after `SPECIFICATION`.
+    /// The definition named by `SPECIFICATION`.
     Specification(DefId, &'t Path),
 }
 
 /// One alternative of the next-state relation.
 pub(super) struct Alternative<'t> {
-    /// The innermost definition around the step. `None` if the specification contains the step.
+    /// The innermost definition enclosing the step. `None` if the specification contains the step.
     pub owner: Option<Rc<Application<'t>>>,
     pub step: Innermost<'t>,
     /// The parts of the relation around the step, from the innermost to the outermost.
     pub around: Vec<Around<'t>>,
-    /// Whether the step is inside of a conjunction, an `IF` or a `CASE`. TLC does not look there.
+    /// Whether the step is inside a conjunction, an `IF` or a `CASE`. TLC does not look there.
     is_nested: bool,
     /// Whether the alternative has no name and changes no variable.
     is_stuttering: bool,
@@ -48,9 +48,9 @@ pub(super) struct Application<'t> {
 pub(super) enum Innermost<'t> {
     /// The whole definition of the owner, which is therefore an action.
     Owner,
-    /// An expression without a name.
+    /// An anonymous expression.
     Expr(&'t Expr, Env<'t>),
-    /// The part `UNCHANGED v` of `[A]_v`.
+    /// The `UNCHANGED v` part of `[A]_v`.
     Unchanged(&'t Expr, Env<'t>),
 }
 
@@ -82,7 +82,7 @@ impl<'t> Alternative<'t> {
 }
 
 impl<'t> Compiler<'t> {
-    /// Returns the names of the actions of a relation, in order and without duplicates.
+    /// Returns a relation's action names, in order and without duplicates.
     pub fn action_names(mut self, relation: Relation<'t>) -> Vec<String> {
         let mut fresh = Vec::new();
         let mut names = Vec::new();
@@ -102,8 +102,8 @@ impl<'t> Compiler<'t> {
 
     /// Returns the alternatives of a relation that has compiled without errors.
     ///
-    /// With `finds_nested`, the parts that have no name are searched for further actions, such as
-    /// `Elect(i)` in `leader = Nil /\ Elect(i)`. New bindings are added to `fresh`.
+    /// With `finds_nested`, the unnamed parts are searched for further actions, such as `Elect(i)`
+    /// in `leader = Nil /\ Elect(i)`. New bindings are added to `fresh`.
     pub(super) fn alternatives(
         &mut self,
         relation: Relation<'t>,
@@ -148,8 +148,8 @@ impl<'t> Splitter<'_, 't> {
         }
     }
 
-    /// Returns the alternatives of an expression. `is_whole` says whether the expression is the
-    /// whole relation.
+    /// Returns the alternatives of an expression. `is_whole` indicates whether the expression is
+    /// the whole relation.
     fn split(&mut self, expr: &'t Expr, env: &Env<'t>, is_whole: bool) -> Vec<Alternative<'t>> {
         match &*expr.kind {
             ExprKind::Or(parts) | ExprKind::Builtin(Builtin::Or, parts) => {
@@ -220,7 +220,8 @@ impl<'t> Splitter<'_, 't> {
             found = self.split(body, &env, is_whole);
         }
 
-        // An action usually applies other operators in its conjuncts. These are no actions.
+        // An action usually applies other operators in its conjuncts, which are not actions
+        // themselves.
         let is_inner_action =
             |inner: &Alternative<'_>| inner.is_named() && (is_whole || !inner.is_nested);
         if !found.iter().any(is_inner_action) {
@@ -323,7 +324,7 @@ impl<'t> Splitter<'_, 't> {
         found
     }
 
-    /// Checks whether an expression may assign a variable by other means than `UNCHANGED`.
+    /// Checks whether an expression may assign a variable by means other than `UNCHANGED`.
     fn changes_variables(&mut self, expr: &'t Expr, env: &Env<'t>) -> bool {
         if !self.compiler.assigns(expr, env, &mut Vec::new()) {
             return false;

@@ -39,7 +39,7 @@ impl<'t> Compiler<'t> {
             return self.guard(expr, env);
         };
 
-        // The output has its value before the action starts.
+        // The output is assigned before the action starts.
         if self.is_output(var) {
             return self.guard(expr, env);
         }
@@ -79,7 +79,7 @@ impl<'t> Compiler<'t> {
     ) -> Result<ActionCode> {
         let mut vars = Vec::new();
         // In a refinement, `all_variables` would follow the substitutions, although each primed
-        // variable of the instance is a variable of its own.
+        // variable of the instance is an independent variable.
         if self.is_in_refinement() || !self.all_variables(arg, env, &mut vars) {
             return self.nested(span, |compiler| compiler.unchanged_parts(arg, env, span));
         }
@@ -147,7 +147,7 @@ impl<'t> Compiler<'t> {
     /// Collects the variables in an expression. Returns false if it is not a variable or a tuple of
     /// variables.
     fn all_variables(&mut self, expr: &'t tree::Expr, env: &Env<'t>, vars: &mut Vec<u32>) -> bool {
-        // A wrong "no" is safe: the expression is then compiled part by part.
+        // A false negative is safe: the expression is then compiled part by part.
         self.analyse(false, |compiler| {
             compiler.collect_variables(expr, env, vars)
         })
@@ -201,7 +201,7 @@ fn may_be_variable(expr: &tree::Expr) -> bool {
     }
 }
 
-/// The search for assignments.
+/// Finding assignments.
 impl<'t> Compiler<'t> {
     /// Checks whether an expression may assign primed variables. `seen` contains the definitions
     /// that are being examined.
@@ -211,7 +211,7 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         seen: &mut Vec<DefId>,
     ) -> bool {
-        // A wrong "yes" is safe, because a condition is also a valid action.
+        // A false positive is safe, because a condition is also a valid action.
         self.analyse(true, |compiler| compiler.has_assignment(expr, env, seen))
     }
 
@@ -225,7 +225,7 @@ impl<'t> Compiler<'t> {
             ExprKind::Builtin(Builtin::Prime | Builtin::Unchanged, _)
             | ExprKind::Square(..)
             | ExprKind::Angle(..) => !self.init,
-            // The assignments inside of `ENABLED` have no effect outside.
+            // The assignments inside `ENABLED` have no effect outside.
             ExprKind::Builtin(Builtin::Enabled, _) => false,
             ExprKind::Decl(decl) => self.decl_assigns(*decl, env, seen),
             ExprKind::Local(local) => self.bound_assigns(env.get(*local).cloned(), seen),

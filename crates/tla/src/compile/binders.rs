@@ -11,8 +11,8 @@ use super::info::{Code, Info};
 use super::ir::{Bind, Binder, Kind, PathAccess, PathExpr, RecursiveExpr, SlotId, Target};
 use super::{Compiler, Result};
 
-/// The error for a name without a set, as in `\E x : p`.
-pub(super) const UNBOUNDED: &str = "a name without a set cannot be evaluated: write x \\in S";
+/// The error for an unbounded name, as in `\E x : p`.
+pub(super) const UNBOUNDED: &str = "an unbounded name cannot be evaluated: write x \\in S";
 
 /// The maximum number of names in one quantifier. The evaluators recurse once for each name.
 const MAX_BINDERS: usize = 256;
@@ -207,7 +207,7 @@ fn is_element(path: &PathExpr, binders: &[Binder]) -> bool {
 /// The name of a function that does not refer to itself.
 const ANONYMOUS: LocalId = LocalId(u32::MAX);
 
-/// A definition of a function.
+/// A function definition.
 struct Defined<'t> {
     /// The name of the function in its own body, if it is recursive.
     local: Option<LocalId>,
@@ -360,8 +360,9 @@ impl<'t> Compiler<'t> {
         );
         let unit = self.function_unit(local, binders, body, &inner)?;
 
-        // A recursive call reads the known values in this frame, which sets `outer`. With an empty
-        // environment, the body can read nothing else there, so the function may still be constant.
+        // A recursive call reads the memoised values in this frame, which sets `outer`. With an
+        // empty environment, the body can read nothing else there, so the function may still be
+        // constant.
         let mut body_info = self.unit_info(unit).clone();
         body_info.outer &= !env.is_empty();
         info.add(&body_info);
@@ -389,7 +390,7 @@ impl<'t> Compiler<'t> {
         Ok(self.code(Kind::Product(codes), info, span))
     }
 
-    /// Compiles the body of a recursive function, which runs in a frame of its own.
+    /// Compiles the body of a recursive function, which runs in its own frame.
     fn function_unit(
         &mut self,
         local: LocalId,
@@ -429,8 +430,8 @@ impl<'t> Compiler<'t> {
     }
 }
 
-/// Returns the slot and the depth of the known values, if this is the name of a recursive function
-/// in its own body.
+/// Returns the slot and the depth of the memoised values, if this is the name of a recursive
+/// function in its own body.
 pub(super) fn memo(function: &tree::Expr, env: &Env<'_>) -> Option<(SlotId, u32)> {
     let ExprKind::Local(local) = &*function.kind else {
         return None;

@@ -17,7 +17,7 @@ use super::{Compiler, ConstantValue, MAX_INLINE_DEPTH, MAX_INLINE_SITES, Pending
 
 /// Calls.
 impl<'t> Compiler<'t> {
-    /// Compiles a call of a definition. `env` contains the instances that lead to the definition.
+    /// Compiles a call to a definition. `env` contains the instances that lead to the definition.
     pub(super) fn def(
         &mut self,
         id: DefId,
@@ -61,7 +61,7 @@ impl<'t> Compiler<'t> {
         Ok(self.shared(id, code))
     }
 
-    /// Marks the value of a definition that only depends on the variables, and that takes long to
+    /// Marks the value of a definition that depends only on the variables and is expensive to
     /// compute.
     fn shared(&mut self, id: DefId, mut code: Code) -> Code {
         let info = &code.info;
@@ -125,7 +125,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Compiles the body of a definition: as a native operator, as a call of a unit, or inline.
+    /// Compiles the body of a definition: as a native operator, as a unit call, or inline.
     #[inline(never)]
     fn body(
         &mut self,
@@ -143,14 +143,14 @@ impl<'t> Compiler<'t> {
             }
             Body::Expr(body) if def.recursive || self.stops_inlining() => {
                 let unit = self.unit_of(id, def, body, env)?;
-                // A definition at the top level reads no outer frame, so the call follows no links.
+                // A top-level definition reads no outer frame, so the call follows no links.
                 self.call_unit(unit, 0, args, span)
             }
             Body::Expr(body) => self.inline(&def.name, &def.params, body, env, args, span),
             Body::Function(local, function) => self.in_inlined_call(&def.name, span, |compiler| {
                 compiler.recursive_function(*local, function, env, None)
             }),
-            Body::Missing => unreachable!("a definition is announced and missing"),
+            Body::Missing => unreachable!("an operator is declared but not defined"),
         }
     }
 
@@ -190,7 +190,7 @@ impl<'t> Compiler<'t> {
         env
     }
 
-    /// Compiles a call of a bound operator.
+    /// Compiles a call to a bound operator.
     pub(super) fn call_bound(
         &mut self,
         binding: &Rc<Binding<'t>>,
@@ -208,7 +208,7 @@ impl<'t> Compiler<'t> {
                 compiler.call_named(callee, env, args, span)
             }),
             Binding::Recursive(_) if self.composition.is_some() => {
-                Err(not_in_composition(span, "a recursive operator of a LET"))
+                Err(not_in_composition(span, "a recursive LET operator"))
             }
             Binding::Recursive(operator) => {
                 let unit = self.recursive_unit(operator)?;
@@ -228,7 +228,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Compiles a call of an operator that is only known at run time.
+    /// Compiles a call to an operator that is only known at run time.
     #[inline(never)]
     fn apply_param(
         &mut self,
@@ -271,7 +271,7 @@ impl<'t> Compiler<'t> {
             return self.operator_argument(arg, arity, span, info);
         }
 
-        // The called unit may evaluate its argument inside of `ENABLED`.
+        // The called unit may evaluate its argument inside `ENABLED`.
         let code = self.without_fixed_step(|compiler| compiler.strict(arg, span))?;
         info.add(&code.info);
         if matches!(
@@ -317,13 +317,13 @@ impl<'t> Compiler<'t> {
             }
             _ => {
                 let unit = self.closure(arg, arity, span, info)?;
-                // The current frame surrounds the new unit, so there are no links to follow.
+                // The current frame encloses the new unit, so there are no links to follow.
                 Ok(Argument::Operator(unit, 0))
             }
         }
     }
 
-    /// Compiles a call of an operator of the language.
+    /// Compiles a call to a built-in operator.
     pub(super) fn call_builtin(
         &mut self,
         builtin: Builtin,
@@ -340,7 +340,7 @@ impl<'t> Compiler<'t> {
     }
 }
 
-/// Checks whether an argument can be evaluated quickly, so that this is done before the call.
+/// Checks whether an argument is cheap enough to evaluate eagerly, before the call.
 fn is_cheap(expr: &Expr) -> bool {
     match &expr.kind {
         Kind::Const(_)
@@ -394,7 +394,7 @@ impl<'t> Compiler<'t> {
             env: env.clone(),
             primed: self.primed,
         };
-        // A long chain of definitions must not overflow the stack of the compiler.
+        // A long chain of definitions must not overflow the compiler's stack.
         if self.nesting > MAX_INLINE_DEPTH {
             self.pending.push(pending);
         } else {
@@ -422,7 +422,7 @@ impl<'t> Compiler<'t> {
         Ok(())
     }
 
-    /// Returns the unit of a recursive operator of a `LET`.
+    /// Returns the unit for a recursive `LET` operator.
     pub(super) fn recursive_unit(&mut self, operator: &RecursiveOperator<'t>) -> Result<UnitId> {
         let index = usize::from(self.primed);
         let mut units = operator.unit.get();
@@ -436,7 +436,7 @@ impl<'t> Compiler<'t> {
         operator.unit.set(units);
 
         let env = operator.env.borrow().clone();
-        let env = env.expect("the operator is only used inside of its LET");
+        let env = env.expect("the operator is only used inside its LET");
 
         // Slot 0 holds the link to the frame of the `LET`.
         let frame = Frame::new(operator.frame.depth + 1, 1);
@@ -483,8 +483,8 @@ impl<'t> Compiler<'t> {
         body: &'t tree::Expr,
         env: &Env<'t>,
     ) -> Result<()> {
-        // The action shares the link and the parameters with the body as an expression. Its other
-        // slots follow those of the expression.
+        // The action form of the body shares its link and parameters with the expression form. Its
+        // other slots follow the expression's.
         let slots = self.program.units[unit.0 as usize].frame as u32;
         let frame = Frame::new(0, 1);
         let inner = bind_slots(&def.params, env, &frame, self.primed);
@@ -516,7 +516,7 @@ impl<'t> Compiler<'t> {
         )
     }
 
-    /// Adds a unit without a body. `params` has the arities of its parameters.
+    /// Adds a unit without a body. `params` holds its parameter arities.
     pub(super) fn empty_unit(&mut self, name: Rc<str>, params: Vec<usize>) -> UnitId {
         let unit = Unit {
             name,
@@ -541,7 +541,7 @@ impl<'t> Compiler<'t> {
         let outer = std::mem::replace(&mut self.frame, frame.clone());
         // All callers share the unit, so its code belongs to no inlined call.
         let call = self.call.take();
-        // Operators at the top level read nothing that was evaluated before a `\cdot`.
+        // Top-level operators read nothing that was evaluated before a `\cdot`.
         let composition = if frame.depth == 0 {
             self.composition.take()
         } else {
@@ -557,7 +557,7 @@ impl<'t> Compiler<'t> {
         self.frame = outer;
 
         let Code { expr, mut info } = code?;
-        // The slots of the unit have no meaning in the frame of a caller.
+        // The unit's slots are meaningless in a caller's frame.
         info.free = Default::default();
 
         let unit = &mut self.program.units[unit.0 as usize];
@@ -568,7 +568,7 @@ impl<'t> Compiler<'t> {
         Ok(())
     }
 
-    /// Compiles a call of a unit. `hops` is the number of links to the frame that surrounds its
+    /// Compiles a unit call. `hops` is the number of links to the frame that encloses its
     /// definition.
     pub(super) fn call_unit(
         &mut self,
@@ -586,7 +586,7 @@ impl<'t> Compiler<'t> {
         Ok(self.code(Kind::Call(call), info, span))
     }
 
-    /// Adds the dependencies of a call to `info`, and returns the arities of the parameters.
+    /// Adds the dependencies of a call to `info`, and returns the parameter arities.
     pub(super) fn unit_call_info(&mut self, unit: UnitId, info: &mut Info) -> Vec<usize> {
         let callee = &self.program.units[unit.0 as usize];
         match &callee.info {

@@ -1,4 +1,4 @@
-//! Compiles compositions of actions, `A \cdot B`.
+//! Compiles action composition, `A \cdot B`.
 
 use crate::diagnostic::Diagnostic;
 use crate::resolve::tree;
@@ -10,11 +10,10 @@ use super::info::{Code, Info};
 use super::ir::{Action, Composition, Kind};
 use super::{Compiler, Result};
 
-/// The amount of code after which expressions are not repeated any more in the second action of
-/// `\cdot`.
+/// The code size limit for duplicating expressions in the second action of `\cdot`.
 const MAX_REPEATED_CODE: usize = 400_000;
 
-/// The composition of actions, `A \cdot B`.
+/// Action composition, `A \cdot B`.
 impl<'t> Compiler<'t> {
     pub(super) fn composition(
         &mut self,
@@ -28,7 +27,7 @@ impl<'t> Compiler<'t> {
         let (first, first_info) =
             self.without_fixed_step(|compiler| compiler.action_code(first, env, false))?;
 
-        // Collect the variables that the second action reads. An outer composition needs them, too.
+        // Collect the variables that the second action reads. An outer composition also needs them.
         let outer = self.composition.replace(self.frame.depth);
         let before = std::mem::take(&mut self.intermediate);
         let second = self.without_fixed_step(|compiler| compiler.action_code(second, env, false));
@@ -55,7 +54,8 @@ impl<'t> Compiler<'t> {
 
     /// Compiles the expression of a binding again, for the second action of `\cdot`.
     ///
-    /// Its value must not be kept, because it differs between the first and the intermediate state.
+    /// Its value must not be cached, because it differs between the first and the intermediate
+    /// state.
     ///
     /// # Errors
     ///
@@ -72,7 +72,7 @@ impl<'t> Compiler<'t> {
         if suspended.recursive.is_some() && !matches!(code.expr.kind, Kind::Const(_)) {
             return Err(not_in_composition(
                 suspended.expr.span,
-                "a recursive function of a LET",
+                "a recursive LET function",
             ));
         }
 
@@ -86,5 +86,5 @@ pub(super) fn not_in_composition(span: Span, what: &str) -> Diagnostic {
         span,
         format!("{what} cannot be used in the second action of `\\cdot`"),
     )
-    .note("define it outside of the LET, or write one action that does both steps")
+    .note("define it outside the LET, or write one action that does both steps")
 }

@@ -2,11 +2,11 @@
 //!
 //! In `\E x \in S : x > limit /\ ready /\ Send(x)`, the condition `ready` does not depend on `x`.
 //! If it is false, the set is not enumerated. Specs often have such conditions in an operator that
-//! is called for many combinations of values, most of all specs that follow a log: only the action
-//! that the log names is possible.
+//! is called for many combinations of values, especially trace specs, where only the action named
+//! in the log is enabled.
 //!
-//! The condition is evaluated before those to its left. An error in one of them may therefore stay
-//! unnoticed in states in which the action is impossible anyway.
+//! The condition is evaluated before those to its left. An error in one of them may therefore go
+//! unnoticed in states where the action is disabled anyway.
 
 use std::rc::Rc;
 
@@ -49,7 +49,7 @@ struct EarlySearch<'t> {
 
 impl<'t> Compiler<'t> {
     /// Makes a quantifier skip its set if a condition in its body is false for every element.
-    /// `reads_primed` says whether the primed variables have their values already.
+    /// `reads_primed` indicates whether the primed variables are already assigned.
     pub(super) fn add_early_conditions(
         &mut self,
         body: &'t tree::Expr,
@@ -96,7 +96,7 @@ impl<'t> Compiler<'t> {
         bound.binders = binders.into_boxed_slice();
     }
 
-    /// Collects the conjuncts that do not depend on the names of the quantifier.
+    /// Collects the conjuncts that do not depend on the quantifier's bound names.
     fn collect_early(&mut self, expr: &'t tree::Expr, env: &Env<'t>, search: &mut EarlySearch<'t>) {
         // Early conditions only save time, so the search may stop anywhere.
         self.analyse((), |compiler| compiler.collect_conjuncts(expr, env, search))
@@ -116,7 +116,7 @@ impl<'t> Compiler<'t> {
         }
 
         if !depends(expr, env, &search.names, &mut search.left) {
-            // A conjunct that may assign a variable must stay in its place.
+            // A conjunct that may assign a variable must not be reordered.
             if search.reads_primed || !self.assigns(expr, env, &mut Vec::new()) {
                 self.add_early(expr, env, search);
             }

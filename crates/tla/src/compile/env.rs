@@ -1,5 +1,5 @@
-//! Environments: the names that are bound at a place, and the code for arguments and `LET`
-//! definitions, which are evaluated when they are first needed.
+//! Environments: the names in scope at a given point, and the code for lazily evaluated arguments
+//! and `LET` definitions.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -14,15 +14,14 @@ use super::info::Code;
 use super::ir::{Delayed, Expr, Kind, LazyId, SlotId, UnitId};
 use super::{Compiler, Result};
 
-/// The names that are bound at a place, and the instances that lead to it.
+/// The names in scope at a given point, and the instances that lead there.
 #[derive(Clone, Default)]
 pub struct Env<'t> {
     locals: Option<Rc<Node<'t>>>,
-    /// The substitutions for the constants and variables of the module. `None` outside of
-    /// instances.
+    /// The substitutions for the constants and variables of the module. `None` outside instances.
     pub instance: Option<Rc<Substitution<'t>>>,
-    /// Whether this is the environment of a definition that is called by the name of an instance,
-    /// as in `I!Op`.
+    /// Whether this is the environment of a definition called through an instance name, as in
+    /// `I!Op`.
     pub named: bool,
 }
 
@@ -42,7 +41,7 @@ pub struct Substitution<'t> {
 
 /// A frame for which code is being compiled.
 pub struct Frame {
-    /// The number of frames that surround this one.
+    /// The number of enclosing frames.
     pub depth: u32,
     /// The number of slots so far.
     pub slots: Cell<u32>,
@@ -71,7 +70,7 @@ impl Frame {
 }
 
 impl<'t> Env<'t> {
-    /// Returns this environment with another binding.
+    /// Returns this environment with an additional binding.
     #[must_use]
     pub fn with(&self, local: LocalId, binding: Rc<Binding<'t>>) -> Env<'t> {
         let node = Node {
@@ -151,7 +150,7 @@ impl Drop for Node<'_> {
     }
 }
 
-/// The meaning of a bound name. `depth` is the depth of the frame that holds the slot.
+/// What a bound name refers to. `depth` is the depth of the frame that holds the slot.
 pub enum Binding<'t> {
     /// A slot that is filled before it is read.
     Slot {
@@ -161,7 +160,7 @@ pub enum Binding<'t> {
     },
     /// A value that is known before the spec is evaluated.
     Constant(Value),
-    /// An expression that is evaluated when it is first needed.
+    /// A lazily evaluated expression.
     Lazy(Suspended<'t>),
     /// An operator with a known body.
     Operator {
@@ -170,7 +169,7 @@ pub enum Binding<'t> {
         /// The environment of the body.
         env: Env<'t>,
     },
-    /// An operator that is given by its name.
+    /// An operator referred to by name.
     Named {
         /// The name.
         callee: &'t Callee,
@@ -185,16 +184,16 @@ pub enum Binding<'t> {
         /// Whether the unit is compiled for a primed call, whose arguments are primed already.
         primed: bool,
     },
-    /// A recursive operator of a `LET`.
+    /// A recursive `LET` operator.
     Recursive(RecursiveOperator<'t>),
     /// A recursive function, in its own body.
     Memo {
-        /// The slot of the known values.
+        /// The slot of the memoised values.
         slot: SlotId,
         /// The depth of its frame.
         depth: u32,
     },
-    /// A recursive function of a `LET`, outside its own body.
+    /// A recursive `LET` function, outside its own body.
     Function {
         /// The name of the function in its own body.
         local: LocalId,
@@ -205,13 +204,13 @@ pub enum Binding<'t> {
     Surroundings(Env<'t>),
 }
 
-/// A recursive operator of a `LET`.
+/// A recursive `LET` operator.
 pub struct RecursiveOperator<'t> {
     /// The parameters and the body.
     pub lambda: &'t Lambda,
     /// The environment of the body. It is set when all operators of the `LET` are bound.
     pub env: RefCell<Option<Env<'t>>>,
-    /// The frame that surrounds the operator.
+    /// The frame that encloses the operator.
     pub frame: Rc<Frame>,
     /// The name of the operator.
     pub name: Rc<str>,
@@ -219,12 +218,12 @@ pub struct RecursiveOperator<'t> {
     pub unit: Cell<[Option<UnitId>; 2]>,
 }
 
-/// An expression that is evaluated when it is first needed.
+/// A lazily evaluated expression.
 pub struct Suspended<'t> {
     pub expr: &'t tree::Expr,
     /// The environment of the expression.
     pub env: Env<'t>,
-    /// The frame that keeps the value.
+    /// The frame that caches the value.
     pub frame: Rc<Frame>,
     /// The name of the function, if the expression is a recursive function.
     pub recursive: Option<LocalId>,
@@ -232,10 +231,10 @@ pub struct Suspended<'t> {
     pub call: Option<u32>,
     /// The code that reads the unprimed and the primed value, if it was needed.
     pub code: RefCell<[Option<Code>; 2]>,
-    /// The same for code that keeps a value although it reads primed variables. This code is only
-    /// right where [`Compiler::has_fixed_step`] is true.
+    /// The same for code that caches a value although it reads primed variables. This code is only
+    /// valid where [`Compiler::has_fixed_step`] is true.
     pub step_code: RefCell<[Option<Code>; 2]>,
-    /// The slots that must be emptied before the body that uses this binding.
+    /// The slots that must be cleared before the body that uses this binding.
     pub slots: RefCell<Vec<SlotId>>,
 }
 
@@ -283,7 +282,7 @@ impl<'t> Compiler<'t> {
         bindings
     }
 
-    /// Returns the bindings of the arguments of a call. New bindings are added to `fresh`.
+    /// Returns the bindings for a call's arguments. New bindings are added to `fresh`.
     pub(super) fn bind_args(
         &mut self,
         args: &'t [Arg],
@@ -322,7 +321,8 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Returns the binding of an expression. The name of another binding returns that binding.
+    /// Returns the binding of an expression. If the expression merely names another binding,
+    /// returns that one.
     pub(super) fn bind_value(
         &mut self,
         expr: &'t tree::Expr,
@@ -347,15 +347,15 @@ impl<'t> Compiler<'t> {
 
     /// Returns the code that reads the value of a binding.
     pub(super) fn suspended(&mut self, suspended: &Suspended<'t>) -> Result<Code> {
-        // The known code may be wrong here. The second action of `\cdot` reads another state, and a
-        // primed expression can have another meaning inside of `ENABLED`.
+        // The cached code may be invalid here. The second action of `\cdot` reads a different
+        // state, and a primed expression can have a different meaning inside `ENABLED`.
         if self.composition.is_some() || (self.primed && self.is_in_refinement()) {
             return self.recompile(suspended);
         }
 
         let index = usize::from(self.primed);
         let mut known = suspended.code.borrow()[index].as_ref().and_then(Code::leaf);
-        // Volatile code is evaluated for each use. A fixed step allows code that keeps the value.
+        // Volatile code is evaluated for each use. A fixed step allows code that caches the value.
         if self.has_fixed_step() && known.as_ref().is_none_or(|code| code.info.is_volatile()) {
             known = suspended.step_code.borrow()[index]
                 .as_ref()
@@ -382,8 +382,8 @@ impl<'t> Compiler<'t> {
 
     /// Returns whether the primed variables keep their values while the current code runs.
     ///
-    /// Then a primed argument is evaluated once, and not for each use. Otherwise, the time for a
-    /// refinement mapping would grow exponentially with the depth of its calls.
+    /// If so, a primed argument is evaluated once rather than at every use. Without this,
+    /// evaluating a refinement mapping would take time exponential in its call depth.
     pub(super) fn has_fixed_step(&self) -> bool {
         // `ENABLED` assigns primed variables, and it can call any unit.
         self.is_step_given && self.enabled.is_none() && self.open_units.is_empty()
@@ -412,7 +412,8 @@ impl<'t> Compiler<'t> {
         code
     }
 
-    /// Returns code that evaluates `code` when it is first needed, and keeps the value if possible.
+    /// Returns code that evaluates `code` when it is first needed, and caches the value if
+    /// possible.
     fn store_when_needed(&mut self, code: Code, suspended: &Suspended<'t>) -> Code {
         // A leaf is as quick to read as a stored value.
         if code.leaf().is_some() {
@@ -447,7 +448,7 @@ impl<'t> Compiler<'t> {
         LazyId(self.program.lazies.len() as u32 - 1)
     }
 
-    /// Returns the slots of bindings, which must be emptied before the bindings are used.
+    /// Returns the slots of bindings, which must be cleared before the bindings are used.
     pub(super) fn slots_of(&self, bindings: &[Rc<Binding<'t>>]) -> Vec<SlotId> {
         let mut slots = Vec::new();
         for binding in bindings {
@@ -458,8 +459,8 @@ impl<'t> Compiler<'t> {
         slots
     }
 
-    /// Returns code that first empties the slots of bindings. The slots may still hold the values
-    /// from the last time that the code ran.
+    /// Returns code that first clears the bindings' slots, which may still hold values from its
+    /// previous run.
     pub(super) fn reset(&mut self, bindings: Vec<Rc<Binding<'t>>>, code: Code, span: Span) -> Code {
         let slots = self.slots_of(&bindings);
         if slots.is_empty() {

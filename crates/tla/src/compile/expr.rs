@@ -78,10 +78,11 @@ impl<'t> Compiler<'t> {
         Ok(self.reset(fresh, code, span))
     }
 
-    /// Sets the places of the bound names in a comparison or calculation. They would have the place
-    /// of the whole call, and then an explanation could not print these names with their values.
+    /// Sets the locations of the bound names in a comparison or calculation. They would otherwise
+    /// inherit the location of the whole call, and an explanation could not print them with their
+    /// values.
     fn place_names(&mut self, code: &mut Code, args: &'t [Arg], span: Span) {
-        // The code of an inlined operator has other operands than the call.
+        // An inlined operator's code has different operands from the call.
         if self.span(code.expr.site) != span {
             return;
         }
@@ -99,7 +100,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Compiles several expressions, and returns their common dependencies.
+    /// Compiles several expressions, and returns their combined dependencies.
     pub(super) fn exprs(
         &mut self,
         exprs: impl IntoIterator<Item = &'t tree::Expr>,
@@ -201,7 +202,7 @@ impl<'t> Compiler<'t> {
         Ok(self.reset(bound, code, span))
     }
 
-    /// Returns the environment of the body of a `LET`, and its new bindings.
+    /// Returns the environment for a `LET` body, and its new bindings.
     pub(super) fn let_bindings(
         &mut self,
         defs: &'t [LetDef],
@@ -247,8 +248,8 @@ impl<'t> Compiler<'t> {
         (env, bound)
     }
 
-    /// Returns `env` with one more definition of a `LET`. New bindings that keep a value are added
-    /// to `bound`.
+    /// Returns `env` with one more `LET` definition. New bindings that cache a value are added to
+    /// `bound`.
     fn let_binding(
         &mut self,
         def: &'t LetDef,
@@ -421,7 +422,7 @@ impl<'t> Compiler<'t> {
             .map(|(name, _)| self.program.symbols.intern(name))
             .collect();
 
-        // A record stores its values in the order of the sorted names.
+        // A record stores its values sorted by field name.
         let mut order: Vec<usize> = (0..fields.len()).collect();
         order.sort_by_key(|index| &names[*index]);
         let sorted = order.iter().map(|index| &fields[*index].1);
@@ -457,10 +458,11 @@ impl<'t> Compiler<'t> {
         let function = self.expr(function, env)?;
         let mut index = self.expr(arg, env)?;
 
-        // A parameter has the place of its argument. A report about `log[i]` needs the name `i`.
+        // A parameter inherits its argument's location, but a report about `log[i]` needs the name
+        // `i`.
         if matches!(index.expr.kind, Kind::Slot(_)) && self.span(index.expr.site) != arg.span {
             index.expr.site = self.site(arg.span);
-            // The site adds no code, so it does not count towards the limit of inlining.
+            // The site adds no code, so it does not count towards the inlining limit.
             self.first_site += 1;
         }
 
@@ -510,7 +512,7 @@ impl<'t> Compiler<'t> {
         Ok(self.code(Kind::Except(Box::new(except)), info, span))
     }
 
-    /// Compiles one change of an `EXCEPT`, with a slot for `@`.
+    /// Compiles one update in an `EXCEPT`, with a slot for `@`.
     fn update(
         &mut self,
         update: &'t tree::Update,
@@ -562,7 +564,7 @@ impl<'t> Compiler<'t> {
         Some(self.picked(compare, first, [a, b], span))
     }
 
-    /// Compiles a minimum or maximum. `first` says whether a true comparison selects `a`.
+    /// Compiles a minimum or maximum. `first` indicates whether a true comparison selects `a`.
     fn picked(
         &mut self,
         compare: Compare,

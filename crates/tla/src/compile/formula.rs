@@ -36,7 +36,7 @@ pub enum Formula {
 /// A fairness condition.
 #[derive(Clone, Debug)]
 pub struct Fairness {
-    /// Whether it is `SF` and not `WF`.
+    /// Whether it is `SF` rather than `WF`.
     pub is_strong: bool,
     /// `ENABLED <<A>>_v`
     pub enabled: Formula,
@@ -49,7 +49,7 @@ pub struct Fairness {
 pub struct Condition {
     /// The condition.
     pub code: ExprId,
-    /// Whether it is about a step and not about a state.
+    /// Whether it applies to a step rather than a state.
     pub is_step: bool,
 }
 
@@ -70,7 +70,7 @@ impl Formula {
 /// The names that are bound around a formula, and the name of the whole formula.
 pub(super) struct Surroundings<'c, 't> {
     pub name: &'c Rc<str>,
-    /// All bindings whose slots must be emptied before a condition is evaluated.
+    /// All bindings whose slots must be cleared before a condition is evaluated.
     pub fresh: &'c mut Vec<Rc<Binding<'t>>>,
 }
 
@@ -170,8 +170,8 @@ impl<'t> Compiler<'t> {
             .collect()
     }
 
-    /// Compiles `WF_v(A)` or `SF_v(A)`: if `<<A>>_v` is enabled long enough, it occurs again and
-    /// again.
+    /// Compiles `WF_v(A)` or `SF_v(A)`: if `<<A>>_v` is enabled long enough, it occurs infinitely
+    /// often.
     fn fairness_condition(
         &mut self,
         is_strong: bool,
@@ -220,7 +220,7 @@ impl<'t> Compiler<'t> {
     }
 }
 
-/// Applies an operator of logic or a temporal operator. Returns `None` for other operators.
+/// Applies a logical or temporal operator. Returns `None` for other operators.
 fn combine(builtin: Builtin, args: Vec<Formula>) -> Option<Formula> {
     let mut args = args.into_iter();
     Some(match (builtin, args.next()?, args.next()) {
@@ -244,7 +244,7 @@ fn combine(builtin: Builtin, args: Vec<Formula>) -> Option<Formula> {
 
 fn unsupported(span: Span) -> Diagnostic {
     Diagnostic::new(span, "this temporal formula cannot be checked").note(
-        "supported are [], <>, ~>, WF, SF, quantifiers over constant sets, and the \
-            operators of logic",
+        "the supported forms are [], <>, ~>, WF, SF, quantifiers over constant sets, \
+         and logical operators",
     )
 }

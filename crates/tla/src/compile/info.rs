@@ -48,7 +48,7 @@ pub struct Info {
     pub reads: Ids,
     /// Whether the code reads primed variables.
     pub primed: bool,
-    /// Whether the code reads frames further out.
+    /// Whether the code reads enclosing frames.
     pub outer: bool,
     /// Whether the code must not be evaluated in advance, because it has an effect such as
     /// printing, or because it failed.
@@ -56,7 +56,7 @@ pub struct Info {
     /// Whether the value can change although the code reads no variables, because of `TLCGet` or
     /// `ENABLED`.
     pub varies: bool,
-    /// Whether the code contains a constant that is evaluated when it is first needed.
+    /// Whether the code contains a lazily evaluated constant.
     pub late: bool,
     /// Whether the code may read primed variables, because it calls a unit that is still being
     /// compiled.

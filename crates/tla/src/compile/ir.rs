@@ -1,9 +1,8 @@
-//! The code that specs are compiled to: trees in which names have become slots.
+//! The intermediate representation for compiled specs: trees in which names are replaced by slots.
 //!
 //! Code runs in frames of slots. Most operators are inlined into their callers and share one frame.
 //! Recursive operators, and operators that are passed to them, are [`Unit`]s with their own frames.
-//! Arguments and `LET` definitions are evaluated when they are first needed, and their values are
-//! then kept in a slot.
+//! Arguments and `LET` definitions are evaluated lazily, and their values are cached in a slot.
 
 use std::cell::{Cell, OnceCell};
 use std::rc::Rc;
@@ -44,11 +43,11 @@ pub struct ActionId(pub(crate) u32);
 /// The compiled code of a spec.
 #[derive(Default)]
 pub struct Program {
-    /// The names of the variables, in the order of their indices.
+    /// The variable names, in index order.
     pub variables: Vec<Symbol>,
     /// All strings and model values of the spec.
     pub symbols: Symbols,
-    /// All sets of field names of the records that the spec creates.
+    /// The shapes (sets of field names) of all records that the spec creates.
     pub shapes: Vec<Rc<Shape>>,
     /// The environment variables and files that the code may read.
     pub inputs: Inputs,
@@ -69,7 +68,7 @@ pub struct Program {
 /// The origin of a piece of code.
 #[derive(Clone, Copy, Debug)]
 pub struct SiteInfo {
-    /// The place in the source.
+    /// The source location.
     pub span: Span,
     /// The innermost inlined call that contains the code, as an index into [`Program::calls`].
     pub call: Option<u32>,
@@ -80,7 +79,7 @@ pub struct SiteInfo {
 pub struct InlinedCall {
     /// The name of the operator.
     pub name: Rc<str>,
-    /// The place of the call.
+    /// The location of the call.
     pub span: Span,
     /// The inlined call that contains this one.
     pub parent: Option<u32>,
@@ -90,7 +89,7 @@ pub struct InlinedCall {
 pub struct Entry<T> {
     /// The name of its operator.
     pub name: Rc<str>,
-    /// The place of the definition.
+    /// The location of the definition.
     pub span: Span,
     /// The slots for the arguments.
     pub params: Vec<SlotId>,
@@ -106,18 +105,18 @@ pub struct Entry<T> {
     pub repeatable: bool,
 }
 
-/// An expression that is evaluated when it is first needed.
+/// A lazily evaluated expression.
 pub struct Delayed {
     pub expr: Expr,
     /// The maximum depth of the expression.
     pub height: u32,
 }
 
-/// An operator with its own frame. Slot 0 links to the frame that surrounds the definition.
+/// An operator with its own frame. Slot 0 links to the frame that encloses the definition.
 pub struct Unit {
     /// The name of the operator.
     pub name: Rc<str>,
-    /// The arities of the parameters, which are in slots 1, 2, ...
+    /// The parameter arities, which are in slots 1, 2, ...
     pub params: Vec<usize>,
     /// The names to which the argument of a recursive function is bound.
     pub targets: Option<Box<[Target]>>,
@@ -153,9 +152,9 @@ pub enum Kind {
     Slot(SlotId),
     /// A slot that is filled when it is first needed.
     Lazy(SlotId, LazyId),
-    /// A delayed expression whose value is not kept.
+    /// A delayed expression whose value is not cached.
     Volatile(LazyId),
-    /// A parameter of a unit, which is evaluated when it is first needed.
+    /// A lazily evaluated unit parameter.
     Param(SlotId),
     /// An expression that is evaluated in the frame that is this many links further out.
     Outer(u32, Box<Expr>),
@@ -173,7 +172,7 @@ pub enum Kind {
     Equivalent(Pair),
     /// `=`
     Equal(Pair),
-    /// `IF a < b THEN a ELSE b` with any comparison. The flag says whether a true comparison
+    /// `IF a < b THEN a ELSE b` with any comparison. The flag indicates whether a true comparison
     /// selects the first operand.
     Pick(Compare, bool, Pair),
     /// `<`, `<=`, `>`, `>=`
@@ -199,19 +198,19 @@ pub enum Kind {
     Unary(Unary, Box<Expr>),
     /// An operator with two operands.
     Binary(Binary, Pair),
-    /// An operator of a standard module whose arguments are evaluated first.
+    /// A standard module operator whose arguments are evaluated first.
     Strict(&'static str, StrictFn, Box<[Expr]>),
     /// A set that is only enumerated if a condition is true; see [`early`](super::early).
     When(Pair),
     /// A constant definition that was not evaluated during compilation. All its uses share the
     /// value.
     Late(Rc<OnceCell<Value>>, Box<Expr>),
-    /// The value of a definition without parameters, given by its number. It only depends on the
-    /// variables, so its uses in one state can share it.
+    /// The value of a definition without parameters, identified by its number. It only depends on
+    /// the variables, so its uses in one state can share it.
     Shared(u32, Box<Expr>),
-    /// An operator of a standard module that reads the inputs of the spec.
+    /// A standard module operator that reads the spec's inputs.
     Input(&'static str, InputFn, Box<[Expr]>),
-    /// An operator of a standard module that returns random values.
+    /// A standard module operator that returns random values.
     Random(&'static str, RandomFn, Box<[Expr]>),
     /// `TLCGet(key)`
     Register(Box<Expr>),
@@ -225,9 +224,9 @@ pub enum Kind {
     Tuple(Box<[Expr]>),
     /// `{a, b}`
     SetEnum(Box<[Expr]>),
-    /// `[a |-> e]`, with the fields in the order of the shape.
+    /// `[a |-> e]`, with the fields in shape order.
     Record(Rc<Shape>, Box<[Expr]>),
-    /// `[a : S]`, with the fields in the order of the shape.
+    /// `[a : S]`, with the fields in shape order.
     RecordSet(Rc<Shape>, Box<[Expr]>),
     /// `[S -> T]`
     FunctionSet(Pair),
@@ -235,7 +234,7 @@ pub enum Kind {
     Product(Box<[Expr]>),
     If(Box<[Expr; 3]>),
     Case(Box<CaseExpr>),
-    /// Empties some slots, and then evaluates the expression.
+    /// Clears the given slots, and then evaluates the expression.
     Let(Box<[SlotId]>, Box<Expr>),
     /// `\A`
     All(Box<Bind>),
@@ -252,14 +251,14 @@ pub enum Kind {
     Restrict(Pair),
     /// `[f EXCEPT ...]`
     Except(Box<ExceptExpr>),
-    /// A call of a unit.
+    /// A unit call.
     Call(Box<CallExpr>),
     /// A call of an operator that was passed as an argument. Its slot is in the frame that is this
     /// many links further out.
     Apply(SlotId, u32, Box<[Argument]>),
     /// A recursive function.
     Recursive(Box<RecursiveExpr>),
-    /// A recursive function that is applied in its own body: the slot of its known values, the
+    /// A recursive function that is applied in its own body: the slot of its memoised values, the
     /// number of links to that frame, and the argument.
     Memo(SlotId, u32, Box<Expr>),
     /// `ENABLED A`, and the number of variables in `A` for which instances substitute expressions.
@@ -279,7 +278,7 @@ pub enum Kind {
     Print(Pair),
     /// `PrintT(out)`
     PrintT(Box<Expr>),
-    /// The domain of a recursive function in its own body: the slot of its known values, and the
+    /// The domain of a recursive function in its own body: the slot of its memoised values, and the
     /// number of links to that frame.
     MemoDomain(SlotId, u32),
     /// `Assert(condition, message)`
@@ -315,9 +314,9 @@ pub struct PathExpr {
 
 /// One step of a path.
 pub enum PathAccess {
-    /// `[a]`, and the position of the last argument in the domain.
+    /// `[a]`, with the domain position of the most recent argument.
     Index(Expr, Cell<usize>),
-    /// `.a`, and the position of the field in the last record.
+    /// `.a`, and the position of the field in the most recently accessed record.
     Field(Symbol, Cell<usize>, Site),
 }
 
@@ -369,11 +368,11 @@ pub enum Target {
 pub struct ExceptExpr {
     /// The function or record.
     pub base: Expr,
-    /// The changes, which apply one after the other.
+    /// The updates, applied in order.
     pub updates: Box<[Update]>,
 }
 
-/// One change of an `EXCEPT`.
+/// One update in an `EXCEPT`.
 pub struct Update {
     /// The arguments that lead to the changed part.
     pub path: Box<[Expr]>,
@@ -384,10 +383,10 @@ pub struct Update {
     pub site: Site,
 }
 
-/// A call of a unit.
+/// A unit call.
 pub struct CallExpr {
     pub unit: UnitId,
-    /// The number of links to the frame that surrounds the definition.
+    /// The number of links to the frame that encloses the definition.
     pub hops: u32,
     pub args: Box<[Argument]>,
 }
@@ -396,13 +395,12 @@ pub struct CallExpr {
 pub enum Argument {
     /// A simple expression that is evaluated before the call and cannot fail.
     Ready(Expr),
-    /// An expression that is evaluated when it is first needed.
+    /// A lazily evaluated expression.
     Lazy(LazyId),
     /// An expression that is evaluated before the call. If this fails, it is evaluated again when
     /// it is needed.
     Eager(LazyId),
-    /// A unit that is passed as an operator, and the number of links to the frame that surrounds
-    /// it.
+    /// A unit that is passed as an operator, and the number of links to the frame that encloses it.
     Operator(UnitId, u32),
     /// An operator that the caller has received as an argument, and the number of links to the
     /// frame that holds it.
@@ -415,7 +413,7 @@ pub struct RegisterUpdate {
     pub key: Expr,
     /// The value if the register was never set.
     pub default: Expr,
-    /// The new value, and the slot in which it finds the old one.
+    /// The new value, and the slot from which it reads the old one.
     pub update: Option<(SlotId, Expr)>,
 }
 
@@ -424,7 +422,7 @@ pub struct RecursiveExpr {
     pub domain: Expr,
     /// The body, which has one parameter.
     pub unit: UnitId,
-    /// The slot for the known values.
+    /// The slot for the memoised values.
     pub memo: SlotId,
     /// The argument, if only one value of the function is needed.
     pub argument: Option<Expr>,
@@ -458,20 +456,19 @@ pub enum Action {
     All(Box<[Binder]>, Box<Action>),
     If(Box<(Expr, Action, Action)>),
     Case(Box<[(Expr, Action)]>, Option<Box<Action>>, Site),
-    /// Empties some slots, and then runs the action.
+    /// Clears the given slots, and then runs the action.
     Let(Box<[SlotId]>, Box<Action>),
     /// `\cdot`
     Compose(Box<Composition>, Site),
-    /// A call of a unit.
+    /// A unit call.
     Call(Box<CallExpr>, Site),
-    /// An action with a name, as a part of the next-state relation.
+    /// A named action within the next-state relation.
     Named(Box<(Rc<str>, Span, Action)>),
 }
 
 impl Expr {
     /// Returns the only disjunct that can be true, or the expression itself if there is no such
-    /// disjunct. A constant of the configuration can disable disjuncts, as in
-    /// `A \/ "SomeBug" \in KnownBugs`.
+    /// disjunct. A configured constant can disable disjuncts, as in `A \/ "SomeBug" \in KnownBugs`.
     pub fn only_disjunct(&self) -> &Expr {
         let Kind::Or(parts) = &self.kind else {
             return self;

@@ -1,12 +1,12 @@
 //! Compiles resolved modules to code: names become slots, operators are inlined, and constants are
 //! evaluated.
 //!
-//! Inlining binds a parameter to an expression and to the environment of that expression. It never
-//! replaces text by text, so no name is captured. The compiler also collects what each piece of
-//! code depends on (`info`). Code that depends on nothing is evaluated at once.
+//! Inlining binds a parameter to an expression and to the environment of that expression. There is
+//! no textual substitution, so no name is captured. The compiler also collects what each piece of
+//! code depends on (`info`). Code that depends on nothing is evaluated immediately.
 //!
-//! Rare cases of recursive functions are in functions of their own that are never inlined, because
-//! their variables would need stack on every level.
+//! Recursive functions keep their rare cases in separate, non-inlined functions, whose locals would
+//! otherwise take up stack space at every level.
 
 mod action;
 mod alternatives;
@@ -72,7 +72,7 @@ pub type Constants = Map<DefId, ConstantValue>;
 pub enum ConstantValue {
     /// A value that was computed during compilation.
     Known(Value),
-    /// A value that is computed when it is first needed, because it takes long or prints something.
+    /// A value that is computed lazily, because it is expensive or prints something.
     Late(Rc<OnceCell<Value>>),
 }
 
@@ -95,7 +95,7 @@ pub struct Compiler<'t> {
     frame: Rc<Frame>,
     /// The inlined call that contains the current code.
     call: Option<u32>,
-    /// The number of expressions and calls that surround the current code.
+    /// The number of expressions and calls that enclose the current code.
     nesting: u32,
     /// The current depth of [`Compiler::analyse`].
     analysis_depth: u32,
@@ -139,14 +139,14 @@ pub struct Compiler<'t> {
     )>,
 }
 
-/// The surroundings of an `ENABLED`.
+/// The context of an `ENABLED`.
 ///
 /// An instance may substitute an expression for a variable, as in a refinement. In `ENABLED A`, the
-/// primed variable is still a variable of its own, and not the expression in the next state.
+/// primed variable is still an independent variable rather than the expression in the next state.
 struct EnabledScope<'t> {
     /// The instance that contains the `ENABLED`.
     instance: Option<Rc<Substitution<'t>>>,
-    /// The substituted variables that occur with a prime. They get numbers after those of the real
+    /// The substituted variables that occur with a prime. They are numbered after the real
     /// variables.
     substituted: Vec<(DeclId, Rc<Substitution<'t>>)>,
 }
@@ -200,7 +200,8 @@ impl<'t> Compiler<'t> {
     pub fn expression(mut self, name: &Rc<str>, def: DefId, path: &'t Path) -> Result<ExprId> {
         let code = self.entry(def, path)?;
         if code.info.primed {
-            let message = format!("`{name}` must be about one state, but it has primed variables");
+            let message =
+                format!("`{name}` must refer to a single state, but it contains primed variables");
             return Err(Diagnostic::new(self.span(code.expr.site), message));
         }
 
@@ -238,7 +239,7 @@ impl<'t> Compiler<'t> {
         Ok(self.add_expression(name, code))
     }
 
-    /// Makes code an entry point that can be evaluated from outside.
+    /// Turns code into an externally callable entry point.
     fn add_expression(&mut self, name: &Rc<str>, code: Code) -> ExprId {
         // Random values depend on the whole state.
         let reads = if code.info.random {
@@ -314,7 +315,7 @@ impl<'t> Compiler<'t> {
         self.program.sites[site.0 as usize].span
     }
 
-    /// Records a place in the source, together with the inlined call that contains it.
+    /// Records a source location, together with the inlined call that contains it.
     fn site(&mut self, span: Span) -> Site {
         self.program.sites.push(SiteInfo {
             span,
@@ -323,7 +324,7 @@ impl<'t> Compiler<'t> {
         Site(self.program.sites.len() as u32 - 1)
     }
 
-    /// Creates code, and evaluates it at once if it is constant.
+    /// Creates code, and evaluates it immediately if it is constant.
     fn code(&mut self, kind: Kind, info: Info, span: Span) -> Code {
         let site = self.site(span);
         let mut code = Code {
@@ -439,7 +440,7 @@ pub enum Replacement {
 pub enum ReplacementScope {
     /// Only the uses through these instances, as the root module refers to the definition.
     Instances(Vec<InstanceId>),
-    /// All uses without the name of an instance: `Op`, but not `I!Op`.
+    /// All unqualified uses: `Op`, but not `I!Op`.
     Plain,
     /// All uses.
     Any,

@@ -24,8 +24,8 @@ impl<'t> Compiler<'t> {
     pub(super) fn local(&mut self, local: LocalId, env: &Env<'t>, span: Span) -> Result<Code> {
         let mut code = self.bound(env.binding(local), span)?;
         if let Kind::Lazy(..) = code.expr.kind {
-            // The shared code has the place of the definition. Give this copy the place of the
-            // name.
+            // The shared code carries the definition's location. Use the name's location for this
+            // copy.
             code.expr.site = self.site(span);
         }
         Ok(code)
@@ -64,7 +64,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Fails if a parameter of a unit is read in another state than the state of the call.
+    /// Fails if a unit parameter is read in a different state from that of the call.
     pub(super) fn check_param(&self, depth: u32, is_call_primed: bool, span: Span) -> Result<()> {
         // The caller has compiled the argument without a prime, and the unit cannot add one.
         if self.primed && !is_call_primed {
@@ -73,7 +73,7 @@ impl<'t> Compiler<'t> {
                 "priming a parameter of a recursive operator is not supported yet",
             ));
         }
-        // An argument from outside of the `\cdot` may hold its value from the first state.
+        // An argument from outside the `\cdot` may hold its value from the first state.
         if self.composition.is_some_and(|outside| depth <= outside) {
             return Err(not_in_composition(
                 span,
@@ -84,7 +84,7 @@ impl<'t> Compiler<'t> {
         Ok(())
     }
 
-    /// Converts code of an outer frame to code of the current frame.
+    /// Adapts code from an outer frame to run in the current frame.
     pub(super) fn read_in_outer_frame(&mut self, depth: u32, mut code: Code) -> Code {
         let hops = self.frame.depth.saturating_sub(depth);
         // Constants and variables are the same in every frame.
@@ -150,8 +150,8 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Returns the code for a primed variable in `ENABLED` for which an instance outside of the
-    /// `ENABLED` substitutes something. Returns `None` for all other names.
+    /// Returns the code for a primed variable inside `ENABLED` that is substituted by an instance
+    /// outside it. Returns `None` for all other names.
     fn substituted_in_enabled(&mut self, decl: DeclId, env: &Env<'t>, span: Span) -> Option<Code> {
         if !self.primed || !self.tree.decls[decl.0 as usize].variable {
             return None;
@@ -172,7 +172,7 @@ impl<'t> Compiler<'t> {
             scope.substituted.push((decl, instance));
         }
 
-        // These variables get the numbers after those of the real variables.
+        // These variables are numbered after the real variables.
         let variable = (self.program.variables.len() + index) as u32;
         let mut info = Info::leaf();
         info.primed = true;
@@ -278,7 +278,7 @@ impl<'t> Compiler<'t> {
         None
     }
 
-    /// Compiles a call of an operator.
+    /// Compiles a call to an operator.
     pub(super) fn call_named(
         &mut self,
         callee: &'t Callee,

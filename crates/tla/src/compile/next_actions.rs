@@ -1,4 +1,4 @@
-//! Describes the actions of the next-state relation in the terms of the root module.
+//! Describes the actions of the next-state relation in terms of the root module.
 
 use std::rc::Rc;
 
@@ -19,15 +19,15 @@ use super::root_syntax::{Writer, same_instances, substitutions};
 /// All syntax trees are valid in the root module, even if the action is in an instance.
 #[derive(Clone, Debug)]
 pub struct NextAction {
-    /// The name of the definition, without the names of instances.
+    /// The name of the definition, without instance qualifiers.
     pub name: Rc<str>,
-    /// The parameters of its instances and of the definition. A parameter that gets an operator, a
-    /// variable or a primed expression is left out. A name that the root module has for something
-    /// else ends with an underscore.
+    /// The parameters of its instances and of the definition. Parameters whose argument is an
+    /// operator, a variable or a primed expression are omitted. A name that clashes with one in the
+    /// root module is suffixed with an underscore.
     pub parameters: Vec<Rc<str>>,
     /// The alternatives of the relation that belong to the action.
     pub occurrences: Vec<Occurrence>,
-    /// The places of further alternatives, which the root module cannot state.
+    /// The locations of additional alternatives that cannot be expressed in the root module.
     pub omitted: Vec<Span>,
     /// Whether the definition lists other actions, and the occurrences are its remaining steps.
     pub is_remainder: bool,
@@ -36,10 +36,10 @@ pub struct NextAction {
 /// One alternative of the next-state relation, such as `\E m \in messages : Receive(m.to, m)`.
 #[derive(Clone, Debug)]
 pub struct Occurrence {
-    /// The parts around the step, from the outermost to the innermost. A quantified name that is an
-    /// argument has the name of the parameter.
+    /// The parts around the step, from the outermost to the innermost. A quantified name that is
+    /// passed as an argument takes the parameter's name.
     pub context: Vec<Context>,
-    /// The call of the action, or a step without a name.
+    /// The call to the action, or an unnamed step.
     pub step: ast::Expr,
     /// The value of each parameter.
     pub arguments: Vec<ast::Expr>,
@@ -67,7 +67,7 @@ pub enum Context {
     },
 }
 
-/// The name for steps that stand directly in `[][...]_vars`.
+/// The name for steps that appear directly in `[][...]_vars`.
 const UNNAMED: &str = "Next";
 
 /// A parameter of an action, with its argument in one call.
@@ -170,7 +170,7 @@ impl<'t> Compiler<'t> {
         parameters
     }
 
-    /// Removes each parameter that does not get a plain value in all calls.
+    /// Removes parameters that do not receive a plain value in every call.
     fn keep_values(&mut self, calls: &mut [Vec<Parameter<'t>>]) {
         for position in (0..calls[0].len()).rev() {
             if !calls.iter().all(|call| self.is_value(&call[position])) {
@@ -186,7 +186,7 @@ impl<'t> Compiler<'t> {
             return parameter.param.arity == 0;
         };
 
-        // An action can prime a variable that it gets as an argument.
+        // An action can prime a variable that it receives as an argument.
         let is_variable = matches!(
             &*argument.expr.kind,
             ExprKind::Decl(decl) if self.tree.decl(*decl).variable
@@ -238,7 +238,8 @@ fn place(alternative: &Alternative<'_>) -> Span {
     }
 }
 
-/// Returns the names of the parameters. A quantified value that is an argument gets the same name.
+/// Returns the parameter names. A quantified value passed as an argument takes the parameter's
+/// name.
 fn name_parameters<'t>(writer: &mut Writer<'_, 't>, parameters: &[Parameter<'t>]) -> Vec<Rc<str>> {
     let mut names = Vec::new();
     for parameter in parameters {

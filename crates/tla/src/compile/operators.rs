@@ -1,4 +1,4 @@
-//! Compiles the operators of the language and of the standard modules.
+//! Compiles built-in and standard module operators.
 
 use std::rc::Rc;
 
@@ -18,7 +18,7 @@ use super::info::{Code, Info};
 use super::ir::{Expr, HigherExpr, Kind, Members, RegisterUpdate, Site, Test};
 use super::{Compiler, EnabledScope, Result};
 
-/// The operators of the language.
+/// Built-in operators.
 impl<'t> Compiler<'t> {
     #[inline(never)]
     pub(super) fn builtin_expr(
@@ -100,7 +100,7 @@ impl<'t> Compiler<'t> {
         Ok(self.code(Kind::Enabled(Box::new(action), substituted), info, span))
     }
 
-    /// Compiles an operator of the language whose operands are already compiled.
+    /// Compiles a built-in operator whose operands are already compiled.
     pub(super) fn builtin(
         &mut self,
         builtin: Builtin,
@@ -212,7 +212,7 @@ impl Compiler<'_> {
         sets.into_iter().map(|set| self.test(set, site)).collect()
     }
 
-    /// Compiles the test whether the value in a new slot is an element of `set`.
+    /// Compiles a test for whether the value in a new slot is an element of `set`.
     fn test(&mut self, set: Expr, site: Site) -> Test {
         let slot = self.frame.slot();
         let element = Expr {
@@ -236,9 +236,9 @@ fn has_filter(set: &Expr) -> bool {
     }
 }
 
-/// The operators of the standard modules.
+/// Standard module operators.
 impl<'t> Compiler<'t> {
-    /// Compiles an operator of a standard module.
+    /// Compiles a standard module operator.
     pub(super) fn native(
         &mut self,
         native: &'static Native,
@@ -262,7 +262,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Compiles arguments that are always evaluated, and returns their common dependencies.
+    /// Compiles arguments that are always evaluated, and returns their combined dependencies.
     fn strict_args(&mut self, args: &[Rc<Binding<'t>>], span: Span) -> Result<(Vec<Expr>, Info)> {
         let mut info = Info::leaf();
         let mut codes = Vec::with_capacity(args.len());
@@ -305,7 +305,7 @@ impl<'t> Compiler<'t> {
                 self.update_register(key, default, Some((slot, new)), span)
             }
             (Special::AssertEq, [left, right]) => self.with_effect(left, right, Kind::Equal, span),
-            // Any error counts. The expected message is not compared.
+            // Any error is accepted. The expected message is not compared.
             (Special::AssertError, [_, failing]) => {
                 let failing = self.strict(failing, span)?;
                 Ok(self.opaque(Kind::Fails(Box::new(failing.expr)), failing.info, span))
@@ -427,7 +427,7 @@ impl<'t> Compiler<'t> {
 }
 
 /// Returns the code of a native operator whose arguments are all evaluated. Returns `None` if the
-/// number of arguments does not fit.
+/// number of arguments does not match.
 fn strict_kind(native: &'static Native, form: Form, args: Vec<Expr>) -> Option<Kind> {
     if let Form::Strict(function) = form {
         return Some(Kind::Strict(native.name, function, args.into_boxed_slice()));

@@ -1,4 +1,4 @@
-//! Compiles actions with an output: a variable that holds the result of a step and is no part of
+//! Compiles actions with an output: a variable that holds the result of a step and is not part of
 //! the state.
 
 use std::rc::Rc;
@@ -15,12 +15,12 @@ use super::{Compiler, Result};
 
 /// A variable for the results of actions, with its index.
 ///
-/// `UNCHANGED` says nothing about this variable, and actions must not read it without a prime.
+/// `UNCHANGED` does not constrain this variable, and actions must not read it without a prime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Output {
     /// The new value is an additional, last argument of the action.
     Given(usize),
-    /// The variable keeps its value, and all conjuncts that restrict its new value are left out.
+    /// The variable keeps its value, and all conjuncts that restrict its new value are omitted.
     Ignored(usize),
 }
 
@@ -29,7 +29,7 @@ pub enum Output {
 pub struct OutputAction {
     /// The compiled action.
     pub id: ActionId,
-    /// Whether the action may change other variables than the output.
+    /// Whether the action may change variables other than the output.
     pub changes_state: bool,
     /// Whether the compiled action uses the new value of the output. With [`Output::Ignored`], such
     /// an action is useless, because it would use the old value instead.
@@ -87,7 +87,7 @@ impl<'t> Compiler<'t> {
         self.enabled.is_none() && self.output.map(Output::variable) == Some(variable)
     }
 
-    /// Makes a condition an action. A condition that reads an ignored output becomes `TRUE`.
+    /// Turns a condition into an action. A condition that reads an ignored output becomes `TRUE`.
     pub(super) fn guard_of(&mut self, mut code: Code, span: Span) -> ActionCode {
         // Opaque code may claim to read all variables.
         if matches!(self.output, Some(Output::Ignored(_)))

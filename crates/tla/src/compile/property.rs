@@ -14,8 +14,8 @@ use super::info::Code;
 use super::ir::ExprId;
 use super::{Compiler, Result};
 
-/// The parts of all properties that can be checked for each state and step. Each has the name of
-/// its property.
+/// The parts of all properties that can be checked for each state and step. Each carries the name
+/// of its property.
 #[derive(Clone, Debug, Default)]
 pub struct Properties {
     /// `P`: a predicate that initial states must satisfy.
@@ -24,8 +24,8 @@ pub struct Properties {
     pub always: Vec<(Rc<str>, ExprId)>,
     /// `[][A]_v`: a condition that all steps must satisfy.
     pub steps: Vec<(Rc<str>, ExprId)>,
-    /// The state predicate `P` of formulas such as `<>P`, which every behaviour must satisfy at
-    /// some time. Trace specs say in this way that they have read the whole log.
+    /// The state predicate `P` of formulas such as `<>P`, which every behaviour must satisfy
+    /// eventually. Trace specs use this to state that they have read the whole log.
     pub eventually: Vec<(Rc<str>, ExprId)>,
     /// The other parts, which are about whole behaviours.
     pub liveness: Vec<Liveness>,
@@ -36,13 +36,13 @@ pub struct Properties {
 pub struct Liveness {
     /// The name of the property.
     pub name: Ident,
-    /// The place of the part.
+    /// The location of the part.
     pub span: Span,
     /// The formula, or the reason why it cannot be checked.
     pub formula: std::result::Result<Formula, Diagnostic>,
 }
 
-/// The kinds of parts of a property.
+/// The kinds of property part.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Initially,
@@ -148,7 +148,7 @@ impl<'t> Compiler<'t> {
             properties.eventually.push((name.name.clone(), goal));
         }
 
-        // An error is kept for later, because the user may skip liveness properties.
+        // Defer the error, because the user may skip liveness properties.
         let mut around = Surroundings {
             name: &name.name,
             fresh,
@@ -236,7 +236,7 @@ impl<'t> Compiler<'t> {
         Ok(())
     }
 
-    /// Compiles the state predicate that a liveness formula wants to become true: `P` in `<>P`,
+    /// Compiles the state predicate that a liveness formula requires to become true: `P` in `<>P`,
     /// `<>[]P` and `Q => [](TLCGet("queue") = 1 \/ P)`. Trace specs use the last form, because TLC
     /// checks it sooner.
     fn goal(&mut self, expr: &'t Expr, env: &Env<'t>) -> Option<Code> {
@@ -251,7 +251,7 @@ impl<'t> Compiler<'t> {
             if code.info.primed {
                 return None;
             }
-            // Leave out disjuncts such as `TLCGet("queue") = 1`.
+            // Omit disjuncts such as `TLCGet("queue") = 1`.
             if !code.info.varies {
                 goals.push(code);
             }
@@ -281,7 +281,7 @@ fn goal_parts(expr: &Expr) -> Option<&[Expr]> {
 
 fn bare_action(name: &Ident, part: &Expr) -> Diagnostic {
     let message = format!(
-        "the property `{}` contains an action outside of [][A]_v",
+        "the property `{}` contains an action outside [][A]_v",
         name.name
     );
     let error = Diagnostic::new(part.span, message).label(name.span, "the property");

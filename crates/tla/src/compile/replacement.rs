@@ -23,7 +23,7 @@ impl<'t> Compiler<'t> {
             .scoped_replacement(id, span)
             .or_else(|| self.replacement(id, &env));
 
-        // The loop ends, because configurations with a cycle of replacements are rejected.
+        // The loop terminates because configurations with cyclic replacements are rejected.
         loop {
             match replacement {
                 Some(Replacement::Value(value)) => return Meaning::Value(value.clone()),

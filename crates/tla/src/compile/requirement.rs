@@ -11,16 +11,16 @@ use super::expr::release_bindings;
 use super::formula::{Formula, Surroundings};
 use super::{Compiler, Result};
 
-/// A temporal formula that each behaviour must satisfy.
+/// A temporal formula that every behaviour must satisfy.
 ///
 /// `\A i \in {1, 2} : WF_vars(Send(i)) /\ WF_vars(Commit(i))` has four requirements.
 #[derive(Clone, Debug)]
 pub struct Requirement {
     /// The name of the property or of the specification that contains the formula.
     pub name: Rc<str>,
-    /// The place of the formula.
+    /// The location of the formula.
     pub span: Span,
-    /// The place of the action, if the formula is a fairness condition.
+    /// The location of the action, if the formula is a fairness condition.
     pub fair_action: Option<Span>,
     /// The names that `\A` binds around the formula, with their values.
     pub arguments: Vec<(Rc<str>, Value)>,
@@ -32,7 +32,7 @@ pub struct Requirement {
 struct Collector<'c, 't> {
     around: Surroundings<'c, 't>,
     arguments: Vec<(Rc<str>, Value)>,
-    /// Whether `[]` stands before the current part.
+    /// Whether `[]` precedes the current part.
     is_always: bool,
     found: Vec<Requirement>,
 }

@@ -1,7 +1,7 @@
 //! Converts an expression of any module to a syntax tree with the same meaning in the root module.
 //!
 //! Parameters, `LET` definitions and the constants and variables of instances are replaced by their
-//! expressions. An operator gets the name that the root module uses for it, such as `I!Op`. If the
+//! expressions. An operator takes the name that the root module uses for it, such as `I!Op`. If the
 //! root module has no name for an operator, the body of the operator replaces the call.
 
 use std::rc::Rc;
@@ -28,22 +28,22 @@ const MAX_EXPRESSIONS: usize = 20_000;
 /// The maximum depth of a tree. The parser must accept its text.
 const MAX_DEPTH: u32 = 150;
 
-/// A place in no file. A replacement for the references of one module does not apply there.
+/// A location outside any file, where module-scoped replacements do not apply.
 const NO_FILE: Span = Span {
     file: FileId(u32::MAX),
     start: 0,
     end: 0,
 };
 
-/// Writes syntax trees. Each method returns `None` if the root module cannot state the expression,
-/// for example because the expression applies a recursive operator of a `LET`.
+/// Writes syntax trees. Each method returns `None` if the root module cannot express the input, for
+/// example because it applies a recursive `LET` operator.
 pub(super) struct Writer<'c, 't> {
     pub compiler: &'c mut Compiler<'t>,
     /// The names of the bound values.
     names: Map<SlotId, Rc<str>>,
-    /// The names that are in use. TLA+ does not allow an inner name to hide an outer name.
+    /// The names that are in use. TLA+ does not allow shadowing.
     taken: Vec<Rc<str>>,
-    /// The slot for which `@` stands at the current place.
+    /// The slot that `@` currently refers to.
     at: Option<SlotId>,
     fresh: Vec<Rc<Binding<'t>>>,
     expressions: usize,
@@ -79,7 +79,7 @@ impl<'c, 't> Writer<'c, 't> {
         }
     }
 
-    /// Takes a name that is not in use. It is `wanted`, followed by underscores if necessary.
+    /// Reserves an unused name: `wanted`, followed by underscores if necessary.
     pub fn take_name(&mut self, wanted: &str) -> Rc<str> {
         let mut name = wanted.to_owned();
         while self.compiler.tree.entity(&name).is_some()
@@ -247,7 +247,7 @@ impl<'t> Writer<'_, 't> {
         self.call_bound(&binding, args)
     }
 
-    /// Writes a call of a definition. `env` contains the instances that lead to the definition.
+    /// Writes a call to a definition. `env` contains the instances that lead to the definition.
     pub fn definition(
         &mut self,
         def: DefId,
@@ -401,7 +401,7 @@ impl<'t> Writer<'_, 't> {
     }
 
     /// Checks whether an instance replaces a variable by something other than a variable. `ENABLED`
-    /// then has another meaning outside of the instance.
+    /// then has a different meaning outside the instance.
     fn substitutes_expressions(&self, env: &Env<'t>) -> bool {
         let tree = self.compiler.tree;
         let is_variable = |arg: &Arg| {
@@ -564,7 +564,7 @@ impl<'t> Writer<'_, 't> {
     }
 }
 
-/// Returns the instances that lead to a place, outermost first.
+/// Returns the instances that lead to a location, outermost first.
 pub(super) fn substitutions<'t>(env: &Env<'t>) -> Vec<Rc<Substitution<'t>>> {
     let mut all = Vec::new();
     let mut next = env.instance.clone();
@@ -577,7 +577,7 @@ pub(super) fn substitutions<'t>(env: &Env<'t>) -> Vec<Rc<Substitution<'t>>> {
     all
 }
 
-/// Checks whether the same instances lead to two places. Their arguments may differ.
+/// Checks whether the same instances lead to two locations. Their arguments may differ.
 pub(super) fn same_instances(left: &Env<'_>, right: &Env<'_>) -> bool {
     let left = substitutions(left).into_iter().map(|step| step.instance);
     let right = substitutions(right).into_iter().map(|step| step.instance);

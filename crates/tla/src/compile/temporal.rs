@@ -1,4 +1,4 @@
-//! Takes temporal formulas apart: finds out which expressions are temporal, and expands names and
+//! Decomposes temporal formulas: identifies temporal expressions, and expands names and
 //! quantifiers.
 
 use std::rc::Rc;
@@ -22,7 +22,7 @@ const MAX_INSTANCES: usize = 10_000;
 impl<'t> Compiler<'t> {
     /// Checks whether an expression contains temporal operators.
     pub(super) fn is_temporal(&mut self, expr: &'t Expr, env: &Env<'t>) -> bool {
-        // A wrong "no" is safe: compiling the expression then reports an error.
+        // A false negative is safe: compiling the expression then reports an error.
         self.analyse(false, |compiler| compiler.has_temporal_operator(expr, env))
     }
 
@@ -65,8 +65,8 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Checks whether the body of an operator contains temporal operators. Its arguments do not
-    /// count.
+    /// Checks whether the body of an operator contains temporal operators. Its arguments are
+    /// ignored.
     fn is_temporal_operator(&mut self, callee: &'t Callee, env: &Env<'t>, span: Span) -> bool {
         match callee {
             Callee::Def(id, path) => {
@@ -161,7 +161,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Returns the environments of the body of a quantifier, one for each combination of elements.
+    /// Returns the environments for a quantifier's body, one for each combination of elements.
     /// Returns `None` if a set depends on the state.
     ///
     /// # Errors

@@ -87,7 +87,7 @@ impl<'r> Machine<'r> {
         self.conjuncts_after(parts, false, next)
     }
 
-    /// Runs conjuncts, and undoes their assignments. `later` says whether other conjuncts came
+    /// Runs conjuncts, and undoes their assignments. `later` indicates whether other conjuncts came
     /// before them.
     fn conjuncts_after(
         &mut self,
@@ -179,7 +179,7 @@ impl<'r> Machine<'r> {
         Ok(!more?)
     }
 
-    /// Undoes the assignments after the first `mark` ones.
+    /// Undoes all but the first `mark` assignments.
     fn undo(&mut self, mark: usize) {
         while self.trail.len() > mark
             && let Some(var) = self.trail.pop()
@@ -189,8 +189,8 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Runs `x' = e`: assigns the variable, or compares the value if the variable is assigned
-    /// already.
+    /// Runs `x' = e`: assigns the variable, or compares the value if the variable is already
+    /// assigned.
     #[inline]
     fn assign_variable(&mut self, var: VarId, expr: &'r Expr) -> Eval<bool> {
         let value = self.eval(expr)?;
@@ -236,8 +236,8 @@ impl<'r> Machine<'r> {
         Ok(true)
     }
 
-    /// Runs `x' \in S`: assigns each element in turn, or tests the value if the variable is
-    /// assigned already.
+    /// Runs `x' \in S`: assigns each element in turn, or tests the value if the variable is already
+    /// assigned.
     fn assign_in(&mut self, var: VarId, set: &'r Expr, next: Continuation<'_, 'r>) -> Eval<bool> {
         if let Some(known) = self.assigned(var).cloned() {
             let found = self
@@ -266,7 +266,7 @@ impl<'r> Machine<'r> {
         Ok(true)
     }
 
-    /// Runs a recursive operator. The continuation runs in the frame of the caller.
+    /// Runs a recursive operator. The continuation runs in the caller's frame.
     fn run_unit(
         &mut self,
         call: &'r CallExpr,
@@ -362,7 +362,8 @@ impl<'r> Machine<'r> {
         body: &'r Action,
         next: Continuation<'_, 'r>,
     ) -> Eval<bool> {
-        // An empty set prevents this action. In other expressions, it is no false condition.
+        // An empty set disables this action. In other expressions, it does not count as a false
+        // condition.
         if self.explanation.is_some() {
             for binder in binders.iter().rev() {
                 if self.elements(&binder.set)?.len() == 0 {
@@ -386,8 +387,8 @@ impl<'r> Machine<'r> {
         self.all_from(binders, &sets, (0, count), body, next)
     }
 
-    /// Runs the conjunction for the combinations of elements from number `index` on. The first name
-    /// changes fastest, as in TLC.
+    /// Runs the conjunction for the combinations of elements starting at `index`. The first name
+    /// varies fastest, as in TLC.
     fn all_from(
         &mut self,
         binders: &'r [Binder],
@@ -439,7 +440,7 @@ impl<'r> Machine<'r> {
     }
 }
 
-/// The composition of actions.
+/// Action composition.
 impl<'r> Machine<'r> {
     /// Runs `A \cdot B`: each step of `B` from each state that `A` leads to.
     #[inline(never)]
@@ -479,8 +480,8 @@ impl<'r> Machine<'r> {
         Ok(true)
     }
 
-    /// Returns the state after the first action. Variables that it leaves open keep their values,
-    /// unless the second action reads them.
+    /// Returns the state after the first action. Variables that it leaves unassigned keep their
+    /// values, unless the second action reads them.
     fn intermediate_state(
         &self,
         values: Vec<Option<Value>>,
@@ -506,7 +507,7 @@ impl<'r> Machine<'r> {
         Ok(state)
     }
 
-    /// Assigns the given values. Returns false if a variable already has another value.
+    /// Assigns the given values. Returns false if a variable already has a different value.
     fn assign_all(&mut self, values: Vec<Option<Value>>, site: Site) -> Eval<bool> {
         for (var, value) in values.into_iter().enumerate() {
             if let Some(value) = value

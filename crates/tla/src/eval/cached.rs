@@ -1,9 +1,9 @@
 //! Caches the values of arguments, `LET` definitions and recursive functions.
 //!
 //! In `F(c) == x' \in 1..3 /\ c`, the argument `x' = 2` has a value for each value of `x'`. The
-//! compiler sees this if it inlines `F`. But all calls of a recursive operator share one body. So
-//! the machine records which values have read a primed variable. These values expire when an action
-//! undoes an assignment, and at the start and the end of `ENABLED`.
+//! compiler sees this if it inlines `F`, but all calls to a recursive operator share one body. The
+//! machine therefore records which values have read a primed variable. These values expire when an
+//! action undoes an assignment, and at the start and the end of `ENABLED`.
 
 use std::rc::Rc;
 
@@ -16,7 +16,7 @@ use super::{Eval, Machine};
 /// A value that may expire.
 pub(crate) struct Cached {
     pub value: Value,
-    /// The [`Machine::next_version`] for which the value is right. `None` if the value does not
+    /// The [`Machine::next_version`] for which the value is valid. `None` if the value does not
     /// depend on primed variables.
     version: Option<u64>,
 }
@@ -30,7 +30,7 @@ pub(crate) struct Expiring {
 }
 
 impl Cached {
-    /// Returns the slot that keeps this value of a delayed expression.
+    /// Returns the slot that caches this value of a delayed expression.
     #[inline]
     pub fn into_slot(self, lazy: LazyId, base: u32) -> Slot {
         if self.version.is_none() {
@@ -65,13 +65,13 @@ impl Machine<'_> {
             if version != self.next_version {
                 return None;
             }
-            // A value that is computed from this value must expire, too.
+            // Anything computed from this value must also expire.
             self.has_read_next.set(true);
         }
         Some(cached.value.clone())
     }
 
-    /// Returns the value of a delayed expression, and keeps the value in a slot.
+    /// Returns the value of a delayed expression, and caches the value in a slot.
     #[inline(never)]
     pub(super) fn force(
         &mut self,

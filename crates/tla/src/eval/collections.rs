@@ -11,7 +11,7 @@ use super::frames::{Elements, Slot, ValueRef};
 use super::{Eval, Machine};
 
 /// The maximum number of elements that a bound name can range over. It is higher than the limit for
-/// sets that are kept.
+/// stored sets.
 const MAX_ENUMERATED: usize = 10_000_000;
 
 /// The maximum number of elements for which memory is reserved in advance.
@@ -66,8 +66,8 @@ impl<'r> Machine<'r> {
     }
 
     /// Checks whether a condition is false. An error counts as true, because the condition is
-    /// evaluated too early. So does every condition while a reason is searched, which the body of
-    /// the quantifier shows in more detail.
+    /// evaluated speculatively. While searching for an explanation, every condition counts as true,
+    /// because the quantifier's body provides more detail.
     fn is_false(&mut self, condition: &'r Expr) -> bool {
         if self.explanation.is_some() {
             return false;
@@ -134,10 +134,10 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Calls `visit` for each combination of elements until it returns false. Returns false in this
-    /// case.
+    /// Calls `visit` for each combination of elements until it returns false, in which case this
+    /// function also returns false.
     ///
-    /// The first name changes fastest, as in TLC.
+    /// The first name varies fastest, as in TLC.
     #[inline]
     pub fn for_each_binding(
         &mut self,
@@ -395,11 +395,11 @@ impl<'r> Machine<'r> {
         if len <= NORMAL_LIMIT {
             return Ok(());
         }
-        let message = format!("{what} would have {len} elements; {NORMAL_LIMIT} are allowed");
+        let message = format!("{what} would have {len} elements; the limit is {NORMAL_LIMIT}");
         Err(self.error(site, message))
     }
 
-    /// Fails if a value with `len` elements cannot have another one. TLC has the same limit.
+    /// Fails if a value with `len` elements cannot grow any further. TLC has the same limit.
     #[inline]
     pub fn check_room(&self, what: &str, len: usize, site: Site) -> Eval<()> {
         if len < NORMAL_LIMIT {
@@ -449,7 +449,7 @@ impl<'r> Machine<'r> {
             Ok(true)
         })?;
 
-        // The first name changes fastest, which is not the order of the tuples in a set.
+        // The first name varies fastest, which is not the order of the tuples in a set.
         entries.sort_by(|(left, _), (right, _)| left.cmp(right));
         let (keys, values): (Vec<Value>, Vec<Value>) = entries.into_iter().unzip();
         Ok(Value::function(Set::from_sorted(keys), values))

@@ -22,17 +22,17 @@ const MAX_VISITED: usize = 100;
 /// are then those of `term[i]` and `up[i]`.
 #[derive(Clone, Debug)]
 pub struct Culprit {
-    /// The place of the false part.
+    /// The location of the false part.
     pub span: Span,
     /// The names of the surrounding quantifiers, with the first values for which the part is false.
     pub bound: Vec<(Rc<str>, Value)>,
-    /// The source texts and the values of the operands, also those of the premises of the part.
+    /// The source text and value of each operand, including those in the part's premises.
     pub values: Vec<(String, Value)>,
     /// Whether the part may read more of the state than `values` shows.
     pub is_partial: bool,
 }
 
-/// A [`Culprit`] without its source texts.
+/// A [`Culprit`] without its source text.
 #[derive(Default)]
 pub(super) struct CulpritSites {
     site: Site,
@@ -48,7 +48,7 @@ impl CulpritSites {
 
         let mut values: Vec<(String, Value)> = Vec::new();
         for (site, value) in self.values {
-            // An operand that the compiler has added has the place of the whole part.
+            // A compiler-generated operand carries the location of the whole part.
             let place = spec.span_of(site);
             if place == span {
                 continue;
@@ -77,7 +77,7 @@ impl<'r> Machine<'r> {
     /// Finds the culprit of a false formula. Returns `None` if an evaluation fails.
     #[cold]
     pub(super) fn find_culprit(&mut self, formula: &'r Expr) -> Option<CulpritSites> {
-        // The search must not use up the steps of the evaluation that it explains.
+        // The search must not use up the step budget of the evaluation that it explains.
         let steps = (self.steps, self.reserve);
         let found = self.attempt(|machine| machine.descend(formula));
         (self.steps, self.reserve) = steps;

@@ -1,12 +1,12 @@
 //! Evaluates large disjunctions, such as a next-state relation, for a step whose states are both
 //! known.
 //!
-//! One disjunct is usually true, and some of those before it take long, because they try many
-//! combinations of values. So each disjunct first gets few evaluation steps, and more of them only
-//! if no other disjunct is true. In later rounds, the elements of a small set are disjuncts of
-//! `\E`. A quantifier over a large set tries its elements from both ends, because the interesting
-//! positions of a log are at its start and its end. The disjuncts that were true for the last steps
-//! come first, because steps of the same kind follow each other.
+//! Usually one disjunct is true, but earlier ones may be slow because they try many combinations of
+//! values. Each disjunct therefore starts with a small step budget, which grows only if no other
+//! disjunct is true. In later rounds, an `\E` over a small set is split into one disjunct per
+//! element. A quantifier over a large set tries elements from both ends, because the interesting
+//! positions in a log are at its start and end. Recently true disjuncts are tried first, because
+//! steps of the same kind are consecutive.
 
 use crate::compile::ir::{Bind, Binder, Expr, Kind, Site};
 use crate::value::Value;
@@ -14,26 +14,26 @@ use crate::value::Value;
 use super::frames::{Elements, combinations};
 use super::{Eval, Machine};
 
-/// The number of evaluation steps that each disjunct gets in the first round.
+/// Each disjunct's step budget in the first round.
 const FIRST_ROUND: u64 = 500;
 
-/// The factor by which the number grows in each further round.
+/// The factor by which the budget grows in each round.
 const GROWTH: u64 = 8;
 
-/// The largest number of elements for which a quantifier becomes several disjuncts.
+/// The maximum number of elements for which a quantifier becomes several disjuncts.
 const MAX_SPLIT: usize = 100;
 
 /// One disjunct, with the names that quantifiers bind.
 struct Disjunct<'r> {
-    /// The place of the whole disjunct in the code.
+    /// The location of the whole disjunct in the code.
     origin: Site,
     bound: Vec<(&'r Binder, Value)>,
     expr: &'r Expr,
 }
 
 impl<'r> Machine<'r> {
-    /// Returns the value of a predicate. An error in a disjunct counts only if no other disjunct is
-    /// true.
+    /// Returns the value of a predicate. An error in a disjunct is reported only if no other
+    /// disjunct is true.
     pub(super) fn holds_for_step(&mut self, expr: &'r Expr) -> Eval<bool> {
         let mut open = Vec::new();
         self.add_disjuncts(expr, None, &[], &mut open);
@@ -61,7 +61,7 @@ impl<'r> Machine<'r> {
             budget = budget.saturating_mul(GROWTH);
         }
 
-        // The remaining disjuncts get all steps that are left.
+        // The remaining disjuncts may use the rest of the step budget.
         let mut error = None;
         for disjunct in open {
             let depth = self.depth;
@@ -84,7 +84,7 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Returns the number of other disjuncts that were true since this disjunct was true.
+    /// Returns the number of other disjuncts that have been true since this one last was.
     fn age(&self, disjunct: &Disjunct<'r>) -> usize {
         let mut recent = self.true_disjuncts.iter().rev();
         recent
@@ -92,7 +92,7 @@ impl<'r> Machine<'r> {
             .unwrap_or(usize::MAX)
     }
 
-    /// Evaluates a disjunct with a limited number of steps. Returns `None` if they are not enough.
+    /// Evaluates a disjunct within a step budget. Returns `None` if the budget runs out.
     fn holds_soon(&mut self, disjunct: &Disjunct<'r>, budget: u64) -> Option<Eval<bool>> {
         let steps = self.steps;
         let reserve = self.reserve;
@@ -105,7 +105,7 @@ impl<'r> Machine<'r> {
         let result = self.holds(disjunct);
         let is_exhausted = self.steps == 0 && result.is_err();
 
-        // The steps of this attempt also count for the whole evaluation.
+        // The steps of this attempt also count towards the whole evaluation.
         self.steps = steps.saturating_sub(budget - self.steps);
         self.reserve = reserve;
         self.seeks_witness = false;
@@ -143,12 +143,12 @@ impl<'r> Machine<'r> {
                     self.add_disjuncts(part, origin, bound, out);
                 }
             }
-            // Values that depend on bound names cannot be kept for several disjuncts.
+            // Values that depend on bound names cannot be cached for several disjuncts.
             Kind::Let(slots, body) if bound.is_empty() && matches!(body.kind, Kind::Or(_)) => {
                 self.clear_slots(slots);
                 self.add_disjuncts(body, origin, bound, out);
             }
-            // A disjunct that is known to be false is left out.
+            // A disjunct that is known to be false is omitted.
             _ if self.is_refuted(expr) => {}
             _ => out.push(Disjunct {
                 origin: origin.unwrap_or(expr.site),
@@ -193,8 +193,8 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Checks whether a conjunct says `UNCHANGED` about a variable that has changed. No expression
-    /// is evaluated for this.
+    /// Checks, without evaluating any expression, whether a conjunct applies `UNCHANGED` to a
+    /// variable that has changed.
     fn is_refuted(&self, expr: &Expr) -> bool {
         match &expr.kind {
             Kind::And(parts) => parts.iter().any(|part| self.is_refuted(part)),

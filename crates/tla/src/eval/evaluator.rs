@@ -60,7 +60,7 @@ struct ActionRun<'c> {
     action: ActionId,
     state: &'c [Value],
     args: &'c [Value],
-    /// Whether to search for the condition that prevents the action.
+    /// Whether to search for the condition that disables the action.
     explain: bool,
 }
 
@@ -70,7 +70,7 @@ impl Evaluator {
         Evaluator::with_limits(spec, Limits::default())
     }
 
-    /// Creates an evaluator with other limits for each evaluation.
+    /// Creates an evaluator with custom per-evaluation limits.
     pub fn with_limits(spec: &Spec, limits: Limits) -> Evaluator {
         let variables = spec.variables().len();
         let scratch = Scratch {
@@ -85,7 +85,7 @@ impl Evaluator {
         }
     }
 
-    /// Returns the number of [steps](Limits::steps) that all evaluations of actions have taken.
+    /// Returns the number of [steps](Limits::steps) spent evaluating actions so far.
     pub fn action_steps(&self) -> u64 {
         self.action_steps
     }
@@ -103,12 +103,12 @@ impl Evaluator {
         self.scratch.registers.set_progress(progress);
     }
 
-    /// Sets a callback that can stop long evaluations. They then fail with an error.
+    /// Sets a callback that can stop long evaluations, which then fail with an error.
     pub fn interrupt_by(&mut self, interrupt: Interrupt) {
         self.scratch.interrupt = Some(interrupt);
     }
 
-    /// Returns the registers of `TLCSet`. Clones share their values.
+    /// Returns the `TLCSet` registers. Clones share their values.
     pub(crate) fn registers(&self) -> Registers {
         self.scratch.registers.clone()
     }
@@ -162,7 +162,7 @@ impl Evaluator {
         self.run(spec, &run, &mut |_, state| visit(state)).map(drop)
     }
 
-    /// Adds all successors of a state by one action to `out`, without duplicates.
+    /// Adds all successors of a state under one action to `out`, without duplicates.
     ///
     /// # Errors
     ///
@@ -241,10 +241,10 @@ impl Evaluator {
         self.run(spec, &run, visit).map(drop)
     }
 
-    /// Finds out why an action with these arguments is not possible in a state.
+    /// Finds out why an action with these arguments is disabled in a state.
     ///
     /// Returns the false condition that was reached after the most true ones, or `None` if the
-    /// action is possible.
+    /// action is enabled.
     ///
     /// # Errors
     ///
@@ -277,9 +277,9 @@ impl Evaluator {
 
     /// Evaluates the conditions of an action in a state, in all parts of its disjunctions.
     ///
-    /// Returns the place of each condition that was evaluated, and whether it was false for any
+    /// Returns the location of each condition that was evaluated, and whether it was false for any
     /// values of the bound names. A condition is not evaluated if one before it is false. The
-    /// places are those of [`Spec::conjuncts`].
+    /// locations match [`Spec::conjuncts`].
     ///
     /// # Errors
     ///
@@ -496,7 +496,7 @@ fn without_place(message: &str) -> EvalError {
 }
 
 impl Machine<'_> {
-    /// Returns the state that the assigned variables form.
+    /// Builds a state from the assigned variables.
     fn successor(&self, action: &Rc<str>, span: Span) -> Eval<State> {
         let unassigned = self
             .next

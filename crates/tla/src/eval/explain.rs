@@ -1,4 +1,4 @@
-//! Finds the condition that prevents an action, and the values that explain it.
+//! Finds the condition that disables an action, and the values that explain it.
 
 use std::collections::BTreeMap;
 
@@ -27,20 +27,19 @@ const LEFT_AND_RIGHT: [&str; 2] = ["the left side has", "the right side has"];
 /// The labels for two values of a primed variable.
 const FIRST_AND_SECOND: [&str; 2] = ["an earlier condition has", "this condition has"];
 
-/// The condition that prevents an action.
+/// The condition that disables an action.
 ///
 /// An action usually has several conjuncts. This is the false one that was reached after the most
 /// true ones.
 #[derive(Clone, Debug)]
 pub struct FailedCondition {
-    /// The place of the condition.
+    /// The location of the condition.
     pub span: Span,
     /// The source text of the condition.
     pub text: String,
     /// The number of conjuncts that were true before this one.
     pub progress: usize,
-    /// The source texts and the values of the subexpressions that explain why the condition is
-    /// false.
+    /// The source text and values of the subexpressions that explain why the condition is false.
     pub values: Vec<(String, Value)>,
     /// The two values that should be equal, if the condition is an equation.
     pub compared: Option<Comparison>,
@@ -48,10 +47,10 @@ pub struct FailedCondition {
     pub culprit: Option<Culprit>,
 }
 
-/// The search for the condition that prevents an action.
+/// The search for the condition that disables an action.
 #[derive(Default)]
 pub(crate) struct Explanation {
-    /// The number of arguments of the action.
+    /// The action's argument count.
     arguments: usize,
     /// The conditions that were evaluated, by the number of their [`Site`], and whether each was
     /// ever false.
@@ -64,7 +63,7 @@ pub(crate) struct Explanation {
     culprit: Option<CulpritSites>,
 }
 
-/// A part of a condition: its place, and the variable if the part is a primed variable.
+/// A part of a condition: its location, and the variable if the part is a primed variable.
 type Part = (Site, Option<VarId>);
 
 /// The two sides of an equation, each with a label and its value.
@@ -83,7 +82,7 @@ impl Explanation {
         }
     }
 
-    /// Returns the place of each condition that was evaluated, and whether it was ever false.
+    /// Returns the location of each condition that was evaluated, and whether it was ever false.
     pub(super) fn into_evaluated(self, spec: &Spec) -> Vec<(Span, bool)> {
         self.evaluated
             .into_iter()
@@ -106,7 +105,7 @@ impl Explanation {
         }
     }
 
-    /// Looks up the source texts.
+    /// Looks up the source text.
     pub(super) fn into_condition(self, spec: &Spec, action: ActionId) -> FailedCondition {
         let Some((site, progress)) = self.condition else {
             let (span, name) = spec.action_place(action);
@@ -124,8 +123,8 @@ impl Explanation {
         let span = spec.span_of(site);
         let mut values: Vec<(String, Value)> = Vec::new();
         for (part, value) in self.values {
-            // An argument can have the place of the whole condition. Its value would look like that
-            // of the condition.
+            // An argument can share the whole condition's location, in which case its value would
+            // be mistaken for the condition's.
             if part.0 != site && part.1.is_none() && spec.span_of(part.0) == span {
                 continue;
             }
@@ -168,7 +167,7 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Records a false conjunct. It explains why the action is not possible, unless another one was
+    /// Records a false conjunct. It explains why the action is disabled, unless another one was
     /// reached after more true conjuncts.
     #[cold]
     pub(super) fn explain_conjunct(&mut self, conjunct: &'r Action) {
@@ -178,7 +177,7 @@ impl<'r> Machine<'r> {
             return;
         };
 
-        // `more` counts the true conjuncts inside of a guard that come before the false one.
+        // `more` counts the true conjuncts inside a guard that come before the false one.
         let (site, expr, more) = match conjunct {
             Action::Guard(guard) => {
                 let (expr, more) = self.find_false_conjunct(guard, &mut explanation);
@@ -217,7 +216,8 @@ impl<'r> Machine<'r> {
         let Some(mut explanation) = self.explanation.take() else {
             return;
         };
-        // Show the set as the spec has it, without the early conditions that the compiler added.
+        // Show the set as written in the spec, without the early conditions that the compiler
+        // added.
         let set = if let Kind::When(pair) = &set.kind {
             &pair[1]
         } else {
@@ -281,7 +281,7 @@ impl<'r> Machine<'r> {
         expr: Option<&'r Expr>,
         arguments: usize,
     ) -> Option<Sides> {
-        // A recursive operator has slots of its own, which are not the arguments of the action.
+        // A recursive operator has its own slots, which are not the action's arguments.
         let is_outermost = self.base == 0;
         let is_event = |expr: &Expr| is_outermost && is_from_arguments(expr, arguments);
 
@@ -389,8 +389,7 @@ impl<'r> Machine<'r> {
     }
 }
 
-/// Checks whether an expression depends on the state. Names of a `LET` and calls are assumed to do
-/// so.
+/// Checks whether an expression depends on the state. `LET` names and calls are assumed to do so.
 fn depends_on_state(expr: &Expr) -> bool {
     let may_depend = matches!(
         expr.kind,

@@ -51,7 +51,7 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Evaluates the kinds of expressions that are less common.
+    /// Evaluates the less common expression kinds.
     #[inline(never)]
     fn eval_other(&mut self, expr: &'r Expr) -> Eval<Value> {
         let site = expr.site;
@@ -71,8 +71,8 @@ impl<'r> Machine<'r> {
                 }
             }
             Kind::SetEnum(items) => self.set_enum(items, site),
-            // Quantifiers use `elements`. Only an explanation needs the set as a value, whatever
-            // the condition is.
+            // Quantifiers use `elements`. Only an explanation needs the set as a value, regardless
+            // of the condition.
             Kind::When(pair) => self.eval(&pair[1]),
             Kind::FunctionSet(pair) => self.function_set(pair, site),
             Kind::RecordSet(shape, sets) => self.record_set(shape, sets, site),
@@ -85,7 +85,7 @@ impl<'r> Machine<'r> {
             Kind::Memo(slot, hops, arg) => self.memo(*slot, *hops, arg, site),
             Kind::Strict(name, function, args) => self.strict(name, *function, args, site),
             Kind::Late(value, code) => self.late(value, code),
-            // Only the fast evaluator keeps shared values.
+            // Only the fast evaluator caches shared values.
             Kind::Shared(_, code) => self.eval(code),
             Kind::Input(name, function, args) => self.input(name, *function, args, site),
             Kind::Select(select) => self.select(select, site),
@@ -237,7 +237,7 @@ impl<'r> Machine<'r> {
         value
     }
 
-    /// Returns the value of a parameter of a unit.
+    /// Returns the value of a unit parameter.
     fn eval_param(&mut self, slot: SlotId, site: Site) -> Eval<Value> {
         match self.slot(slot) {
             Slot::Value(value) => Ok(value.clone()),
@@ -320,7 +320,7 @@ impl<'r> Machine<'r> {
         let mut at = match &path.root.kind {
             Kind::Const(value) => ValueRef::Ref(value),
             Kind::Var(var) => ValueRef::Ref(self.variable(*var, path.root.site)?),
-            // `peek_path` avoids a clone of the root and of each value on the way.
+            // `peek_path` avoids cloning the root and the intermediate values.
             _ => match self.peek_path(path) {
                 Some(value) => return Ok(ValueRef::Own(value.clone())),
                 None => self.eval_ref(&path.root)?,
@@ -433,7 +433,8 @@ impl<'r> Machine<'r> {
     }
 }
 
-/// Returns a field of a record. `hint` is the position of the field in the last record.
+/// Returns a field of a record. `hint` is the position of the field in the most recently accessed
+/// record.
 #[inline]
 fn field_near<'v>(value: &'v Value, name: &Symbol, hint: &Cell<usize>) -> Option<&'v Value> {
     let Value::Record(record) = value else {
@@ -492,7 +493,7 @@ impl<'r> Machine<'r> {
         Ok(with_at(value, place, new))
     }
 
-    /// Returns the new value of a part. `rest` is the remaining path inside of this part.
+    /// Returns the new value of a part. `rest` is the remaining path inside this part.
     #[inline]
     fn replacement(&mut self, old: &Value, rest: &'r [Expr], update: &'r Update) -> Eval<Value> {
         if rest.is_empty() {
@@ -514,7 +515,7 @@ fn with_at(value: &Value, place: usize, new: Value) -> Value {
     }
 }
 
-/// The place of the part that `EXCEPT` replaces.
+/// The position of the part that `EXCEPT` replaces.
 enum Place {
     /// The part is at this position of the values.
     At(usize),

@@ -1,4 +1,4 @@
-//! Frames: the slots that hold arguments and bound names, calls of units, and recursive functions.
+//! Frames: the slots that hold arguments and bound names, unit calls, and recursive functions.
 
 use std::cell::RefCell;
 use std::ops::Deref;
@@ -25,9 +25,9 @@ pub(crate) enum Slot {
     Delayed(LazyId, u32),
     /// A value that depends on primed variables.
     Expiring(Rc<Expiring>),
-    /// A unit that was passed as an operator, and the frame that surrounds its definition.
+    /// A unit that was passed as an operator, and the frame that encloses its definition.
     Operator(UnitId, u32),
-    /// The frame that surrounds the definition of the current unit.
+    /// The frame that encloses the definition of the current unit.
     Link(u32),
     /// A recursive function that is being evaluated.
     Memo(Rc<Memo>),
@@ -44,20 +44,20 @@ pub(crate) enum Next {
     Value(Value),
 }
 
-/// A recursive function, with the values that are already known.
+/// A recursive function with its memoised values.
 pub(crate) struct Memo {
     pub domain: Value,
     /// The unit of the body.
     pub unit: UnitId,
-    /// The frame that surrounds the definition.
+    /// The frame that encloses the definition.
     pub link: u32,
-    /// The known values by argument.
+    /// The memoised values by argument.
     pub known: RefCell<Map<Value, Cached>>,
 }
 
 /// A value that is borrowed if it outlives the evaluation, and owned otherwise.
 pub(crate) enum ValueRef<'r> {
-    /// A value of the state or a constant of the code.
+    /// A value borrowed from the state or from a constant in the code.
     Ref(&'r Value),
     Own(Value),
 }
@@ -91,7 +91,7 @@ pub(crate) enum Elements<'r> {
     Ref(&'r Set),
     /// The elements of a new set.
     Own(Set),
-    /// The integers from the first to the second, both included.
+    /// An inclusive integer range.
     Interval(i64, i64),
 }
 
@@ -134,14 +134,14 @@ impl Elements<'_> {
     }
 }
 
-/// Returns the number of ways to take one element from each set, but at most `usize::MAX`.
+/// Returns the number of ways to take one element from each set, saturating at `usize::MAX`.
 pub(super) fn combinations(sets: &[Elements<'_>]) -> usize {
     sets.iter()
         .map(Elements::len)
         .fold(1, usize::saturating_mul)
 }
 
-/// Calls of units.
+/// Unit calls.
 impl<'r> Machine<'r> {
     pub fn call(&mut self, call: &'r CallExpr, site: Site) -> Eval<Value> {
         let link = self.outer_frame(call.hops);
@@ -168,7 +168,7 @@ impl<'r> Machine<'r> {
         &self.slots[self.outer_frame(hops) + slot as usize]
     }
 
-    /// Evaluates a unit in a new frame. `link` is the frame that surrounds its definition.
+    /// Evaluates a unit in a new frame. `link` is the frame that encloses its definition.
     fn call_unit(
         &mut self,
         id: UnitId,
@@ -223,7 +223,7 @@ impl<'r> Machine<'r> {
             .resize(frame + unit.frame.max(args.len() + 1), Slot::Empty);
         self.slots[frame] = Slot::Link(link as u32);
 
-        // `base` has not changed yet, so the arguments are evaluated in the frame of the caller.
+        // `base` has not changed yet, so the arguments are evaluated in the caller's frame.
         for (index, arg) in args.iter().enumerate() {
             self.slots[frame + 1 + index] = self.argument(arg, site)?;
         }
@@ -239,8 +239,8 @@ impl<'r> Machine<'r> {
                 let depth = self.depth;
                 let cached = self.track(|machine| machine.eval_delayed(*lazy, base, site));
                 self.depth = depth;
-                // An argument that fails is evaluated again when it is needed. Only then does the
-                // error count.
+                // An argument that fails is evaluated again when it is needed. Only then is the
+                // error reported.
                 Ok(match cached {
                     Ok(cached) => cached.into_slot(*lazy, base),
                     Err(_) => Slot::Delayed(*lazy, base),

@@ -157,7 +157,7 @@ impl<'r> Machine<'r> {
 
         let first = slice(first, from, to);
         let second = slice(second, from_other, to_other);
-        // For indices outside of a sequence, the caller evaluates `SubSeq` itself.
+        // For indices outside a sequence, the caller evaluates `SubSeq` itself.
         Ok(first.is_some() && first == second)
     }
 

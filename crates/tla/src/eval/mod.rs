@@ -2,8 +2,8 @@
 //!
 //! A `Machine` walks through the code of one expression or action in one state. It recurses, but
 //! the depth is limited. The compiler computes the height of each piece of code, and the machine
-//! adds these heights up at each call and each delayed expression. Rare cases are in functions of
-//! their own that are never inlined, so that one level of recursion needs little stack.
+//! adds these heights up at each call and each delayed expression. Rare cases are in separate,
+//! non-inlined functions, so that one level of recursion needs little stack space.
 
 mod action;
 mod cached;
@@ -38,8 +38,8 @@ pub use registers::SearchStats;
 /// Bounds on one evaluation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The maximum number of steps. Calls, delayed expressions and visited elements of sets count
-    /// as steps.
+    /// The maximum number of steps. Calls, delayed expressions and visited set elements count as
+    /// steps.
     pub steps: u64,
     /// The maximum depth of nested code, including calls. One level needs at most about 500 bytes
     /// of stack.
@@ -47,7 +47,7 @@ pub struct Limits {
 }
 
 impl Default for Limits {
-    /// Allows 100 million steps, and a depth that fits into a stack of 2 MiB.
+    /// Allows 100 million steps, and a depth that fits in a 2 MiB stack.
     fn default() -> Limits {
         Limits {
             steps: 100_000_000,
@@ -56,11 +56,11 @@ impl Default for Limits {
     }
 }
 
-/// A callback that an evaluation calls from time to time. The evaluation stops with an error if it
+/// A callback invoked periodically during evaluation. The evaluation stops with an error if it
 /// returns true.
 pub type Interrupt = Arc<dyn Fn() -> bool + Send + Sync>;
 
-/// The number of steps between two calls of an [`Interrupt`]. They take a few milliseconds.
+/// The number of steps between calls to an [`Interrupt`], which amounts to a few milliseconds.
 const INTERRUPT_INTERVAL: u64 = 1 << 20;
 
 /// Bounds on the evaluation of constants during compilation. A constant that exceeds them is
@@ -76,7 +76,7 @@ const HUGE: u64 = 1_000_000;
 /// The maximum number of lines that a spec can print. Further lines are dropped.
 const MAX_OUTPUT: usize = 10_000;
 
-/// The memory of an evaluator. It is reused, so that evaluations need not allocate it again.
+/// An evaluator's scratch memory, reused across evaluations to avoid allocation.
 #[derive(Default)]
 pub(crate) struct Scratch {
     pub slots: Vec<Slot>,
@@ -98,18 +98,18 @@ pub(crate) struct Machine<'r> {
     pub slots: &'r mut Vec<Slot>,
     /// The values of the primed variables.
     pub next: &'r mut Vec<Next>,
-    /// The variables that have been assigned, in the order of their assignment.
+    /// The variables that have been assigned, in assignment order.
     pub trail: &'r mut Vec<u32>,
-    /// A number that grows whenever a primed variable loses its value.
+    /// A counter that increases whenever an assignment to a primed variable is undone.
     pub next_version: u64,
     /// Whether a primed variable was read for the value that is being computed.
     pub has_read_next: Cell<bool>,
     pub output: &'r mut Vec<String>,
     pub registers: &'r mut Registers,
     pub true_disjuncts: &'r mut Vec<Site>,
-    /// The index of the first slot of the current frame.
+    /// The index of the current frame's first slot.
     pub base: usize,
-    /// The number of steps that are left before the next call of `interrupt`.
+    /// The number of steps that are left before the next call to `interrupt`.
     pub steps: u64,
     /// The number of steps that are left after that.
     pub reserve: u64,
@@ -119,12 +119,12 @@ pub(crate) struct Machine<'r> {
     pub limits: Limits,
     /// The innermost named part of the next-state relation that is running.
     pub name: Option<(&'r Rc<str>, Span)>,
-    /// The search for the condition that prevents the action. `None` if nobody asked for the
-    /// reason.
+    /// The search for the condition that disables the action. `None` if no explanation was
+    /// requested.
     pub explanation: Option<Box<explain::Explanation>>,
     /// The number of conjuncts that were true on the way to the current one.
     pub passed: u32,
-    /// Whether `\E` tries the elements in another order, which finds one sooner.
+    /// Whether `\E` tries the elements in a different order, to find a witness sooner.
     pub seeks_witness: bool,
 }
 
@@ -188,8 +188,7 @@ impl<'r> Machine<'r> {
 
     /// Creates the outermost frame.
     pub fn start(&mut self, frame: usize, height: u32, site: Site) -> Eval<()> {
-        // Values from earlier evaluations may stay, because code fills or empties a slot before
-        // use.
+        // Stale values are harmless, because code fills or clears a slot before use.
         if self.slots.len() < frame {
             self.slots.resize(frame, Slot::Empty);
         }
@@ -281,7 +280,7 @@ impl<'r> Machine<'r> {
         self.error(site, message)
     }
 
-    /// Returns an error at a place in the source, with the inlined calls that contain it.
+    /// Returns an error at a source location, with the inlined calls that contain it.
     #[cold]
     #[inline(never)]
     pub fn error(&self, site: Site, message: impl Into<String>) -> Box<EvalError> {
@@ -292,7 +291,7 @@ impl<'r> Machine<'r> {
             chain: Vec::new(),
         };
 
-        // An error without a place has the default site, which an empty program does not have.
+        // An error without a location has the default site, which an empty program does not have.
         if let Some(info) = self.program.sites.get(site.0 as usize) {
             error.span = info.span;
             self.add_inlined_calls(info.call, &mut error);
@@ -308,7 +307,7 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Adds the call of a unit to an error that passes through it.
+    /// Adds a unit call to the call chain of an error that propagates through it.
     #[cold]
     pub fn add_caller(
         &self,
@@ -332,7 +331,7 @@ impl<'r> Machine<'r> {
         self.slots[self.base + slot as usize] = value;
     }
 
-    /// Empties some slots.
+    /// Clears the given slots.
     #[inline]
     pub fn clear_slots(&mut self, slots: &[SlotId]) {
         for slot in slots {
@@ -359,20 +358,20 @@ impl<'r> Machine<'r> {
 /// The maximum number of calls in an error.
 const MAX_CHAIN: usize = 20;
 
-/// An error that occurred while a spec was evaluated.
+/// An error raised while evaluating a spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EvalError {
     /// The message, including the values involved.
     pub message: String,
     /// The expression that failed.
     pub span: Span,
-    /// The operators that were being evaluated and the places of their calls, beginning with the
-    /// innermost. Only the first 20 are kept.
+    /// The operators that were being evaluated and their call sites, innermost first. Only the
+    /// first 20 are kept.
     pub chain: Vec<(Rc<str>, Span)>,
 }
 
 impl EvalError {
-    /// Adds a call that surrounds the others.
+    /// Adds a call that encloses the others.
     pub(crate) fn called(&mut self, name: &Rc<str>, span: Span) {
         if self.chain.len() < MAX_CHAIN {
             self.chain.push((name.clone(), span));
@@ -384,7 +383,7 @@ impl EvalError {
         let mut diagnostic = Diagnostic::new(self.span, self.message.clone());
         for (index, call) in self.chain.iter().enumerate() {
             let (name, span) = call;
-            // A recursive operator calls itself at the same place again and again.
+            // A recursive operator repeatedly calls itself from the same location.
             if !self.chain[..index].contains(call) {
                 diagnostic = diagnostic.label(*span, format!("in `{name}`, called here"));
             }
@@ -400,7 +399,7 @@ impl EvalError {
 /// The maximum length of a message in bytes. The values in it may be much longer.
 const MAX_MESSAGE: usize = 4_000;
 
-/// Cuts a message that is too long.
+/// Truncates a message that is too long.
 fn shorten_message(mut message: String) -> String {
     if message.len() > MAX_MESSAGE {
         message.truncate(floor_char_boundary(&message, MAX_MESSAGE));
@@ -417,5 +416,5 @@ impl std::fmt::Display for EvalError {
 
 impl std::error::Error for EvalError {}
 
-/// The result of a step of an evaluation.
+/// The result of an evaluation step.
 pub(crate) type Eval<T> = Result<T, Box<EvalError>>;

@@ -1,4 +1,4 @@
-//! Evaluates the operators of the language and of the standard modules.
+//! Evaluates built-in and standard module operators.
 
 use std::cell::OnceCell;
 
@@ -13,10 +13,10 @@ use super::{Eval, EvalError, MAX_OUTPUT, Machine};
 /// The maximum length of a value that `Print` and `PrintT` print, in bytes.
 const MAX_PRINTED: usize = 1 << 20;
 
-/// The maximum length of the message of `Assert`, in bytes.
+/// The maximum length of an `Assert` message, in bytes.
 const MAX_ASSERT_MESSAGE: usize = 10_000;
 
-/// The operators of the language and of the standard modules.
+/// Built-in and standard module operators.
 impl<'r> Machine<'r> {
     pub fn unary(&mut self, operator: Unary, operand: &'r Expr, site: Site) -> Eval<Value> {
         if operator == Unary::Negate {
@@ -93,7 +93,7 @@ impl<'r> Machine<'r> {
         }
 
         let left = self.eval_ref(left)?;
-        // `S \cup {x}` and `f @@ (k :> v)` are frequent. Their right operands are not created.
+        // `S \cup {x}` and `f @@ (k :> v)` are common, so avoid constructing their right operands.
         if let (Kind::SetEnum(items), Value::Set(set)) = (&right.kind, &*left)
             && let [item] = &**items
             && let Binary::Union | Binary::Difference = operator
@@ -105,7 +105,7 @@ impl<'r> Machine<'r> {
             let key = self.eval_ref(key)?;
             let value = self.eval_ref(value)?;
             let merged = left.merge_entry(&key, &value);
-            // `k :> v` is always a function, so only the left operand can be wrong.
+            // `k :> v` is always a function, so only the left operand can be invalid.
             return merged.ok_or_else(|| self.no_merge(&left, &left, site));
         }
 
@@ -204,8 +204,8 @@ impl<'r> Machine<'r> {
         Ok(value)
     }
 
-    /// Evaluates a constant definition once. The number of steps is not limited, because no other
-    /// evaluation needs them again.
+    /// Evaluates a constant definition once. There is no step limit, because no later evaluation
+    /// repeats this work.
     #[inline(never)]
     pub fn late(&mut self, value: &OnceCell<Value>, code: &'r Expr) -> Eval<Value> {
         if let Some(value) = value.get() {
@@ -222,7 +222,7 @@ impl<'r> Machine<'r> {
         Ok(value.get_or_init(|| found).clone())
     }
 
-    /// Calls an operator that reads the inputs of the spec.
+    /// Calls an operator that reads the spec's inputs.
     #[inline(never)]
     pub fn input(
         &mut self,
@@ -271,21 +271,21 @@ impl<'r> Machine<'r> {
 
         let message = self.eval(message)?;
         let message = format!(
-            "an assertion of the spec failed: {}",
+            "an assertion in the spec failed: {}",
             message.brief(MAX_ASSERT_MESSAGE)
         );
         Err(self.error(site, message))
     }
 }
 
-/// The operand of a folding operator that receives the result so far.
+/// The operand of a fold operator that receives the accumulator.
 #[derive(Clone, Copy)]
 enum ResultSide {
     First,
     Second,
 }
 
-/// Folds. The order of the elements is the same as in TLC.
+/// Folds. Elements are visited in the same order as in TLC.
 impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn higher(&mut self, higher: &'r HigherExpr, site: Site) -> Eval<Value> {
@@ -426,7 +426,7 @@ impl<'r> Machine<'r> {
 
     /// Evaluates `SortSeq(s, Op)`.
     ///
-    /// This is a stable merge sort. The functions of the standard library cannot stop when the
+    /// This is a stable merge sort. The standard library's sort functions cannot stop when the
     /// comparison fails.
     #[inline(never)]
     pub fn sort(&mut self, sort: &'r (Expr, [SlotId; 2], Expr), site: Site) -> Eval<Value> {
@@ -485,8 +485,8 @@ impl<'r> Machine<'r> {
     }
 }
 
-/// Random values. They depend on the state and on the progress of the evaluation, so each run gets
-/// the same ones.
+/// Random values. They depend on the state and on the progress of the evaluation, so they are the
+/// same in every run.
 impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn random(
@@ -497,7 +497,7 @@ impl<'r> Machine<'r> {
         site: Site,
     ) -> Eval<Value> {
         let values = self.values(args)?;
-        // The seed depends on the number of steps, so this step gives each draw another seed.
+        // The seed depends on the step count, so counting a step changes it for every draw.
         self.count_step(site)?;
         draw(&values, self.seed()).map_err(|message| self.error(site, format!("{name}: {message}")))
     }

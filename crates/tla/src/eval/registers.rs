@@ -1,4 +1,4 @@
-//! `TLCGet` and `TLCSet`: registers, and the statistics of a search.
+//! `TLCGet` and `TLCSet`: registers and search statistics.
 //!
 //! These operators make the result of an evaluation depend on more than the state. They therefore
 //! only work during model checking.
@@ -14,7 +14,7 @@ use crate::value::{Symbol, Value};
 use super::frames::Slot;
 use super::{Eval, Machine};
 
-/// The statistics of a search, which a spec can read with `TLCGet`.
+/// Search statistics, which a spec can read with `TLCGet`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SearchStats {
     /// The number of states on the path to the current state.
@@ -79,7 +79,7 @@ impl Registers {
         }
     }
 
-    /// Returns the registers and their values, in the order of their numbers.
+    /// Returns the registers and their values, sorted by register number.
     pub fn values(&self) -> Vec<(i64, Value)> {
         let mut values: Vec<_> = self
             .values
@@ -168,7 +168,7 @@ impl<'r> Machine<'r> {
             },
             Value::Str(name) if name.as_str() == "stats" => Ok(progress.all()),
             Value::Str(name) if name.as_str() == "config" => Ok(progress.config()),
-            // The module `_Possible` reads the counts here.
+            // The `_Possible` module reads the counts here.
             Value::Str(name) if name.as_str() == "all:named" => {
                 let counts = Value::record(self.registers.possible.borrow().clone());
                 Ok(Value::record(vec![(
@@ -180,7 +180,7 @@ impl<'r> Machine<'r> {
                 Some(number) => Ok(Value::Int(i64::try_from(number).unwrap_or(i64::MAX))),
                 None => {
                     let message = format!(
-                        "TLCGet(\"{name}\") is not supported: use the number of a register, or \
+                        "TLCGet(\"{name}\") is not supported: use a register number, or \
                          \"level\", \"diameter\", \"generated\", \"distinct\", \"queue\", \
                          \"stats\" or \"config\""
                     );
@@ -189,7 +189,7 @@ impl<'r> Machine<'r> {
             },
             other => {
                 let message = format!(
-                    "TLCGet: expected the number of a register or a name, found {}",
+                    "TLCGet: expected a register number or a name, found {}",
                     describe(other)
                 );
                 Err(self.error(site, message))
@@ -205,10 +205,7 @@ impl<'r> Machine<'r> {
             return Err(self.error(site, ONLY_IN_CHECK));
         }
         let Value::Int(register) = key else {
-            let message = format!(
-                "expected the number of a register, found {}",
-                describe(&key)
-            );
+            let message = format!("expected a register number, found {}", describe(&key));
             return Err(self.error(site, message));
         };
 
@@ -247,7 +244,7 @@ impl<'r> Machine<'r> {
             }
             other => {
                 let message = format!(
-                    "TLCSet: expected the number of a register, found {}",
+                    "TLCSet: expected a register number, found {}",
                     describe(&other)
                 );
                 Err(self.error(site, message))

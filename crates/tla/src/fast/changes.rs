@@ -14,8 +14,8 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// Returns whether a step changes a variable. This may also be true for an unchanged variable
-    /// from number 63 on.
+    /// Returns whether a step changes a variable. May return a false positive for variable 63 and
+    /// above.
     #[inline]
     pub fn contains(self, variable: usize) -> bool {
         self.variables & bit(variable) != 0
@@ -60,7 +60,8 @@ impl FastEvaluator {
         )
     }
 
-    /// Returns the changes that lead to an initial state, which are changes of all variables.
+    /// Returns the changes that lead to an initial state, in which every variable counts as
+    /// changed.
     pub(crate) fn all_changes(&self, state: StateRef) -> Changes {
         Changes {
             fingerprint: self.fingerprint_of_values(state),
@@ -68,7 +69,7 @@ impl FastEvaluator {
         }
     }
 
-    /// Returns the changes by a step. `fingerprint` is that of all values before the step.
+    /// Returns the changes made by a step. `fingerprint` is that of all values before the step.
     pub(crate) fn changes(&self, before: StateRef, fingerprint: u64, after: StateRef) -> Changes {
         let mut changes = Changes {
             fingerprint,

@@ -11,16 +11,16 @@
 //! next:  Next       iter, x, body
 //! ```
 //!
-//! In an action, the next operation after a choice, such as `\/` or `\E`, is the rest of the
-//! action. At its end, and whenever a condition is false, the machine returns to the last choice.
-//! So it finds all successors, as in Prolog.
+//! In an action, the operations after a choice point, such as `\/` or `\E`, are the rest of the
+//! action. At the end, and whenever a condition is false, the machine backtracks to the last choice
+//! point, as in Prolog, and so finds all successors.
 
 use std::rc::Rc;
 
 use super::word::Word;
 use crate::standard::{Arith, Binary, Compare, StrictFn, Unary};
 
-/// The number of a register.
+/// A register number.
 pub type Reg = u16;
 
 /// The index of an operation. During the translation, the index of a label.
@@ -29,7 +29,7 @@ pub type Label = u32;
 /// The operation to which false conditions of actions jump.
 pub const BACKTRACK: Label = 0;
 
-/// One operation. `to` is the register of the result.
+/// One operation. `to` is the destination register.
 ///
 /// An iterator has three registers: a collection or the last integer, the position or next integer,
 /// and the first position or integer.
@@ -37,7 +37,7 @@ pub const BACKTRACK: Label = 0;
 pub enum Op {
     /// Ends the evaluation of an expression.
     Halt,
-    /// Leaves the evaluation to the complete evaluator.
+    /// Falls back to the complete evaluator.
     Fail,
     Jump(Label),
     Move {
@@ -51,7 +51,7 @@ pub enum Op {
         value: Reg,
         count: u16,
     },
-    /// Forgets the values of delayed expressions.
+    /// Clears the values of delayed expressions.
     Clear {
         first: Reg,
         count: u16,
@@ -63,7 +63,7 @@ pub enum Op {
     },
     Call(Label),
     Return,
-    /// Calls a recursive operator with the arguments in the registers from `args` on.
+    /// Calls a recursive operator with the arguments in consecutive registers starting at `args`.
     Enter {
         to: Reg,
         args: Reg,
@@ -76,7 +76,7 @@ pub enum Op {
     Attempt(Label),
     EndAttempt,
 
-    // Conditions. They jump to `then` if the condition is `is`.
+    // Conditions. They jump to `then` if the condition's value equals `is`.
     If {
         is: bool,
         value: Reg,
@@ -120,8 +120,8 @@ pub enum Op {
         bounds: Reg,
         then: Label,
     },
-    /// Jumps if a value does not have a form. `count` is the length of a tuple or the number of a
-    /// record's shape.
+    /// Jumps if a value does not have the given form. `count` is the length of a tuple or a
+    /// record's shape number.
     Unless {
         kind: Form,
         value: Reg,
@@ -196,7 +196,7 @@ pub enum Op {
         to: Reg,
         args: Reg,
     },
-    /// An operator of a standard module that works on complete values.
+    /// A standard module operator that works on complete values.
     Standard {
         to: Reg,
         args: Reg,
@@ -229,14 +229,14 @@ pub enum Op {
         count: u16,
         shape: u32,
     },
-    /// `[a : S, b : T]` by its elements, with the sets in the registers from `sets` on.
+    /// Enumerates `[a : S, b : T]`, with the sets in consecutive registers starting at `sets`.
     RecordSet {
         to: Reg,
         sets: Reg,
         count: u16,
         shape: u32,
     },
-    /// `[S -> T]` by its elements.
+    /// Enumerates `[S -> T]`.
     FunctionSet {
         to: Reg,
         domain: Reg,
@@ -257,7 +257,7 @@ pub enum Op {
         value: Reg,
     },
 
-    // Recursive functions. `memo` is the register with the number of the known values.
+    // Recursive functions. `memo` is the register that holds the memo table's index.
     NewMemo {
         to: Reg,
         domain: Reg,
@@ -304,7 +304,7 @@ pub enum Op {
         name: Reg,
         again: Label,
     },
-    /// Remembers the number of collected values.
+    /// Records the number of collected values.
     Mark(Reg),
     /// Adds a value to the collected values.
     Push(Reg),
@@ -318,7 +318,7 @@ pub enum Op {
     },
 
     // Actions.
-    /// Assigns a primed variable. Backtracks if the variable already has another value.
+    /// Assigns a primed variable. Backtracks if the variable already has a different value.
     Assign {
         variable: Reg,
         value: Reg,
@@ -332,21 +332,21 @@ pub enum Op {
         variable: Reg,
         then: Label,
     },
-    /// Returns to the label after the following operations have found all successors.
+    /// Backtracks to the label after the following operations have found all successors.
     Choice(Label),
-    /// Sets the name to the next element. Returns here if there are more elements.
+    /// Sets the name to the next element. Backtracks here if there are more elements.
     Try {
         iter: Reg,
         name: Reg,
     },
-    /// Remembers the number of choices, if the following operations need to succeed only once.
+    /// Records the number of choices, if the following operations need to succeed only once.
     Once {
         height: Reg,
         is_later: Reg,
     },
-    /// Forgets the choices since the last [`Op::Once`].
+    /// Discards the choices since the last [`Op::Once`].
     Cut(Reg),
-    /// Remembers the number of choices.
+    /// Records the number of choices.
     Height(Reg),
     /// Saves the registers for choices that were added since [`Op::Height`].
     Keep(Reg),
@@ -362,7 +362,7 @@ pub enum Op {
 pub enum Form {
     /// A sequence, record or function.
     Function,
-    /// A record with the shape of this number.
+    /// A record with this shape number.
     Record,
     /// A sequence of this length.
     Tuple,
@@ -379,14 +379,14 @@ pub enum Collection {
     Subset,
     Seq,
     Function,
-    /// A function, from arguments and values in turn.
+    /// A function, built from alternating arguments and values.
     Pairs,
 }
 
 /// The name of a field, and its positions in records.
 pub struct Field {
     pub name: Word,
-    /// The position for each shape in which the field was found so far, by the number of the shape.
+    /// The position for each shape in which the field was found so far, indexed by shape number.
     pub positions: Vec<Option<u16>>,
 }
 

@@ -55,7 +55,7 @@ impl Heap {
             return Some(true);
         }
 
-        // A value of another kind, as in `"a" \in {1}`, is an error.
+        // A value of a different kind, as in `"a" \in {1}`, is an error.
         self.fits(set, element).then_some(false)
     }
 
@@ -149,7 +149,7 @@ impl Heap {
             _ => {}
         }
 
-        // Only the elements of the smaller set are searched and hashed.
+        // Only the elements of the smaller set are looked up and hashed.
         merged.clear();
         let (large, small) = if a.len() < b.len() { (b, a) } else { (a, b) };
         let mut rest = self.items(large);
@@ -213,7 +213,7 @@ impl Heap {
         Some(a.len() <= b.len() && self.items(a).iter().all(is_in_b))
     }
 
-    /// Returns `[a : S, b : T]`. The sets are in the order of the shape.
+    /// Returns `[a : S, b : T]`. The sets are in shape order.
     pub fn record_set(&mut self, shape: u32, sets: &[Word]) -> Option<Word> {
         self.combinations(sets, |heap, values| heap.add_record(shape, values))
     }
@@ -228,7 +228,7 @@ impl Heap {
         self.combinations(&sets, |heap, values| heap.add_function(domain, values))
     }
 
-    /// Returns the set of the values that `create` makes from one element of each set.
+    /// Returns the set of the values that `create` builds from one element of each set.
     fn combinations(
         &mut self,
         sets: &[Word],
@@ -248,7 +248,7 @@ impl Heap {
         let mut elements = Vec::with_capacity(count);
         let mut values = vec![Word::NONE; sets.len()];
         for mut number in 0..count {
-            // The last value changes fastest, so the elements are created in ascending order.
+            // The last value varies fastest, so the elements are created in ascending order.
             for (value, set) in values.iter_mut().zip(sets).rev() {
                 *value = self.items(*set)[number % set.len()];
                 number /= set.len();
@@ -319,7 +319,7 @@ impl Heap {
             return self.add_seq(&[]);
         }
 
-        // TLA+ counts from 1, and `to` belongs to the result.
+        // TLA+ indices start at 1, and `to` is inclusive.
         let first = usize::try_from(from).ok()?.checked_sub(1)?;
         let after = usize::try_from(to).ok()?;
         if first == 0 && after == seq.len() {
@@ -329,7 +329,7 @@ impl Heap {
         part.clear();
         part.extend_from_slice(self.items(seq).get(first..after)?);
 
-        // A long prefix has the fingerprint of the sequence without the terms of the other items.
+        // For a long prefix, subtract the dropped items' terms from the sequence's fingerprint.
         if first == 0 && 2 * after > seq.len() {
             let mut hash = self.fingerprint(seq);
             for (at, item) in self.items(seq).iter().enumerate().skip(after) {
@@ -343,8 +343,8 @@ impl Heap {
 
 /// Functions.
 impl Heap {
-    /// Returns the position of a key in a domain if the numbers of the keys follow each other. This
-    /// is so for intervals, and for sets of model values, which get their numbers in order.
+    /// Returns a key's position in a domain whose keys are numbered consecutively. This holds for
+    /// intervals, and for sets of model values, which are numbered in order.
     #[inline]
     pub fn consecutive_position(&self, domain: Word, key: Word) -> Option<usize> {
         let first = self.item(domain, 0)?;
@@ -401,7 +401,7 @@ impl Heap {
         let (first, second) = (self.domain(a)?, self.domain(b)?);
         let domain = self.union(first, second, values)?;
 
-        // All domains are sorted, so each key of the first two comes in its turn.
+        // All domains are sorted, so the keys of the first two appear in order.
         values.clear();
         let (mut in_a, mut in_b) = (0, 0);
         for key in self.items(domain) {

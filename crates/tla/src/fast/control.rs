@@ -1,14 +1,14 @@
-//! The control flow of the machine: calls, choices and attempts.
+//! The machine's control flow: calls, choices and attempts.
 
 use super::code::{BACKTRACK, Label, Reg, Unit};
 use super::registers::Registers;
 use super::word::Word;
 
-/// The maximum number of active calls of recursive operators. Deeper recursion is left to the
+/// The maximum number of active calls to recursive operators. Deeper recursion is left to the
 /// complete evaluator, which explains it.
 const MAX_DEPTH: usize = 1_000;
 
-/// A point to which an action returns.
+/// A choice point to which an action backtracks.
 #[derive(Clone, Copy)]
 struct Choice {
     /// The next operation. For [`BACKTRACK`], the saved registers are restored before the next
@@ -22,7 +22,7 @@ struct Choice {
     name: u32,
 }
 
-/// An active call of a recursive operator.
+/// An active call to a recursive operator.
 #[derive(Clone, Copy)]
 struct Frame {
     pc: Label,
@@ -31,8 +31,8 @@ struct Frame {
     unit: u16,
 }
 
-/// A label at which the machine continues after a failure, and the lengths to which the stacks
-/// return.
+/// A label at which the machine continues after a failure, and the lengths to which the stacks are
+/// truncated.
 struct Attempt {
     handler: Label,
     items: usize,
@@ -40,13 +40,13 @@ struct Attempt {
     frames: usize,
 }
 
-/// Everything that the machine must remember except values.
+/// All machine state other than values.
 #[derive(Default)]
 pub struct Control {
-    /// The primed variables that have been assigned, in the order of their assignment.
+    /// The primed variables that have been assigned, in assignment order.
     pub trail: Vec<Reg>,
     choices: Vec<Choice>,
-    /// The positions to which the code of delayed expressions returns.
+    /// The return addresses for delayed expressions.
     calls: Vec<Label>,
     frames: Vec<Frame>,
     attempts: Vec<Attempt>,
@@ -70,7 +70,7 @@ impl Control {
         self.calls.pop().expect("each return has a call")
     }
 
-    /// Enters a recursive operator. The operator can be active already, so its registers are saved.
+    /// Enters a recursive operator. The operator may already be active, so its registers are saved.
     #[inline(never)]
     pub fn enter(
         &mut self,
@@ -94,7 +94,7 @@ impl Control {
         Some(())
     }
 
-    /// Leaves a recursive operator. Returns the position of its caller.
+    /// Leaves a recursive operator. Returns the return address.
     #[inline(never)]
     pub fn leave(&mut self, registers: &mut Registers, units: &[Unit], value: Word) -> Label {
         let frame = self.frames.pop().expect("an operator was entered");
@@ -124,8 +124,8 @@ impl Control {
         self.attempts.pop().expect("an attempt was started");
     }
 
-    /// Goes back to the last attempt. Returns the position of its handler and the number of
-    /// collected values.
+    /// Unwinds to the last attempt. Returns the position of its handler and the number of collected
+    /// values.
     #[inline(never)]
     pub fn recover(&mut self, registers: &mut Registers, units: &[Unit]) -> Option<(Label, usize)> {
         let attempt = self.attempts.pop()?;
@@ -142,7 +142,7 @@ impl Control {
 
 /// Choices.
 impl Control {
-    /// Forgets everything.
+    /// Resets all control state.
     pub fn clear(&mut self, registers: &mut Registers) {
         self.undo(registers, 0);
         self.choices.clear();
@@ -169,14 +169,14 @@ impl Control {
         });
     }
 
-    /// Forgets all choices after the first `height`.
+    /// Discards all choices after the first `height`.
     #[inline(never)]
     pub fn cut(&mut self, height: usize) {
         self.choices.truncate(height);
     }
 
-    /// Saves the registers of the current action, so that the choices above `height` get them back.
-    /// Does nothing if no such choice was added since the registers were saved last.
+    /// Saves the registers of the current action, so that they are restored for the choices above
+    /// `height`. Does nothing if no such choice was added since the registers were last saved.
     pub fn keep(&mut self, registers: &Registers, height: usize) {
         let is_saved = self.choices.last().is_some_and(|last| last.pc == BACKTRACK);
         if self.choices.len() <= height || is_saved {
@@ -214,7 +214,7 @@ impl Control {
         }
     }
 
-    /// Forgets all assignments to primed variables after the first `len`.
+    /// Undoes all but the first `len` assignments to primed variables.
     #[inline]
     fn undo(&mut self, registers: &mut Registers, len: usize) {
         while self.trail.len() > len

@@ -1,8 +1,8 @@
 //! The heap: the sets, sequences, records and functions to which words refer.
 //!
 //! A value in the heap has three parts: its fingerprint, a word that depends on the kind (the
-//! number of the record's shape, or the domain of the function), and its items. Values never
-//! change, and the heap only grows until it is [reset](Heap::reset).
+//! record's shape number or the function's domain), and its items. Values never change, and the
+//! heap only grows until it is [reset](Heap::reset).
 
 use std::cmp::Ordering;
 use std::rc::Rc;
@@ -14,7 +14,7 @@ use crate::value::{Record, Seq, Set, Shape, Symbol, Value, fingerprint};
 /// The number of words before the items of a value.
 const HEADER: usize = 2;
 
-/// The maximum number of elements of a set such as `SUBSET S` that is stored by its elements.
+/// The maximum number of elements of a set such as `SUBSET S` that is stored in enumerated form.
 pub const MAX_ENUMERATED: usize = 4_096;
 
 /// The maximum nesting depth of an imported value. Deeper values become foreign.
@@ -54,8 +54,8 @@ pub struct Heap {
     name_bytes: usize,
     shapes: Vec<Fields>,
     foreign: Vec<Value>,
-    /// The constant sets of the spec by their fingerprints. Functions with an equal domain share
-    /// the set.
+    /// The spec's constant sets, keyed by fingerprint. Functions with an equal domain share the
+    /// set.
     domains: Map<u64, Word>,
     /// Memory for importing values.
     imported: Vec<Word>,
@@ -65,11 +65,11 @@ pub struct Heap {
 
 /// Storage.
 impl Heap {
-    /// Keeps all values that exist now when the heap is reset.
+    /// Preserves all existing values across heap resets.
     pub fn keep(&mut self) {
         self.kept = (self.words.len(), self.foreign.len());
 
-        // Ranks are faster to compare than texts.
+        // Ranks are faster to compare than strings.
         let mut order: Vec<&mut Name> = self.names.iter_mut().collect();
         order.sort_by(|a, b| a.symbol.cmp(&b.symbol));
         for (name, rank) in order.into_iter().zip(0..) {
@@ -77,13 +77,13 @@ impl Heap {
         }
     }
 
-    /// Forgets all values that were added since the last call of [`Heap::keep`].
+    /// Discards all values that were added since the last call to [`Heap::keep`].
     pub fn reset(&mut self) {
         self.words.truncate(self.kept.0);
         self.foreign.truncate(self.kept.1);
     }
 
-    /// Lets all functions that are imported later share a set.
+    /// Registers a set for subsequently imported functions to share as their domain.
     pub fn share_domain(&mut self, set: Word) {
         if set.tag() == tag::SET {
             self.domains.entry(self.fingerprint(set)).or_insert(set);
@@ -101,18 +101,18 @@ impl Heap {
         self.words.len()
     }
 
-    /// Estimates the memory of the heap, in bytes.
+    /// Estimates the heap's memory usage, in bytes.
     pub fn bytes(&self) -> usize {
         self.words.len() * size_of::<Word>() + self.name_bytes
     }
 
-    /// Forgets all values after the first `len` words. No word may refer to them any more.
+    /// Discards all values after the first `len` words. No word may refer to them any more.
     #[inline]
     pub fn truncate(&mut self, len: usize) {
         self.words.truncate(len);
     }
 
-    /// Adds words without a header, such as the variables of a state. Returns their place.
+    /// Adds words without a header, such as the variables of a state. Returns their offset.
     pub fn add_words(&mut self, words: &[Word]) -> usize {
         self.words.extend_from_slice(words);
         self.words.len() - words.len()
@@ -146,7 +146,7 @@ impl Heap {
         }
     }
 
-    /// Returns the domain of a function, or the number of a record's shape.
+    /// Returns the domain of a function, or a record's shape number.
     #[inline]
     pub fn head(&self, value: Word) -> Word {
         self.words[value.place() + 1]
@@ -168,7 +168,7 @@ impl Heap {
         Some(word)
     }
 
-    /// Returns a copy of a value with another item and another fingerprint.
+    /// Returns a copy of a value with one item replaced and a new fingerprint.
     #[inline]
     pub fn replaced(&mut self, value: Word, hash: u64, at: usize, item: Word) -> Option<Word> {
         let place = self.words.len();
@@ -184,7 +184,7 @@ impl Heap {
         Some(word)
     }
 
-    /// Returns a copy of a set or sequence with one more item and another fingerprint.
+    /// Returns a copy of a set or sequence with one more item and a new fingerprint.
     #[inline]
     pub fn inserted(&mut self, value: Word, hash: u64, at: usize, item: Word) -> Option<Word> {
         let place = self.words.len();
@@ -250,12 +250,12 @@ impl Heap {
         self.names[value.number()].model_type
     }
 
-    /// Returns the contribution of an element to the fingerprint of its set.
+    /// Returns an element's contribution to its set's fingerprint.
     pub fn set_term(&self, element: Word) -> u64 {
         fingerprint::element(self.fingerprint(element))
     }
 
-    /// Returns the contribution of an item to the fingerprint of its sequence. `at` counts from 0.
+    /// Returns an item's contribution to its sequence's fingerprint. `at` is zero-based.
     pub fn seq_term(&self, at: usize, element: Word) -> u64 {
         fingerprint::at(at as u64 + 1, self.fingerprint(element))
     }
@@ -287,7 +287,7 @@ impl Heap {
         self.add(tag::SEQ, hash, Word::NONE, elements)
     }
 
-    /// Adds a record with the values of its fields, in the order of the shape.
+    /// Adds a record with the values of its fields, in shape order.
     #[inline(never)]
     pub fn add_record(&mut self, shape: u32, values: &[Word]) -> Option<Word> {
         let keys = self.shapes[shape as usize].shape.hashes();
@@ -324,7 +324,7 @@ impl Heap {
         self.add(tag::FUNCTION, hash, domain, values)
     }
 
-    /// Returns the word of a string or model value.
+    /// Returns the word for a string or model value.
     pub fn name(&mut self, tag: u64, symbol: &Symbol) -> Word {
         if let Some(number) = self.numbers.get(symbol) {
             return Word::name(tag, *number);
@@ -350,7 +350,7 @@ impl Heap {
 
     /// Returns the number of a shape.
     pub fn shape(&mut self, shape: &Rc<Shape>) -> u32 {
-        // Most records share a shape of the spec, and pointers are faster to compare than names.
+        // Most records share a shape with the spec, and pointers are faster to compare than names.
         let known = self
             .shapes
             .iter()
@@ -374,7 +374,7 @@ impl Heap {
         self.shapes.len() as u32 - 1
     }
 
-    /// Returns the names of the fields of a shape, in the order of the values.
+    /// Returns a shape's field names, in the same order as the values.
     #[inline]
     pub fn field_names(&self, shape: u32) -> &[Word] {
         &self.shapes[shape as usize].names
@@ -383,7 +383,7 @@ impl Heap {
 
 /// Conversion.
 impl Heap {
-    /// Returns the word of a value. Values that do not fit become foreign.
+    /// Returns the word for a value. Values that do not fit become foreign.
     pub fn import(&mut self, value: &Value) -> Word {
         let len = self.words.len();
         let mut items = std::mem::take(&mut self.imported);
@@ -467,7 +467,7 @@ impl Heap {
         Some(first)
     }
 
-    /// Returns the value of a word.
+    /// Converts a word to a value.
     pub fn export(&self, word: Word) -> Value {
         match word.tag() {
             tag::BOOL => Value::Bool(word == Word::TRUE),

@@ -1,4 +1,4 @@
-//! Loops over the elements of sets and the items of sequences.
+//! Loops over sets and sequences.
 //!
 //! An iterator has three registers. For `low..high`, these are `high`, the next integer and `low`,
 //! so that no set is created. For other collections, they are the collection, the next position and
@@ -48,7 +48,7 @@ impl Scratch {
                 start(r, iter, r[set]);
             }
             Op::StartInterval { iter, low, high } => {
-                // The integer after the last one must exist, too.
+                // The integer after the last one must also be representable.
                 Word::int(r[high].to_int()?.checked_add(1)?)?;
                 // Give up unless the lower bound is an integer.
                 r[low].to_int()?;
@@ -89,8 +89,8 @@ impl Scratch {
         Some(())
     }
 
-    /// Creates a collection from the collected values from index `first` on. `source` and `low` are
-    /// the first and the third register of the iterator.
+    /// Creates a collection from the collected values starting at index `first`. `source` and `low`
+    /// are the iterator's first and third registers.
     #[inline(never)]
     fn collected(
         &mut self,

@@ -14,7 +14,7 @@ use crate::standard::{Arith, Unary};
 
 /// The evaluation of an expression or action in one state.
 ///
-/// All functions return `None` if the complete evaluator must take over: for errors of the spec,
+/// All functions return `None` if the complete evaluator must take over: for errors in the spec,
 /// for unusual values, and for expressions that this evaluator does not support.
 pub struct Machine {
     pub code: Code,
@@ -22,7 +22,7 @@ pub struct Machine {
     pub heap: Heap,
     pub control: Control,
     pub scratch: Scratch,
-    /// The number of loops and calls that the evaluation may still make.
+    /// The evaluation's remaining budget of loop iterations and calls.
     pub steps: u64,
     /// The number of variables.
     pub variables: usize,
@@ -55,7 +55,7 @@ impl Machine {
         self.registers.block(count, count)
     }
 
-    /// Forgets the values of the primed variables.
+    /// Clears the values of the primed variables.
     pub fn clear_next_state(&mut self) {
         let count = self.variables as u16;
         self.registers.clear(count, count);
@@ -67,8 +67,8 @@ impl Machine {
         self.scratch.items.clear();
     }
 
-    /// Runs code. Returns true at a successor, and false at the end. After a successor, the next
-    /// one is found from [`BACKTRACK`] on.
+    /// Runs code. Returns true at a successor, and false at the end. To find the next successor,
+    /// resume at [`BACKTRACK`].
     pub fn run(&mut self, start: Label) -> Option<bool> {
         let mut pc = start;
         loop {
@@ -76,7 +76,7 @@ impl Machine {
                 return Some(is_found);
             }
 
-            // An error inside of an `Op::Attempt` does not end the evaluation.
+            // An error inside an `Op::Attempt` does not end the evaluation.
             let (handler, items) = self
                 .control
                 .recover(&mut self.registers, &self.code.units)?;
@@ -85,7 +85,7 @@ impl Machine {
         }
     }
 
-    /// Runs operations until one of them gives up. One large `match` is the fastest way to select
+    /// Runs operations until one of them gives up. One large `match` is the fastest way to dispatch
     /// the next operation.
     fn run_until_failure(&mut self, start: Label) -> Option<bool> {
         let Machine {
@@ -105,7 +105,7 @@ impl Machine {
             ..
         } = code;
 
-        // Slices can stay in the registers of the processor.
+        // Slices can stay in CPU registers.
         let (ops, fields) = (&ops[..], &mut fields[..]);
 
         let mut pc = start as usize;
@@ -214,7 +214,7 @@ impl Machine {
                     function,
                     key,
                 } => {
-                    // An `EXCEPT` outside of the domain is left to the complete evaluator.
+                    // An `EXCEPT` outside the domain is left to the complete evaluator.
                     let Position::At(at) = heap.position_of(r[function], r[key])? else {
                         return None;
                     };
@@ -350,7 +350,7 @@ fn read_field(heap: &Heap, record: Word, field: &mut Field) -> Option<Word> {
     }
 }
 
-/// Returns the position that a field has in the records of a shape, and stores this position.
+/// Looks up a field's position in a record shape, and caches it.
 #[cold]
 #[inline(never)]
 fn find_field(heap: &Heap, shape: usize, field: &mut Field) -> Option<usize> {
@@ -384,7 +384,7 @@ fn apply(heap: &Heap, function: Word, key: Word) -> Option<Word> {
     }
 }
 
-/// Assigns a primed variable, or compares the value if the variable is assigned already.
+/// Assigns a primed variable, or compares the value if the variable is already assigned.
 #[inline(always)]
 fn assign(
     heap: &Heap,
@@ -403,7 +403,7 @@ fn assign(
     Some(true)
 }
 
-/// Assigns the old values to `count` primed variables. Returns false if one of them has another
+/// Assigns the old values to `count` primed variables. Returns false if one of them has a different
 /// value.
 #[inline(never)]
 fn keep_values(
@@ -414,7 +414,7 @@ fn keep_values(
     count: u16,
     variables: u16,
 ) -> Option<bool> {
-    // The register of a variable is `variables` places before that of the primed variable.
+    // A variable's register is `variables` positions before that of its primed counterpart.
     for variable in first..first + count {
         if r[variable].is_none() {
             r[variable] = r[variable - variables];
@@ -427,7 +427,8 @@ fn keep_values(
     Some(true)
 }
 
-/// Returns whether a value has a form. `count` is the length of a tuple or the shape of a record.
+/// Returns whether a value has the given form. `count` is the length of a tuple or the shape of a
+/// record.
 #[inline(never)]
 fn has_form(heap: &Heap, value: Word, form: Form, count: u16) -> Option<bool> {
     let is_function = matches!(value.tag(), tag::SEQ | tag::RECORD | tag::FUNCTION);

@@ -1,4 +1,4 @@
-//! Access to the states and values in the memory of the fast evaluator.
+//! Access to the states and values in the fast evaluator's memory.
 
 use std::rc::Rc;
 
@@ -10,13 +10,13 @@ use crate::value::{Shape, Symbol, Value};
 
 /// Memory and values.
 impl FastEvaluator {
-    /// Forgets all states and values that were added after [`FastEvaluator::prepare`].
+    /// Discards all states and values that were added after [`FastEvaluator::prepare`].
     pub fn reset(&mut self) {
         self.machine.heap.reset();
         self.exported = None;
     }
 
-    /// Returns the size of the memory, in words of 8 bytes.
+    /// Returns the memory size in 8-byte words.
     pub fn size(&self) -> usize {
         self.machine.heap.len()
     }
@@ -104,8 +104,8 @@ impl FastEvaluator {
         }
     }
 
-    /// Returns the argument of a function, the index of a sequence or the name of a record's field
-    /// for a position in [`FastEvaluator::parts`].
+    /// Returns the function argument, sequence index or field name for a position in
+    /// [`FastEvaluator::parts`].
     #[inline]
     pub fn key(&self, function: Word, at: usize) -> Word {
         self.machine.heap.key(function, at)
@@ -149,13 +149,13 @@ impl FastEvaluator {
         heap.set_of(&mut scratch.values)
     }
 
-    /// Returns the number of a record's shape.
+    /// Returns a record's shape number.
     pub fn shape(&mut self, shape: &Rc<Shape>) -> u32 {
         self.machine.heap.shape(shape)
     }
 
-    /// Adds a record with the values of its fields, in the order of the shape. Returns `None` if it
-    /// is too large.
+    /// Adds a record with the values of its fields, in shape order. Returns `None` if it is too
+    /// large.
     pub fn add_record(&mut self, shape: u32, values: &[Word]) -> Option<Word> {
         self.machine.heap.add_record(shape, values)
     }

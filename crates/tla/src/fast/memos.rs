@@ -1,17 +1,17 @@
-//! The known values of recursive functions.
+//! The memoised values of recursive functions.
 
 use super::heap::Heap;
 use super::word::Word;
 use crate::hash::Map;
 
-/// The known values of one recursive function.
+/// The memoised values of one recursive function.
 struct Memo {
     domain: Word,
-    /// The arguments and values by the fingerprint of the argument.
+    /// The arguments and values, keyed by argument fingerprint.
     known: Map<u64, (Word, Word)>,
 }
 
-/// The known values of all recursive functions of one evaluation.
+/// The memoised values of all recursive functions of one evaluation.
 #[derive(Default)]
 pub struct Memos(Vec<Memo>);
 

@@ -1,15 +1,15 @@
 //! A fast evaluator for steps and conditions that need no explanation.
 //!
 //! A fuzzer evaluates millions of small steps. [`FastEvaluator`] stores values as 64-bit
-//! [words](Word) in one block of memory, which it reuses for the next execution. So it neither
-//! counts references nor frees values one by one.
+//! [words](Word) in one block of memory, which it reuses for the next execution, so it needs no
+//! reference counting and never frees individual values.
 //!
 //! The fast evaluator supports the common operators of TLA+. It leaves everything else to the
-//! complete [`Evaluator`]: rare operators, unusual values and all errors. So the results are always
-//! those of the complete evaluator.
+//! complete [`Evaluator`]: rare operators, unusual values and all errors. Results therefore always
+//! match those of the complete evaluator.
 //!
-//! A function of this module *gives up* by returning `None`. Any spec can cause this. A wrong
-//! register, label or place in the heap is a bug of modelfuzz, and causes a panic.
+//! A function in this module *gives up* by returning `None`. Any spec can cause this. An invalid
+//! register, label or heap offset is a bug in modelfuzz and causes a panic.
 
 mod changes;
 mod code;
@@ -56,7 +56,7 @@ const MAX_STEPS: u64 = 1_000_000;
 /// The maximum number of successors of one state that the fast evaluator keeps.
 const MAX_SUCCESSORS: usize = 100_000;
 
-/// A state in the memory of a [`FastEvaluator`].
+/// A state in a [`FastEvaluator`]'s memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateRef(u32);
 
@@ -71,7 +71,7 @@ pub enum Kind {
     Seq,
     /// A record.
     Record,
-    /// A function with another domain.
+    /// A function with any other domain.
     Function,
     /// A boolean, an integer, a string, or a set such as `Nat`.
     Other,
@@ -84,7 +84,7 @@ pub struct FastEvaluator {
     actions: Map<u32, Entry>,
     expressions: Map<u32, Entry>,
     constants: Constants,
-    /// The places of expressions and actions that are left to the complete evaluator.
+    /// The locations of expressions and actions that are left to the complete evaluator.
     unsupported: Vec<Site>,
     variables: usize,
     /// The number of evaluations by the complete evaluator.
@@ -101,7 +101,7 @@ impl FastEvaluator {
         FastEvaluator::with_complete(spec, Evaluator::new(spec))
     }
 
-    /// Creates an evaluator that leaves rare expressions to a given one.
+    /// Creates an evaluator that falls back to the given complete evaluator for rare expressions.
     pub fn with_complete(spec: &Spec, complete: Evaluator) -> FastEvaluator {
         let variables = spec.variables().len();
         FastEvaluator {
@@ -162,14 +162,14 @@ impl FastEvaluator {
         &mut self.complete
     }
 
-    /// Compares each further result with that of the complete evaluator. A difference is an error
-    /// of this crate, which the evaluation returns.
+    /// Checks all subsequent results against the complete evaluator. A mismatch is a bug in this
+    /// crate, and is returned as an evaluation error.
     pub fn compare_results(&mut self) {
         self.is_compared = true;
     }
 
-    /// Returns the places of all expressions and actions that only the complete evaluator supports,
-    /// in the order of the source.
+    /// Returns the locations of all expressions and actions that only the complete evaluator
+    /// supports, in source order.
     pub fn unsupported(&self, spec: &Spec) -> Vec<Span> {
         let mut spans: Vec<Span> = self
             .unsupported
@@ -192,7 +192,7 @@ impl FastEvaluator {
         self.machine.clear();
     }
 
-    /// Finds the successors of a state by an action, without duplicates, and adds them to `out`.
+    /// Finds the successors of a state under an action, without duplicates, and adds them to `out`.
     ///
     /// # Errors
     ///
@@ -231,8 +231,8 @@ impl FastEvaluator {
         Ok(())
     }
 
-    /// Finds the successors of a state by the next-state relation, including duplicates, with the
-    /// names of their actions. The order is that of [`Evaluator::successors`]. Returns false if
+    /// Finds the successors of a state under the next-state relation, including duplicates, with
+    /// the names of their actions. The order matches [`Evaluator::successors`]. Returns false if
     /// only the complete evaluator can find them.
     pub fn successors(
         &mut self,
@@ -327,7 +327,7 @@ impl FastEvaluator {
     pub fn holds(&mut self, spec: &Spec, expr: ExprId, state: StateRef) -> Result<bool, EvalError> {
         let len = self.machine.heap.len();
         let result = self.try_eval(expr, state).and_then(Word::to_bool);
-        // A boolean refers to nothing in the heap, so all new values can go.
+        // A boolean refers to nothing in the heap, so all new values can be discarded.
         self.machine.heap.truncate(len);
 
         let Some(holds) = result else {
@@ -344,7 +344,7 @@ impl FastEvaluator {
         Ok(holds)
     }
 
-    /// Evaluates an expression in a state and passes the value to `read`. The value is forgotten
+    /// Evaluates an expression in a state and passes the value to `read`. The value is discarded
     /// afterwards.
     ///
     /// # Errors
@@ -380,7 +380,7 @@ impl FastEvaluator {
         Ok(result)
     }
 
-    /// Returns a copy of a state for the complete evaluator. The last copy is kept.
+    /// Returns a copy of a state for the complete evaluator. The last copy is cached.
     fn last_exported(&mut self, state: StateRef) -> State {
         if let Some((known, copy)) = &self.exported
             && *known == state
@@ -393,7 +393,8 @@ impl FastEvaluator {
         copy
     }
 
-    /// Fails if the complete evaluator finds other successors, or finds them in another order.
+    /// Fails if the complete evaluator finds different successors, or finds them in a different
+    /// order.
     fn compare_step(
         &mut self,
         spec: &Spec,
@@ -428,7 +429,7 @@ impl FastEvaluator {
     }
 }
 
-/// Fails if the complete evaluator found another value.
+/// Fails if the complete evaluator found a different value.
 fn compare_values(
     spec: &Spec,
     expr: ExprId,
@@ -457,7 +458,8 @@ fn difference_error(span: Span, difference: String) -> EvalError {
 }
 
 impl Machine {
-    /// Prepares for an evaluation in a state. `window` are the registers that the code changes.
+    /// Prepares for an evaluation in a state. `window` is the range of registers that the code
+    /// changes.
     fn start(&mut self, state: StateRef, window: (Reg, u16)) {
         self.steps = MAX_STEPS;
         self.control.window = window;

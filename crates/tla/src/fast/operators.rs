@@ -10,7 +10,7 @@ use super::word::{Word, tag};
 use crate::standard::{Binary, StrictFn, Unary};
 use crate::value::Value;
 
-/// The maximum size of an interval that is stored by its elements.
+/// The maximum size of an interval that is stored in enumerated form.
 const MAX_LENGTH: i64 = 1_000_000;
 
 /// Memory for values that are being created.
@@ -23,8 +23,8 @@ pub struct Scratch {
     pub memos: Memos,
 }
 
-/// Decides a rare condition. Returns the label to which the operation jumps, or `Some(None)` if the
-/// machine continues with the next operation.
+/// Evaluates a rare condition. Returns the label to which the operation jumps, or `Some(None)` if
+/// the machine continues with the next operation.
 #[inline(never)]
 pub fn jumps(op: &Op, r: &Registers, heap: &Heap) -> Option<Option<Label>> {
     let (holds, then) = match *op {

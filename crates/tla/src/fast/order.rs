@@ -1,4 +1,4 @@
-//! Equality and order of words, which are the same as those of [`Value`](crate::value::Value).
+//! Equality and ordering for words, consistent with [`Value`](crate::value::Value).
 //!
 //! Functions that return `None` leave the decision to the complete evaluator, because the values
 //! cannot be compared.
@@ -103,7 +103,7 @@ impl Heap {
         }
     }
 
-    /// Compares two values in the order of the elements of sets. Neither may be foreign.
+    /// Compares two values in the order used for set elements. Neither may be foreign.
     #[inline]
     pub fn compare(&self, mut a: Word, mut b: Word) -> Ordering {
         loop {
@@ -167,7 +167,7 @@ impl Heap {
         Difference::Decided(Ordering::Equal)
     }
 
-    /// Compares two functions by size, then by the first pair of argument and value that differs.
+    /// Compares two functions by size, then by the first argument-value pair that differs.
     fn first_differing_pair(&self, a: Word, b: Word) -> Difference {
         if a.len() != b.len() {
             return Difference::Decided(a.len().cmp(&b.len()));

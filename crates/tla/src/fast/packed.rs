@@ -1,9 +1,9 @@
-//! States outside the memory of the fast evaluator.
+//! States outside the fast evaluator's memory.
 //!
-//! A model checker keeps millions of states that it does not evaluate now. A packed state is a copy
-//! of all words that belong to one state. The memory has the same length after each
-//! [reset](FastEvaluator::reset), so the copy already contains the places that its values will
-//! have. Loading it is one copy of memory.
+//! A model checker keeps millions of states that it is not currently evaluating. A packed state is
+//! a copy of all words that belong to one state. The memory has the same length after each
+//! [reset](FastEvaluator::reset), so the copy already contains the offsets that its values will
+//! have. Loading it takes a single memory copy.
 
 use super::heap::Heap;
 use super::word::{Word, tag};
@@ -47,7 +47,8 @@ impl Heap {
         Some(())
     }
 
-    /// Adds a value to `packed`. Returns its word after the packed state was loaded.
+    /// Adds a value to `packed`. Returns the word that will refer to it once the packed state is
+    /// loaded.
     fn packed(&self, word: Word, packed: &mut Vec<Word>) -> Option<Word> {
         let (kept_words, kept_foreign) = self.kept();
         if word.tag() == tag::FOREIGN {

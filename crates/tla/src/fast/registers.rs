@@ -5,7 +5,7 @@ use std::ops::{Index, IndexMut};
 use super::code::Reg;
 use super::word::Word;
 
-/// The number of registers. Every [`Reg`] is valid, so that no access needs a check.
+/// The number of registers. Every [`Reg`] is valid, so accesses need no bounds check.
 pub const COUNT: usize = 1 << 16;
 
 /// The registers of a machine.
@@ -17,14 +17,14 @@ impl Registers {
         Registers(words.try_into().expect("there are `COUNT` words"))
     }
 
-    /// Returns neighbouring registers.
+    /// Returns consecutive registers.
     #[inline]
     pub fn block(&self, first: Reg, count: u16) -> &[Word] {
         let first = usize::from(first);
         &self.0[first..first + usize::from(count)]
     }
 
-    /// Forgets the values of neighbouring registers.
+    /// Clears the values of consecutive registers.
     #[inline]
     pub fn clear(&mut self, first: Reg, count: u16) {
         // This is the most common case, and `fill` would call the C library.
@@ -37,7 +37,7 @@ impl Registers {
         self.0[first..first + usize::from(count)].fill(Word::NONE);
     }
 
-    /// Sets neighbouring registers.
+    /// Sets consecutive registers.
     pub fn set_block(&mut self, first: Reg, values: &[Word]) {
         let first = usize::from(first);
         self.0[first..first + values.len()].copy_from_slice(values);

@@ -309,7 +309,7 @@ fn compare_evaluators(cases: u32) {
         evaluator.prepare(spec, actions.iter().copied(), expressions.iter().copied());
         let imported = evaluator.import(state);
 
-        // A difference between two values is an error that the complete evaluator does not have.
+        // A mismatch shows up as an error that the complete evaluator does not report.
         for (id, code) in expressions.iter().zip(EXPRESSIONS) {
             if let Err(error) = evaluator.eval(spec, *id, imported, |_, _| ()) {
                 assert!(!error.message.contains("internal error"), "{code}: {error}");
@@ -341,7 +341,7 @@ fn elements_are_found_in_sets_of_each_size() {
         Value::record(vec![term, (Symbol::new("index"), Value::Int(number))])
     };
 
-    // Small and large sets have different searches.
+    // Small and large sets use different search algorithms.
     for size in [1, 9, 256, 257, 600] {
         let heap = &mut Heap::default();
         let set = heap.import(&Value::set((0..size).map(|at| message(2 * at)).collect()));
@@ -365,7 +365,7 @@ fn each_prefix_of_a_sequence_has_the_fingerprint_of_its_value() {
 }
 
 #[test]
-fn packed_states_are_read_back() {
+fn packed_states_round_trip() {
     let Loaded {
         spec, expressions, ..
     } = &load();
@@ -401,14 +401,14 @@ fn packed_states_are_read_back() {
 }
 
 #[test]
-fn changes_are_those_of_the_values() {
+fn changes_match_the_values() {
     let spec = load().spec;
 
     for_random_states(500, |before, other| {
         let mut evaluator = FastEvaluator::new(&spec);
         let first = evaluator.import(before);
 
-        // Each bit says whether one variable keeps its value.
+        // Each bit indicates whether one variable keeps its value.
         for kept in 0..8 {
             let after = State::from_values((0..3).map(|variable| {
                 let source = if kept >> variable & 1 == 1 {
@@ -459,7 +459,7 @@ fn both_evaluators_agree_on_steps() {
 }
 
 #[test]
-fn values_are_read_back() {
+fn values_round_trip() {
     let spec = load().spec;
 
     for_random_states(700, |first, second| {

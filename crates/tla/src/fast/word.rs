@@ -1,10 +1,10 @@
 //! Words: values in 64 bits.
 
 /// A value in 64 bits. Integers, booleans, strings and model values are in the word itself. Other
-/// values are in a heap, and the word says where.
+/// values are in a heap, and the word points to them.
 ///
 /// Bits 0 to 3 are the tag. For values in a heap, the next 6 bits are the nesting depth, 22 bits
-/// are the number of items, and 32 bits are the place.
+/// are the number of items, and 32 bits are the offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Word(pub(super) u64);
 
@@ -30,26 +30,26 @@ const MAX_DEPTH: u64 = 63;
 const MAX_LENGTH: usize = (1 << 22) - 1;
 
 impl Word {
-    /// No value: an empty slot, or a variable that has not been assigned.
+    /// The absence of a value: an empty slot, or a variable that has not been assigned.
     pub(super) const NONE: Word = Word(0);
     pub(super) const FALSE: Word = Word(tag::BOOL);
     pub(super) const TRUE: Word = Word(tag::BOOL | 1 << 4);
 
-    /// Returns the word of a truth value.
+    /// Returns the word for a boolean.
     #[inline]
     pub fn bool(value: bool) -> Word {
         if value { Word::TRUE } else { Word::FALSE }
     }
 
-    /// Returns the word of an integer, or `None` if it does not fit into 60 bits.
+    /// Returns the word for an integer, or `None` if it does not fit into 60 bits.
     #[inline]
     pub fn int(value: i64) -> Option<Word> {
         let word = value << 4;
-        // The shift back restores the value only if no bit was lost.
+        // Shifting back restores the value only if no bit was lost.
         (word >> 4 == value).then_some(Word(word as u64 | tag::INT))
     }
 
-    /// Returns the word of a length or position, which always fits into 60 bits.
+    /// Returns the word for a length or position, which always fits into 60 bits.
     #[inline]
     pub(super) fn index(index: usize) -> Word {
         Word((index as u64) << 4 | tag::INT)
@@ -61,13 +61,13 @@ impl Word {
         self.to_int().expect("the register holds an index") as usize
     }
 
-    /// Returns the word of a string or model value with a number in the table of names.
+    /// Returns the word for a string or model value, given its index in the name table.
     #[inline]
     pub(super) fn name(tag: u64, number: u32) -> Word {
         Word(tag | u64::from(number) << 4)
     }
 
-    /// Returns the word of a value in a heap, or `None` if it is too long or too deep.
+    /// Returns the word for a value in a heap, or `None` if it is too long or too deep.
     #[inline]
     pub(super) fn placed(tag: u64, depth: u64, length: usize, place: usize) -> Option<Word> {
         let place = u32::try_from(place).ok()?;
@@ -80,7 +80,7 @@ impl Word {
         ))
     }
 
-    /// Returns the word of the same value at another place in the heap.
+    /// Returns the word for the same value at another offset in the heap.
     #[inline]
     pub(super) fn moved(self, place: usize) -> Option<Word> {
         let place = u32::try_from(place).ok()?;
@@ -102,7 +102,7 @@ impl Word {
     }
 
     /// Returns whether the value is in the heap. This is also true for a foreign value, which has a
-    /// number instead of a place.
+    /// number instead of an offset.
     #[inline]
     pub(super) fn is_placed(self) -> bool {
         self.tag() >= tag::SET
@@ -113,7 +113,7 @@ impl Word {
         self.0 == 0
     }
 
-    /// Returns the truth value, or `None` for other values.
+    /// Returns the boolean, or `None` for other values.
     #[inline]
     pub fn to_bool(self) -> Option<bool> {
         (self.tag() == tag::BOOL).then_some(self == Word::TRUE)
@@ -125,7 +125,7 @@ impl Word {
         (self.tag() == tag::INT).then_some(self.0 as i64 >> 4)
     }
 
-    /// Returns the next integer. The integer must not be the last one.
+    /// Returns the next integer. The integer must not be the maximum.
     #[inline]
     pub(super) fn successor(self) -> Word {
         Word(self.0.wrapping_add(1 << 4))
@@ -154,7 +154,7 @@ impl Word {
         (self.0 >> 10) as usize & MAX_LENGTH
     }
 
-    /// Returns the place in the heap.
+    /// Returns the offset in the heap.
     #[inline]
     pub(super) fn place(self) -> usize {
         (self.0 >> 32) as usize
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn integers_are_read_back() {
+    fn integers_round_trip() {
         for value in [0, 1, -1, 42, -(1 << 59), (1 << 59) - 1] {
             assert_eq!(Word::int(value).and_then(Word::to_int), Some(value));
         }
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn places_are_read_back() {
+    fn heap_offsets_round_trip() {
         let word = Word::placed(tag::RECORD, 63, 4_000_000, 4_000_000_000).unwrap();
         assert_eq!(
             (word.tag(), word.depth(), word.len(), word.place()),

@@ -45,15 +45,15 @@ impl Spec {
     /// # Ok::<(), modelfuzz_tla::LoadError>(())
     /// ```
     ///
-    /// The result has the actions of [`Spec::action_names`], and also covers the steps to which TLC
-    /// gives the name of a definition that lists actions, such as `Next`:
+    /// The result includes the actions from [`Spec::action_names`], and also covers the steps that
+    /// TLC names after a definition that lists actions, such as `Next`:
     ///
     /// - `leader = Nil /\ Elect(i)` and `IF leader = Nil THEN Elect(i) ELSE ...` are steps of
     ///   `Elect`.
-    /// - Other steps without a name belong to the definition that contains them, unless they change
-    ///   no variable.
+    /// - Other unnamed steps belong to the definition that contains them, unless they change no
+    ///   variable.
     ///
-    /// A definition without primed variables is left out.
+    /// A definition without primed variables is omitted.
     pub fn next_actions(&self) -> Vec<NextAction> {
         if self.next.is_none() {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! Answers questions about the definitions of a spec.
+//! Queries over a spec's definitions.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -14,8 +14,8 @@ use crate::resolve::tree::{
 use crate::source::Span;
 
 impl Spec {
-    /// Returns the places of the conditions of an action, without duplicates. Conditions are the
-    /// conjuncts that assign no variable. Conditions inside recursive operators are left out.
+    /// Returns the locations of an action's conditions, without duplicates. Conditions are the
+    /// conjuncts that assign no variable. Conditions inside recursive operators are omitted.
     pub fn conjuncts(&self, action: ActionId) -> Vec<Span> {
         let mut spans = Vec::new();
         self.conjuncts_of(&self.program.actions[action.0 as usize].code, &mut spans);
@@ -100,7 +100,7 @@ impl Spec {
         Some(conjuncts.join(" /\\ "))
     }
 
-    /// Returns the texts of the conjuncts that are not temporal, or `None` if one cannot be copied.
+    /// Returns the source text of the non-temporal conjuncts, or `None` if one cannot be copied.
     fn initial_conjuncts(&self, expr: &Expr) -> Option<Vec<String>> {
         match &*expr.kind {
             ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => {
@@ -121,7 +121,7 @@ impl Spec {
             }
             _ if self.is_temporal(expr) => Some(Vec::new()),
             _ => {
-                // A list of conjuncts depends on its columns, so it cannot be copied if it has
+                // A conjunction list is indentation-sensitive, so it cannot be copied if it spans
                 // several lines.
                 let text = self.sources.code(expr.span);
                 if text.contains('\n') {
@@ -219,16 +219,15 @@ impl Spec {
 
 /// A parameter of an action that only the next-state relation restricts.
 ///
-/// In `Next == \E m \in msgs : Receive(m)`, the parameter `m` of `Receive` is one if the body of
-/// `Receive` does not check that `m` is in a set. A user who evaluates `Receive` alone accepts any
-/// `m`.
+/// In `Next == \E m \in msgs : Receive(m)`, the parameter `m` of `Receive` is unchecked if the body
+/// of `Receive` does not check that `m` is in a set. Evaluating `Receive` alone accepts any `m`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UncheckedParameter {
     /// The name of the action.
     pub action: Rc<str>,
     /// The name of the parameter.
     pub parameter: Rc<str>,
-    /// The place of the set, which depends on the state.
+    /// The location of the set, which depends on the state.
     pub set: Span,
 }
 
@@ -236,7 +235,7 @@ impl Spec {
     /// Returns the parameters that the next-state relation takes from a set that depends on the
     /// state, although the action does not check them.
     ///
-    /// Sets such as `1..Len(log)` and `{leader, Nil}` are left out, because actions usually compare
+    /// Sets such as `1..Len(log)` and `{leader, Nil}` are omitted, because actions usually compare
     /// such values.
     pub fn unchecked_parameters(&self) -> Vec<UncheckedParameter> {
         let mut finder = ParameterFinder {
@@ -331,7 +330,8 @@ fn argument_local(arg: &Arg) -> Option<LocalId> {
 /// actions.
 struct ParameterFinder<'s> {
     spec: &'s Spec,
-    /// The bound names that come from a set that depends on the state, with the place of this set.
+    /// The bound names that come from a set that depends on the state, with the location of this
+    /// set.
     sets: Map<LocalId, Span>,
     /// The definitions that were visited, each with the sets of its arguments.
     visited: Set<(DefId, Vec<Option<Span>>)>,

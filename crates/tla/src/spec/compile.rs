@@ -77,7 +77,7 @@ impl Spec {
         if let Some(name) = &config.specification
             && !self.properties.liveness.is_empty()
         {
-            // An error is kept for later, because the user may skip liveness properties.
+            // Defer the error, because the user may skip liveness properties.
             self.fairness = Some(self.compile_fairness(name));
         }
 
@@ -131,8 +131,8 @@ impl Spec {
         self.compiler().fairness(&name.name, def, &path)
     }
 
-    /// Compiles the fairness conditions of the `SPECIFICATION` and all `PROPERTY` statements, for a
-    /// check of single behaviours.
+    /// Compiles the fairness conditions of the `SPECIFICATION` and all `PROPERTY` statements, for
+    /// checking individual behaviours.
     ///
     /// # Errors
     ///
@@ -211,8 +211,8 @@ impl Spec {
         self.compiler().condition(&name.name, def, &path)
     }
 
-    /// Compiles an operator as an action. Its parameters get their values when the action is
-    /// evaluated. If the configuration replaces the operator, the replacement is compiled.
+    /// Compiles an operator as an action. Its parameters are bound when the action is evaluated. If
+    /// the configuration replaces the operator, the replacement is compiled.
     ///
     /// # Errors
     ///
@@ -293,7 +293,7 @@ impl Spec {
         Compiler::new(&self.tree, &self.settings, &mut program, &mut constants).constant(def, &path)
     }
 
-    /// Returns an empty program for code that is dropped after its use.
+    /// Returns an empty program for code that is dropped after use.
     pub(super) fn temporary_program(&self) -> Program {
         Program {
             variables: self.program.variables.clone(),
@@ -349,7 +349,7 @@ fn check_level(
     ))
 }
 
-/// Makes an identifier for a name that does not come from a file.
+/// Creates an identifier for a name that does not come from a file.
 fn nowhere(name: &str) -> Ident {
     Ident {
         name: Rc::from(name),
@@ -361,7 +361,7 @@ fn nowhere(name: &str) -> Ident {
     }
 }
 
-/// Removes the place of an error that is about an identifier from [`nowhere`].
+/// Removes the location of an error that is about an identifier from [`nowhere`].
 fn without_place(mut error: Diagnostic) -> Diagnostic {
     if error.span.is_some_and(|span| span.file == FileId(u32::MAX)) {
         error.span = None;

@@ -1,4 +1,4 @@
-//! Applies a configuration file to a spec: values of constants, and replacements of definitions.
+//! Applies a configuration file to a spec: constant values and definition replacements.
 
 use std::rc::Rc;
 
@@ -101,7 +101,7 @@ fn constant_definitions(tree: &Resolved, levels: &Levels, settings: &Settings) -
     constants
 }
 
-/// Returns the number of parameters of each parameter of a definition.
+/// Returns a definition's parameter arities.
 fn arities(def: &Def) -> Vec<usize> {
     def.params.iter().map(|param| param.arity).collect()
 }
@@ -145,7 +145,7 @@ impl Configurator<'_> {
         if !assignment.args.is_empty() {
             let message = format!("cannot define `{}` argument by argument", name.name);
             let note = format!(
-                "TLC rejects this, too; define an operator in the spec and write `{} <- Operator`",
+                "TLC also rejects this; define an operator in the spec and write `{} <- Operator`",
                 name.name
             );
             self.errors
@@ -195,7 +195,7 @@ impl Configurator<'_> {
         let warning = Diagnostic::new(first.span, message);
         self.configured.warnings.push(match near {
             Some(near) => warning.note(format!("did you mean `{near}`?")),
-            None => warning.note("inside of sets, these names are model values"),
+            None => warning.note("inside sets, these names are model values"),
         });
     }
 
@@ -206,7 +206,7 @@ impl Configurator<'_> {
         ));
     }
 
-    /// Converts a constant of the configuration to a value, and records its model values.
+    /// Converts a constant in the configuration to a value, and records its model values.
     fn value(&mut self, constant: &Constant) -> Value {
         match &constant.kind {
             ConstantKind::Number(value) => Value::Int(*value),
@@ -245,7 +245,7 @@ impl Configurator<'_> {
         }
     }
 
-    /// Looks up the right side of `<-`. Reports an error and returns `None` if it is not valid.
+    /// Looks up the right-hand side of `<-`. Reports an error and returns `None` if it is invalid.
     fn replacement(&mut self, name: &Ident) -> Option<Replacement> {
         // TLC treats these three keywords as definitions.
         match &*name.name {
@@ -285,8 +285,8 @@ impl Configurator<'_> {
             Entity::Def(id, path) => {
                 self.check_parameters(name, &arities(&self.tree.defs[id.0 as usize]), &by);
 
-                // A definition that the root module has itself, or by EXTENDS, is also replaced
-                // where instances use it.
+                // A definition in the root module, or one inherited through EXTENDS, is also
+                // replaced where instances use it.
                 let scope = if path.is_empty() {
                     ReplacementScope::Plain
                 } else {
@@ -359,8 +359,8 @@ impl Configurator<'_> {
             return None;
         };
 
-        // The tree only has the names of modules, so take the file from a definition that has a
-        // place.
+        // The tree only stores module names, so take the file from a definition that has a
+        // location.
         for def in &self.tree.defs {
             if def.module.0 as usize == index && def.span != Span::default() {
                 return Some((index, def.span.file));
@@ -463,7 +463,7 @@ pub(super) fn find_def<'t>(
     }
 }
 
-/// Reports a name that the root module does not see.
+/// Reports a name that is not visible in the root module.
 fn unknown(tree: &Resolved, name: &Ident) -> Diagnostic {
     let error = Diagnostic::new(
         name.span,

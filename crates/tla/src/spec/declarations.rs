@@ -1,4 +1,4 @@
-//! The names of a spec that has no configuration yet.
+//! The names in a spec that has no configuration yet.
 
 use std::rc::Rc;
 
@@ -8,7 +8,7 @@ use crate::resolve::resolve;
 use crate::resolve::tree::{Body, Entity, ExprKind};
 use crate::standard;
 
-/// The names of the root module that a configuration can refer to.
+/// The names in the root module that a configuration can refer to.
 #[derive(Clone, Debug, Default)]
 pub struct Declarations {
     /// The constants that need a value, in order, without operators such as `Op(_)`.
@@ -21,11 +21,11 @@ pub struct Declarations {
 }
 
 impl Declarations {
-    /// Finds the names of the last module. Each module must follow the modules that it refers to.
+    /// Finds the names in the last module. Each module must follow the modules that it refers to.
     ///
     /// # Errors
     ///
-    /// Returns the errors of all names.
+    /// Returns all name resolution errors.
     pub fn of(modules: &[Module]) -> Result<Declarations, Vec<Diagnostic>> {
         let tree = resolve(modules, standard::signatures())?;
         let mut found = Declarations::default();

@@ -54,18 +54,18 @@ pub struct Spec {
     warnings: Vec<Diagnostic>,
 }
 
-/// A condition after `_POSSIBLE`: some state or some step must satisfy it.
+/// A `_POSSIBLE` condition: some state or some step must satisfy it.
 #[derive(Clone, Debug)]
 pub struct Possible {
     /// The name of the condition.
     pub name: Rc<str>,
     /// The condition.
     pub condition: ExprId,
-    /// Whether the condition is about steps and not about states.
+    /// Whether the condition applies to steps rather than states.
     pub is_step: bool,
 }
 
-/// The maximum number of errors of a spec that are printed.
+/// The maximum number of errors to print for a spec.
 const MAX_ERRORS: usize = 100;
 
 /// The errors that prevent a spec from being loaded.
@@ -78,8 +78,7 @@ pub struct LoadError {
 }
 
 impl LoadError {
-    /// Prints the errors with their source lines. If there are very many, only the first are
-    /// printed.
+    /// Prints the errors with their source lines. A very long list is truncated.
     pub fn render(&self) -> String {
         let mut text = String::new();
         for diagnostic in self.diagnostics.iter().take(MAX_ERRORS) {
@@ -102,7 +101,7 @@ impl std::fmt::Display for LoadError {
 
 impl std::error::Error for LoadError {}
 
-/// A definition that the root module sees.
+/// A definition visible in the root module.
 #[derive(Clone, Debug)]
 pub struct Definition {
     /// Its name.
@@ -111,7 +110,7 @@ pub struct Definition {
     pub params: Vec<Rc<str>>,
     /// Its level: constant, state, action or temporal.
     pub level: Level,
-    /// The place where its name is defined.
+    /// The location of its name.
     pub span: Span,
 }
 
@@ -250,23 +249,23 @@ impl Spec {
         &self.config
     }
 
-    /// Returns the names of the variables in the order of their declaration. A
-    /// [`State`](super::State) has its values in this order.
+    /// Returns the variable names in declaration order. A [`State`](super::State) stores its values
+    /// in this order.
     pub fn variables(&self) -> &[Symbol] {
         &self.program.variables
     }
 
-    /// Returns the invariants of the configuration, in order.
+    /// Returns the configured invariants, in order.
     pub fn invariants(&self) -> &[(Rc<str>, ExprId)] {
         &self.invariants
     }
 
-    /// Returns the state constraints of the configuration, in order.
+    /// Returns the configured state constraints, in order.
     pub fn constraints(&self) -> &[(Rc<str>, ExprId)] {
         &self.constraints
     }
 
-    /// Returns the action constraints of the configuration, in order. Evaluate them with
+    /// Returns the configured action constraints, in order. Evaluate them with
     /// [`Evaluator::eval_step`](super::Evaluator::eval_step).
     pub fn action_constraints(&self) -> &[(Rc<str>, ExprId)] {
         &self.action_constraints
@@ -277,7 +276,7 @@ impl Spec {
         &self.assumptions
     }
 
-    /// Returns the `VIEW` of the configuration.
+    /// Returns the configured `VIEW`.
     pub fn view(&self) -> Option<ExprId> {
         self.view
     }
@@ -310,7 +309,7 @@ impl Spec {
         &self.postconditions
     }
 
-    /// Returns the `_POSSIBLE` statements, of which each must be true in some state or step.
+    /// Returns the `_POSSIBLE` statements, each of which must be true in some state or step.
     pub fn possible(&self) -> &[Possible] {
         &self.possible
     }
@@ -320,10 +319,10 @@ impl Spec {
         &self.warnings
     }
 
-    /// Reports the statements of the configuration that only the model checker supports. Other
-    /// users of a spec must reject these statements, so that none is ignored silently.
+    /// Reports the configuration statements that only the model checker supports. Other users of a
+    /// spec must reject these statements, so that none is silently ignored.
     ///
-    /// A property about liveness is no error, because it is one of the [`Spec::requirements`].
+    /// A liveness property is not an error, because it is one of the [`Spec::requirements`].
     pub fn checker_only_errors(&self) -> Vec<Diagnostic> {
         let Properties {
             initially,
@@ -367,12 +366,13 @@ impl Spec {
         Interner::new(self.program.symbols.clone(), &self.program.shapes)
     }
 
-    /// Returns whether the root module sees this name. No other definition may then have the name.
+    /// Returns whether this name is visible in the root module, and so unavailable for another
+    /// definition.
     pub fn has_name(&self, name: &str) -> bool {
         self.tree.entity(name).is_some()
     }
 
-    /// Returns the definition of this name that the root module sees.
+    /// Looks up a definition that is visible in the root module.
     pub fn definition(&self, name: &str) -> Option<Definition> {
         match self.tree.entity(name)? {
             Entity::Def(def, _) => self.describe(name, *def),
@@ -380,7 +380,7 @@ impl Spec {
         }
     }
 
-    /// Returns the definitions that the root module sees, in order, except those of standard
+    /// Returns the definitions visible in the root module, in order, except those of standard
     /// modules.
     pub fn definitions(&self) -> Vec<Definition> {
         let mut definitions = Vec::new();
@@ -427,8 +427,8 @@ impl Spec {
         json::JsonReader::new(&self.program).parse(text)
     }
 
-    /// Returns the symbol of a text. If the spec has this symbol already, it is shared, which makes
-    /// comparisons fast.
+    /// Returns the symbol for a string, reusing the spec's own symbol if there is one so that
+    /// comparisons are fast.
     pub fn symbol(&self, text: &str) -> Symbol {
         self.program
             .symbols
@@ -437,8 +437,8 @@ impl Spec {
             .unwrap_or_else(|| Symbol::new(text))
     }
 
-    /// Returns the shape of records with these fields. If the spec has this shape already, it is
-    /// shared.
+    /// Returns the shape of records with these fields, reusing the spec's own shape if there is
+    /// one.
     pub fn shape(&self, names: Vec<Symbol>) -> Rc<Shape> {
         let shape = Shape::new(names);
         let known = self.program.shapes.iter().find(|known| ***known == *shape);
@@ -494,13 +494,13 @@ impl Spec {
         self.program.sites[site.0 as usize].span
     }
 
-    /// Returns the place of an action in the spec, and its name.
+    /// Returns the location of an action in the spec, and its name.
     pub fn action_place(&self, id: ActionId) -> (Span, Rc<str>) {
         let entry = &self.program.actions[id.0 as usize];
         (entry.span, entry.name.clone())
     }
 
-    /// Returns the place of an expression in the spec, and its name.
+    /// Returns the location of an expression in the spec, and its name.
     pub fn expression_place(&self, id: ExprId) -> (Span, Rc<str>) {
         let entry = &self.program.expressions[id.0 as usize];
         (entry.span, entry.name.clone())
@@ -512,7 +512,7 @@ impl Spec {
 ///
 /// # Errors
 ///
-/// Returns the errors of all names, or of all levels if the names are correct.
+/// Returns all name resolution errors or, if there are none, all level errors.
 pub fn check_modules(modules: &[Module]) -> Result<(), Vec<Diagnostic>> {
     Levels::check(&resolve(modules, standard::signatures())?).map(drop)
 }
@@ -533,7 +533,7 @@ fn read(loader: &dyn Loader, root_file: &str, config_file: &str) -> Result<Loade
         }
     };
 
-    // Go on after an error in the configuration, to also report the errors in the modules.
+    // Continue after a configuration error, so that module errors are also reported.
     let mut diagnostics = Vec::new();
     let config = read_config(loader, config_file, &mut sources)
         .map_err(|error| diagnostics.push(error))

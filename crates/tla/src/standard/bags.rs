@@ -5,7 +5,7 @@ use crate::value::{Set, Value};
 
 use super::{Form, Higher, Native, Special, describe, operator, strict, unpack};
 
-/// The module `Bags`.
+/// The `Bags` module.
 pub(super) static BAGS: &[Native] = &[
     strict("IsABag", &[0], is_a_bag),
     strict("BagToSet", &[0], bag_to_set),
@@ -24,7 +24,7 @@ pub(super) static BAGS: &[Native] = &[
     operator("BagOfAll", &[1, 0], Form::Special(Special::BagOfAll)),
 ];
 
-/// The largest number of bags that `SubBag` returns.
+/// The maximum number of bags that `SubBag` returns.
 const MAX_SUB_BAGS: usize = 100_000;
 
 fn empty() -> Value {
@@ -32,7 +32,7 @@ fn empty() -> Value {
     Value::seq(Vec::new())
 }
 
-/// Returns the elements of a bag and their numbers of copies.
+/// Returns the elements of a bag and their counts.
 pub(crate) fn entries(bag: &Value) -> Result<Vec<(Value, i64)>, String> {
     let wrong = || format!("expected a bag, found {}", describe(bag));
     let (Some(domain), Some(range)) = (bag.domain(), bag.range()) else {
@@ -49,7 +49,7 @@ pub(crate) fn entries(bag: &Value) -> Result<Vec<(Value, i64)>, String> {
     Ok(entries)
 }
 
-/// Adds up bags that are given as pairs of an element and its number of copies.
+/// Sums bags given as element-count pairs.
 ///
 /// # Errors
 ///
@@ -74,7 +74,7 @@ fn add(left: i64, right: i64) -> Result<i64, String> {
         .ok_or_else(|| format!("{left} + {right} does not fit into 64 bits"))
 }
 
-/// Builds a bag from elements in ascending order, without duplicates, and leaves out those without
+/// Builds a bag from elements in ascending order, without duplicates, and omits those with no
 /// copies.
 fn bag(entries: Vec<(Value, i64)>) -> Value {
     let mut elements = Vec::with_capacity(entries.len());
@@ -126,8 +126,8 @@ fn copies_in(args: &[Value]) -> Result<Value, String> {
 
 /// Returns all elements of two bags in ascending order, with their number of copies in each bag.
 ///
-/// One bag is often much smaller than the other: `msgs (+) SetToBag({m})`. So its elements are
-/// searched in the other bag.
+/// One bag is often much smaller than the other: `msgs (+) SetToBag({m})`. Its elements are
+/// therefore looked up in the larger bag.
 fn aligned(args: &[Value]) -> Result<Vec<(Value, i64, i64)>, String> {
     let [left, right] = unpack(args);
     let left = entries(left)?;
@@ -187,7 +187,7 @@ fn minus(args: &[Value]) -> Result<Value, String> {
     for (element, left, right) in aligned(args)? {
         difference.push((element, left - right));
     }
-    // `bag` leaves out the elements whose count is not positive.
+    // `bag` omits the elements whose count is not positive.
     Ok(bag(difference))
 }
 

@@ -10,7 +10,7 @@ use super::{
     Arith, Form, Higher, Native, Unary, describe, elements, int, operator, strict, unpack,
 };
 
-/// The module `FiniteSets`.
+/// The `FiniteSets` module.
 pub(super) static FINITE_SETS: &[Native] = &[
     operator("Cardinality", &[0], Form::Unary(Unary::Cardinality)),
     strict("IsFiniteSet", &[0], is_finite),
@@ -39,7 +39,7 @@ pub(super) static FINITE_SETS_EXT: &[Native] = &[
     strict("kSubset", &[0, 0], subsets),
 ];
 
-/// The largest number of subsets that `kSubset` returns.
+/// The maximum number of subsets that `kSubset` returns.
 const MAX_SUBSETS: usize = 1_000_000;
 
 /// Returns the sum or the product of a set of integers. `start` is the result for the empty set.
@@ -105,8 +105,8 @@ fn extend(rest: &[Value], missing: usize, chosen: &mut Vec<Value>, found: &mut V
     }
 }
 
-/// The module `Randomization`. The results depend only on the arguments and a seed, so evaluation
-/// is repeatable.
+/// The `Randomization` module. The results depend only on the arguments and a seed, so evaluation
+/// is reproducible.
 pub(super) static RANDOMIZATION: &[Native] = &[
     operator("RandomSubset", &[0, 0], Form::Random(subset)),
     operator(

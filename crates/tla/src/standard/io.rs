@@ -35,12 +35,12 @@ fn environment(_: &[Value], program: &Program) -> Result<Value, String> {
     Ok(Value::record(variables.iter().map(field).collect()))
 }
 
-/// Reads a file for `Deserialize(path, [format |-> "TXT", ...])`. The result has the form of the
-/// result of a command.
+/// Reads a file for `Deserialize(path, [format |-> "TXT", ...])`. The result has the same form as a
+/// command's result.
 fn read_text(args: &[Value], program: &Program) -> Result<Value, String> {
     let [path, options] = unpack(args);
     let (Value::Str(path), Value::Record(record)) = (path, options) else {
-        return Err("expected the path of a file and a record with options".to_owned());
+        return Err("expected a file path and an options record".to_owned());
     };
     if record.get(&Symbol::new("format")) != Some(&Value::string("TXT")) {
         return Err(format!(
@@ -62,12 +62,12 @@ fn read_text(args: &[Value], program: &Program) -> Result<Value, String> {
     ))
 }
 
-/// Reads a file that the inputs of the spec allow.
+/// Reads a file that the spec's inputs allow.
 pub(super) fn read(program: &Program, path: &str) -> Result<String, String> {
     program.inputs.read(path).map_err(|error| error.to_string())
 }
 
-/// Returns the error message of an operator that accesses something outside of the spec.
+/// Returns the error message for an operator that accesses something outside the spec.
 pub(super) fn refused(what: &str) -> String {
     format!("this operator {what}, which is not supported: evaluation must depend only on the spec")
 }

@@ -1,6 +1,6 @@
 //! `Json` from the CommunityModules: converts values to JSON, and reads JSON files.
 //!
-//! Objects become records, arrays become sequences, and fractions are cut off, as in TLC. `null`
+//! Objects become records, arrays become sequences, and fractions are truncated, as in TLC. `null`
 //! becomes the model value `null`, which differs from all other values.
 
 use std::rc::Rc;
@@ -56,10 +56,7 @@ fn read_lines(args: &[Value], program: &Program) -> Result<Value, String> {
 fn path(args: &[Value]) -> Result<&str, String> {
     match &args[0] {
         Value::Str(path) => Ok(path.as_str()),
-        other => Err(format!(
-            "expected the path of a file, found {}",
-            describe(other)
-        )),
+        other => Err(format!("expected a file path, found {}", describe(other))),
     }
 }
 
@@ -143,7 +140,7 @@ fn integer(number: &serde_json::Number) -> serde_json::Result<i64> {
     }
 
     match number.as_f64() {
-        // The bound is just below `i64::MAX`. The conversion cuts off the fraction, as TLC does.
+        // The bound is just below `i64::MAX`. The conversion truncates the fraction, as TLC does.
         Some(real) if real.abs() < 9e18 => Ok(real as i64),
         _ => Err(serde_core::de::Error::custom(format!(
             "the number {number} does not fit into 64 bits"
@@ -151,7 +148,7 @@ fn integer(number: &serde_json::Number) -> serde_json::Result<i64> {
     }
 }
 
-/// The largest nesting depth of a value that can be converted to JSON.
+/// The maximum nesting depth of a value that can be converted to JSON.
 const MAX_DEPTH: u32 = 500;
 
 type Write = fn(&Value, &mut String) -> Result<(), String>;
@@ -171,7 +168,7 @@ fn text(args: &[Value], write: Write) -> Result<Value, String> {
 
 /// Writes any value as JSON.
 fn node(value: &Value, out: &mut String) -> Result<(), String> {
-    // Parts that a value shares are written each time, so the text of a small value can be huge.
+    // Shared parts are printed at every occurrence, so a small value can produce huge output.
     if out.len() > MAX_TEXT {
         return Err(too_long());
     }
@@ -241,14 +238,14 @@ mod tests {
     use crate::value::Set;
 
     #[test]
-    fn texts_of_values_with_shared_parts_are_bounded() {
+    fn output_is_bounded_for_values_with_shared_parts() {
         let doubled = (0..60).fold(Value::Int(1), |value, _| {
             Value::seq(vec![value.clone(), value])
         });
         let keyed = Value::function(Set::new(vec![doubled.clone()]), vec![Value::Int(1)]);
         for (write, value) in [(node as Write, doubled), (object, keyed)] {
             let message = text(&[value], write).unwrap_err();
-            assert_eq!(message, "the text would be longer than 16777216 bytes");
+            assert_eq!(message, "the string would be longer than 16777216 bytes");
         }
         assert_eq!(
             text(&[Value::seq(vec![Value::Int(1)])], node).unwrap(),

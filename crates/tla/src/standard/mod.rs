@@ -1,6 +1,6 @@
 //! The standard modules.
 //!
-//! Frequent operators such as `+` and `Append` are compiled to special instructions. The others are
+//! Common operators such as `+` and `Append` are compiled to special instructions. The others are
 //! Rust functions that take evaluated arguments and return a value.
 
 pub mod bags;
@@ -34,7 +34,7 @@ pub type RandomFn = fn(&[Value], u64) -> Result<Value, String>;
 #[derive(Debug)]
 pub struct Native {
     pub name: &'static str,
-    /// The number of parameters of each parameter: 0 for a value, 1 or more for an operator.
+    /// The arity of each parameter: 0 for a value, 1 or more for an operator.
     pub params: &'static [usize],
     /// The implementation.
     pub form: Form,
@@ -45,7 +45,7 @@ pub struct Native {
 pub enum Form {
     /// A value that is computed when the spec is compiled.
     Constant(fn() -> Value),
-    /// A comparison of integers.
+    /// An integer comparison.
     Compare(Compare),
     /// An arithmetic operation on integers.
     Arith(Arith),
@@ -55,7 +55,7 @@ pub enum Form {
     Binary(Binary),
     /// A function of evaluated arguments.
     Strict(StrictFn),
-    /// A function of evaluated arguments and the inputs of the spec.
+    /// A function of evaluated arguments and the spec's inputs.
     Input(InputFn),
     /// A function of evaluated arguments and a random seed.
     Random(RandomFn),
@@ -67,7 +67,7 @@ pub enum Form {
     Refused(&'static str),
 }
 
-/// Comparisons of integers.
+/// Integer comparisons.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compare {
     /// `<`.
@@ -230,17 +230,17 @@ pub(crate) fn native(tree: &Resolved, def: &Def) -> Option<&'static Native> {
     natives.iter().find(|native| native.name == &*def.name)
 }
 
-/// Creates the table entry of an operator.
+/// Creates the table entry for an operator.
 const fn operator(name: &'static str, params: &'static [usize], form: Form) -> Native {
     Native { name, params, form }
 }
 
-/// Creates the table entry of an operator that is a Rust function.
+/// Creates the table entry for an operator that is a Rust function.
 const fn strict(name: &'static str, params: &'static [usize], function: StrictFn) -> Native {
     operator(name, params, Form::Strict(function))
 }
 
-/// Returns the arguments of an operator as an array, for a pattern.
+/// Returns the arguments of an operator as an array, for pattern matching.
 fn unpack<const N: usize>(args: &[Value]) -> &[Value; N] {
     args.try_into().expect("the resolver checks arities")
 }
@@ -257,18 +257,18 @@ fn int(value: &Value) -> Result<i64, String> {
     }
 }
 
-/// The length of a value in an error message, in bytes.
+/// The maximum length of a value in an error message, in bytes.
 const MAX_SHOWN: usize = 1_000;
 
-/// The largest length of a text that an operator creates from a value, in bytes.
+/// The maximum length of a string that an operator creates from a value, in bytes.
 const MAX_TEXT: usize = 16 << 20;
 
 fn too_long() -> String {
-    format!("the text would be longer than {MAX_TEXT} bytes")
+    format!("the string would be longer than {MAX_TEXT} bytes")
 }
 
 /// Returns the kind and the value for an error message, such as `an integer 5`. Long values are
-/// cut.
+/// truncated.
 pub(crate) fn describe(value: &Value) -> String {
     format!("{} {}", value.kind(), value.brief(MAX_SHOWN))
 }
@@ -284,7 +284,7 @@ mod tests {
     use crate::{check_modules, load_modules, parse_module};
 
     #[test]
-    fn every_module_resolves_and_keeps_the_levels() {
+    fn every_module_resolves_and_passes_level_checking() {
         for name in standard::names() {
             let root = format!("---- MODULE Root ----\nEXTENDS {name}\n====");
             let loader = Memory::new(vec![("Root.tla".to_owned(), root)]);

@@ -5,7 +5,7 @@ use crate::value::Value;
 
 use super::{Arith, Binary, Compare, Form, Native, Unary, int, operator, strict, unpack};
 
-/// The module `Naturals`.
+/// The `Naturals` module.
 pub(super) static NATURALS: &[Native] = &[
     arith("+", Arith::Add),
     arith("-", Arith::Subtract),
@@ -21,7 +21,7 @@ pub(super) static NATURALS: &[Native] = &[
     operator("Nat", &[], Form::Constant(Value::naturals)),
 ];
 
-/// The module `Integers`.
+/// The `Integers` module.
 pub(super) static INTEGERS: &[Native] = &[
     operator("-.", &[0], Form::Unary(Unary::Negate)),
     operator("Int", &[], Form::Constant(Value::integers)),
@@ -130,7 +130,7 @@ impl Compare {
 
 const REAL: &str = "real numbers cannot be evaluated";
 
-/// The module `Reals`. Only its integers can be evaluated.
+/// The `Reals` module. Only its integers can be evaluated.
 pub(super) static REALS: &[Native] = &[
     operator("Real", &[], Form::Refused(REAL)),
     operator("/", &[0, 0], Form::Refused(REAL)),
@@ -191,7 +191,7 @@ fn choose(args: &[Value]) -> Result<Value, String> {
     }
 
     let overflow =
-        || format!("the number of subsets of {k} elements of {n} does not fit into 64 bits");
+        || format!("the number of {k}-element subsets of {n} elements does not fit into 64 bits");
 
     // `k` and `n - k` give the same result. After round `i`, `count` is `choose(n, i + 1)`, so each
     // division is exact.

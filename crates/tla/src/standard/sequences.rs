@@ -7,7 +7,7 @@ use super::{
     unpack,
 };
 
-/// The module `Sequences`.
+/// The `Sequences` module.
 pub(super) static SEQUENCES: &[Native] = &[
     operator("Seq", &[0], Form::Unary(Unary::Seq)),
     operator("Len", &[0], Form::Unary(Unary::Len)),
@@ -20,7 +20,7 @@ pub(super) static SEQUENCES: &[Native] = &[
     operator("SelectSeq", &[0, 1], Form::Special(Special::SelectSeq)),
 ];
 
-/// Returns the sequence, or an error if the value is of another kind.
+/// Returns the sequence, or an error if the value is of a different kind.
 pub(super) fn seq(value: &Value) -> Result<&Seq, String> {
     match value {
         Value::Seq(seq) => Ok(seq),
@@ -81,22 +81,21 @@ pub(super) static SEQUENCES_EXT: &[Native] = &[
     ),
 ];
 
-/// The largest number of sequences that `SetToSeqs` and `AllSubSeqs` return.
+/// The maximum number of sequences that `SetToSeqs` and `AllSubSeqs` return.
 const MAX_RESULTS: usize = 1_000_000;
 
 fn set_to_seqs(args: &[Value]) -> Result<Value, String> {
     let set = elements(&args[0])?;
     let Some(orders) = orders(set, MAX_RESULTS) else {
         return Err(format!(
-            "a set of {} elements has too many orders: at most {MAX_RESULTS} are allowed",
+            "a set of {} elements has too many permutations: at most {MAX_RESULTS} are allowed",
             set.len()
         ));
     };
     Ok(Value::set(orders.into_iter().map(Value::seq).collect()))
 }
 
-/// Returns the elements of a set in every possible order, or `None` if there are more than `limit`
-/// orders.
+/// Returns all permutations of a set's elements, or `None` if there are more than `limit`.
 pub(super) fn orders(set: &Set, limit: usize) -> Option<Vec<Vec<Value>>> {
     let count = (1..=set.len()).try_fold(1_usize, |product, factor| product.checked_mul(factor))?;
     if count > limit {
@@ -168,7 +167,7 @@ fn flatten(args: &[Value]) -> Result<Value, String> {
 
 fn all_sub_seqs(args: &[Value]) -> Result<Value, String> {
     let items = seq(&args[0])?;
-    // Each element is either kept or left out, so there are up to 2^n subsequences.
+    // Each element is either kept or omitted, so there are up to 2^n subsequences.
     if items.len() > MAX_RESULTS.ilog2() as usize {
         return Err(format!(
             "a sequence of {} elements has too many subsequences: \
@@ -266,7 +265,7 @@ pub(super) fn range(args: &[Value]) -> Result<Value, String> {
     Ok(Value::Set(set))
 }
 
-/// Checks whether all values of a function are different.
+/// Checks whether all values of a function are distinct.
 fn is_injective(args: &[Value]) -> Result<Value, String> {
     let values = values(&args[0])?;
     Ok(Value::Bool(Set::new(values.to_vec()).len() == values.len()))

@@ -5,7 +5,7 @@ use crate::value::{Symbol, Value};
 use super::{Binary, Form, MAX_TEXT, Native, Special};
 use super::{describe, elements, finite_sets, operator, sequences, strict, too_long};
 
-/// The module `TLC`.
+/// The `TLC` module.
 pub(super) static TLC: &[Native] = &[
     operator("Print", &[0, 0], Form::Special(Special::Print)),
     operator("PrintT", &[0], Form::Special(Special::PrintT)),
@@ -13,7 +13,7 @@ pub(super) static TLC: &[Native] = &[
     operator(
         "JavaTime",
         &[],
-        Form::Refused("evaluation must be repeatable, but `JavaTime` reads the clock"),
+        Form::Refused("evaluation must be deterministic, but `JavaTime` reads the clock"),
     ),
     operator("TLCGet", &[0], Form::Special(Special::Register)),
     operator("TLCSet", &[0, 0], Form::Special(Special::SetRegister)),
@@ -35,8 +35,8 @@ pub(super) static TLC: &[Native] = &[
     operator("TLCEval", &[0], Form::Special(Special::Identity)),
 ];
 
-/// Returns the value of `TLCGet("-Dname")`, with which a spec reads a Java property of TLC. Returns
-/// `None` for other keys.
+/// Returns the value of `TLCGet("-Dname")`, with which a spec reads one of TLC's Java system
+/// properties. Returns `None` for other keys.
 pub(crate) fn java_property(key: &str) -> Option<Value> {
     match key.strip_prefix("-D")? {
         // This property enables `\cdot`, which modelfuzz always supports.
@@ -46,7 +46,7 @@ pub(crate) fn java_property(key: &str) -> Option<Value> {
     }
 }
 
-/// The largest number of permutations that `Permutations` returns: those of 8 elements.
+/// The maximum number of permutations that `Permutations` returns: those of 8 elements.
 const MAX_PERMUTATIONS: usize = 40_320;
 
 fn to_string(args: &[Value]) -> Result<Value, String> {
@@ -72,9 +72,9 @@ fn permutations(args: &[Value]) -> Result<Value, String> {
 }
 
 const NO_TRACE: &str = "the behaviour that leads to a state is not available during evaluation";
-const INTERNAL: &str = "operators that depend on the internals of TLC are not supported";
+const INTERNAL: &str = "operators that depend on TLC internals are not supported";
 
-/// The module `TLCExt`.
+/// The `TLCExt` module.
 pub(super) static TLC_EXT: &[Native] = &[
     operator("AssertEq", &[0, 0], Form::Special(Special::AssertEq)),
     operator(
@@ -102,8 +102,8 @@ pub(super) static TLC_EXT: &[Native] = &[
     strict("TLCEvalDefinition", &[0], |_| Err(INTERNAL.to_owned())),
 ];
 
-/// Returns the value of `CounterExample` after a search without errors. Postconditions are only
-/// evaluated then.
+/// Returns the value of `CounterExample` after a search without errors, the only case in which
+/// postconditions are evaluated.
 fn no_counterexample() -> Value {
     Value::record(
         ["action", "state"]
@@ -147,7 +147,7 @@ fn model_value(args: &[Value]) -> Result<Value, String> {
     }
 }
 
-/// The module `Toolbox`.
+/// The `Toolbox` module.
 pub(super) static TOOLBOX: &[Native] = &[
     strict("_TETrace", &[], |_| Err(NO_TRACE.to_owned())),
     strict("_TEPosition", &[], |_| Err(NO_TRACE.to_owned())),
@@ -158,13 +158,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_of_values_with_shared_parts_are_bounded() {
+    fn output_is_bounded_for_values_with_shared_parts() {
         let doubled = (0..60).fold(Value::Int(1), |value, _| {
             Value::seq(vec![value.clone(), value])
         });
         assert_eq!(
             to_string(&[doubled]).unwrap_err(),
-            "the text would be longer than 16777216 bytes"
+            "the string would be longer than 16777216 bytes"
         );
         assert_eq!(to_string(&[Value::Int(1)]).unwrap(), Value::string("1"));
     }

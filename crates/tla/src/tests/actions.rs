@@ -238,7 +238,7 @@ fn explain_finds_the_failed_condition() {
             .is_none()
     );
 
-    // A condition that does not depend on the name of the quantifier is evaluated before the set.
+    // A condition that does not depend on the quantified name is evaluated before the set.
     for condition in ["", "y = 1 /\\ "] {
         let body = format!(
             "Some == x = 0 /\\ \\E n \\in {{m \\in 1..3 : m < x}} : {condition}x' = n /\\ y' = n"
@@ -422,7 +422,7 @@ fn unsupported_composed_actions_are_errors() {
     let recursive = "LET f[n \\in 0..2] == IF n = 0 THEN x ELSE f[n - 1] IN (UNCHANGED vars) \
         \\cdot (x' = f[2] /\\ y' = y)";
     assert!(
-        errors(recursive).contains("a recursive function of a LET cannot be used"),
+        errors(recursive).contains("a recursive LET function cannot be used"),
         "{}",
         errors(recursive)
     );
@@ -452,9 +452,9 @@ fn unsupported_composed_actions_are_errors() {
     );
 }
 
-/// A quantifier or another conjunct may assign the variables that both actions leave open.
+/// A quantifier or another conjunct may assign the variables that both actions leave unassigned.
 #[test]
-fn composed_actions_may_leave_variables_open() {
+fn composed_actions_may_leave_variables_unassigned() {
     for next in [
         r"UNCHANGED y /\ \E n \in 1..2 : (x' = n) \cdot (x' = x + 10)",
         r"\E n \in 1..2 : (x' = n) \cdot (x' = x + 10) /\ y' = y",

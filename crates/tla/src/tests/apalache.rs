@@ -1,4 +1,4 @@
-//! The modules `Apalache` and `Variants`.
+//! The `Apalache` and `Variants` modules.
 
 use super::libraries::{check, value_in};
 use super::{initial, spec, successors};
@@ -33,7 +33,7 @@ fn sequences_and_functions_are_constructed() {
 }
 
 #[test]
-fn assignments_work_inside_of_hints() {
+fn assignments_work_inside_hints() {
     let body = r"EXTENDS Apalache
         VARIABLE x
         Init == x := 0

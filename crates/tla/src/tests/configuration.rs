@@ -219,9 +219,7 @@ fn a_property_that_is_a_bare_action_is_refused() {
             .unwrap()
             .render();
         assert!(
-            message.contains(&format!(
-                "the property `{name}` contains an action outside of"
-            )),
+            message.contains(&format!("the property `{name}` contains an action outside")),
             "{message}"
         );
         assert!(
@@ -232,7 +230,7 @@ fn a_property_that_is_a_bare_action_is_refused() {
 
     assert!(
         super::load_errors(body, "INIT Init NEXT Next PROPERTY Mixed")
-            .contains("contains an action outside of")
+            .contains("contains an action outside")
     );
 
     let enabled = spec(
@@ -325,7 +323,7 @@ fn values_of_undeclared_constants_are_ignored_with_a_warning() {
 }
 
 #[test]
-fn a_configuration_can_be_in_the_file_of_a_module() {
+fn a_configuration_can_be_embedded_in_a_module_file() {
     let module = "---- MODULE M ----\nVARIABLE x\nInit == x = 1\nNext == x' = x\n====\n\
                   ---- CONFIG M ----\nINIT Init\nNEXT Next\n====\n";
     let load = |text: &str| {

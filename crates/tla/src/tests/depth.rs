@@ -1,4 +1,4 @@
-//! Endless evaluation must end with an error, even on a stack of 1 MiB.
+//! Non-terminating evaluation must fail with an error, even on a 1 MiB stack.
 
 use super::value_with;
 use crate::{Evaluator, Limits, State};
@@ -57,7 +57,7 @@ fn endless_recursion_of_an_action_is_an_error() {
 }
 
 #[test]
-fn a_deep_recursion_that_ends_is_fine() {
+fn deep_finite_recursion_succeeds() {
     on_small_stack(|| {
         let definitions = "RECURSIVE F(_)\nF(n) == IF n = 0 THEN 0 ELSE 1 + F(n - 1)";
         assert_eq!(

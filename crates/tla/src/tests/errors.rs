@@ -81,9 +81,9 @@ fn operators_of_other_languages_get_a_hint() {
     assert!(message("F(a) == 1\nA == F[2]").contains("`F(...)`"));
 }
 
-/// Messages are short, even if a name in the spec has a megabyte.
+/// Messages are short, even if a name in the spec is a megabyte long.
 #[test]
-fn names_of_megabytes_are_cut_in_messages() {
+fn huge_names_are_truncated_in_messages() {
     let (name, other) = ("n".repeat(1 << 20), "n".repeat((1 << 20) + 1));
     let body = format!("EXTENDS Naturals\n{name} == 1\nA == {other} + 1");
     let message = super::try_spec(&body, "").err().unwrap().render();
@@ -94,8 +94,8 @@ fn names_of_megabytes_are_cut_in_messages() {
     );
 }
 
-/// The time to load a spec must be proportional to its length. With quadratic time, this test would
-/// take minutes.
+/// Load time must be linear in the spec's length. If it were quadratic, this test would take
+/// minutes.
 #[test]
 fn long_specs_and_configurations_load_quickly() {
     let definitions: String = (0..30_000)
@@ -175,7 +175,7 @@ fn a_variable_that_is_read_too_early_is_named() {
 }
 
 #[test]
-fn errors_have_a_chain_of_calls() {
+fn errors_include_a_call_chain() {
     let (error, text) =
         evaluation_error("F(a) == a + \"s\"\nG(a) == F(a + 1)\nNext == x' = G(1) /\\ y' = 0");
     assert_eq!(text, "\"s\"");
@@ -184,7 +184,7 @@ fn errors_have_a_chain_of_calls() {
 }
 
 #[test]
-fn the_chain_of_calls_includes_recursive_calls() {
+fn the_call_chain_includes_recursive_calls() {
     let (error, _) = evaluation_error(
         "RECURSIVE F(_)\n\
          F(n) == IF n = 0 THEN Head(<<>>) ELSE F(n - 1)\n\

@@ -73,7 +73,7 @@ fn a_violated_invariant_comes_with_a_shortest_path() {
 }
 
 #[test]
-fn invariants_are_checked_outside_of_constraints_too() {
+fn invariants_are_also_checked_in_excluded_states() {
     let found = run(
         "INIT Init NEXT Next CONSTRAINT Low INVARIANT Small",
         CheckLimits::default(),
@@ -86,7 +86,7 @@ fn invariants_are_checked_outside_of_constraints_too() {
 }
 
 #[test]
-fn a_state_without_successors_is_a_deadlock_if_that_counts() {
+fn deadlocks_are_reported_if_the_check_is_enabled() {
     let found = run("INIT Init NEXT Stuck", CheckLimits::default());
     let Verdict::Deadlock { path } = &found.verdict else {
         panic!("{:?}", found.verdict)
@@ -104,7 +104,7 @@ fn a_state_without_successors_is_a_deadlock_if_that_counts() {
 }
 
 #[test]
-fn faults_limits_and_assumptions_end_it() {
+fn errors_limits_and_false_assumptions_stop_the_search() {
     let found = run("INIT Init NEXT Next INVARIANT Bad", CheckLimits::default());
     let Verdict::Error { error, path } = &found.verdict else {
         panic!("{:?}", found.verdict)
@@ -160,7 +160,7 @@ const TEMPORAL: &str = "EXTENDS Naturals\n\
     Then == x = 0 => [](x < 2)\n";
 
 #[test]
-fn temporal_formulas_may_stand_in_let_and_take_arguments() {
+fn temporal_formulas_may_appear_in_let_and_take_arguments() {
     let explored = |config: &str| {
         check(
             &spec(TEMPORAL, config),

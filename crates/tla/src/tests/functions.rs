@@ -1,4 +1,4 @@
-//! Recursive operators and functions, and operators that take operators.
+//! Recursive operators and functions, and higher-order operators.
 
 use super::{spec, value_with};
 use crate::{Evaluator, State};
@@ -111,7 +111,7 @@ fn functions_of_the_state_are_not_mistaken_for_constants() {
 }
 
 #[test]
-fn too_large_functions_are_errors() {
+fn oversized_functions_are_errors() {
     for expr in [
         "[i \\in 1..3000000000 |-> i]",
         "Len([i \\in 1..2000000 |-> i])",
@@ -119,14 +119,14 @@ fn too_large_functions_are_errors() {
     ] {
         let message = super::value_with("", expr).unwrap_err().message;
         assert!(
-            message.contains("elements; 1000000 are allowed"),
+            message.contains("elements; the limit is 1000000"),
             "{expr}: {message}"
         );
     }
 }
 
 #[test]
-fn too_large_sets_and_functions_are_not_built_completely() {
+fn oversized_sets_and_functions_are_not_fully_built() {
     for (expr, what) in [
         ("{i : i \\in 1..1000000000000}", "this set"),
         ("{i % 2 : i \\in 1..1000000000000}", "this set"),

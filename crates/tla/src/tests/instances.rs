@@ -156,7 +156,7 @@ fn primes_go_through_substitutions() {
 }
 
 #[test]
-fn local_definitions_stay_inside() {
+fn local_definitions_are_not_exported() {
     let files = super::files("EXTENDS Counter\nR == Step", "CONSTANT Top = 1", &[COUNTER]);
     let error = Spec::load(&files, "M.tla", "M.cfg").err().unwrap();
     assert!(error.diagnostics[0].message.contains("`Step`"));
@@ -232,7 +232,7 @@ fn substitutions_must_have_the_right_level() {
 /// A replaced definition is also replaced where an instance of its module uses it, but not where
 /// the instance names it.
 #[test]
-fn replacements_hold_inside_of_instances() {
+fn replacements_apply_inside_instances() {
     let base = "---- MODULE Base ----\n\
         EXTENDS Naturals\n\
         CONSTANT k\n\
@@ -252,7 +252,7 @@ fn replacements_hold_inside_of_instances() {
     assert_eq!(values.map(Option::unwrap), ["11", "22", "1", "22"]);
 }
 
-/// In `ENABLED A`, the primed variables of an instance are variables of their own, whatever is
+/// In `ENABLED A`, the primed variables of an instance are independent variables, whatever is
 /// substituted for them.
 #[test]
 fn enabled_in_an_instance_is_about_its_own_variables() {

@@ -56,7 +56,7 @@ fn functions() {
             ),
             ("Bijection({1, 2}, {8, 9})", "{<<8, 9>>, <<9, 8>>}"),
             ("ExistsSurjection({1, 2}, {1, 2, 3})", "FALSE"),
-            // Like in TLC, the last element is combined last.
+            // As in TLC, the last element is combined last.
             ("FoldFunction(LAMBDA x, y : x - y, 0, <<10, 20, 5>>)", "-5"),
             (
                 "FoldFunctionOnSet(LAMBDA x, y : x - y, 0, <<10, 20, 5>>, {1, 3})",
@@ -301,7 +301,7 @@ fn graphs_and_relations() {
 }
 
 #[test]
-fn logs_and_texts() {
+fn logs_and_strings() {
     let line = |node: &str, clock: &str| format!("[node |-> {node}, vc |-> {clock}]");
     let (first, second, third) = (
         line("1", "<<1, 0>>"),

@@ -1,4 +1,4 @@
-//! Randomly changed specs must never cause a panic.
+//! Randomly mutated specs must never cause a panic.
 
 use super::files;
 use crate::checker::{CheckLimits, check};
@@ -51,7 +51,7 @@ impl Random {
     }
 }
 
-/// Splits a text into words, symbols and spaces.
+/// Splits a string into words, symbols and spaces.
 fn pieces(text: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     let mut rest = text;

@@ -4,7 +4,7 @@ use super::{check, error, initial, spec, value_with};
 use crate::{Evaluator, State};
 
 #[test]
-fn logic_goes_from_left_to_right_and_stops_early() {
+fn logical_operators_short_circuit_from_left_to_right() {
     check(&[
         ("FALSE /\\ (1 = \"a\")", "FALSE"),
         ("TRUE \\/ (1 = \"a\")", "TRUE"),
@@ -76,7 +76,7 @@ fn sets_and_quantifiers() {
 
     assert!(error("\\E x \\in Nat : x > 3").contains("infinite"));
     assert!(error("CHOOSE x \\in 1..3 : x > 5").contains("no element"));
-    assert!(error("CHOOSE x : x > 5").contains("a name without a set"));
+    assert!(error("CHOOSE x : x > 5").contains("an unbounded name"));
     assert!(error("1 \\in 2").contains("expected a set"));
     assert!(error("{1, \"a\"}").contains("cannot compare"));
 }

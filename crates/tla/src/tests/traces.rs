@@ -1,5 +1,5 @@
-//! Trace specs: specs that read a log and search for a behaviour that explains it. The numbers of
-//! states are those of TLC.
+//! Trace specs: specs that read a log and search for a behaviour that explains it. The state counts
+//! match TLC's.
 
 use super::*;
 use crate::checker::{LineCounter, TraceResult, TraceVerdict, check_trace};
@@ -124,7 +124,7 @@ fn errors_in_a_log_name_its_line() {
     );
 }
 
-/// A condition that does not depend on a bound name must not hide a step, whatever its place.
+/// A condition that does not depend on a bound name must not hide a step, wherever it appears.
 #[test]
 fn early_conditions_change_no_result() {
     let head = "EXTENDS Naturals\n\

@@ -121,7 +121,7 @@ fn a_simulation_starts_with_the_registers_of_the_assumptions() {
 }
 
 #[test]
-fn counterexamples_and_drawings_know_the_level_and_the_registers() {
+fn counterexamples_and_graphs_can_read_the_level_and_registers() {
     let body = r#"ASSUME TLCSet(1, 10)
         Init == x = 0 Next == x' = TLCGet("level") + TLCGet(1)
         Short == TLCGet("level") < 5 Inv == x < 13"#;
@@ -144,7 +144,7 @@ fn counterexamples_and_drawings_know_the_level_and_the_registers() {
 }
 
 #[test]
-fn the_liveness_check_knows_the_level() {
+fn the_liveness_check_can_read_the_level() {
     let body = r#"Init == x = 0 Next == x' = TLCGet("level")
         Short == TLCGet("level") < 4
         BelowTwo == <>[](x < 2) BelowThree == <>[](x < 3)"#;

@@ -157,7 +157,7 @@ fn symmetry_and_views_count_the_same() {
 }
 
 #[test]
-fn bounds_are_met_at_the_same_place() {
+fn limits_are_reached_at_the_same_point() {
     for states in [1, 7, 100, 2_000] {
         let found = same_for_all(
             "",
@@ -188,7 +188,7 @@ fn bounds_are_met_at_the_same_place() {
     );
 }
 
-/// The successors of one state are bounded, too.
+/// The number of successors of a single state is also bounded.
 #[test]
 fn one_state_cannot_go_far_beyond_the_bound() {
     let body =
@@ -218,7 +218,7 @@ fn one_state_cannot_go_far_beyond_the_bound() {
     assert_eq!((found.distinct, found.generated), (1_000, 1_001));
 }
 
-/// A single evaluation that takes long is interrupted, and that is no fault of the spec.
+/// A long-running evaluation is interrupted without being reported as a spec error.
 #[test]
 fn one_evaluation_can_be_stopped() {
     let long = "\\A a \\in 1..9000000 : a + 1 > a";
@@ -284,7 +284,7 @@ fn an_interrupt_that_never_stops_changes_nothing() {
 }
 
 #[test]
-fn the_callback_for_progress_can_stop_the_search() {
+fn the_progress_callback_can_stop_the_search() {
     let spec = spec(TOKENS, CONSTANTS);
     let stop =
         |progress: &crate::checker::Progress| (progress.distinct > 500).then_some(Limit::Time);
@@ -331,7 +331,7 @@ fn workers_without_a_spec_do_no_harm() {
 }
 
 #[test]
-fn the_output_of_a_spec_is_passed_on() {
+fn spec_output_is_forwarded() {
     let body = "EXTENDS Naturals, TLC\nVARIABLE x\nASSUME PrintT(<<\"assumed\">>)\nInit == x = 0\n\
                 Next == x < 2 /\\ x' = x + 1 /\\ PrintT(x)\nInv == x # 1 \\/ PrintT(\"one\")\n";
     let lines = std::sync::Mutex::new(Vec::new());

@@ -1,7 +1,7 @@
-//! Walks the compiled code of a spec and unifies the types of values that meet.
+//! Walks the compiled code of a spec and unifies the types of values that are used together.
 //!
-//! The compiler has inlined most operators. So `Max(a, b)` can take terms in one place and indices
-//! in another place without mixing their types.
+//! The compiler has inlined most operators, so `Max(a, b)` can take terms in one place and indices
+//! in another without mixing their types.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::compile::ir::{
 use crate::standard::{Arith, Binary, Unary};
 use crate::value::Value;
 
-/// The depth from which expressions are ignored, so that the walk cannot overflow the stack.
+/// The depth at which expressions are ignored, so that the walk cannot overflow the stack.
 const MAX_DEPTH: usize = 100;
 
 pub(super) fn run(spec: &Spec, types: &mut Types) {
@@ -44,7 +44,7 @@ struct Inference<'a> {
 struct Frame {
     slots: BTreeMap<SlotId, Type>,
     lazies: BTreeMap<u32, Type>,
-    /// The index of the frame that surrounds the definition.
+    /// The index of the frame that encloses the definition.
     outer: usize,
 }
 
@@ -114,7 +114,7 @@ impl<'a> Inference<'a> {
     /// Binds a name of an action, but ignores the bounds of an interval.
     ///
     /// Specs guess the arguments of actions from one wide range, as in `\E term, index \in 0..n`.
-    /// This does not mean that terms and indices belong together.
+    /// This does not mean that terms and indices are related.
     fn action_binder(&mut self, binder: &Binder) {
         if let Target::Slot(slot) = binder.target
             && self.is_interval(&binder.set)
@@ -454,13 +454,13 @@ impl<'a> Inference<'a> {
         result
     }
 
-    /// Gives an expression a type, and returns the type.
+    /// Constrains an expression to a type, and returns the type.
     fn expect(&mut self, expr: &Expr, expected: Type) -> Type {
         let found = self.expr(expr);
         self.types.unify(expected, found)
     }
 
-    /// Gives all expressions the same type, and returns the type.
+    /// Unifies the types of all the expressions, and returns the result.
     fn common(&mut self, exprs: &[Expr]) -> Type {
         let common = self.types.fresh();
         for expr in exprs {

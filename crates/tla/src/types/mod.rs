@@ -1,10 +1,10 @@
-//! Finds the numbers of a spec that measure the same thing.
+//! Infers which numbers in a spec measure the same quantity.
 //!
-//! A spec of Raft compares `commitIndex[i]` with `Len(log[i])`, so both numbers get the same type.
-//! The spec never mixes these numbers with `currentTerm[i]`, so terms get another type. Coverage
-//! uses the types to compare only numbers that belong together.
+//! A Raft spec compares `commitIndex[i]` with `Len(log[i])`, so both are assigned the same type. It
+//! never mixes them with `currentTerm[i]`, so terms have a different type. Coverage uses these
+//! types to compare only related numbers.
 //!
-//! Two values get the same type if the spec compares, adds or assigns them. All record fields with
+//! Two values have the same type if the spec compares, adds or assigns them. All record fields with
 //! the same name have the same type. This is type inference by unification, as in O'Callahan and
 //! Jackson, "Lackwit" (ICSE 1997). The inference never fails, and no check depends on its result.
 
@@ -25,7 +25,7 @@ pub struct Type(u32);
 pub enum Part {
     /// An element of a set or sequence, or a value of a function.
     Item,
-    /// An argument of a function, or an index or the length of a sequence.
+    /// A function argument, or a sequence index or length.
     Key,
     /// A component of a tuple, counted from 0.
     Component(usize),
@@ -100,7 +100,8 @@ impl Types {
     }
 
     fn fresh(&mut self) -> Type {
-        let new = Type(u32::try_from(self.entries.len()).expect("a spec has fewer expressions"));
+        let new =
+            Type(u32::try_from(self.entries.len()).expect("the number of types fits in 32 bits"));
         self.entries.push(Entry {
             parent: new,
             parts: Vec::new(),
@@ -131,7 +132,7 @@ impl Types {
         new
     }
 
-    /// Makes two types and their parts equal. Returns the common type.
+    /// Unifies two types and their parts. Returns the common type.
     fn unify(&mut self, one: Type, other: Type) -> Type {
         let mut pending = vec![(one, other)];
         while let Some((one, other)) = pending.pop() {
@@ -152,7 +153,8 @@ impl Types {
         one
     }
 
-    /// Gives `s[1]` the type of `s[k]` if the spec has both. Returns whether a type changed.
+    /// Unifies the types of `s[1]` and `s[k]` if the spec uses both. Returns whether a type
+    /// changed.
     fn merge_components_of_sequences(&mut self) -> bool {
         let mut changed = false;
         for index in 0..self.entries.len() {

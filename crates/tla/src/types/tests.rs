@@ -23,7 +23,7 @@ Next == ({condition}) /\ UNCHANGED <<a, b, s>>
 }
 
 #[test]
-fn numbers_that_meet_have_the_same_type() {
+fn numbers_used_together_have_the_same_type() {
     for condition in [
         "a < b",
         "a' = b + 1",

@@ -52,7 +52,7 @@ impl<H: Head> Block<H> {
         }))
     }
 
-    /// Returns a copy with another item at `index`.
+    /// Returns a copy with the item at `index` replaced.
     pub(super) fn replaced(&self, hash: u64, index: usize, value: Value) -> Self {
         // The depth never shrinks, because the exact depth would need a pass over all items.
         let depth = self.0.depth.max(value.depth().saturating_add(1));

@@ -15,8 +15,8 @@
 //! | 16 to 27 | lazy set that cannot be enumerated | count, names, count, children |
 //!
 //! Counts use the shortest LEB128 encoding. The order of elements is that of `Ord` for [`Value`]. A
-//! lazy set that can be enumerated is written like a set that lists its elements. `lazy/kind.rs`
-//! lists the tags of the others.
+//! lazy set that can be enumerated is written like an explicit set. `lazy/kind.rs` lists the tags
+//! of the others.
 
 use std::rc::Rc;
 
@@ -37,7 +37,7 @@ const FUNCTION: u8 = 8;
 impl Value {
     /// Appends the canonical bytes of the value to `out`. [`read_canonical`] reads them back.
     pub fn write_canonical(&self, out: &mut Vec<u8>) {
-        // Each level of the stack has the parts of one value that are not written yet.
+        // Each stack level holds the unwritten parts of one value.
         let mut rest = vec![std::slice::from_ref(self).iter()];
         while let Some(mut level) = rest.pop() {
             while let Some(value) = level.next() {
@@ -52,7 +52,7 @@ impl Value {
     }
 }
 
-/// Writes a value without parts. Returns `false` for other values.
+/// Writes an atomic value. Returns `false` for other values.
 #[inline]
 fn write_atom(value: &Value, out: &mut Vec<u8>) -> bool {
     match value {
@@ -124,7 +124,7 @@ fn write_text(tag: u8, symbol: &Symbol, out: &mut Vec<u8>) {
     write_names(std::slice::from_ref(symbol), out);
 }
 
-/// Writes texts, each after its length in bytes.
+/// Writes strings, each prefixed with its length in bytes.
 pub(super) fn write_names(names: &[Symbol], out: &mut Vec<u8>) {
     for name in names {
         write_count(name.as_str().len() as u64, out);
@@ -133,7 +133,7 @@ pub(super) fn write_names(names: &[Symbol], out: &mut Vec<u8>) {
 }
 
 /// Writes a number in LEB128: seven bits in each byte, the lowest bits first. The highest bit of a
-/// byte says that another byte follows.
+/// byte indicates that another byte follows.
 fn write_count(mut count: u64, out: &mut Vec<u8>) {
     while count >= 0x80 {
         out.push(count as u8 | 0x80);
@@ -147,7 +147,7 @@ fn write_count(mut count: u64, out: &mut Vec<u8>) {
 #[derive(Clone, Debug, Default)]
 pub struct Interner {
     symbols: Symbols,
-    /// The shapes by the canonical bytes of their names.
+    /// The shapes, keyed by the canonical bytes of their names.
     shapes: Map<Box<[u8]>, Rc<Shape>>,
 }
 
@@ -175,8 +175,7 @@ impl Interner {
 }
 
 /// Reads a value from the start of `bytes`, which [`Value::write_canonical`] has written. Returns
-/// the value and the number of bytes that it takes, or `None` if the bytes do not start with a
-/// value.
+/// the value and the number of bytes consumed, or `None` if the bytes do not start with a value.
 pub fn read_canonical(bytes: &[u8], interner: &mut Interner) -> Option<(Value, usize)> {
     let mut reader = Reader {
         bytes,
@@ -195,7 +194,7 @@ struct Frame {
     /// The shape of a record.
     shape: Option<Rc<Shape>>,
     parts: Vec<Value>,
-    /// The number of parts that are not read yet.
+    /// The number of parts left to read.
     missing: u64,
 }
 
@@ -282,7 +281,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Reads a value without parts, or everything before the parts of a compound value.
+    /// Reads an atomic value, or everything before the parts of a compound value.
     fn start(&mut self) -> Option<Start> {
         let tag = self.byte()?;
         Some(match tag {

@@ -43,7 +43,7 @@ macro_rules! print_as_value {
 print_as_value!(Set, Seq, Record, Function, Lazy);
 
 fn write_value(value: &Value, out: &mut dyn Write) -> fmt::Result {
-    // A stack replaces recursion, because values can be nested deeply.
+    // Use an explicit stack instead of recursion, because values can be deeply nested.
     let mut rest = vec![Piece::Value(value)];
     while let Some(piece) = rest.pop() {
         match piece {
@@ -139,10 +139,10 @@ pub(super) fn listed<'a>(
     out.push(Piece::Text(close));
 }
 
-/// The length of a value in an error message, in bytes.
+/// The maximum length of a value in an error message, in bytes.
 const MAX_BYTES_IN_MESSAGE: usize = 200;
 
-/// Prints a value and cuts the text after about `limit` bytes. Created by [`Value::brief`].
+/// Prints a value and truncates the output after about `limit` bytes. Created by [`Value::brief`].
 #[derive(Clone, Copy, Debug)]
 pub struct Brief<'a> {
     value: &'a Value,
@@ -150,15 +150,15 @@ pub struct Brief<'a> {
 }
 
 impl Value {
-    /// Returns an object that prints the value in TLA+ notation and cuts the text after about
-    /// `limit` bytes. Printing is fast even for huge values.
+    /// Returns an object that prints the value in TLA+ notation and truncates the output after
+    /// about `limit` bytes. Printing is fast even for huge values.
     pub fn brief(&self, limit: usize) -> Brief<'_> {
         Brief { value: self, limit }
     }
 
     /// Returns the value in TLA+ notation, or `None` if the text would be longer than about `limit`
-    /// bytes. Parts that a value shares are printed each time, so the text of a small value can be
-    /// huge.
+    /// bytes. Shared parts are printed at every occurrence, so a small value can produce huge
+    /// output.
     pub fn text_within(&self, limit: usize) -> Option<String> {
         let mut short = LimitedWriter {
             text: String::new(),

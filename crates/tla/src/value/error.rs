@@ -1,4 +1,4 @@
-//! Errors of operations on values.
+//! Errors from operations on values.
 
 use std::fmt;
 
@@ -55,10 +55,10 @@ impl fmt::Display for NotAPermutation {
 
 impl std::error::Error for NotAPermutation {}
 
-/// An error of an operation on sets. Messages show sets in TLA+ notation and cut long ones.
+/// An error from a set operation. Messages show sets in TLA+ notation and truncate long ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SetError {
-    /// The operation needs a set, but the value is of another kind.
+    /// The operation needs a set, but the value is of a different kind.
     NotASet {
         /// The value with its kind.
         value: String,
@@ -79,10 +79,11 @@ pub enum SetError {
         set: String,
         /// The largest possible number of elements. `u128::MAX` means that many or more.
         size: u128,
-        /// The number of elements that is allowed.
+        /// The maximum number of elements allowed.
         limit: usize,
     },
-    /// A value cannot be looked up in a set of another kind of values, such as "a" in `Nat`.
+    /// A value cannot be looked up in a set whose elements are of a different kind, such as "a" in
+    /// `Nat`.
     WrongKind {
         /// The value with its kind.
         value: String,
@@ -153,14 +154,14 @@ impl fmt::Display for SetError {
             } => {
                 write!(
                     f,
-                    "the set {set} has far too many elements to enumerate; {limit} are allowed"
+                    "the set {set} has far too many elements to enumerate; the limit is {limit}"
                 )
             }
             SetError::TooLarge { set, size, limit } => {
                 write!(
                     f,
-                    "the set {set} has up to {size} elements, too many to enumerate; {limit} are \
-                     allowed"
+                    "the set {set} has up to {size} elements, too many to enumerate; \
+                     the limit is {limit}"
                 )
             }
             SetError::WrongKind { value, set } => {

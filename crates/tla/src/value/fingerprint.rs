@@ -6,11 +6,11 @@
 //! records, and `at(position, value)` for sequences. To replace a part, subtract its old term and
 //! add the new one.
 //!
-//! Each term is mixed with the finaliser of SplitMix64, so that sums of similar parts do not cancel
+//! Each term is mixed with the SplitMix64 finaliser, so that sums of similar parts do not cancel
 //! each other out. Strings are hashed with XXH3. The result is the same on every machine.
 
 /// The version of the fingerprint algorithm. It must change whenever
-/// [`Value::fingerprint`](super::Value::fingerprint) returns other results.
+/// [`Value::fingerprint`](super::Value::fingerprint) returns different results.
 pub const FINGERPRINT_VERSION: u32 = 1;
 
 // Distinct odd constants with mixed bits (fractional parts of square roots of primes).
@@ -26,11 +26,11 @@ const KEY: u64 = 0x1f83_d9ab_fb41_bd6b;
 pub(crate) const SET: u64 = 0x5be0_cd19_137e_2179;
 /// The fingerprint of the empty sequence.
 pub(crate) const SEQ: u64 = 0xcbbb_9d5d_c105_9ed9;
-/// The start value for the fingerprint of a record.
+/// The initial value for record fingerprints.
 pub(crate) const RECORD: u64 = 0x629a_292a_367c_d507;
-/// The start value for the fingerprint of a function.
+/// The initial value for function fingerprints.
 pub(crate) const FUNCTION: u64 = 0x9159_015a_3070_dd17;
-/// The start value for the fingerprint of a lazy set that cannot be enumerated.
+/// The initial value for the fingerprint of a lazy set that cannot be enumerated.
 pub(crate) const LAZY: u64 = 0x152f_ecd8_f70e_5939;
 
 #[inline]

@@ -38,13 +38,13 @@ impl Function {
         self.0.head()
     }
 
-    /// Returns the values, in the order of the domain.
+    /// Returns the values, in domain order.
     #[inline]
     pub fn values(&self) -> &[Value] {
         self.0.items()
     }
 
-    /// Returns the pairs of argument and value, in the order of the domain.
+    /// Returns the argument-value pairs, in domain order.
     pub fn entries(&self) -> impl Iterator<Item = (&Value, &Value)> {
         self.domain().iter().zip(self.values())
     }
@@ -103,7 +103,7 @@ impl Function {
     /// Replaces the value at a position of the domain.
     ///
     /// # Panics
-    /// If there is no such position.
+    /// Panics if there is no such position.
     #[must_use]
     pub fn with_at(&self, position: usize, value: Value) -> Function {
         let old = &self.values()[position];
@@ -175,7 +175,7 @@ impl Form {
         match (domain.as_slice().first(), domain.as_slice().last()) {
             (None, _) => Form::Seq,
             _ if is_interval_from_one(domain) => Form::Seq,
-            // Sets are sorted by kind first. If the first and the last element are strings, all
+            // Sets are sorted by kind first. If the first and last elements are strings, all
             // elements are.
             (Some(Value::Str(_)), Some(Value::Str(_))) => {
                 let names = domain.iter().map(|key| match key {
@@ -188,8 +188,7 @@ impl Form {
         }
     }
 
-    /// Builds the function with these values, one for each element of the domain, in the order of
-    /// the domain.
+    /// Builds the function with these values, one for each element of the domain, in domain order.
     pub fn build(&self, values: Vec<Value>) -> Value {
         match self {
             Form::Seq => Value::Seq(Seq::new(values)),
@@ -201,8 +200,7 @@ impl Form {
 
 /// Checks whether the domain is `1..n` with `n > 0`.
 fn is_interval_from_one(domain: &Set) -> bool {
-    // Sets are sorted by kind first. If the first and the last element are integers, all elements
-    // are.
+    // Sets are sorted by kind first. If the first and last elements are integers, all elements are.
     match (domain.as_slice().first(), domain.as_slice().last()) {
         (Some(Value::Int(1)), Some(Value::Int(last))) => usize::try_from(*last) == Ok(domain.len()),
         _ => false,
@@ -210,8 +208,7 @@ fn is_interval_from_one(domain: &Set) -> bool {
 }
 
 impl Value {
-    /// Builds the function with these values, one for each element of the domain, in the order of
-    /// the domain.
+    /// Builds the function with these values, one for each element of the domain, in domain order.
     ///
     /// The result is a sequence if the domain is `1..n` or empty, a record if the domain is a set
     /// of strings, and otherwise a [`Function`].
@@ -265,7 +262,7 @@ impl Value {
         }
     }
 
-    /// Returns the values of a function, sequence or record, in the order of the domain.
+    /// Returns the values of a function, sequence or record, in domain order.
     pub fn range(&self) -> Option<&[Value]> {
         match self {
             Value::Function(function) => Some(function.values()),
@@ -284,7 +281,7 @@ impl Value {
             (Value::Record(record), Value::Str(name)) => {
                 Some(Value::Record(record.with(name, new)))
             }
-            // In TLA+, an update outside of the domain changes nothing.
+            // In TLA+, an update outside the domain changes nothing.
             (Value::Seq(_) | Value::Record(_), _) => Some(self.clone()),
             _ => None,
         }
@@ -295,8 +292,8 @@ impl Value {
         Value::function(Set::from_sorted(vec![key]), vec![value])
     }
 
-    /// Returns `self @@ other`, or `None` if one of the values is not a function. `self` has
-    /// priority where the domains overlap.
+    /// Returns `self @@ other`, or `None` if one of the values is not a function. `self` takes
+    /// precedence where the domains overlap.
     pub fn merge(&self, other: &Value) -> Option<Value> {
         let (mine, theirs) = (self.range()?, other.range()?);
         if theirs.is_empty() {
@@ -324,7 +321,7 @@ impl Value {
     }
 }
 
-/// Merges two functions. The first has priority where the domains overlap.
+/// Merges two functions. The first takes precedence where the domains overlap.
 fn merge_all(left_keys: &Set, left: &[Value], right_keys: &Set, right: &[Value]) -> Value {
     let right_keys = right_keys.as_slice();
     let mut keys = Vec::with_capacity(left.len() + right.len());

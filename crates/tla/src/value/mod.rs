@@ -13,7 +13,7 @@
 //! `Nat` are stored as their definition (see [`Lazy`]).
 //!
 //! Values may be nested deeply. No operation on them uses recursion beyond 200 levels, so they
-//! cannot overflow the stack. Lazy sets that would be deeper are refused with
+//! cannot overflow the stack. Lazy sets that would be deeper are rejected with
 //! [`SetError::TooDeep`].
 
 mod block;
@@ -48,7 +48,7 @@ pub use symbol::{Symbol, Symbols};
 ///
 /// Each mathematical value has exactly one variant. For example, a function with the domain `1..n`
 /// is always a [`Seq`], and the empty function is the empty sequence.
-// With a tag of 8 bytes, a copy moves whole words. A smaller tag makes copies measurably slower.
+// With an 8-byte tag, a copy moves whole words. A smaller tag makes copies measurably slower.
 #[repr(u64)]
 pub enum Value {
     /// `TRUE` or `FALSE`.
@@ -59,7 +59,7 @@ pub enum Value {
     Str(Symbol),
     /// A model value. It is equal only to itself and can be compared with every value.
     Model(Symbol),
-    /// A set that lists its elements.
+    /// An explicit set, which stores its elements.
     Set(Set),
     /// A sequence or tuple.
     Seq(Seq),
@@ -122,7 +122,7 @@ impl Value {
         Value::Seq(Seq::new(elements))
     }
 
-    /// Creates a record. If a name occurs twice, the first field counts. Without fields, the result
+    /// Creates a record. If a name occurs twice, the first field wins. Without fields, the result
     /// is the empty sequence.
     pub fn record(fields: Vec<(Symbol, Value)>) -> Value {
         if fields.is_empty() {

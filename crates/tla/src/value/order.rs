@@ -1,9 +1,9 @@
-//! Equality, order and hash of values.
+//! Equality, ordering and hashing for values.
 //!
 //! Values are ordered as in TLC. Model values come first, ordered by name. `FALSE` is less than
 //! `TRUE`. Integers are ordered by value and strings by their bytes. Sets are ordered by size, then
-//! by their elements. Functions, records and sequences are ordered by size, then by their pairs of
-//! argument and value. TLC does not compare values of different kinds. Here their order is:
+//! by their elements. Functions, records and sequences are ordered by size, then by their
+//! argument-value pairs. TLC does not compare values of different kinds. Here their order is:
 //! booleans, integers, strings, sets, functions.
 //!
 //! A lazy set with at most [`NORMAL_LIMIT`](super::NORMAL_LIMIT) elements is compared by its
@@ -258,10 +258,10 @@ fn set_difference<'a>(a: &'a Value, b: &'a Value) -> Difference<'a> {
     }
 }
 
-/// The domain and the values of a function. The domain of a sequence is left out.
+/// The domain and the values of a function. The domain of a sequence is omitted.
 type Parts<'a> = (&'a [Value], &'a [Value]);
 
-/// Compares two functions by size, then by the first pair of argument and value that differs.
+/// Compares two functions by size, then by the first argument-value pair that differs.
 fn first_differing_pair<'a>((a_keys, a): Parts<'a>, (b_keys, b): Parts<'a>) -> Difference<'a> {
     if a.len() != b.len() {
         return Difference::Decided(a.len().cmp(&b.len()));
@@ -324,8 +324,9 @@ impl Value {
     /// two compound values can be compared.
     ///
     /// # Errors
-    /// If the values, or the parts that decide, are of different kinds. Also if one of two sets
-    /// cannot be enumerated, unless their definitions or sizes show the answer.
+    /// Fails if the values, or their first differing parts, are of different kinds. Also fails if
+    /// one of two sets cannot be enumerated, unless their definitions or sizes determine the
+    /// answer.
     #[inline]
     pub fn try_eq(&self, other: &Value) -> Result<bool, Incomparable> {
         match (self, other) {

@@ -3,7 +3,7 @@
 use super::block::MAX_RECURSION;
 use super::{NotAPermutation, Record, Set, Symbol, Value};
 
-/// A permutation of model values, as `TLC!Permutations` returns them. Stores only the model values
+/// A permutation of model values, as returned by `TLC!Permutations`. Stores only the model values
 /// that change.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Permutation {
@@ -15,7 +15,7 @@ impl Permutation {
     ///
     /// # Errors
     ///
-    /// If the function does not map a set of model values onto the same set.
+    /// Fails if the function does not map a set of model values onto the same set.
     pub fn of(function: &Value) -> Result<Permutation, NotAPermutation> {
         let (Some(domain), Some(images)) = (function.domain(), function.range()) else {
             return Err(NotAPermutation::new(function));
@@ -144,7 +144,7 @@ impl Permutation {
     }
 }
 
-/// Builds a function from pairs of argument and value in any order.
+/// Builds a function from argument-value pairs in any order.
 fn function_from(mut entries: Vec<(Value, Value)>) -> Value {
     entries.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
     let (keys, values) = entries.into_iter().unzip();

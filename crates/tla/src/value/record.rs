@@ -15,7 +15,7 @@ impl Head for Rc<Shape> {
 pub struct Record(Block<Rc<Shape>>);
 
 impl Record {
-    /// Builds a record from at least one field. If a name occurs twice, the first field counts.
+    /// Builds a record from at least one field. If a name occurs twice, the first field wins.
     /// [`Value::record`] also accepts an empty list.
     pub fn new(mut fields: Vec<(Symbol, Value)>) -> Record {
         // The sort is stable, so the first field of each name remains.
@@ -99,7 +99,7 @@ impl Record {
     /// Replaces the value at a position.
     ///
     /// # Panics
-    /// If there is no such position.
+    /// Panics if there is no such position.
     #[must_use]
     pub fn with_at(&self, position: usize, value: Value) -> Record {
         let old = &self.values()[position];
@@ -129,8 +129,8 @@ impl Record {
 /// Up to this many fields, a linear search is faster than a binary search.
 const MAX_LINEAR_SEARCH: usize = 16;
 
-/// The field names of a record, in ascending order. Records that one expression creates share their
-/// shape, which makes comparisons and field access fast.
+/// The field names of a record, in ascending order. Records created by the same expression share
+/// their shape, which makes comparisons and field access fast.
 #[derive(Debug)]
 pub struct Shape {
     names: Box<[Symbol]>,
@@ -188,7 +188,7 @@ impl Shape {
             return self.names.binary_search(name).ok();
         }
 
-        // Most names come from the same table, so a comparison of addresses finds them.
+        // Most names come from the same table, so pointer comparison finds them.
         let same = self.names.iter().position(|other| other.same(name));
         same.or_else(|| self.names.iter().position(|other| other == name))
     }

@@ -132,13 +132,13 @@ impl Seq {
     }
 }
 
-/// Converts an index that counts from 1 to an offset that counts from 0.
+/// Converts a one-based index to a zero-based offset.
 #[inline]
 fn offset(index: i64) -> Option<usize> {
     usize::try_from(index).ok()?.checked_sub(1)
 }
 
-/// Returns the contribution of an element to the fingerprint of its sequence.
+/// Returns an element's contribution to its sequence's fingerprint.
 #[inline]
 fn term(offset: usize, value: &Value) -> u64 {
     fingerprint::at(offset as u64 + 1, value.fingerprint())

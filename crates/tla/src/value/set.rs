@@ -1,4 +1,4 @@
-//! Sets with their elements in order, and the operations that all sets share.
+//! Sorted sets, and the operations that all sets share.
 
 use std::cmp::Ordering;
 
@@ -8,7 +8,7 @@ use super::order::Class;
 use super::{Incomparable, SetError, Value, fingerprint};
 
 /// Up to this many elements, a linear search is faster than a binary search. Fingerprints decide
-/// most tests for equality, but not the order.
+/// most equality tests, but not the order.
 const MAX_LINEAR_SEARCH: usize = 48;
 
 /// A set that stores its elements in ascending order, without duplicates.
@@ -39,7 +39,7 @@ impl Set {
     /// Builds a set, like [`Set::new`], and checks the kinds of the elements.
     ///
     /// # Errors
-    /// If two elements cannot be compared, such as 1 and "a".
+    /// Fails if two elements cannot be compared, such as 1 and "a".
     pub fn checked(elements: Vec<Value>) -> Result<Set, Incomparable> {
         let set = Set::new(elements);
         set.check_uniform()?;
@@ -49,9 +49,9 @@ impl Set {
     /// Checks that all elements are of the same kind, apart from model values.
     ///
     /// # Errors
-    /// If there are two kinds. The error names one element of each.
+    /// Fails if there are two kinds. The error names one element of each.
     pub fn check_uniform(&self) -> Result<(), Incomparable> {
-        // Sets are sorted by kind, with model values first. So two elements show the answer.
+        // Sets are sorted by kind, with model values first, so checking two elements is enough.
         let first = self.iter().find(|item| !matches!(item, Value::Model(_)));
         match (first, self.as_slice().last()) {
             (Some(first), Some(last)) if first.class() != last.class() => {
@@ -115,7 +115,7 @@ impl Set {
             return items.binary_search(value).ok();
         }
 
-        // Most model values come from the same table, so a comparison of addresses finds them.
+        // Most model values come from the same table, so pointer comparison finds them.
         if let Value::Model(symbol) = value {
             let is_same = |item: &Value| matches!(item, Value::Model(other) if other.same(symbol));
             if let Some(index) = items.iter().position(is_same) {
@@ -245,7 +245,7 @@ impl Set {
     }
 }
 
-/// Returns the contribution of an element to the fingerprint of its set.
+/// Returns an element's contribution to its set's fingerprint.
 #[inline]
 fn term(item: &Value) -> u64 {
     fingerprint::element(item.fingerprint())
@@ -272,11 +272,11 @@ impl FromIterator<Value> for Set {
 }
 
 impl Value {
-    /// Returns `value \in self`. A set that lists its elements checks only the kind of `value`, not
-    /// the kinds of its parts: `<<"a">> \in {<<1>>}` is `FALSE`.
+    /// Returns `value \in self`. An explicit set checks only the kind of `value`, not the kinds of
+    /// its parts: `<<"a">> \in {<<1>>}` is `FALSE`.
     ///
     /// # Errors
-    /// If this value is not a set, or if `value` is of another kind than the elements.
+    /// Fails if this value is not a set, or if `value` is of a different kind from the elements.
     #[inline]
     pub fn contains(&self, value: &Value) -> Result<bool, SetError> {
         match self {
@@ -290,10 +290,10 @@ impl Value {
         }
     }
 
-    /// Returns the elements of a set. A lazy set keeps its elements after the first call.
+    /// Returns the elements of a set. A lazy set caches its elements after the first call.
     ///
     /// # Errors
-    /// If this value is not a set, or is a set with more than [`NORMAL_LIMIT`] elements.
+    /// Fails if this value is not a set, or is a set with more than [`NORMAL_LIMIT`] elements.
     pub fn as_set(&self) -> Result<&Set, SetError> {
         match self {
             Value::Set(set) => Ok(set),
@@ -311,7 +311,7 @@ impl Value {
     /// Returns the elements of a set. `limit` applies only to lazy sets.
     ///
     /// # Errors
-    /// If this value is not a set, or is a lazy set with more than `limit` elements.
+    /// Fails if this value is not a set, or is a lazy set with more than `limit` elements.
     pub fn enumerate(&self, limit: usize) -> Result<Set, SetError> {
         match self {
             Value::Set(set) => Ok(set.clone()),
@@ -324,7 +324,7 @@ impl Value {
     /// elements.
     ///
     /// # Errors
-    /// If this value is not a set, or is infinite, or has more than `i64::MAX` elements.
+    /// Fails if this value is not a set, or is infinite, or has more than `i64::MAX` elements.
     pub fn cardinality(&self) -> Result<i64, SetError> {
         self.require_set()?;
 
@@ -340,7 +340,7 @@ impl Value {
     /// Returns `IsFiniteSet(self)`.
     ///
     /// # Errors
-    /// If this value is not a set, or if the answer is not known.
+    /// Fails if this value is not a set, or if the answer is not known.
     pub fn is_finite_set(&self) -> Result<bool, SetError> {
         self.require_set()?;
         match self.estimated_size() {
@@ -353,8 +353,8 @@ impl Value {
     /// Returns `self \subseteq other`.
     ///
     /// # Errors
-    /// If a value is not a set, if `self` cannot be enumerated, or if an element cannot be looked
-    /// up in `other`.
+    /// Fails if a value is not a set, if `self` cannot be enumerated, or if an element cannot be
+    /// looked up in `other`.
     pub fn is_subset_of(&self, other: &Value) -> Result<bool, SetError> {
         other.require_set()?;
 
@@ -378,7 +378,7 @@ impl Value {
     /// Returns `self \cup other`.
     ///
     /// # Errors
-    /// If a value is not a set, or if sets are nested too deeply.
+    /// Fails if a value is not a set, or if sets are nested too deeply.
     pub fn union(&self, other: &Value) -> Result<Value, SetError> {
         match (self, other) {
             (Value::Set(a), Value::Set(b)) => Ok(Value::Set(a.union(b))),
@@ -389,15 +389,15 @@ impl Value {
     /// Returns `UNION self`.
     ///
     /// # Errors
-    /// If this value or an element is not a set, if this set cannot be enumerated, or if sets are
-    /// nested too deeply.
+    /// Fails if this value or an element is not a set, if this set cannot be enumerated, or if sets
+    /// are nested too deeply.
     pub fn big_union(&self) -> Result<Value, SetError> {
         Value::union_all(self.as_set()?.as_slice().to_vec())
     }
 }
 
-/// Returns an error if `value` is of another kind than the elements. The last element is enough to
-/// know, because sets are sorted by kind.
+/// Returns an error if `value` is of a different kind from the elements. Checking the last element
+/// is enough, because sets are sorted by kind.
 fn check_kind(set: &Set, value: &Value) -> Result<(), Incomparable> {
     let Some(last) = set.as_slice().last() else {
         return Ok(());

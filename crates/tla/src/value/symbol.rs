@@ -37,7 +37,7 @@ impl Symbol {
     }
 
     /// Checks whether both symbols share their storage. This is faster than `==`, but may be false
-    /// for equal texts.
+    /// for equal strings.
     #[inline]
     pub fn same(&self, other: &Symbol) -> bool {
         Rc::ptr_eq(&self.0, &other.0)
@@ -88,7 +88,7 @@ impl fmt::Debug for Symbol {
     }
 }
 
-/// A table that stores one symbol for each text.
+/// A string interning table.
 #[derive(Clone, Debug, Default)]
 pub struct Symbols(Map<Rc<str>, Symbol>);
 
@@ -98,12 +98,12 @@ impl Symbols {
         Symbols::default()
     }
 
-    /// Returns the symbol of a text, if the table has one.
+    /// Returns the symbol for a string, if the table has one.
     pub fn get(&self, text: &str) -> Option<&Symbol> {
         self.0.get(text)
     }
 
-    /// Returns the symbol of a text and adds it to the table if necessary.
+    /// Returns the symbol for a string and adds it to the table if necessary.
     pub fn intern(&mut self, text: &str) -> Symbol {
         if let Some(symbol) = self.0.get(text) {
             return symbol.clone();

@@ -1,8 +1,8 @@
 //! Generates well-typed expressions and actions from templates.
 //!
 //! In the template `{_i \in $S : $B:i}`, `_i` becomes a new name, `$S` becomes a set, and `$B:i`
-//! becomes a boolean that may use the name. [`grammar`] lists the letters of the types, and
-//! [`Generator::bind`] lists those of the names. `$T` has the type of the whole template.
+//! becomes a boolean that may use the name. [`grammar`] lists the type letters, and
+//! [`Generator::bind`] lists the name letters. `$T` has the type of the whole template.
 
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
@@ -120,7 +120,7 @@ const STEPS_OF_F: &[&str] = &[
     r"(f' \in {$F, $F})",
 ];
 
-/// Actions that give values to both `x'` and `f'`.
+/// Actions that assign both `x'` and `f'`.
 const ACTIONS: &[&str] = &[
     r"($X /\ $Y:')",
     r"($Y /\ $X /\ $B:')",
@@ -247,7 +247,7 @@ impl Generator {
             .replace("$T", &format!("${kind}"));
         let text = self.fill(&template, depth.saturating_sub(1));
 
-        // The fast evaluator reuses results, so some expressions must occur again.
+        // The fast evaluator reuses results, so some expressions must recur.
         if text.len() < 80 && self.random.random_bool(0.2) {
             self.scope.push((kind, text.clone()));
         }

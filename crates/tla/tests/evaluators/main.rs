@@ -34,7 +34,7 @@ Next == Step($I) \/ \E _k \in {1, 2} : Step($I:k)
 
 const EXPRESSIONS: [&str; 4] = ["Integer", "Boolean", "Set", "Unrolled"];
 
-/// The numbers of evaluations. A fallback to the complete evaluator compares nothing.
+/// Evaluation counts. A fallback to the complete evaluator compares nothing.
 #[derive(Debug, Default)]
 struct Counts {
     expressions: u64,

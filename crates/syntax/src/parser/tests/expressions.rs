@@ -1,4 +1,4 @@
-//! Tests of every form of expression.
+//! Tests for every expression form.
 
 use super::{check, error, parsed};
 use crate::operators::OPERATORS;
@@ -186,7 +186,7 @@ fn labels() {
 }
 
 #[test]
-fn comments_are_blanks() {
+fn comments_are_whitespace() {
     check(&[
         ("a (* x (* y *) z *) + b", "(+ a b)"),
         ("a \\* (* not a comment\n+ b", "(+ a b)"),
@@ -196,7 +196,7 @@ fn comments_are_blanks() {
 }
 
 #[test]
-fn names_of_backslashes_match_longest() {
+fn backslash_operators_use_the_longest_match() {
     check(&[
         (r"S\used", r"(\ S used)"),
         (r"a \intersect b", r"(\cap a b)"),
@@ -214,7 +214,7 @@ fn digits_may_begin_names() {
 }
 
 #[test]
-fn operators_are_arguments_by_symbol() {
+fn operator_symbols_can_be_arguments() {
     check(&[
         ("Op(+, 1)", "(Op + 1)"),
         ("Op( + )", "(Op +)"),

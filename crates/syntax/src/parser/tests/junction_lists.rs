@@ -1,4 +1,4 @@
-//! Tests of lists of `/\` and `\/`, whose columns decide how they nest.
+//! Tests for `/\` and `\/` lists, whose nesting is determined by column.
 
 use super::{check, error, module, rendered, units};
 
@@ -75,7 +75,7 @@ fn a_list_may_be_an_operand() {
 
 #[test]
 fn brackets_do_not_end_the_column_rule() {
-    // In SANY, too, the tokens of an item must be to the right of its bullet.
+    // As in SANY, the tokens of an item must be to the right of its bullet.
     assert!(error("  /\\ f(\n a)").contains("expected an expression"));
     assert!(error("  /\\ {a\n }").contains("expected an operator, `,`, `:` or `}`"));
     check(&[
@@ -106,7 +106,7 @@ fn constructs_inside_an_item_end_with_it() {
 }
 
 #[test]
-fn an_outer_case_goes_on_after_a_list_in_an_arm() {
+fn an_outer_case_continues_after_a_list_in_an_arm() {
     let text = "  CASE a ->\n    /\\ CASE b -> c\n       [] d -> e\n  [] f -> g";
     check(&[(text, "(CASE a->(CASE b->c d->e) f->g)")]);
 }

@@ -1,4 +1,4 @@
-//! Tests of the parser, and functions that print syntax trees for them.
+//! Parser tests, and helpers that print syntax trees.
 
 mod expressions;
 mod junction_lists;
@@ -70,7 +70,7 @@ fn rendered(text: &str) -> String {
     }
 }
 
-/// Prints the tree of an expression, without places. A junction list is printed like a chain of
+/// Prints the tree of an expression, without locations. A junction list is printed like a chain of
 /// operators.
 pub(crate) fn shape(expr: &Expr) -> String {
     match &*expr.kind {
@@ -206,7 +206,7 @@ fn join_names(names: &[Ident], separator: &str) -> String {
     names.join(separator)
 }
 
-/// Prints the name of an assumption or a theorem, if it has def.
+/// Prints the name of an assumption or a theorem, if it has one.
 fn statement_name(name: &Option<Ident>) -> String {
     match name {
         Some(name) => format!("{} ", name.name),
@@ -310,7 +310,7 @@ fn unit(unit: &Unit) -> String {
     }
 }
 
-/// Prints the tree of a module, without places.
+/// Prints the tree of a module, without locations.
 pub(crate) fn module_shape(module: &Module) -> String {
     format!(
         "(MODULE {} [{}] {})",

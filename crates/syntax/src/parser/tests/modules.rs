@@ -1,4 +1,4 @@
-//! Tests of modules: declarations, definitions, proofs and error messages.
+//! Tests for modules: declarations, definitions, proofs and error messages.
 
 use super::{error, module, module_shape, rendered, units};
 use crate::parser::{parse_module, parse_with_references};
@@ -98,7 +98,7 @@ fn statements() {
 }
 
 #[test]
-fn lines_of_dashes_separate() {
+fn lines_of_dashes_are_separators() {
     assert_eq!(units("A == 1\n-------\nB == 2"), "(A() == 1) (B() == 2)");
 }
 
@@ -128,7 +128,7 @@ fn translated_algorithms_are_comments() {
 }
 
 #[test]
-fn line_ends_may_be_of_any_kind() {
+fn all_line_endings_are_accepted() {
     let text = module("A == /\\ 1 \\* one\n     /\\ 2\nB == 3").replace('\n', "\r\n");
     let module = parse_module(FileId(0), &text).unwrap();
     assert_eq!(
@@ -153,7 +153,7 @@ fn spans_cover_what_they_name() {
 }
 
 #[test]
-fn references_are_those_to_other_files() {
+fn references_include_only_external_modules() {
     let text = module(
         "---- MODULE Inner ----
         EXTENDS A
@@ -266,15 +266,13 @@ fn step_names_are_expressions_only_in_proofs() {
 fn an_unfinished_proof_is_an_error() {
     let text = rendered("---- MODULE M ----\nTHEOREM a\n<1>1. b\nA == 1\n====");
     assert!(
-        text.starts_with(
-            "error: expected a step of the proof, or its `QED`, found `A`\n --> M.tla:4:1\n"
-        ),
+        text.starts_with("error: expected a proof step or `QED`, found `A`\n --> M.tla:4:1\n"),
         "{text}"
     );
 
     let text = rendered("---- MODULE M ----\nTHEOREM a\n<2>1. b\n<1>1. c\n<1> QED\n====");
     assert!(
-        text.starts_with("error: this step is outside of the current proof"),
+        text.starts_with("error: this step is outside the current proof"),
         "{text}"
     );
 }
@@ -403,7 +401,7 @@ error: unterminated comment
   |
 2 | A == 1 (* x (* y *)
   |        ^^
-  = note: each `(*` needs its own `*)`, also inside a comment
+  = note: each `(*` needs its own `*)`, even inside a comment
 ",
     );
 }
@@ -416,10 +414,10 @@ fn numbers_beyond_64_bits_are_rejected() {
 
 #[test]
 fn invalid_characters_and_escapes_are_reported() {
-    assert_eq!(error("a ; b"), "`;` is not a character of TLA+");
-    assert_eq!(error("é"), "`é` is not a character of TLA+");
+    assert_eq!(error("a ; b"), "`;` is not a valid character in TLA+");
+    assert_eq!(error("é"), "`é` is not a valid character in TLA+");
     assert_eq!(error(r#""a\q""#), r"unknown escape `\q` in a string");
-    assert_eq!(error("a ? b"), "`?` is not a character of TLA+");
+    assert_eq!(error("a ? b"), "`?` is not a valid character in TLA+");
 }
 
 #[test]
@@ -434,7 +432,7 @@ fn a_lambda_is_not_a_value() {
 fn incomplete_forms_say_what_is_missing() {
     for (text, expected) in [
         ("", "expected an expression, found the end of the file"),
-        ("a b", "expected the end of the text, found `b`"),
+        ("a b", "expected the end of the input, found `b`"),
         ("{x \\in S : }", "expected an expression, found `}`"),
         (
             "{1, 2",
@@ -473,10 +471,7 @@ fn incomplete_forms_say_what_is_missing() {
             "CASE a",
             "expected an operator or `->`, found the end of the file",
         ),
-        (
-            "r.",
-            "expected the name of a field, found the end of the file",
-        ),
+        ("r.", "expected a field name, found the end of the file"),
         ("Op()", "expected an expression, found `)`"),
         (
             "<<1, 2>>_v",
@@ -484,7 +479,7 @@ fn incomplete_forms_say_what_is_missing() {
         ),
         (
             "I!",
-            "expected a name, an operator, or the selection of a part (a number, `<<`, `>>`, `:`, \
+            "expected a name, an operator, or a subexpression selector (a number, `<<`, `>>`, `:`, \
              `@`, `(`), found the end of the file",
         ),
     ] {
@@ -505,7 +500,7 @@ fn local_is_only_allowed_before_definitions_and_instances() {
 }
 
 #[test]
-fn the_end_of_the_file_is_pointed_at_after_the_last_token() {
+fn end_of_file_errors_point_after_the_last_token() {
     let expected = "\
 error: expected an operator, a definition, a declaration, a statement or `====`, found the end of \
 the file

@@ -1,4 +1,4 @@
-//! Tests of the precedence and associativity of operators.
+//! Tests for operator precedence and associativity.
 
 use super::{check, error, parsed};
 use crate::operators::{Fixity, OPERATORS, Operator};
@@ -106,7 +106,7 @@ fn operators_that_do_not_associate_need_parentheses() {
 }
 
 #[test]
-fn operators_of_overlapping_ranges_conflict() {
+fn operators_with_overlapping_precedence_conflict() {
     let cases = [
         r"x /\ y \/ z",
         r"x \/ y /\ z",

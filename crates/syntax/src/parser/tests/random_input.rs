@@ -8,7 +8,7 @@ use crate::parser::{DEPTH_LIMIT, MAX_NESTING, parse_expression, parse_module};
 use crate::pretty;
 use crate::source::{FileId, SourceMap};
 
-/// Tokens of TLA+ for random texts.
+/// TLA+ tokens for generating random input.
 const TOKENS: &str = r#"
     x y f 1 2.5 "s" TRUE @ ( ) [ ] { } << >> ]_ >>_ , : :: . _ == ! -> <- |-> /\ \/ => = \in \cup
     \X + - * ^ .. ' ^+ ~ [] <> ENABLED UNCHANGED SUBSET DOMAIN \A \E \EE CHOOSE IF THEN ELSE CASE
@@ -26,7 +26,7 @@ const SPACED_TOKENS: &[&str] = &[
     "\t",
 ];
 
-/// Whole expressions, so that many random texts are valid.
+/// Whole expressions, so that many random inputs are valid.
 const OPERANDS: &[&str] = &[
     "x",
     "f[x]",
@@ -45,7 +45,7 @@ const OPERANDS: &[&str] = &[
 /// Operators and keywords that are placed between expressions.
 const BETWEEN: &str = r"+ - * = \in \cup /\ \/ => <=> .. \X ^ @@ :> \o ~> % \cdot";
 
-/// Texts with spaces that are placed between expressions.
+/// Fragments with spaces that are placed between expressions.
 const SPACED_BETWEEN: &[&str] = &[
     "/\\ ~",
     "= -",
@@ -59,7 +59,7 @@ const SPACED_BETWEEN: &[&str] = &[
     "= SUBSET",
 ];
 
-/// Selects one of the words in a text, or one of some other texts.
+/// Selects a word from a string, or one of the additional fragments.
 fn select(
     words: &'static str,
     others: &'static [&'static str],
@@ -104,7 +104,7 @@ fn check_module(text: &str) {
     let file = sources.add("M.tla".as_ref(), text.to_owned());
 
     if let Err(error) = parse_module(file, text) {
-        let span = error.span.expect("a syntax error has a place");
+        let span = error.span.expect("a syntax error has a location");
         assert!(
             span.start <= span.end && span.end as usize <= text.len(),
             "{span:?}"
@@ -171,7 +171,7 @@ fn with_small_stack(test: impl FnOnce() + Send + 'static) {
         .unwrap();
 }
 
-/// Texts that nest an expression one level deeper.
+/// Fragments that nest an expression one level deeper.
 const NESTINGS: &[(&str, &str)] = &[
     ("(", ")"),
     ("{", "}"),
@@ -221,7 +221,7 @@ fn the_maximum_nesting_fits_into_a_small_stack() {
 }
 
 #[test]
-fn too_deep_nesting_is_an_error() {
+fn excessive_nesting_is_an_error() {
     with_small_stack(|| {
         for nesting in NESTINGS {
             for times in [DEPTH_LIMIT as usize + 1, 10_000] {
@@ -262,18 +262,20 @@ fn lists_modules_and_proofs_nest_within_the_same_limit() {
         let assume = module(&format!("THEOREM {}", "ASSUME ".repeat(10_000)));
         assert!(rendered(&assume).contains("nested too deeply"));
 
-        // The levels of a proof need no stack, so the parser reaches the missing QED.
+        // Proof nesting uses no stack, so the parser reaches the missing QED.
         let proof: String = (1..20_000)
             .map(|level| format!("<{level}>1. a\n"))
             .collect();
-        assert!(rendered(&module(&format!("THEOREM a\n{proof}"))).contains("or its `QED`"));
+        assert!(
+            rendered(&module(&format!("THEOREM a\n{proof}"))).contains("a proof step or `QED`")
+        );
     });
 }
 
 #[test]
 #[ignore = "slow"]
 fn long_flat_inputs_take_linear_time() {
-    // A parser with quadratic running time would need minutes for these texts.
+    // A parser with quadratic running time would need minutes for these inputs.
     let conjuncts = "A == a ".to_owned() + &r"/\ b ".repeat(300_000);
     let bullets = "A ==\n".to_owned() + &" /\\ b\n".repeat(200_000);
     let elements = format!("A == {{{}0}}", "x, ".repeat(300_000));

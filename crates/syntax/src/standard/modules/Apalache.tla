@@ -1,6 +1,6 @@
 ------------------------------ MODULE Apalache ------------------------------
-\* The operators that the model checker Apalache adds to TLA+.
-\* This module uses no CommunityModules, because a file of the user can replace those.
+\* The operators that the Apalache model checker adds to TLA+.
+\* This module uses no CommunityModules, because user files can override them.
 LOCAL INSTANCE Integers
 LOCAL INSTANCE Sequences
 LOCAL INSTANCE TLC
@@ -35,7 +35,7 @@ MkSeq(length, Element(_)) == [index \in 1..length |-> Element(index)]
 FunAsSeq(function, length, limit) ==
     [index \in 1..(IF length < limit THEN length ELSE limit) |-> function[index]]
 
-\* Apply Step(result so far, round) in the rounds 1 to `rounds`.
+\* Apply Step(result so far, round) in rounds 1 to `rounds`.
 Repeat(Step(_, _), rounds, start) == ApaFoldSeqLeft(Step, start, [round \in 1..rounds |-> round])
 
 \* Convert pairs <<key, value>> to a function. If a key has several values, one of them is used.

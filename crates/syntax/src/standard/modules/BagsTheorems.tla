@@ -1,4 +1,4 @@
 ---- MODULE BagsTheorems ----
-\* The theorems of this module are not needed to evaluate specs.
+\* The theorems in this module are not needed to evaluate specs.
 EXTENDS Bags, Integers, FiniteSets
 ====

@@ -1,4 +1,4 @@
 ---- MODULE GraphTheorems ----
-\* The theorems of this module are not needed to evaluate specs.
+\* The theorems in this module are not needed to evaluate specs.
 EXTENDS Graphs, Sequences
 ====

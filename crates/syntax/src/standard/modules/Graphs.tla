@@ -73,6 +73,6 @@ Leaves(G) == {n \in G.node : OutDegree(G, n) = 0}
 
 EmptyGraph == [edge |-> {}, node |-> {}]
 
-\* All graphs with the set of nodes S.
+\* All graphs with node set S.
 Graphs(S) == {[edge |-> E, node |-> S] : E \in SUBSET (S \X S)}
 ==============================================================================

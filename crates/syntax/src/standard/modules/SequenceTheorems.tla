@@ -1,4 +1,4 @@
 ---- MODULE SequenceTheorems ----
-\* The theorems of this module are not needed to evaluate specs.
+\* The theorems in this module are not needed to evaluate specs.
 EXTENDS Functions, Sequences, Integers, WellFoundedInduction
 ====

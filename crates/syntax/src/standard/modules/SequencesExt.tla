@@ -8,7 +8,7 @@ ToSet(s) == {s[i] : i \in DOMAIN s}
 \* The bag of elements.
 ToBag(s) == [x \in Range(s) |-> Quantify(DOMAIN s, LAMBDA i : s[i] = x)]
 
-\* The elements of a set in ascending order, like in TLC. Built in.
+\* The elements of a set in ascending order, as in TLC. Built in.
 SetToSeq(S) == CHOOSE s \in [1..Cardinality(S) -> S] : IsInjective(s)
 
 \* All sequences that contain each element of S exactly once. Built in.

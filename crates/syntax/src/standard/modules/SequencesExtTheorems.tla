@@ -1,4 +1,4 @@
 ---- MODULE SequencesExtTheorems ----
-\* The theorems of this module are not needed to evaluate specs.
+\* The theorems in this module are not needed to evaluate specs.
 EXTENDS Sequences, SequencesExt, Functions, Integers, WellFoundedInduction
 ====

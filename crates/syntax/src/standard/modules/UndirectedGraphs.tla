@@ -40,6 +40,6 @@ AreConnectedIn(m, n, G) == m \in G.node /\ n \in Component(G, m)
 ConnectedComponents(G) == {Component(G, n) : n \in G.node}
 IsStronglyConnected(G) == ConnectedComponents(G) = {G.node}
 
-\* All graphs with the set of nodes S.
+\* All graphs with node set S.
 UndirectedGraphs(S) == {[edge |-> E, node |-> S] : E \in SUBSET {{m, n} : m \in S, n \in S}}
 ==============================================================================

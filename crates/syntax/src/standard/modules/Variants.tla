@@ -1,5 +1,5 @@
 ------------------------------ MODULE Variants ------------------------------
-\* The tagged unions of the model checker Apalache. A variant is a record with a tag and a value,
+\* The tagged unions of the Apalache model checker. A variant is a record with a tag and a value,
 \* as in the Informal Trace Format.
 
 \* The content of a variant that needs only its tag.
@@ -9,7 +9,7 @@ Variant(name, content) == [tag |-> name, value |-> content]
 
 VariantTag(variant) == variant.tag
 
-\* Return the content without a check of the tag.
+\* Return the content without checking the tag.
 VariantGetUnsafe(name, variant) == variant.value
 
 \* Return the content if the variant has this tag, and `fallback` otherwise.

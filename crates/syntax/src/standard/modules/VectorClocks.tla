@@ -23,7 +23,7 @@ IsCausalOrder(log, clock(_)) ==
         \/ Concurrent(clock(log[earlier]), clock(log[later]))
 
 \* Sort a log into such an order: the sum of a clock grows with every event that can know of it. If there are several
-\* orders, TLC may return another one.
+\* orders, TLC may return a different one.
 CausalOrder(log, clock(_), node(_), domain(_)) ==
     LET Sum(c) == FoldFunction(LAMBDA x, y : x + y, 0, c)
         sums == [i \in DOMAIN log |-> Sum(clock(log[i]))]

@@ -46,7 +46,7 @@ struct Builder {
     formulas: Vec<Normal>,
     eventualities: Vec<Normal>,
     states: Map<Obligations, usize>,
-    /// The obligations of all states so far, in the order of their numbers.
+    /// The obligations of all states so far, indexed by state number.
     open: Vec<Obligations>,
 }
 
@@ -62,7 +62,7 @@ struct Draft {
 }
 
 impl Draft {
-    /// Whether each behaviour that takes the other transition can take this one, too.
+    /// Whether every behaviour that takes the other transition can also take this one.
     fn includes(&self, other: &Draft) -> bool {
         self.next.iter().all(|formula| other.next.contains(formula))
             && self

@@ -1,4 +1,4 @@
-//! The graph of the reachable states, with the truth of conditions on states and steps.
+//! The graph of the reachable states, with the truth values of conditions on states and steps.
 
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -13,7 +13,7 @@ use super::super::successors::{Generator, Successor};
 use super::super::{CheckLimits, Limit, Progress, Stage, Watch, Workers};
 use super::normal::{Bit, Conditions, Test};
 
-/// The number of states after which the caller's watch is called.
+/// The number of states between calls to the watch callback.
 const STATES_PER_REPORT: u64 = 256;
 
 /// Truth values: one row for each state or edge, one column for each condition.
@@ -56,7 +56,7 @@ pub(super) struct Graph {
     pub initial: usize,
     /// The state from which each state was found.
     parents: Vec<u32>,
-    /// The first edge of each state, and the end of the last ones.
+    /// The index of each state's first edge, followed by the end index of the last state's edges.
     first_edges: Vec<usize>,
     targets: Vec<u32>,
     states: Bits,
@@ -64,7 +64,7 @@ pub(super) struct Graph {
     /// The conditions that could not be evaluated, by their state or edge. Other conditions may
     /// decide first.
     errors: Map<(usize, Bit), EvalError>,
-    /// The first error that a test has met.
+    /// The first error that a test encountered.
     met: Cell<Option<(usize, Bit, u32)>>,
 }
 
@@ -86,7 +86,7 @@ impl Graph {
             Test::Bool(value) => *value,
             Test::Is(bit, value) => {
                 let row = if bit.is_step { edge } else { state as usize };
-                // An error only counts when a test needs the value of the condition.
+                // An error only matters when a test needs the value of the condition.
                 if !self.errors.is_empty()
                     && self.met.get().is_none()
                     && self.errors.contains_key(&(row, *bit))
@@ -114,7 +114,7 @@ impl Graph {
         })
     }
 
-    /// Returns the first error that a test has met, and the state where it occurred.
+    /// Returns the first error that a test encountered, and the state where it occurred.
     pub(super) fn error(&self) -> Option<(EvalError, u32)> {
         let (row, bit, state) = self.met.get()?;
         Some((self.errors[&(row, bit)].clone(), state))
@@ -138,7 +138,7 @@ pub(super) fn path_from_root(parents: &[u32], mut node: u32) -> Vec<u32> {
     path
 }
 
-/// A step to a state, with the truth of all conditions on steps.
+/// A step to a state, with the truth values of all conditions on steps.
 struct LabelledStep {
     target: u32,
     row: Vec<bool>,
@@ -181,7 +181,7 @@ pub(super) struct Explorer<'s> {
     invariants: InvariantChecker<'s>,
     evaluator: Evaluator,
     known: Map<u64, u32>,
-    /// The states without edges so far, with their numbers and levels.
+    /// The unexpanded states, with their numbers and levels.
     queue: VecDeque<(u32, usize, State)>,
     /// The level of the state whose successors are being generated.
     level: usize,
@@ -243,7 +243,7 @@ impl<'s> Explorer<'s> {
             let added = self.add_state(number, &state);
             finished += 1;
 
-            // An evaluation also fails when a limit interrupts it, so the limit comes first.
+            // An evaluation also fails when a limit interrupts it, so the limit takes precedence.
             if added.is_err() || finished % STATES_PER_REPORT == 0 || self.queue.is_empty() {
                 let distinct = self.graph.fingerprints.len() as u64;
                 let queued = distinct - finished;
@@ -271,7 +271,7 @@ impl<'s> Explorer<'s> {
         Ok(self.graph)
     }
 
-    /// Adds the edges of a state, and the truth of all conditions.
+    /// Adds the edges of a state, and the truth values of all conditions.
     fn add_state(&mut self, number: u32, state: &State) -> Result<(), EvalError> {
         let mut steps = vec![self.stuttering_step(number, state)];
         steps.extend(self.successors(Some((number, state)))?);
@@ -296,8 +296,8 @@ impl<'s> Explorer<'s> {
         Ok(())
     }
 
-    /// Evaluates the conditions on a state. `satisfied` says which conditions on steps are true for
-    /// one of its edges.
+    /// Evaluates the conditions on a state. `satisfied` indicates which conditions on steps are
+    /// true for one of its edges.
     fn add_state_conditions(&mut self, number: u32, state: &State, satisfied: &[bool]) {
         // Like TLC, evaluate conditions on a state after its successors have been added to the
         // queue. Trace specs rely on this.
@@ -335,7 +335,7 @@ impl<'s> Explorer<'s> {
         let mut step = LabelledStep::to(number);
 
         for (at, condition) in self.conditions.steps.iter().enumerate() {
-            // A stuttering step is no step of a fair action.
+            // A stuttering step is never a step of a fair action.
             let is_fair = self
                 .conditions
                 .proofs
@@ -369,7 +369,7 @@ impl<'s> Explorer<'s> {
         let mut visit = |_: &str, mut state: Successor<'_>| {
             self.generated += 1;
 
-            // Constraints read the level of the new state, and actions that of the state before.
+            // Constraints read the level of the new state, and actions that of the previous state.
             self.invariants.set_level(self.level + 1);
             let fingerprint = fingerprint(&mut self.invariants, &mut state);
             self.invariants.set_level(self.level);

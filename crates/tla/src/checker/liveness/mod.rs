@@ -2,9 +2,9 @@
 //! specification.
 //!
 //! A counterexample is a behaviour that satisfies the fairness conditions and the negation of a
-//! property. In a finite graph of states, there is such a behaviour only if there is one that ends
-//! in a loop. After the search for violations of other conditions, this check builds the graph with
-//! all edges, and looks for such a loop.
+//! property. In a finite state graph, there is such a behaviour only if there is one that ends in a
+//! loop. After the search for violations of other conditions, this check builds the graph with all
+//! edges, and looks for such a loop.
 //!
 //! The graph is built without `SYMMETRY`, because a loop of symmetric states need not be a loop of
 //! the spec.
@@ -42,7 +42,7 @@ struct Negation {
 /// Checks all liveness properties. Returns a verdict and the actions of its path if one of them is
 /// violated, or if the check fails.
 ///
-/// `evaluator` has the registers that the assumptions have set.
+/// `evaluator` holds the registers set by the assumptions.
 pub(super) fn check(
     spec: &Spec,
     limits: CheckLimits,
@@ -195,8 +195,8 @@ impl Replay<'_> {
         (states, actions)
     }
 
-    /// Returns the successor of a state, or the initial state, that has a fingerprint. `level` is
-    /// the level of `before`.
+    /// Returns the successor of a state, or the initial state, with the given fingerprint. `level`
+    /// is the level of `before`.
     fn successor(
         &mut self,
         before: Option<&State>,
@@ -206,7 +206,8 @@ impl Replay<'_> {
         let mut found = None;
         self.evaluator.registers().set_level(level as u64);
 
-        // After an error, the successor is missing. The path is shorter, but the verdict stays.
+        // An error leaves the successor missing, which truncates the path but does not affect the
+        // verdict.
         let _ = visit_successors(
             &mut self.evaluator,
             self.spec,

@@ -17,7 +17,7 @@ pub(super) struct Conditions {
     pub proofs: Vec<(Bit, Bit)>,
 }
 
-/// The place of a condition in [`Conditions`].
+/// The position of a condition in [`Conditions`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Bit {
     pub is_step: bool,
@@ -100,7 +100,7 @@ impl Normal {
         }
     }
 
-    /// Whether the formula is true for a behaviour exactly if it is true for each suffix.
+    /// Whether the formula is true for a behaviour if and only if it is true for each suffix.
     fn is_about_end(&self) -> bool {
         match self {
             Normal::Test(test) => matches!(test, Test::Bool(_)),
@@ -225,7 +225,7 @@ fn always(inner: Normal) -> Normal {
                 return Normal::Always(Box::new(or(rest)));
             }
 
-            // `[](E \/ F)` is `E \/ []F` if `E` is only about the end of the behaviour.
+            // `[](E \/ F)` is `E \/ []F` if `E` depends only on the tail of the behaviour.
             if !rest.is_empty() {
                 end.push(always(or(rest)));
             }
@@ -247,7 +247,7 @@ fn eventually(inner: Normal) -> Normal {
                 return Normal::Eventually(Box::new(and(rest)));
             }
 
-            // `<>(E /\ F)` is `E /\ <>F` if `E` is only about the end of the behaviour.
+            // `<>(E /\ F)` is `E /\ <>F` if `E` depends only on the tail of the behaviour.
             if !rest.is_empty() {
                 end.push(eventually(and(rest)));
             }
@@ -258,12 +258,12 @@ fn eventually(inner: Normal) -> Normal {
     }
 }
 
-/// Separates the formulas that are only about the end of a behaviour.
+/// Separates the formulas that depend only on the tail of a behaviour.
 fn split_end(parts: Vec<Normal>) -> (Vec<Normal>, Vec<Normal>) {
     parts.into_iter().partition(Normal::is_about_end)
 }
 
-/// If steps that satisfy `given` occur again and again, so do steps that satisfy `then`.
+/// If steps that satisfy `given` occur infinitely often, so do steps that satisfy `then`.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Recurrence {
     pub given: Test,
@@ -278,8 +278,8 @@ pub(super) struct Case {
     pub rest: Vec<Normal>,
 }
 
-/// Splits a formula into cases. A behaviour satisfies the formula exactly if it satisfies one of
-/// the cases. Returns `None` if there are too many.
+/// Splits a formula into cases. A behaviour satisfies the formula if and only if it satisfies one
+/// of the cases. Returns `None` if there are too many.
 pub(super) fn cases(formula: Normal) -> Option<Vec<Case>> {
     let mut cases = vec![Case::default()];
     let mut open = vec![formula];
@@ -355,7 +355,7 @@ fn recurrence(formula: &Normal) -> Option<Recurrence> {
         }
     }
 
-    // `<>[]P` alone has an empty `then`, which is false. So `~P` must not recur.
+    // `<>[]P` alone has an empty `then`, which is false, so `~P` must not recur.
     Some(Recurrence {
         given: given.unwrap_or(Test::Bool(true)),
         then: Test::Any(then),

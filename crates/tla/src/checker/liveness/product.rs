@@ -1,8 +1,8 @@
-//! Searches for a behaviour that satisfies a case: a path in the graph of states that ends in a
-//! loop.
+//! Searches for a behaviour that satisfies a case: a path in the state graph that ends in a loop.
 //!
-//! The search runs in the product of the graph and an automaton. A behaviour stays in one strongly
-//! connected component in the end. A component that satisfies all conditions contains such a loop.
+//! The search runs in the product of the graph and an automaton. A behaviour eventually stays in
+//! one strongly connected component. A component that satisfies all conditions contains such a
+//! loop.
 
 use std::collections::VecDeque;
 use std::collections::hash_map::Entry;
@@ -13,13 +13,13 @@ use super::automaton::{Automaton, Transition};
 use super::graph::{Graph, path_from_root};
 use super::normal::{Case, Recurrence};
 
-/// A node of the product: a state of the graph with a state of the automaton.
+/// A product node: a graph state paired with an automaton state.
 type Node = u32;
 
 /// No node, or no index.
 const NONE: u32 = u32::MAX;
 
-/// An edge of the product: its target, the edge of the graph and the transition of the automaton.
+/// A product edge: its target, graph edge and automaton transition.
 #[derive(Clone, Copy)]
 struct Edge<'p> {
     target: Node,
@@ -27,14 +27,14 @@ struct Edge<'p> {
     transition: &'p Transition,
 }
 
-/// The position in the list of edges of a node.
+/// A position in a node's edge list.
 #[derive(Clone, Copy, Default)]
 struct Position {
     edge: usize,
     transition: usize,
 }
 
-/// A path that ends in a loop, as numbers of states.
+/// A path that ends in a loop, as state numbers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Lasso {
     pub path: Vec<u32>,
@@ -47,17 +47,16 @@ pub(super) struct Product<'g> {
     graph: &'g Graph,
     automaton: &'g Automaton,
     recurrences: &'g [Recurrence],
-    /// The state of the graph and the state of the automaton for each node.
+    /// Each node's graph state and automaton state.
     nodes: Vec<(u32, usize)>,
-    /// The number of the node for each state of the automaton and each state of the graph, or
-    /// `NONE`.
+    /// The node number for each pair of automaton state and graph state, or `NONE`.
     numbers: Vec<Vec<Node>>,
     /// The node from which each node was found first.
     parents: Vec<Node>,
     /// The number of the component that is being examined, for each of its nodes.
     components: Vec<u32>,
     last_component: u32,
-    /// The indices that Tarjan's algorithm gives to nodes.
+    /// The indices that Tarjan's algorithm assigns to nodes.
     indices: Vec<Index>,
 }
 
@@ -154,7 +153,7 @@ impl<'g> Product<'g> {
 
     /// Adds a node unless it is known.
     fn add(&mut self, state: u32, automaton_state: usize, parent: Node) {
-        // States of the automaton that no behaviour reaches need no memory.
+        // Unreachable automaton states need no memory.
         let numbers = &mut self.numbers[automaton_state];
         if numbers.is_empty() {
             numbers.resize(self.graph.fingerprints.len(), NONE);
@@ -288,7 +287,7 @@ impl<'g> Product<'g> {
             .collect()
     }
 
-    /// Calls `visit` with each edge inside of the current component, until `visit` returns false.
+    /// Calls `visit` with each edge inside the current component, until `visit` returns false.
     fn visit_edges(
         &self,
         component: &Component,
@@ -514,7 +513,7 @@ impl<'g> Product<'g> {
         None
     }
 
-    /// Returns a shortest path inside of the current component whose last step satisfies `is_goal`.
+    /// Returns a shortest path inside the current component whose last step satisfies `is_goal`.
     fn walk(
         &self,
         component: &Component,

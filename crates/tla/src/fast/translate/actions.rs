@@ -1,7 +1,7 @@
 //! Translates actions.
 //!
-//! The registers of iterators stay in use until the end of the action, because the machine may
-//! return to them.
+//! Iterator registers stay in use until the end of the action, because the machine may backtrack to
+//! them.
 
 use super::Translator;
 use crate::compile::ir::{Action, Binder, Expr, Target};
@@ -27,8 +27,8 @@ impl<'a> Translator<'a> {
             Action::And(parts) => {
                 let is_later = self.truth(true);
                 for (at, part) in parts.iter().enumerate() {
-                    // Earlier conjuncts may have assigned all variables. Then this conjunct is only
-                    // a condition.
+                    // Earlier conjuncts may have assigned all variables, in which case this
+                    // conjunct is only a condition.
                     if at > 0 && has_choices(part) {
                         self.once(is_later, part)
                     } else {
@@ -88,9 +88,9 @@ impl<'a> Translator<'a> {
             .map(|binder| self.iterate(&binder.set))
             .collect();
 
-        // The first name changes fastest, as in TLC, so its choice comes last.
+        // The first name varies fastest, as in TLC, so its choice comes last.
         for (at, (binder, &iter)) in binders.iter().zip(&iters).enumerate().rev() {
-            // An inner iterator starts again for each element of the outer iterators.
+            // An inner iterator restarts for each element of the outer iterators.
             if at + 1 < iters.len() {
                 self.rewind(iter);
             }
@@ -147,8 +147,8 @@ impl<'a> Translator<'a> {
         self.set_label(end);
     }
 
-    /// Translates `\A x \in S : A` for an action. The machine may return to a choice for an earlier
-    /// element, so it saves the registers after each element.
+    /// Translates `\A x \in S : A` for an action. The machine may backtrack to a choice for an
+    /// earlier element, so it saves the registers after each element.
     fn for_all(&mut self, binders: &'a [Binder], body: &'a Action) {
         // Each element is a conjunct. `is_later` becomes TRUE after the first element.
         let (height, is_later) = (self.temporary(1), self.temporary(1));
@@ -176,7 +176,7 @@ impl<'a> Translator<'a> {
             then: known,
         });
 
-        // A variable without a value gets each element in turn.
+        // An unassigned variable takes each element in turn.
         let iter = self.iterate(set);
         let name = self.temporary(1);
         self.emit(Op::Try { iter, name });
@@ -187,7 +187,7 @@ impl<'a> Translator<'a> {
         });
         self.emit(Op::Jump(end));
 
-        // For a variable with a value, the formula is a condition.
+        // For an assigned variable, the formula is a condition.
         self.set_label(known);
         self.scoped(|translator| {
             let set = translator.value(set);
@@ -205,7 +205,7 @@ impl<'a> Translator<'a> {
         let mut variables = variables.to_vec();
         variables.sort_unstable();
 
-        // One operation handles neighbouring variables.
+        // One operation handles consecutive variables.
         for run in variables.chunk_by(|one, next| one + 1 == *next) {
             let first = run[0] as Reg;
             self.emit(Op::Unchanged {

@@ -6,7 +6,8 @@ use crate::fast::code::{Form, Label, Op, Reg};
 use crate::standard::Unary;
 
 impl<'a> Translator<'a> {
-    /// Returns whether [`Translator::jump_if`] translates an expression without its value.
+    /// Returns whether [`Translator::jump_if`] translates an expression without materialising its
+    /// value.
     pub fn is_condition(&self, expr: &'a Expr) -> bool {
         matches!(
             expr.kind,
@@ -30,7 +31,7 @@ impl<'a> Translator<'a> {
         )
     }
 
-    /// Translates a condition whose value belongs into a register.
+    /// Translates a condition and stores its value in a register.
     pub fn truth_to(&mut self, expr: &'a Expr, to: Reg) {
         let (is_false, end) = (self.label(), self.label());
         self.jump_if(expr, false, is_false);
@@ -45,8 +46,8 @@ impl<'a> Translator<'a> {
         self.set_label(end);
     }
 
-    /// Translates a condition. The code jumps to `then` if the condition is `is`, and goes on
-    /// otherwise.
+    /// Translates a condition. The code jumps to `then` if the condition's value equals `is`, and
+    /// falls through otherwise.
     pub fn jump_if(&mut self, expr: &'a Expr, is: bool, then: Label) {
         self.scoped(|translator| translator.condition(expr, is, then));
     }
@@ -125,7 +126,7 @@ impl<'a> Translator<'a> {
 
     /// Translates a condition that a single part can decide. For example, `decided` is false for a
     /// conjunction, because one false part makes the conjunction false. `translate` adds code that
-    /// jumps to its label if a part decides the condition, and goes on otherwise.
+    /// jumps to its label if a part decides the condition, and falls through otherwise.
     fn decide(
         &mut self,
         decided: bool,
@@ -289,7 +290,7 @@ impl<'a> Translator<'a> {
                 self.all_items(Form::Function, value, test, no);
             }
             Members::Records(shape, tests) => {
-                // `Op::Unless` has only 16 bits for the number of the shape.
+                // `Op::Unless` has only 16 bits for the shape number.
                 let Ok(shape) = u16::try_from(self.heap.shape(shape)) else {
                     return self.emit(Op::Fail);
                 };

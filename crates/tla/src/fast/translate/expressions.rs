@@ -9,8 +9,8 @@ use crate::standard::{Arith, Binary, Compare, StrictFn, Unary};
 use crate::value::Value;
 
 impl<'a> Translator<'a> {
-    /// Translates an expression and returns the register of its value. Names and constants need no
-    /// operation.
+    /// Translates an expression and returns the register that holds its value. Names and constants
+    /// need no operation.
     pub fn value(&mut self, expr: &'a Expr) -> Reg {
         match &expr.kind {
             Kind::Const(value) => self.constant(value),
@@ -30,7 +30,7 @@ impl<'a> Translator<'a> {
                 name
             }
             Kind::Outer(hops, inner) => {
-                // The slots of `inner` belong to an outer frame, so hide the frames inside of it.
+                // The slots of `inner` belong to an outer frame, so hide the frames inside it.
                 let inside = self.frames.split_off(self.frames.len() - *hops as usize);
                 let register = self.value(inner);
                 self.frames.extend(inside);
@@ -54,7 +54,7 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates an expression whose value belongs into a register. The register does not change
+    /// Translates an expression and stores its value in a register. The register does not change
     /// before the value is known.
     pub fn value_to(&mut self, expr: &'a Expr, to: Reg) {
         self.scoped(|translator| translator.compute(expr, to));
@@ -216,8 +216,8 @@ impl<'a> Translator<'a> {
         to
     }
 
-    /// Translates the set of a loop. The machine creates sets of records and functions by their
-    /// elements, and gives up if they are large.
+    /// Translates the set of a loop. The machine enumerates sets of records and functions, and
+    /// gives up if they are large.
     pub fn enumerated(&mut self, set: &'a Expr) -> Reg {
         match &set.kind {
             Kind::RecordSet(shape, fields) => {
@@ -267,8 +267,7 @@ impl<'a> Translator<'a> {
         });
     }
 
-    /// Translates operands into neighbouring registers. Returns the first register and their
-    /// number.
+    /// Translates operands into consecutive registers. Returns the first register and their number.
     pub fn operands(&mut self, parts: &'a [Expr]) -> (Reg, u16) {
         let first = self.temporary(parts.len());
         for (part, to) in parts.iter().zip(first..) {
@@ -362,7 +361,7 @@ impl<'a> Translator<'a> {
         value
     }
 
-    /// Translates one change of an `EXCEPT`. For `![a][b] = e`, the code reads `f[a]`, replaces its
+    /// Translates one update in an `EXCEPT`. For `![a][b] = e`, the code reads `f[a]`, replaces its
     /// part `b`, and then replaces `f[a]` by the result.
     fn update(&mut self, function: Reg, path: &'a [Expr], update: &'a ir::Update, to: Reg) {
         self.scoped(|translator| {
@@ -421,7 +420,7 @@ impl<'a> Translator<'a> {
         Some(name)
     }
 
-    /// Returns the label of the code of a delayed expression.
+    /// Returns the label for a delayed expression's code.
     pub(super) fn delay(&mut self, expr: &'a Expr, key: DelayedKey) -> Label {
         if let Some(label) = self.known.get(&key) {
             return *label;
@@ -443,7 +442,7 @@ impl<'a> Translator<'a> {
         label
     }
 
-    /// Translates the use of a delayed expression whose value is not kept.
+    /// Translates the use of a delayed expression whose value is not cached.
     fn call_delayed(&mut self, lazy: LazyId, to: Reg) {
         let expr = &self.program.lazies[lazy.0 as usize].expr;
         let code = self.delay(expr, DelayedKey::Volatile(lazy.0));
@@ -452,7 +451,7 @@ impl<'a> Translator<'a> {
         self.emit(Op::Move { to, from: RESULT });
     }
 
-    /// Translates a call of a recursive operator. Returns `None` if an operator is passed as an
+    /// Translates a call to a recursive operator. Returns `None` if an operator is passed as an
     /// argument.
     fn call(&mut self, call: &'a ir::CallExpr, to: Reg) -> Option<()> {
         let is_operator =
@@ -484,7 +483,7 @@ impl<'a> Translator<'a> {
         Some(())
     }
 
-    /// Returns the number of a recursive operator. `outside` is the number of frames that surround
+    /// Returns the number of a recursive operator. `outside` is the number of frames that enclose
     /// its definition.
     pub fn unit(&mut self, id: UnitId, outside: usize) -> Option<u16> {
         if let Some(number) = self.units.get(&id.0) {

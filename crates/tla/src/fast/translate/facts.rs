@@ -1,7 +1,7 @@
-//! Values that are known at a point of the code, so that nothing is computed twice.
+//! Values that are known at a point in the code, so that nothing is computed twice.
 //!
-//! Code runs from top to bottom except for jumps. At a label, only those facts are known that were
-//! known at all jumps to the label.
+//! Code runs from top to bottom except for jumps. At a label, a fact is known only if it was known
+//! at every jump to that label.
 
 use super::{DelayedKey, MAX_REGISTERS, RESULT, Translator};
 use crate::compile::ir::Expr;
@@ -26,19 +26,20 @@ pub enum Computation {
 /// The use of a delayed expression or a bound name.
 #[derive(Clone, Copy, Default)]
 struct Use {
-    /// The loop that forgets its value.
+    /// The loop that clears its value.
     cleared: u32,
-    /// The number of places that need the value since it was forgotten, and the maximum.
+    /// The number of sites that need the value since it was last cleared, and the maximum such
+    /// count.
     recent: u32,
     count: u32,
-    /// Whether the only place runs once for each time that the value is forgotten.
+    /// Whether the only use runs once each time the value is cleared.
     is_direct: bool,
 }
 
 /// The facts at the current point.
 #[derive(Default)]
 pub struct Facts {
-    /// The register of each result. Forgotten facts are `None`.
+    /// The register of each result. Invalidated facts are `None`.
     known: Vec<Option<(Computation, Reg)>>,
     /// For each label, the number of facts that are known at all jumps to the label so far.
     before: Vec<usize>,
@@ -49,37 +50,37 @@ pub struct Facts {
     /// Whether other code may read any bound name.
     pub reads_all: bool,
     uses: Map<Reg, Use>,
-    /// The number of the code that is in no loop, of the current loop, and of the last loop.
+    /// The IDs of the code outside any loop, the current loop and the last loop.
     first: u32,
     current: u32,
     loops: u32,
     /// Whether the uses of delayed expressions have been counted.
     is_counted: bool,
-    /// The number of delayed expressions that are being evaluated at their place.
+    /// The number of delayed expressions that are being evaluated inline.
     depth: u32,
 }
 
-/// The maximum nesting depth of delayed expressions that are evaluated at their place.
+/// The maximum nesting depth of delayed expressions that are evaluated inline.
 const MAX_DEPTH: u32 = 20;
 
 impl Facts {
     pub fn new() -> Facts {
-        // The first label is that of failed actions.
+        // The first label is the target for failed actions.
         Facts {
             before: vec![0],
             ..Facts::default()
         }
     }
 
-    /// Starts to translate other code.
+    /// Starts translating a new piece of code.
     pub fn start(&mut self) {
         self.forget_after(0);
         self.names.clear();
         self.enter_loop();
     }
 
-    /// Starts to translate an expression or action. Each one is translated twice: the first time,
-    /// the uses of delayed expressions are counted.
+    /// Starts translating an expression or action. Translation takes two passes, the first of which
+    /// counts the uses of delayed expressions.
     pub fn start_pass(&mut self, is_counted: bool) {
         self.start();
         self.first = self.current;
@@ -97,8 +98,8 @@ impl Facts {
         }
     }
 
-    /// Notes that the following code can run more often than the code before. Returns the number of
-    /// the loop that contains the new one.
+    /// Records that the following code can run more often than the code before. Returns the number
+    /// of the loop that contains the new one.
     pub fn enter_loop(&mut self) -> u32 {
         self.loops += 1;
         std::mem::replace(&mut self.current, self.loops)
@@ -114,19 +115,19 @@ impl Facts {
         self.before.push(usize::MAX);
     }
 
-    /// Notes a jump to a label.
+    /// Records a jump to a label.
     pub fn jump(&mut self, label: Label) {
         let before = &mut self.before[label as usize];
         *before = self.known.len().min(*before);
     }
 
-    /// Forgets the facts that are not known at all jumps to a label.
+    /// Discards the facts that are not known at all jumps to a label.
     pub fn set_label(&mut self, label: Label) {
         self.open.retain(|open| *open != label);
         self.forget_after(self.before[label as usize]);
     }
 
-    /// Forgets all facts after the first `count`.
+    /// Discards all facts after the first `count`.
     fn forget_after(&mut self, count: usize) {
         if count >= self.known.len() {
             return;
@@ -134,15 +135,15 @@ impl Facts {
 
         self.known.truncate(count);
 
-        // New facts will get these indices, but they were not known at the earlier jumps.
+        // New facts will reuse these indices, but they were not known at the earlier jumps.
         for label in &self.open {
             let before = &mut self.before[*label as usize];
             *before = count.min(*before);
         }
     }
 
-    /// Replaces a bound name by a register with the same value, or ends this. Returns whether other
-    /// code may read the name.
+    /// Replaces a bound name by a register with the same value, or removes that alias. Returns
+    /// whether other code may read the name.
     pub fn rename(&mut self, name: Reg, register: Option<Reg>) -> bool {
         self.names.retain(|(known, _)| *known != name);
         if let Some(register) = register {
@@ -184,7 +185,7 @@ impl Facts {
             .any(|fact| *fact == (Computation::Forced, name))
     }
 
-    /// Forgets everything about a register.
+    /// Invalidates all facts about a register.
     pub fn forget(&mut self, register: Reg) {
         for fact in &mut self.known {
             if fact.is_some_and(|(known, result)| result == register || known.reads(register)) {
@@ -194,12 +195,12 @@ impl Facts {
         }
     }
 
-    /// Notes that the value of a delayed expression is forgotten before all other code.
+    /// Records that the value of a delayed expression is cleared before all other code.
     pub fn clear_first(&mut self, name: Reg) {
         self.uses.entry(name).or_default().cleared = self.first;
     }
 
-    /// Notes that the value of a delayed expression is forgotten. Returns false if no operation is
+    /// Records that the value of a delayed expression is cleared. Returns false if no operation is
     /// needed for this.
     pub fn clear(&mut self, name: Reg) -> bool {
         self.forget(name);
@@ -242,13 +243,13 @@ impl<'a> Translator<'a> {
             return known;
         }
 
-        // In an unrolled loop, `to` can belong to a `LET`. The next copy may overwrite this register
-        // while an operation still waits to read the known result from it.
+        // In an unrolled loop, `to` can belong to a `LET`. The next copy may overwrite this
+        // register while an operation has yet to read the known result from it.
         let is_overwritten = to.is_some() && !self.facts.names.is_empty();
         let to = to.unwrap_or_else(|| self.keep());
         self.emit(op(to));
 
-        // Temporary registers get other values later.
+        // Temporary registers are overwritten later.
         let first = self.first_temporary;
         let is_kept = |register: Reg| {
             !(first..MAX_REGISTERS).contains(&usize::from(register)) && register != RESULT
@@ -259,7 +260,7 @@ impl<'a> Translator<'a> {
         to
     }
 
-    /// Translates the use of a delayed expression whose value is kept.
+    /// Translates the use of a delayed expression whose value is cached.
     pub fn force(&mut self, expr: &'a Expr, name: Reg) {
         if self.facts.is_forced(name) {
             return;
@@ -267,7 +268,7 @@ impl<'a> Translator<'a> {
 
         let facts = &mut self.facts;
         let usage = facts.uses.entry(name).or_default();
-        // No loop begins between the place that forgets the value and this use.
+        // No loop begins between the point that clears the value and this use.
         let runs_once = usage.cleared == facts.current;
         let is_direct = facts.is_counted && usage.is_direct;
 

@@ -103,7 +103,8 @@ impl<'a> Translator<'a> {
         argument: &'a Expr,
         to: Reg,
     ) -> Option<()> {
-        // The known values are in the frame of the definition, which is `hops` frames further out.
+        // The memoised values are in the frame of the definition, which is `hops` frames further
+        // out.
         let frame = self.frames.len() - 1 - hops as usize;
         let memo = self.frames[frame] + slot as Reg;
         let unit = *self.functions.get(&memo)?;
@@ -141,7 +142,7 @@ impl<'a> Translator<'a> {
 
     /// Binds the names of a recursive function to the argument in a register.
     pub fn bind_argument(&mut self, targets: &'a [Target], argument: Reg) {
-        // A single name has the register of the argument.
+        // A single name uses the argument's register.
         if let [Target::Slot(_)] = targets {
             return;
         }

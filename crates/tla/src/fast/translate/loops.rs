@@ -5,12 +5,11 @@ use crate::compile::ir::{Bind, Binder, Expr, HigherExpr, Kind, Target};
 use crate::fast::code::{Collection, Form, Label, Op, Reg};
 use crate::standard::{Binary, Higher, Unary};
 
-/// Translates the body of a loop. Gets the register of the element, and the label of the next
-/// element.
+/// Translates a loop body, given the element's register and the label for the next iteration.
 pub type Body<'b, 'a> = &'b mut dyn FnMut(&mut Translator<'a>, Reg, Label);
 
 impl<'a> Translator<'a> {
-    /// Translates a loop whose value belongs into a register.
+    /// Translates a loop and stores its value in a register.
     pub fn loop_to(&mut self, expr: &'a Expr, to: Reg) {
         match &expr.kind {
             Kind::Choose(bind) => {
@@ -69,7 +68,7 @@ impl<'a> Translator<'a> {
         let end = self.label();
         self.emit(Op::Mark(mark));
 
-        // For an empty set, an error in the function does not count.
+        // For an empty set, an error in the function is ignored.
         self.emit(Op::IfEmpty { iter, then: end });
         let function = self.value(function);
         let key = self.temporary(1);
@@ -129,8 +128,8 @@ impl<'a> Translator<'a> {
         });
     }
 
-    /// Translates an operator that folds a set, a sequence or a function. The order of the elements
-    /// is that of TLC.
+    /// Translates an operator that folds a set, a sequence or a function. Elements are visited in
+    /// the same order as in TLC.
     fn fold(&mut self, fold: &'a HigherExpr, expr: &'a Expr, to: Reg) {
         let [first, second] = fold.slots.map(|slot| self.overwrite(slot));
         let (args, _) = self.operands(&fold.args);
@@ -178,8 +177,8 @@ impl<'a> Translator<'a> {
 
 /// Loops.
 impl<'a> Translator<'a> {
-    /// Translates a quantifier or `CHOOSE`. The loop ends early, so the order of the elements is
-    /// that of TLC.
+    /// Translates a quantifier or `CHOOSE`. The loop exits early, so elements are visited in the
+    /// same order as in TLC.
     pub fn visit(&mut self, bind: &'a Bind, body: Body<'_, 'a>) {
         if let Some(constants) = self.constants(bind) {
             return self.copies(&bind.binders, &constants, body);
@@ -187,7 +186,7 @@ impl<'a> Translator<'a> {
         self.each_binding(&bind.binders, body);
     }
 
-    /// Translates a loop over all combinations of elements. The first name changes fastest, as in
+    /// Translates a loop over all combinations of elements. The first name varies fastest, as in
     /// TLC. Returns the iterator of the first name.
     pub fn each_binding(&mut self, binders: &'a [Binder], body: Body<'_, 'a>) -> Reg {
         let iters: Vec<Reg> = binders
@@ -198,7 +197,7 @@ impl<'a> Translator<'a> {
         iters[0]
     }
 
-    /// Translates one loop for each binder. The last binder gets the outermost loop.
+    /// Translates one loop for each binder. The last binder forms the outermost loop.
     fn nested(&mut self, binders: &'a [Binder], iters: &[Reg], body: Body<'_, 'a>) {
         let ([outer @ .., binder], [others @ .., iter]) = (binders, iters) else {
             unreachable!("a loop binds at least one name");
@@ -220,7 +219,7 @@ impl<'a> Translator<'a> {
         });
     }
 
-    /// Starts the iterator of an inner loop again: its first position becomes its next position.
+    /// Rewinds an inner loop's iterator to its first position.
     pub fn rewind(&mut self, iter: Reg) {
         self.emit(Op::Move {
             to: iter + 1,
@@ -236,8 +235,8 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates a loop over the remaining elements of an iterator. `body` gets the label of the
-    /// next element.
+    /// Translates a loop over the remaining elements of an iterator. `body` receives the label for
+    /// the next iteration.
     pub fn repeat(&mut self, iter: Reg, name: Reg, body: impl FnOnce(&mut Self, Label)) {
         // The test is at the end of the loop, so each element needs only one jump.
         let (again, next) = (self.label(), self.label());
@@ -263,8 +262,8 @@ impl<'a> Translator<'a> {
     /// sequence create no set.
     fn start(&mut self, set: &'a Expr, iter: Reg) {
         match &set.kind {
-            // An error in the condition counts as true, because the condition is evaluated too
-            // early.
+            // An error in the condition counts as true, because the condition is evaluated
+            // speculatively.
             Kind::When(pair) => {
                 let [condition, set] = &**pair;
                 let (no, failed, end) = (self.label(), self.label(), self.label());

@@ -1,4 +1,4 @@
-//! Translates the code of the complete evaluator into operations.
+//! Translates the complete evaluator's code into operations.
 
 mod actions;
 mod conditions;
@@ -18,20 +18,20 @@ use crate::hash::Map;
 use crate::value::Value;
 use facts::Facts;
 
-/// The maximum nesting depth of translated code. The complete evaluator limits the stack of deeper
-/// code.
+/// The maximum nesting depth of translated code. The complete evaluator limits the stack usage of
+/// deeper code.
 pub const MAX_HEIGHT: u32 = 1_000;
 
-/// The maximum number of registers of expressions and actions. The others are for constants.
+/// The maximum number of registers for expressions and actions. The others are for constants.
 const MAX_REGISTERS: usize = COUNT / 2;
 
-/// The number of registers of an expression or action that keep results for later operations.
+/// The number of registers per expression or action that keep results for later operations.
 const KEPT_REGISTERS: usize = 512;
 
-/// The number of registers of an expression or action for definitions whose uses share a value.
+/// The number of registers per expression or action for definitions whose uses share a value.
 const SHARED_REGISTERS: usize = 64;
 
-/// The register for the value of a delayed expression that is not kept.
+/// The register for the value of a delayed expression that is not cached.
 const RESULT: Reg = Reg::MAX;
 
 /// A label that has no position yet.
@@ -40,13 +40,13 @@ const UNPLACED: Label = Label::MAX;
 /// The identity of a delayed expression. All uses with the same key call the same code.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum DelayedKey {
-    /// This register keeps the value.
+    /// This register caches the value.
     Kept(Reg),
     /// The expression with this number is evaluated again for each use.
     Volatile(u32),
 }
 
-/// A delayed expression that must still be translated.
+/// A delayed expression awaiting translation.
 struct Delayed<'a> {
     label: Label,
     expr: &'a Expr,
@@ -55,11 +55,11 @@ struct Delayed<'a> {
     frames: Vec<Reg>,
 }
 
-/// A recursive operator that must still be translated.
+/// A recursive operator awaiting translation.
 struct Recursive {
     number: u16,
     id: UnitId,
-    /// The first registers of the frames that surround it.
+    /// The first registers of the frames that enclose it.
     outside: Vec<Reg>,
     /// The recursive functions that its body can apply. Other expressions use the same registers
     /// for other functions.
@@ -69,19 +69,19 @@ struct Recursive {
 /// A translated expression or action.
 pub struct Entry {
     pub start: Label,
-    /// The register of the value.
+    /// The result register.
     pub result: Reg,
-    /// The registers of the arguments.
+    /// The argument registers.
     pub params: Box<[Reg]>,
     /// The first register and the number of registers that the code changes.
     pub window: (Reg, u16),
 }
 
-/// The registers of constants, which are the last ones.
+/// The constant registers, which come last.
 #[derive(Default)]
 pub struct Constants {
     known: Map<u64, Reg>,
-    /// The values with parts, by their fingerprints, so that each one is imported once.
+    /// Compound values, keyed by fingerprint, so that each one is imported once.
     imported: Map<u64, (Value, Reg)>,
     /// The values of the registers before [`RESULT`], the last register first.
     pub values: Vec<Word>,
@@ -126,8 +126,7 @@ pub struct Translator<'a> {
     facts: Facts,
     /// The positions of the labels. The first label is [`BACKTRACK`](super::code::BACKTRACK).
     labels: Vec<Label>,
-    /// The first registers of the current frame and of those that surround it, the current one
-    /// last.
+    /// The first registers of the current frame and of those that enclose it, the current one last.
     frames: Vec<Reg>,
     /// The definitions whose uses share a value, in the order of their registers, and the first of
     /// these registers.
@@ -148,7 +147,7 @@ pub struct Translator<'a> {
     delayed: Vec<Delayed<'a>>,
     units: Map<u32, u16>,
     recursive: Vec<Recursive>,
-    /// The numbers of recursive functions by the register of their known values.
+    /// Recursive function numbers, keyed by the register of their memo table.
     functions: Map<Reg, u16>,
     unsupported: Vec<Site>,
 }
@@ -222,8 +221,8 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates the recursive operators, and sets the labels. Returns the origins of expressions
-    /// and actions that are left to the complete evaluator.
+    /// Translates the recursive operators, and resolves the labels. Returns the origins of
+    /// expressions and actions that are left to the complete evaluator.
     pub fn finish(mut self) -> Vec<Site> {
         while let Some(unit) = self.recursive.pop() {
             self.recursive(unit);
@@ -263,8 +262,8 @@ impl<'a> Translator<'a> {
             self.highest = self.next;
             self.temporary(slots);
             self.first_shared = self.temporary(if kept > 0 { SHARED_REGISTERS } else { 0 });
-            // Shared values belong to one state, so the code begins by forgetting them. The first
-            // pass has found out how many there are.
+            // Shared values belong to one state, so the code begins by clearing them. The first
+            // pass has counted them.
             self.clear_names((self.first_shared..).take(self.shared.len()).collect());
             self.next_kept = self.next;
             self.temporary(kept);
@@ -350,7 +349,7 @@ impl<'a> Translator<'a> {
         self.labels[label as usize] = self.code.ops.len() as Label;
     }
 
-    /// Returns the first of some unused registers.
+    /// Allocates a block of unused registers and returns the first.
     fn temporary(&mut self, count: usize) -> Reg {
         if self.next + count > MAX_REGISTERS {
             // `Translator::region` rejects this code, so any register will do.
@@ -373,7 +372,7 @@ impl<'a> Translator<'a> {
         self.next_kept as Reg - 1
     }
 
-    /// Translates something whose temporary registers are free afterwards.
+    /// Translates something whose temporary registers are freed afterwards.
     fn scoped(&mut self, translate: impl FnOnce(&mut Self)) {
         let next = self.next;
         translate(self);
@@ -387,16 +386,16 @@ impl<'a> Translator<'a> {
         frame.wrapping_add(slot as Reg)
     }
 
-    /// Returns the register of a slot that gets a new value, and forgets the facts about its old
-    /// value. All copies of an unrolled loop use the same slots.
+    /// Returns the register of a slot that is being overwritten, and invalidates the facts about
+    /// its old value. All copies of an unrolled loop use the same slots.
     fn overwrite(&mut self, slot: u32) -> Reg {
         let register = self.slot_register(slot);
         self.facts.forget(register);
         register
     }
 
-    /// Returns the register of a constant. Each import of a value with parts gives another word, so
-    /// these values are looked up by their fingerprints.
+    /// Returns the register of a constant. Each import of a compound value yields a different word,
+    /// so these values are looked up by fingerprint.
     fn constant(&mut self, value: &Value) -> Reg {
         let has_parts = matches!(
             value,
@@ -444,7 +443,7 @@ impl<'a> Translator<'a> {
         self.emit(Op::Fail);
     }
 
-    /// Forgets the values of delayed expressions.
+    /// Clears the values of delayed expressions.
     fn clear(&mut self, slots: &[u32]) {
         self.clear_names(slots.iter().map(|slot| self.slot_register(*slot)).collect());
     }
@@ -453,7 +452,7 @@ impl<'a> Translator<'a> {
         names.retain(|name| self.facts.clear(*name));
         names.sort_unstable();
 
-        // One operation handles neighbouring registers.
+        // One operation handles consecutive registers.
         for run in names.chunk_by(|one, next| one + 1 == *next) {
             self.emit(Op::Clear {
                 first: run[0],

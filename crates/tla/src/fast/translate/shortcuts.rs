@@ -1,14 +1,14 @@
 //! Replaces jumps and calls by the operations to which they lead.
 //!
-//! The machine needs as much time to select a small operation as to run it. No operation moves, so
-//! all labels stay valid.
+//! Dispatching a small operation takes as long as running it. No operation moves, so all labels
+//! stay valid.
 
 use crate::fast::code::{Label, Op};
 
-/// The maximum number of jumps in a row that a label skips. The limit ends the search in a cycle.
+/// The maximum length of a jump chain to follow. The limit guards against cycles.
 const MAX_JUMPS: usize = 8;
 
-/// Shortens the paths of the operations from the index `first` on. Their labels must be indices.
+/// Shortens jump chains in the operations from index `first` onwards. Their labels must be indices.
 pub fn add_shortcuts(ops: &mut [Op], first: usize) {
     for index in first..ops.len() {
         let mut op = ops[index];
@@ -32,13 +32,13 @@ fn skip_jumps(ops: &[Op], mut label: Label) -> Label {
 /// Returns an operation that has the same effect as a jump or a call.
 fn shortcut(ops: &[Op], op: Op) -> Option<Op> {
     match op {
-        // These operations never continue with the operation after them.
+        // These operations never fall through.
         Op::Jump(label) => match ops.get(label as usize)? {
             end @ (Op::Return | Op::Leave(_) | Op::Found | Op::Backtrack | Op::Halt) => Some(*end),
             _ => None,
         },
 
-        // A definition such as `i == m.mdest` is as fast to repeat as to look up.
+        // A definition such as `i == m.mdest` is as fast to recompute as to look up.
         Op::Force { name, code } => match ops[code as usize..] {
             [
                 only @ (Op::Field { to, .. } | Op::Apply { to, .. }),

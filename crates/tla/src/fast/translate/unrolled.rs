@@ -1,7 +1,7 @@
-//! Loops over small constant sets, such as `\A i \in Server : P(i)`, become one copy of the body
-//! for each element.
+//! Loops over small constant sets, such as `\A i \in Server : P(i)`, are unrolled into one copy of
+//! the body for each element.
 //!
-//! So the machine needs no iterator, and results that do not depend on the loop are computed once.
+//! The machine then needs no iterator, and loop-invariant results are computed only once.
 
 use super::Translator;
 use super::loops::Body;
@@ -24,8 +24,7 @@ pub struct Constants {
 }
 
 impl<'a> Translator<'a> {
-    /// Returns the elements of all sets of a quantifier if the loop can be replaced by copies of
-    /// its body.
+    /// Returns the elements of all sets of a quantifier if the loop can be unrolled.
     pub fn constants(&mut self, bind: &'a Bind) -> Option<Vec<Constants>> {
         let constants = bind
             .binders
@@ -34,7 +33,8 @@ impl<'a> Translator<'a> {
             .collect::<Option<Vec<Constants>>>()?;
 
         let copies: usize = constants.iter().map(|set| set.elements.len()).product();
-        // Each copy gets an equal share of the size. A loop over an empty set is not unrolled.
+        // Each copy gets an equal share of the size budget. A loop over an empty set is not
+        // unrolled.
         let mut left = MAX_SIZE.checked_div(copies)?;
         self.measure(&bind.body, &mut left);
         (left > 0).then_some(constants)
@@ -47,7 +47,7 @@ impl<'a> Translator<'a> {
             return false;
         };
         let Constants { elements, except } = &constants[0];
-        // With `S \ {e}`, the number of items is only known when the code runs.
+        // With `S \ {e}`, the number of items is only known at run time.
         if except.is_some() {
             return false;
         }
@@ -139,8 +139,8 @@ impl<'a> Translator<'a> {
         expr.operands(&mut |operand| self.measure(operand, left));
     }
 
-    /// Translates a copy of a body for each combination of elements. The first name changes
-    /// fastest, as in TLC.
+    /// Translates a copy of a body for each combination of elements. The first name varies fastest,
+    /// as in TLC.
     pub fn copies(&mut self, binders: &'a [Binder], constants: &[Constants], body: Body<'_, 'a>) {
         let ([binders @ .., binder], [others @ .., constants]) = (binders, constants) else {
             unreachable!("a loop binds at least one name");

@@ -1,17 +1,17 @@
-//! Single elements of sets that are too large to be enumerated.
+//! Access to individual elements of sets that are too large to enumerate.
 
 use super::kind::Kind;
 use super::{Set, Size, Value};
 use crate::value::Record;
 
 impl Value {
-    /// Returns the number of elements of a set if its definition shows the number, and if
-    /// [`Value::element`] can return each of them.
+    /// Returns a set's cardinality if it follows from the definition, and if [`Value::element`] can
+    /// return each of them.
     pub(crate) fn element_count(&self) -> Option<u128> {
         if let Value::Lazy(lazy) = self
             && let Size::Exactly(size) = lazy.size()
         {
-            // The real size does not fit into the number.
+            // The size has saturated.
             if size == u128::MAX {
                 return None;
             }
@@ -35,8 +35,8 @@ impl Value {
         Some(self.as_set().ok()?.len() as u128)
     }
 
-    /// Returns the element with this index, which must be less than [`Value::element_count`]. The
-    /// order of the elements is not the order of values.
+    /// Returns the element with this index, which must be less than [`Value::element_count`].
+    /// Elements are not indexed in value order.
     pub(crate) fn element(&self, index: u128) -> Option<Value> {
         let Value::Lazy(lazy) = self else {
             return self.listed_element(index);

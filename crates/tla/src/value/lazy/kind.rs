@@ -80,8 +80,8 @@ impl Kind {
         }
     }
 
-    /// Checks whether the set contains `value`. Returns `None` if `value` is of another kind than
-    /// all elements.
+    /// Checks whether the set contains `value`. Returns `None` if `value` is of a different kind
+    /// from all elements.
     pub(super) fn contains(&self, value: &Value) -> Result<Option<bool>, SetError> {
         let contained = match (self, value) {
             (Kind::Naturals, Value::Int(number)) => *number >= 0,
@@ -169,8 +169,8 @@ impl Kind {
     }
 
     /// Enumerates the set. The caller has checked that [`Kind::size`] allows at most `limit`
-    /// elements. If the set has more elements all the same, the result has more than `limit`
-    /// elements, but not necessarily all.
+    /// elements. If the set nevertheless has more, the result has more than `limit` elements, but
+    /// not necessarily all of them.
     pub(super) fn enumerate(&self, limit: usize) -> Result<Set, SetError> {
         match self {
             Kind::Naturals => Err(SetError::infinite(&Value::naturals())),
@@ -260,7 +260,7 @@ impl Kind {
     }
 }
 
-/// Checks whether every value is an element of the set next to it.
+/// Checks whether every value is an element of the corresponding set.
 fn all_contained<'a>(
     pairs: impl Iterator<Item = (&'a Value, &'a Value)>,
 ) -> Result<bool, SetError> {
@@ -272,8 +272,9 @@ fn all_contained<'a>(
     Ok(true)
 }
 
-/// Checks whether one of the sets contains `value`. An error counts only if no set contains
-/// `value`: `{"none"} \cup Nat` contains "none", although `Nat` cannot be asked for a string.
+/// Checks whether one of the sets contains `value`. An error is reported only if no set contains
+/// `value`: `{"none"} \cup Nat` contains "none", although testing a string for membership in `Nat`
+/// is an error.
 fn any_contains(sets: &[Value], value: &Value) -> Result<bool, SetError> {
     let mut first_error = None;
     for set in sets {
@@ -395,7 +396,7 @@ fn push_subsets(base: &[Value], size: usize, limit: usize, out: &mut Vec<Value>)
         let subset = indices.iter().map(|index| base[*index].clone()).collect();
         out.push(Value::Set(Set::from_sorted(subset)));
 
-        // Increase the last index that can still grow, and put the later ones right behind it.
+        // Increase the last index that can still grow, and put the later ones immediately after it.
         let can_grow = |place: &usize| indices[*place] < base.len() - size + place;
         let Some(place) = (0..size).rfind(can_grow) else {
             break;

@@ -16,9 +16,9 @@ use super::{Set, SetError, Shape, Symbol, Value, fingerprint};
 use kind::Kind;
 pub(super) use size::Size;
 
-/// The largest number of elements up to which a lazy set is treated like a set that lists its
-/// elements: comparing, hashing or serialising the lazy set enumerates it. Larger sets are compared
-/// by their definitions. TLC has the same default limit.
+/// The size up to which a lazy set is treated like an explicit set: comparing, hashing or
+/// serialising the lazy set enumerates it. Larger sets are compared by their definitions. TLC has
+/// the same default limit.
 pub const NORMAL_LIMIT: usize = 1_000_000;
 
 /// Intervals with at most this many elements are never lazy.
@@ -155,7 +155,7 @@ impl Lazy {
     }
 
     pub(super) fn fingerprint(&self) -> u64 {
-        // The set must have the same fingerprint as an equal set that lists its elements.
+        // The set must have the same fingerprint as an equal explicit set.
         if let Some(set) = self.elements() {
             return set.block().hash();
         }
@@ -214,8 +214,8 @@ impl Lazy {
         set.ok()
     }
 
-    /// Returns whether this set is a subset of `other`, if the definitions show the answer. Sets
-    /// such as `SUBSET S` and `[T -> S]` are subsets if the sets in their definitions are.
+    /// Returns whether this set is a subset of `other`, if the definitions determine the answer.
+    /// Sets such as `SUBSET S` and `[T -> S]` are subsets if the sets in their definitions are.
     pub(super) fn is_subset_by_definition(&self, other: &Lazy) -> Option<bool> {
         if self.same(other) || self.compare(other).is_eq() {
             return Some(true);
@@ -274,7 +274,7 @@ impl Value {
     /// Returns `SUBSET self`.
     ///
     /// # Errors
-    /// If this value is not a set, or if sets are nested too deeply.
+    /// Fails if this value is not a set, or if sets are nested too deeply.
     pub fn powerset(&self) -> Result<Value, SetError> {
         self.require_set()?;
         Lazy::build(Kind::Powerset([self.clone()]))
@@ -283,7 +283,7 @@ impl Value {
     /// Returns `Seq(self)`.
     ///
     /// # Errors
-    /// If this value is not a set, or if sets are nested too deeply.
+    /// Fails if this value is not a set, or if sets are nested too deeply.
     pub fn sequences(&self) -> Result<Value, SetError> {
         self.require_set()?;
         Lazy::build(Kind::Sequences([self.clone()]))
@@ -292,7 +292,7 @@ impl Value {
     /// Returns `[domain -> range]`.
     ///
     /// # Errors
-    /// If an argument is not a set, or if sets are nested too deeply.
+    /// Fails if an argument is not a set, or if sets are nested too deeply.
     pub fn function_set(domain: &Value, range: &Value) -> Result<Value, SetError> {
         domain.require_set()?;
         range.require_set()?;
@@ -303,7 +303,7 @@ impl Value {
     /// [`Shape::names`].
     ///
     /// # Errors
-    /// If an element of `sets` is not a set, or if sets are nested too deeply.
+    /// Fails if an element of `sets` is not a set, or if sets are nested too deeply.
     pub fn record_set(shape: &Rc<Shape>, sets: Vec<Value>) -> Result<Value, SetError> {
         assert_eq!(shape.len(), sets.len(), "one set for each field");
         for set in &sets {
@@ -319,7 +319,7 @@ impl Value {
     /// Returns `S \X T \X U`.
     ///
     /// # Errors
-    /// If an element of `sets` is not a set, or if sets are nested too deeply.
+    /// Fails if an element of `sets` is not a set, or if sets are nested too deeply.
     pub fn product(sets: Vec<Value>) -> Result<Value, SetError> {
         for set in &sets {
             set.require_set()?;
@@ -330,7 +330,7 @@ impl Value {
     /// Returns the union of all these sets.
     ///
     /// # Errors
-    /// If an element of `sets` is not a set, or if sets are nested too deeply.
+    /// Fails if an element of `sets` is not a set, or if sets are nested too deeply.
     pub fn union_all(sets: Vec<Value>) -> Result<Value, SetError> {
         let mut listed = Vec::new();
         let mut lazy = Vec::new();
@@ -367,8 +367,8 @@ impl Value {
     /// Returns `self \cap other`. The result is lazy if both sets are.
     ///
     /// # Errors
-    /// If either value is not a set, if an element cannot be looked up in the other set, or if sets
-    /// are nested too deeply.
+    /// Fails if either value is not a set, if an element cannot be looked up in the other set, or
+    /// if sets are nested too deeply.
     pub fn intersect(&self, other: &Value) -> Result<Value, SetError> {
         self.require_set()?;
         other.require_set()?;
@@ -384,8 +384,8 @@ impl Value {
     /// Returns `self \ other`. The result is lazy if `self` is.
     ///
     /// # Errors
-    /// If either value is not a set, if an element cannot be looked up in `other`, or if sets are
-    /// nested too deeply.
+    /// Fails if either value is not a set, if an element cannot be looked up in `other`, or if sets
+    /// are nested too deeply.
     pub fn difference(&self, other: &Value) -> Result<Value, SetError> {
         other.require_set()?;
         match self {

@@ -42,7 +42,8 @@ impl Size {
             (Size::Exactly(0), _) => Size::Exactly(1),
             (Size::Exactly(_) | Size::Infinite, Size::Exactly(0)) => Size::Exactly(0),
             (Size::Exactly(domain), Size::Exactly(range)) => Size::Exactly(power(range, domain)),
-            // The domain may be empty. Then there is one function, even for an empty range.
+            // The domain may be empty, in which case there is one function, even for an empty
+            // range.
             (
                 Size::Exactly(domain) | Size::AtMost(domain),
                 Size::Exactly(range) | Size::AtMost(range),

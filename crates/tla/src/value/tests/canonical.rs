@@ -28,7 +28,7 @@ fn count(mut count: u64) -> Vec<u8> {
     }
 }
 
-/// Encodes a value by following the table in the documentation of the module.
+/// Encodes a value by following the table in the module documentation.
 fn expected(value: &Value) -> Vec<u8> {
     let text = |text: &str| [count(text.len() as u64), text.as_bytes().to_vec()].concat();
     let all = |values: &[Value]| values.iter().flat_map(expected).collect::<Vec<u8>>();
@@ -101,14 +101,14 @@ proptest! {
     }
 
     #[test]
-    fn no_value_begins_another(a in value(), b in value()) {
+    fn the_encoding_is_prefix_free(a in value(), b in value()) {
         let (x, y) = (bytes(&a), bytes(&b));
         prop_assert_eq!(x == y, a == b);
         prop_assert!(a == b || !(x.starts_with(&y) || y.starts_with(&x)));
     }
 
     #[test]
-    fn every_cut_is_an_error(value in value()) {
+    fn every_truncation_is_an_error(value in value()) {
         let out = bytes(&value);
         for length in 0..out.len() {
             prop_assert_eq!(read(&out[..length]), None);
@@ -116,7 +116,7 @@ proptest! {
     }
 
     #[test]
-    fn other_bytes_are_refused_or_have_a_value(
+    fn arbitrary_bytes_are_rejected_or_decoded(
         bytes in prop::collection::vec(prop_oneof![0..32_u8, any::<u8>()], 0..40),
     ) {
         prop_assert!(read(&bytes).is_none_or(|(_, read)| read <= bytes.len()));
@@ -252,7 +252,7 @@ fn every_bit_of_similar_values_is_balanced() {
 }
 
 #[test]
-fn kinds_of_equal_content_differ() {
+fn different_kinds_with_equal_content_differ() {
     let (one, text) = (Value::Int(1), Value::string("a"));
     let values = [
         Value::Bool(false),
@@ -278,8 +278,7 @@ fn kinds_of_equal_content_differ() {
 
 #[test]
 fn fingerprints_never_change() {
-    // Coverage files depend on these fingerprints. If they change, FINGERPRINT_VERSION must change,
-    // too.
+    // Coverage files depend on these fingerprints. Bump FINGERPRINT_VERSION if they change.
     let node = Value::model("n1");
     let pinned = [
         (Value::Bool(true), 0xbb67_ae85_84ca_a73b),

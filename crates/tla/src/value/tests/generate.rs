@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use crate::value::{Set, Shape, Symbol, Value};
 
-/// Generates values without parts.
+/// Generates atomic values.
 pub fn atom() -> BoxedStrategy<Value> {
     prop_oneof![
         any::<bool>().prop_map(Value::Bool),
@@ -36,7 +36,7 @@ pub fn value() -> BoxedStrategy<Value> {
         .boxed()
 }
 
-/// Generates sets that list their elements.
+/// Generates explicit sets.
 pub fn set() -> impl Strategy<Value = Set> {
     prop_oneof![
         vec(value(), 0..6),
@@ -66,7 +66,7 @@ fn fields(part: impl Strategy<Value = Value>) -> impl Strategy<Value = Vec<(Symb
     vec(("[a-d]".prop_map(|name| Symbol::new(&name)), part), 0..4)
 }
 
-/// Builds a function from its entries. If an argument occurs twice, the first entry counts.
+/// Builds a function from its entries. If an argument occurs twice, the first entry wins.
 pub fn function_of(entries: Vec<(Value, Value)>) -> Value {
     let domain = Set::new(entries.iter().map(|(key, _)| key.clone()).collect());
 
@@ -149,7 +149,7 @@ pub fn rebuilt(value: &Value) -> Value {
     }
 }
 
-/// Checks that a value that was built by updates equals the value that is built from scratch.
+/// Checks that an incrementally updated value equals one built from scratch.
 pub fn check_sound(value: &Value) {
     let again = rebuilt(value);
     assert_eq!(value, &again);

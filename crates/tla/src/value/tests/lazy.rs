@@ -1,4 +1,4 @@
-//! Lazy sets must behave like sets that list the same elements.
+//! Lazy sets must behave like explicit sets with the same elements.
 
 use proptest::prelude::*;
 
@@ -152,7 +152,8 @@ fn large_sets() {
 
     let error = forty.enumerate(1000).unwrap_err().to_string();
     assert!(
-        error.contains("has up to 1099511627776 elements, too many to enumerate; 1000 are allowed"),
+        error
+            .contains("has up to 1099511627776 elements, too many to enumerate; the limit is 1000"),
         "{error}"
     );
 

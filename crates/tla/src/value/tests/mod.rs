@@ -1,4 +1,4 @@
-//! Tests of values, most of them with random values from [`generate`].
+//! Tests for values, most of them with random values from [`generate`].
 
 mod canonical;
 mod generate;
@@ -79,7 +79,7 @@ fn lazy_sets_print_as_tla() {
 }
 
 #[test]
-fn messages_cut_long_values() {
+fn messages_truncate_long_values() {
     let long = Value::interval(1, 10)
         .union(&Value::set(ints(&(100..400).collect::<Vec<_>>())))
         .unwrap();
@@ -87,7 +87,7 @@ fn messages_cut_long_values() {
     let message = long.powerset().unwrap().as_set().unwrap_err().to_string();
     assert!(message.starts_with("the set SUBSET {1, 2, 3"), "{message}");
     assert!(
-        message.ends_with("... has far too many elements to enumerate; 1000000 are allowed"),
+        message.ends_with("... has far too many elements to enumerate; the limit is 1000000"),
         "{message}"
     );
     assert!(message.len() < 300);

@@ -49,7 +49,7 @@ proptest! {
     }
 
     #[test]
-    fn updates_of_functions(function in function(), key in atom(), new in value()) {
+    fn function_updates(function in function(), key in atom(), new in value()) {
         let mut expected = entries(&function);
         let inside = expected.contains_key(&key);
 
@@ -72,7 +72,7 @@ proptest! {
     }
 
     #[test]
-    fn merges_of_functions(a in function(), b in function(), key in atom(), one in atom()) {
+    fn function_merges(a in function(), b in function(), key in atom(), one in atom()) {
         let merged = a.merge(&b).unwrap();
         let mut expected = entries(&b);
         expected.extend(entries(&a));

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::generate::{rebuilt, value};
 use crate::value::{Set, Symbol, Symbols, Value};
 
-/// Compares two values by following the documentation of the module.
+/// Compares two values by following the module documentation.
 fn expected(a: &Value, b: &Value) -> Ordering {
     let rank = |value: &Value| match value {
         Value::Model(_) => 0,
@@ -74,7 +74,7 @@ proptest! {
     }
 
     #[test]
-    fn try_eq_is_equality_where_it_answers(a in value(), b in value()) {
+    fn try_eq_matches_equality_where_defined(a in value(), b in value()) {
         if let Ok(answer) = a.try_eq(&b) {
             prop_assert_eq!(answer, a == b);
         } else {
