@@ -1,7 +1,7 @@
 //! Compiles this crate a second time, as a static program without the standard library.
 //!
-//! Stable cargo cannot give a program of one package to another package, so this script calls
-//! rustc itself. For this reason, the crate has no dependencies.
+//! Stable Cargo has no artifact dependencies, so this script invokes rustc directly. That is why
+//! the crate cannot have dependencies.
 
 #![expect(
     clippy::disallowed_methods,
@@ -16,7 +16,7 @@ fn main() {
     println!("cargo:rerun-if-changed=src");
     println!("cargo:rustc-check-cfg=cfg(program)");
 
-    // The program contains machine code for x86_64, and the crate is empty on other systems.
+    // The loader contains x86_64 machine code, so the crate is empty on other platforms.
     let target = env::var("TARGET").expect("cargo sets TARGET");
     if target != "x86_64-unknown-linux-gnu" {
         return;
@@ -33,12 +33,12 @@ fn main() {
         .args(["-Clink-args=-static -nostdlib", "-o"])
         .arg(out.join("loader"));
 
-    // The program is always optimised, which turns these checks off. Tests need them.
+    // The loader is always optimised, which disables these checks, but tests need them.
     if env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
         rustc.arg("-Coverflow-checks=on");
     }
 
-    // The script places the program at `machine::LOADER`, where servers have nothing.
+    // The linker script places the loader at `machine::LOADER`, which servers do not use.
     rustc.arg("-Clink-arg=-Tsrc/simulation/machine/layout.ld");
     if let Ok(linker) = env::var("RUSTC_LINKER") {
         rustc.arg(format!("-Clinker={linker}"));

@@ -1,17 +1,16 @@
 /* modelfuzz.h: the C interface for systems under test.
  *
- * A library contains the state machines of all nodes and the contents of their disks. It exports
- * the functions at the end of this file, as a shared library or as an archive. modelfuzz simulates
- * everything else: links, lost and duplicated messages, partitions, syncs of disks, and crashes.
- * targets/examples/c_register is an example.
+ * A library holds every node's state machine and disk contents. It is built as a shared or static
+ * library and exports the functions at the end of this file. modelfuzz simulates everything else:
+ * links, message loss and duplication, partitions, disk syncs and crashes. See
+ * targets/examples/c_register for an example.
  *
- * The library must be deterministic: the same steps give the same words in every run and on every
- * machine. It must not read files, clocks or random numbers other than mf_config.seed. It runs on
- * the calling thread, and other threads may use other clusters.
+ * The library must be deterministic: the same steps must produce the same output in every run and
+ * on every machine. It must not read files, clocks or random numbers other than mf_config.seed. It
+ * runs on the calling thread, and other threads may use other clusters.
  *
- * If a failed assertion, abort or a segmentation fault ends the process, or if the library hangs,
- * modelfuzz reports a failure and keeps the input.
- */
+ * If the library hangs, or terminates the process through a failed assertion, abort or a
+ * segmentation fault, modelfuzz reports a failure and saves the input. */
 #ifndef MODELFUZZ_H
 #define MODELFUZZ_H
 
@@ -24,51 +23,51 @@
 extern "C" {
 #endif
 
-/* The version of this interface. modelfuzz rejects libraries with another version. */
+/* The version of this interface. modelfuzz rejects libraries built for any other version. */
 #define MF_ABI 1u
 
 /* ---- Input: modelfuzz to library ---- */
 
-/* The settings of a cluster. */
+/* Cluster settings. */
 typedef struct mf_config {
     uint32_t size;  /* sizeof(mf_config) in modelfuzz; later versions may add fields at the end */
     uint32_t nodes; /* the number of nodes, 1 to 16; the first node is 0 */
-    uint64_t seed;  /* the seed for random numbers */
+    uint64_t seed;  /* the random seed */
     const char *options; /* lines of the form "key=value", or ""; valid only during mf_create */
 } mf_config;
 
-/* The kinds of steps. */
+/* Step kinds. */
 enum mf_kind {
     MF_START = 0,   /* start for the first time with an empty disk */
-    MF_RECEIVE = 1, /* handle the message in `bytes` from the node `from` */
+    MF_RECEIVE = 1, /* handle the message in `bytes` from node `from` */
     MF_TIMEOUT = 2, /* fire the timer */
     MF_TICK = 3,    /* advance the clock by one tick */
-    /* Handle a call of an operation that mf_schema declares. `value` is the number of the call, and
+    /* Handle a call to an operation declared by mf_schema. `value` is the call number, and
      * `bytes` points to an mf_call. */
     MF_CALL = 4,
     MF_SYNC = 5, /* everything that the node wrote (MF_WROTE) is now durable */
-    /* Crash: clear the memory. Unsynced writes are kept if `value` is 1, and lost if it is 0.
-     * modelfuzz ignores the records of this step. */
+    /* Crash: discard volatile state. Unsynced writes are kept if `value` is 1, and lost if it is 0.
+     * modelfuzz ignores any records that this step produces. */
     MF_CRASH = 6,
     MF_RESTART = 7 /* restart from the disk */
 };
 
-/* A step of one node. After a node has written, its next step is MF_SYNC or MF_CRASH. After a
+/* One step on one node. After a node writes to disk, its next step is MF_SYNC or MF_CRASH. After a
  * crash, its next step is MF_RESTART. */
 typedef struct mf_step {
     uint8_t kind;      /* enum mf_kind */
     uint8_t node;      /* the node */
     uint8_t from;      /* MF_RECEIVE: the sender; otherwise 0 */
     uint8_t reserved;  /* 0 */
-    uint32_t length;   /* MF_RECEIVE: the length of the message in bytes; otherwise 0 */
-    uint64_t value;    /* see the kinds; otherwise 0 */
+    uint32_t length;   /* MF_RECEIVE: the message length in bytes; otherwise 0 */
+    uint64_t value;    /* see enum mf_kind; otherwise 0 */
     const void *bytes; /* MF_RECEIVE: the message, aligned to 8 bytes; MF_CALL: an mf_call;
                           otherwise NULL. It is valid only during mf_apply. */
 } mf_step;
 
 /* ---- Output: library to modelfuzz ---- */
 
-/* The output is a sequence of records, which consist of 64-bit words. The first word contains:
+/* The output is a sequence of records made of 64-bit words. A record's first word contains:
  *
  *   bits 0-31   the number of words that follow
  *   bits 32-47  enum mf_record
@@ -76,59 +75,58 @@ typedef struct mf_step {
  *   bits 56-63  the receiver (MF_SEND, MF_SEND_SYNCED), otherwise 0
  */
 enum mf_record {
-    /* An event: the number of its name, then one value for each field. */
+    /* An event: its schema index, followed by one value per field. */
     MF_EVENT = 1,
     /* A message to another node: its length in bytes, then the bytes, padded to whole words. */
     MF_SEND = 2,
-    /* A message that modelfuzz sends after everything written so far is durable. If the library
+    /* A message that modelfuzz holds back until all earlier writes are durable. If the library
      * creates the message only in MF_SYNC, it can send a number here and look it up later. */
     MF_SEND_SYNCED = 3,
-    /* The node wrote to its disk. Nothing follows. */
+    /* The node wrote to its disk. This record has no payload. */
     MF_WROTE = 4,
-    /* The outcomes of calls. Each record has the number of a call, then one value. Any node can
-     * report an outcome in any later step. A call without an outcome is unknown. */
+    /* Call outcomes: the call number, followed by one value. Any node can report an outcome in any
+     * later step. If none is reported, the outcome is unknown. */
     MF_SUCCEEDED = 5, /* the value is the result; without a value, the result is Nil */
-    MF_FAILED = 6,    /* the call will never have an effect; the value is the error */
+    MF_FAILED = 6,    /* the call will never take effect; the value is the error */
     MF_GAVE_UP = 7,   /* the call may take effect at any time, or never; the value is the error */
-    MF_STREAMED = 8   /* the value is the next item of the stream that the call has opened */
+    MF_STREAMED = 8   /* the value is the next item in the stream that the call opened */
 };
 
-/* A value starts with a tag. Bits 0-7 of the tag are the kind of the value, and the other bits are
- * a number. */
+/* A value starts with a tag word. Bits 0-7 hold its kind, and the remaining bits a number N. */
 enum mf_value {
-    MF_BOOL = 0,     /* the number is 0 for FALSE and 1 for TRUE */
+    MF_BOOL = 0,     /* N is 0 for FALSE and 1 for TRUE */
     MF_INT = 1,      /* the next word is a signed integer */
-    MF_NODE = 2,     /* the number is a node; the spec calls node 0 n1 */
-    MF_CONSTANT = 3, /* the number is the name of a constant or model value in the spec */
-    MF_STRING = 4,   /* the number is the name that contains the string */
-    MF_SEQ = 5,      /* the number is the length of a sequence; the values follow */
-    MF_SET = 6,      /* the number is the size of a set; the values follow */
-    MF_FIELDS = 7,   /* the number is the size of a record; pairs of name and value follow */
-    MF_TEXT = 8,     /* the number is the length of a string; its bytes follow, padded to words */
+    MF_NODE = 2,     /* N is a node; the spec calls node 0 n1 */
+    MF_CONSTANT = 3, /* N is the schema index of a constant or model value in the spec */
+    MF_STRING = 4,   /* N is the schema index of the string */
+    MF_SEQ = 5,      /* a sequence; N values follow */
+    MF_SET = 6,      /* a set; N values follow */
+    MF_FIELDS = 7,   /* a record; N pairs of a schema index and a value follow */
+    MF_TEXT = 8,     /* a string; N bytes follow, padded to whole words */
     MF_NIL = 9       /* the constant Nil, which stands for a missing value */
 };
 
-/* ---- Calls of operations ---- */
+/* ---- Client calls ---- */
 
-/* A call. The helpers below read it. */
+/* A client call. Read it with the helpers below. */
 typedef struct mf_call {
     const char *operation; /* the name of the operation */
-    /* Looks up an argument. `kind` is MF_BOOL, MF_INT, MF_NODE, MF_TEXT or MF_NIL. Writes a text to
-     * `text` and other values to `number`; for MF_NIL, `number` says whether the value is Nil. If
-     * the name or the kind is wrong, nothing is written, and modelfuzz stops with an error after
-     * the step. */
+    /* Looks up an argument. `kind` is MF_BOOL, MF_INT, MF_NODE, MF_TEXT or MF_NIL. Stores a string
+     * in `text` and any other value in `number`; for MF_NIL, `number` indicates whether the value
+     * is Nil. If the name is unknown or the kind does not match, nothing is written, and modelfuzz
+     * stops with an error after the step. */
     void (*argument)(const struct mf_call *call, const char *name, uint32_t kind, int64_t *number,
                      const char **text);
 } mf_call;
 
-/* Returns whether a step is a call of this operation. */
+/* Returns whether a step is a call to the named operation. */
 static inline int mf_is_call(const mf_step *step, const char *operation) {
     return step->kind == MF_CALL &&
            strcmp(((const mf_call *)step->bytes)->operation, operation) == 0;
 }
 
-/* Returns an argument of a step MF_CALL. `kind` is MF_BOOL, MF_INT or MF_NODE. With MF_NIL, the
- * function returns whether the argument is Nil. */
+/* Returns the named argument of an MF_CALL step. `kind` is MF_BOOL, MF_INT or MF_NODE. With MF_NIL,
+ * the function returns whether the argument is Nil. */
 static inline int64_t mf_argument(const mf_step *step, const char *name, enum mf_value kind) {
     const mf_call *call = (const mf_call *)step->bytes;
     int64_t number = 0;
@@ -137,7 +135,7 @@ static inline int64_t mf_argument(const mf_step *step, const char *name, enum mf
     return number;
 }
 
-/* Returns an argument of a step MF_CALL that is a string. It is valid only during mf_apply. */
+/* Returns the named string argument of an MF_CALL step. It is valid only during mf_apply. */
 static inline const char *mf_text_argument(const mf_step *step, const char *name) {
     const mf_call *call = (const mf_call *)step->bytes;
     int64_t number = 0;
@@ -146,9 +144,9 @@ static inline const char *mf_text_argument(const mf_step *step, const char *name
     return text;
 }
 
-/* ---- Helpers for writing words (libraries do not have to use them) ---- */
+/* ---- Optional helpers for writing output ---- */
 
-/* A growing list of words. Initialise it with {0}. Only mf_free frees its memory. */
+/* A growable word buffer. Initialise it with {0} and release it with mf_free. */
 typedef struct mf_words {
     uint64_t *at;
     size_t length, capacity;
@@ -184,8 +182,8 @@ static inline void mf_free(mf_words *w) {
     w->length = w->capacity = 0;
 }
 
-/* Implements mf_take: returns the words in `out` and empties it. `returned` keeps the returned
- * words until the next call. */
+/* Implements mf_take: returns the words in `out` and empties it. `returned` keeps the words alive
+ * until the next call. */
 static inline const uint64_t *mf_hand_out(mf_words *out, mf_words *returned, size_t *words) {
     mf_words written = *out;
     *out = *returned;
@@ -196,7 +194,7 @@ static inline const uint64_t *mf_hand_out(mf_words *out, mf_words *returned, siz
     return written.at;
 }
 
-/* Starts a record. Pass the result to mf_end to end it. */
+/* Starts a record. Pass the result to mf_end to finish it. */
 static inline size_t mf_begin(mf_words *w, enum mf_record kind, uint8_t node, uint8_t to) {
     mf_put(w, (uint64_t)kind << 32 | (uint64_t)node << 48 | (uint64_t)to << 56);
     return w->length - 1;
@@ -206,7 +204,7 @@ static inline void mf_end(mf_words *w, size_t begun) {
     w->at[begun] |= (uint64_t)(w->length - begun - 1) & 0xffffffffu;
 }
 
-/* Starts an event. Write the values of its fields next, and call mf_end. */
+/* Starts an event. Write its field values, then call mf_end. */
 static inline size_t mf_event(mf_words *w, uint8_t node, uint32_t name) {
     size_t begun = mf_begin(w, MF_EVENT, node, 0);
     mf_put(w, name);
@@ -261,7 +259,7 @@ static inline void mf_field(mf_words *w, uint32_t name) {
     mf_put(w, name);
 }
 
-/* Writes a record for a message. `kind` is MF_SEND or MF_SEND_SYNCED. */
+/* Writes a message record. `kind` is MF_SEND or MF_SEND_SYNCED. */
 static inline void mf_send(mf_words *w, enum mf_record kind, uint8_t from, uint8_t to,
                            const void *bytes, uint32_t length) {
     size_t begun = mf_begin(w, kind, from, to);
@@ -274,27 +272,27 @@ static inline void mf_wrote(mf_words *w, uint8_t node) {
     mf_begin(w, MF_WROTE, node, 0);
 }
 
-/* Starts the outcome of a call. `kind` is MF_SUCCEEDED, MF_FAILED, MF_GAVE_UP or MF_STREAMED. Write
- * the value next, and call mf_end. */
+/* Starts a call outcome record. `kind` is MF_SUCCEEDED, MF_FAILED, MF_GAVE_UP or MF_STREAMED. Write
+ * the value, then call mf_end. */
 static inline size_t mf_outcome(mf_words *w, enum mf_record kind, uint8_t node, uint64_t call) {
     size_t begun = mf_begin(w, kind, node, 0);
     mf_put(w, call);
     return begun;
 }
 
-/* ---- Assertions (any file of the system can use them) ---- */
+/* ---- Assertions (usable from any source file in the system under test) ---- */
 
-/* The name of an assertion is a string literal. The code after an assertion runs in each case.
- * Without modelfuzz, the macros do not evaluate their conditions. */
+/* An assertion's name must be a string literal. The code after an assertion runs whether or not it
+ * holds. Outside modelfuzz, the macros do not evaluate their conditions. */
 
-/* A false condition is a failure. */
+/* Fails the execution if the condition is false. */
 #define MF_ALWAYS(condition, name) MF_EVALUATE(MF_CLAIM_ALWAYS, condition, name)
 
-/* The condition should hold at least once in a run. The run lists the assertions that never held.
- */
+/* The condition should hold at least once in a run. Assertions that never held are listed at the
+ * end of the run. */
 #define MF_SOMETIMES(condition, name) MF_EVALUATE(MF_CLAIM_SOMETIMES, condition, name)
 
-/* An execution that gets here fails. */
+/* Fails the execution if it is reached. */
 #define MF_UNREACHABLE(name) MF_EVALUATE(MF_CLAIM_UNREACHABLE, 0, name)
 
 enum mf_claim { MF_CLAIM_ALWAYS = 0, MF_CLAIM_SOMETIMES = 1, MF_CLAIM_UNREACHABLE = 2 };
@@ -319,26 +317,26 @@ typedef struct mf_system mf_system;
 /* Returns MF_ABI. */
 uint32_t mf_abi(void);
 
-/* Returns the names that words refer to by number, one on each line. The first line has number 0.
- * The text must stay valid.
+/* Returns the schema, one declaration per line. Output records refer to a name by its schema
+ * index, which is its zero-based line number. The string must remain valid.
  *
  *   event NAME FIELD ...    an event with its fields
- *   name NAME               a constant, a string, or a field of a record
+ *   name NAME               a constant, a string, or a record field
  *   observe NAME FIELD ...  an observation: an event for the checks that need no spec
  *
  * Further lines declare the operations that clients call, and the spec that checks their results.
- * These lines have numbers, too. docs/c-and-go.md lists all of them.
+ * These lines also count towards the index. See docs/c-and-go.md for the full syntax.
  *
  *   operation put key=keys(2) value=fresh
  *   api KeyValue
  *
  * The lines `operation write value=fresh` and `operation read` declare the predefined operations.
- * The value of a write is the number of its call.
+ * A write's value is its call number.
  *
- * The fields of observations are nodes and integers:
+ * Observation fields are nodes and integers:
  *
  *   Stored node index term value   the node stores an entry in its log
- *   Ends node last                 the log of the node ends at this index
+ *   Ends node last                 the node's log ends at this index
  *   Decided node index voters      the node saw that a majority of the set `voters` stores the
  *                                  entries up to the index
  *   Committed node index           the node knows that the entries up to the index are committed
@@ -349,28 +347,28 @@ uint32_t mf_abi(void);
  */
 const char *mf_schema(void);
 
-/* Creates a cluster. Its nodes wait for MF_START. After an error, returns NULL, and mf_error(NULL)
- * returns the reason. */
+/* Creates a cluster whose nodes await MF_START. On error, returns NULL, and mf_error(NULL) returns
+ * the reason. */
 mf_system *mf_create(const mf_config *config);
 
-/* Applies steps in order. Returns 0 for success. Any other result is a failure, which mf_error
+/* Applies steps in order. Returns 0 on success. Any other result is a failure, which mf_error
  * describes. modelfuzz then calls only mf_take, mf_error and mf_destroy. */
 int32_t mf_apply(mf_system *system, const mf_step *steps, size_t count);
 
-/* Returns the records since the last call, in order. They must stay valid until the next call of
- * any function. */
+/* Returns the records produced since the last call, in order, and stores their length in `words`.
+ * They must remain valid until the next call into the library. */
 const uint64_t *mf_take(mf_system *system, size_t *words);
 
-/* Returns whether a running node accepts a step MF_TICK now. */
+/* Returns whether a running node currently accepts an MF_TICK step. */
 int mf_accepts_tick(mf_system *system, uint8_t node);
 
-/* Returns whether a running node accepts a call of an operation now. If not, the client calls
+/* Returns whether a running node currently accepts calls to an operation. If not, the client calls
  * another node. */
 int mf_accepts_call(mf_system *system, uint8_t node, const char *operation);
 
-/* Returns a message as a value, for reports and for the events DropMessage and DuplicateMessage.
- * Returns NULL and 0 words if this is not implemented. The words must stay valid until the next
- * call of any function. */
+/* Encodes a message as a value, for reports and for DropMessage and DuplicateMessage events.
+ * Returns NULL and 0 words if not implemented. The words must remain valid until the next call into
+ * the library. */
 const uint64_t *mf_describe(mf_system *system, const void *bytes, uint32_t length, size_t *words);
 
 /* Returns a hash of the complete state, including the disks. If two runs of the same steps have
@@ -378,11 +376,11 @@ const uint64_t *mf_describe(mf_system *system, const void *bytes, uint32_t lengt
 uint64_t mf_digest(mf_system *system);
 
 /* Checks the system's own invariants. Returns a description of a failure, or NULL. modelfuzz calls
- * it after each choice. Failures with the same first line count as the same bug. */
+ * it after every choice. Failures with the same first line count as the same bug. */
 const char *mf_check(mf_system *system);
 
-/* Returns the reason why the last mf_apply failed, or for NULL, the last mf_create. Failures with
- * the same first line count as the same bug. */
+/* Returns why the last mf_apply failed or, if `system` is NULL, why the last mf_create did.
+ * Failures with the same first line count as the same bug. */
 const char *mf_error(mf_system *system);
 
 /* Resets the cluster to its state after mf_create. All disks are empty, and all nodes wait for

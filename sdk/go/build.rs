@@ -1,8 +1,8 @@
-//! The build script of targets whose system is written in Go. It builds the node program in the
-//! folder `go` if Go is installed, and sets `cfg(go)`. Otherwise, the environment variable
-//! `LEFT_OUT` says why the program is missing.
+//! The build script for Go targets. If Go is installed, it builds the node program in the `go`
+//! directory and sets `cfg(go)`. Otherwise, the `LEFT_OUT` environment variable explains why the
+//! program is missing.
 //!
-//! The environment variable `GOROUTINE_ORDER=random` lets goroutines run in random order.
+//! Set `GOROUTINE_ORDER=random` to schedule goroutines in random order.
 
 #![allow(
     clippy::disallowed_methods,
@@ -12,7 +12,7 @@
 use std::path::Path;
 use std::process::Command;
 
-/// The Go program that changes the order of goroutines.
+/// The Go program that patches the goroutine scheduler.
 const ORDER_PACKAGE: &str = "modelfuzz/order";
 
 fn main() {
@@ -20,7 +20,7 @@ fn main() {
     println!("cargo:rerun-if-env-changed=PATH");
     println!("cargo:rustc-check-cfg=cfg(go)");
 
-    // The Go that `.ci/setup` installs is the second choice.
+    // Fall back to the Go toolchain that `.ci/setup` installs.
     let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/go/bin/go");
     let mut built = build(Path::new("go"));
     if built.is_err() && installed.is_file() {
@@ -40,7 +40,7 @@ fn main() {
 
 // The rest of this file is also in src/new/templates/go_build.rs.txt. A test compares them.
 
-/// The environment variable that selects the order of goroutines.
+/// The environment variable that selects the goroutine scheduling order.
 const ORDER: &str = "GOROUTINE_ORDER";
 
 /// The platform of the program.

@@ -10,7 +10,7 @@ import (
 
 var (
 	declaration string
-	// operations has the names of the declared operations, in order.
+	// operations holds the names of the declared operations, in order.
 	operations []string
 )
 
@@ -22,8 +22,8 @@ var (
 //		operation get key=keys(2)
 //		api KeyValue`)
 //
-// The guide docs/c-and-go.md lists all lines and ranges. A program can declare at most 32
-// operations. The node must be a [Handler].
+// See docs/c-and-go.md for the declaration syntax and argument ranges. A program can declare at
+// most 32 operations. The node must implement [Handler].
 func Declare(lines string) {
 	declaration += lines + "\n"
 
@@ -34,17 +34,17 @@ func Declare(lines string) {
 	}
 }
 
-// Handler is a node that handles the calls of the operations that [Declare] declares.
+// Handler is a node that handles calls to the operations declared with [Declare].
 type Handler interface {
-	// Accepts returns whether the node accepts a call of the operation now. If not, the client calls
-	// another node.
+	// Accepts reports whether the node currently accepts calls to the operation. If it does not,
+	// the client calls another node.
 	Accepts(operation string) bool
 	// Handle handles a call. Report its outcome now or later, for example with [Succeed].
 	Handle(call Call)
 }
 
-// Call is a call of an operation. If a method gets a wrong name, or if the argument has another
-// type, modelfuzz stops with an error.
+// Call is a client's call to an operation. Reading an unknown argument, or reading an argument as
+// the wrong type, stops modelfuzz with an error.
 type Call struct {
 	// Number identifies the call. A later call may have a smaller number.
 	Number uint64
@@ -58,29 +58,29 @@ type argument struct {
 	name string
 	// kind is "Int", "Text", "Bool", "Node" or "".
 	kind string
-	// text is the string itself, or else the value in the notation of TLA+.
+	// text is the string itself or, for other kinds, the value in TLA+ notation.
 	text string
 }
 
-// Int returns an argument that is an integer.
+// Int returns the named integer argument.
 func (c Call) Int(name string) int64 {
 	number, _ := strconv.ParseInt(c.text(name, "Int"), 10, 64)
 	return number
 }
 
-// Text returns an argument that is a string.
+// Text returns the named string argument.
 func (c Call) Text(name string) string { return c.text(name, "Text") }
 
-// Bool returns an argument that is TRUE or FALSE.
+// Bool returns the named Boolean argument.
 func (c Call) Bool(name string) bool { return c.text(name, "Bool") == "TRUE" }
 
-// Node returns an argument that is a node. The first node has the number 0.
+// Node returns the named node argument. Nodes are numbered from 0.
 func (c Call) Node(name string) int {
 	number, _ := strconv.Atoi(strings.TrimPrefix(c.text(name, "Node"), "n"))
 	return number - 1
 }
 
-// IsNil returns whether an argument is Nil.
+// IsNil reports whether the named argument is Nil.
 func (c Call) IsNil(name string) bool {
 	found := c.find(name)
 	return found.kind == "" && found.text == "Nil"
@@ -117,16 +117,16 @@ func (c Call) find(name string) argument {
 		name, c.Operation, expected))
 }
 
-// mistake returns the text of a panic that modelfuzz reports as an error, and not as a failure.
+// mistake returns a panic message that modelfuzz reports as an adapter error, not as a failure.
 func mistake(format string, values ...any) string {
 	return "modelfuzz: the adapter " + fmt.Sprintf(format, values...)
 }
 
-// Succeed reports the result of the call with this number. [Encode] lists the types of results. The
-// client gets the result when everything that the node wrote before is on its disk.
+// Succeed reports the result of the call with this number. See [Encode] for the supported types.
+// The client receives the result once all of the node's earlier writes are durable.
 //
-// Any node may report an outcome at any later time. A client takes the first success or failure. A
-// call without an outcome is unknown, so a node that crashes need not report anything.
+// Any node may report an outcome at any later time, and the first success or failure wins. If none
+// is reported, the outcome is unknown, so a node that crashes need not report anything.
 func Succeed(call uint64, result any) { Event("observe Returned", "call", call, "result", result) }
 
 // Fail reports a definite failure: the call has had no effect, and will never have one.

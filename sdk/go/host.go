@@ -24,8 +24,8 @@ func hostEvent(bytes unsafe.Pointer, length uint32)
 //go:noescape
 func hostWrite(bytes unsafe.Pointer, length uint32)
 
-// Send sends a message to another node. The message leaves after everything that the node wrote
-// before is on its disk.
+// Send sends a message to another node. The message is held back until all of the sender's earlier
+// writes are durable.
 func Send(to int, message Message) {
 	if to == self || to < 0 || to >= nodeCount {
 		panic(fmt.Sprintf(
@@ -37,25 +37,25 @@ func Send(to int, message Message) {
 	hostSend(uint32(to), address(body), uint32(len(body)), address(content), uint32(len(content)))
 }
 
-// Event reports a step of the protocol. The spec has an action with this name, and the fields are
-// its arguments: the name of the first field, its value, the name of the second field, and so on.
-// [Encode] lists the types of values.
+// Event reports a protocol step. name identifies the spec action, and fields supplies its arguments
+// as alternating names and values, as in Event("Vote", "node", ID(0), "term", 2). See [Encode] for
+// the supported value types.
 func Event(name string, fields ...any) {
 	scratch = appendFields(appendText(scratch[:0], name), fields)
 	hostEvent(address(scratch), uint32(len(scratch)))
 }
 
-// Write writes a record to the disk of the node. If the node crashes before the disk is synced, the
-// record is lost, and so is everything that the node did afterwards. To the node, the write looks
-// complete when Write returns.
+// Write appends a record to the node's disk. If the node crashes before the disk is synced, the
+// record is lost, along with everything that the node did afterwards. From the node's point of
+// view, the write is complete when Write returns.
 func Write(record []byte) { hostWrite(address(record), uint32(len(record))) }
 
 var (
-	// seen has the outcomes of assertions since the start of the program. Each outcome is reported
-	// once, so that an assertion in a loop stays cheap.
+	// seen holds the assertion outcomes since the program started. Each is reported only once, so
+	// that an assertion in a loop stays cheap.
 	seen = map[outcome]bool{}
-	// unreported has the outcomes that wait for the end of the current step. An init function can
-	// evaluate an assertion, but cannot report an event.
+	// unreported holds outcomes until the current step ends, because an init function can evaluate
+	// an assertion but cannot report an event.
 	unreported []outcome
 )
 
@@ -79,7 +79,7 @@ func address(bytes []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceDa
 
 var (
 	running Node
-	// self is the number of this node.
+	// self is this node's number.
 	self, nodeCount int
 	// buffer receives messages and the disk from the host.
 	buffer []byte
@@ -93,7 +93,7 @@ func mfBuffer(length uint32) unsafe.Pointer {
 	return address(buffer)
 }
 
-// mfDeclare passes the declaration to the host, as if it were a record for the disk.
+// mfDeclare passes the declaration to the host as if it were a disk record.
 //
 //go:wasmexport mf_declare
 func mfDeclare() uint32 {
@@ -126,7 +126,7 @@ func mfStart(node, nodes, restarted, length uint32) uint32 {
 	return settle(1)
 }
 
-// checkMethods makes sure that no request is lost because a method has a wrong name or type.
+// checkMethods ensures that no request is lost because a method has the wrong name or signature.
 func checkMethods() {
 	_, isHandler := running.(Handler)
 
@@ -178,8 +178,8 @@ func mfTimeout() uint32 {
 	return settle(time.Second)
 }
 
-// settle lets time pass. The host moves the clock only when all goroutines wait, so even the
-// shortest sleep returns after all of them have finished their work.
+// settle lets time pass. The host advances the clock only when all goroutines are blocked, so even
+// the shortest sleep returns after they have all finished their work.
 //
 // The result has one bit for each operation that the node accepts now.
 func settle(sleep time.Duration) (accepts uint32) {
@@ -198,7 +198,7 @@ func settle(sleep time.Duration) (accepts uint32) {
 	return accepts
 }
 
-// input reads what the host wrote to the buffer: pieces with their lengths, in four bytes each.
+// input reads what the host wrote to the buffer: pieces with four-byte length prefixes.
 type input struct{ left []byte }
 
 func (in *input) bytes() []byte {

@@ -8,14 +8,14 @@ import (
 	_ "unsafe" // for go:linkname
 )
 
-// startingStackSize is the size of the stacks of goroutines that the runtime creates again.
+// startingStackSize is the stack size for goroutines that the runtime reuses.
 //
 //go:linkname startingStackSize runtime.startingStackSize
 var startingStackSize uint32
 
-// A new goroutine has a small stack, which Go copies to a larger one when it is full. In short
-// executions, this takes a tenth of the time. So goroutines are created here once, and the runtime
-// uses them again with larger stacks.
+// A new goroutine starts with a small stack, which Go copies to a larger one when it fills up. That
+// accounts for a tenth of a short execution's time, so goroutines are created here once for the
+// runtime to reuse with larger stacks.
 func init() {
 	startingStackSize = 8 << 10
 

@@ -11,31 +11,31 @@
 //
 //	func start(c modelfuzz.Cluster) modelfuzz.Node { ... }
 //
-// The code of the system itself can call [Always], [Sometimes] and [Unreachable]. These functions
-// exist on all platforms, and have no effect outside of WebAssembly.
+// The system under test can itself call [Always], [Sometimes] and [Unreachable]. These functions
+// are available on all platforms and have no effect outside WebAssembly.
 package modelfuzz
 
 import "time"
 
-// Cluster describes the cluster to a node that starts.
+// Cluster describes the cluster to a starting node.
 type Cluster struct {
-	// ID is the number of this node. The first node has the number 0, and specs call it n1.
+	// ID is this node's number, counting from 0. Specs refer to node 0 as n1.
 	ID int
 	// Nodes is the number of nodes.
 	Nodes int
-	// Options has the options of the target, by name.
+	// Options holds the target's options, keyed by name.
 	Options map[string]string
-	// Disk has everything that this node wrote with [Write] and that survived its crashes, in order.
+	// Disk holds, in order, the records written with [Write] that survived this node's crashes.
 	Disk [][]byte
-	// Restarted says whether the node starts again after a crash.
+	// Restarted reports whether the node is restarting after a crash.
 	Restarted bool
 }
 
-// Node is a running node. modelfuzz calls one method at a time. The method should return soon.
-// Goroutines that it starts or wakes run until all of them wait for a message, a request or a
-// timer. Only then something else happens.
+// Node is a running node. modelfuzz calls one method at a time, and each should return promptly.
+// Any goroutines that it starts or wakes run until they are all blocked on a message, a request or
+// a timer. Only then does the simulation continue.
 //
-// A node that receives the calls of clients must also be a [Handler].
+// A node that receives client calls must also implement [Handler].
 type Node interface {
 	// Receive handles a message from another node.
 	Receive(from int, message Message)
@@ -43,27 +43,27 @@ type Node interface {
 
 // Timer is a node that decides how much time passes when its timer fires. The default is a second.
 type Timer interface {
-	// Timeout lets time pass with time.Sleep until the timer has fired. If more time passes, calls to
-	// other nodes may time out before anything arrives.
+	// Timeout should call time.Sleep until the timer has fired. If it sleeps longer, calls to other
+	// nodes may time out before anything arrives.
 	Timeout()
 }
 
 // Observer is a node that reports events after a step.
 type Observer interface {
-	// Settled is called when all goroutines wait.
+	// Settled is called once all goroutines are blocked.
 	Settled()
 }
 
 // Message is a message between nodes.
 type Message struct {
-	// Body has the bytes that the program sends. They must not depend on addresses in the memory of
-	// the sender.
+	// Body holds the bytes that the program sends. They must not depend on memory addresses in the
+	// sender.
 	Body []byte
 	// Content is the message as it appears in events, usually as the record that the spec uses.
 	Content Value
 }
 
-// Tick is the time that passes at a node when it gets a tick.
+// Tick is how far a node's clock advances on each tick.
 var Tick = 100 * time.Millisecond
 
 var starts func(Cluster) Node
@@ -72,22 +72,22 @@ var starts func(Cluster) Node
 // not run.
 func Register(start func(Cluster) Node) { starts = start }
 
-// Always asserts that a condition holds each time that the system gets here. A false condition is a
-// failure of the execution. The code after an assertion runs in each case.
+// Always asserts that a condition holds every time this point is reached. A false condition fails
+// the execution. The code after the assertion runs either way.
 func Always(condition bool, name string) { report(outcome{"always", name, condition}) }
 
-// Sometimes asserts that a condition holds at least once in a run. The run ends with a list of these
-// assertions that never held.
+// Sometimes asserts that a condition holds at least once in a run. Assertions that never held are
+// listed at the end of the run.
 func Sometimes(condition bool, name string) { report(outcome{"sometimes", name, condition}) }
 
-// Unreachable asserts that the system never gets here. Otherwise, the execution fails.
+// Unreachable asserts that this point is never reached. Reaching it fails the execution.
 func Unreachable(name string) { report(outcome{"unreachable", name, false}) }
 
-// outcome is the value that the condition of an assertion had.
+// outcome is the result of evaluating an assertion.
 type outcome struct {
 	claim, name string
 	holds       bool
 }
 
-// report receives each outcome. In WebAssembly, host.go replaces the function.
+// report receives every outcome. On WebAssembly, host.go replaces it.
 var report = func(outcome) {}

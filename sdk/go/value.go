@@ -6,23 +6,23 @@ import (
 	"reflect"
 )
 
-// Value is an encoded value of TLA+. See [Encode].
+// Value is an encoded TLA+ value. See [Encode].
 type Value []byte
 
-// ID is a node in an event. Its number starts at 0, and the spec calls it n1.
+// ID identifies a node in an event. Nodes are numbered from 0, and the spec calls node 0 n1.
 type ID int
 
-// Constant is a constant or model value of the spec, such as Nil.
+// Constant names a constant or model value in the spec, such as Nil.
 type Constant string
 
-// Seq is a sequence.
+// Seq is a TLA+ sequence.
 type Seq []any
 
-// Set is a set.
+// Set is a TLA+ set.
 type Set []any
 
-// Record is a record: the name of the first field, its value, the name of the second field, and so
-// on.
+// Record is a TLA+ record, written as alternating field names and values. For example,
+// Record{"term", 2} is [term |-> 2].
 type Record []any
 
 // The first byte of an encoded value.
@@ -38,12 +38,12 @@ const (
 	tagRecord
 )
 
-// scratch is the memory for encoding. It is reused, because events are frequent.
+// scratch is the encoding buffer. It is reused because events are frequent.
 var scratch = make([]byte, 0, 4096)
 
-// Encode encodes a value: a bool, an integer, a string, an [ID], a [Constant], a [Seq], a [Set], a
-// [Record] or a [Value] that was encoded before. nil becomes the constant Nil. Encode panics if the
-// value has another type.
+// Encode encodes a bool, an integer, a string, an [ID], a [Constant], a [Seq], a [Set], a [Record]
+// or a previously encoded [Value]. A nil value becomes the constant Nil. Encode panics if the value
+// has any other type.
 func Encode(value any) Value {
 	scratch = appendValue(scratch[:0], value)
 	return bytes.Clone(scratch)
@@ -82,8 +82,8 @@ func appendValue(out []byte, value any) []byte {
 	panic("modelfuzz: invalid value of type " + typeOf(value) + " in an event")
 }
 
-// typeOf returns the name of the type of a value. With package fmt, Go would move the values of all
-// events to the heap.
+// typeOf returns a value's type name. Using package fmt here would make every event's values escape
+// to the heap.
 func typeOf(value any) string {
 	if value == nil {
 		return "nil"

@@ -1,14 +1,14 @@
-//! The files with compiled programs. They contain machine code, so they are private.
+//! The on-disk cache of compiled programs. Entries contain machine code, so they must be private.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
-/// The flags that protect against a symbolic link or a pipe of another user in the folder.
+/// Flags that guard against a symbolic link or FIFO planted in the directory by another user.
 const OPEN_FLAGS: i32 = libc::O_NOFOLLOW | libc::O_NONBLOCK;
 
-/// Waits until no other process uses an entry. The lock lasts until the result is dropped.
+/// Locks an entry, blocking while another process holds it. Dropping the result releases the lock.
 pub(crate) fn lock(entry: &Path) -> io::Result<File> {
     let file = File::options()
         .create(true)
@@ -28,7 +28,7 @@ pub(crate) fn read(entry: &Path) -> io::Result<Vec<u8>> {
         .custom_flags(OPEN_FLAGS)
         .open(entry)?;
 
-    // The check uses the open file, because the path may lead elsewhere by now.
+    // Check the open file rather than the path, which may point elsewhere by now.
     let metadata = file.metadata()?;
     // SAFETY: the call has no requirements.
     let user = unsafe { libc::geteuid() };
@@ -41,7 +41,7 @@ pub(crate) fn read(entry: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Replaces an entry. No reader sees an incomplete file.
+/// Replaces an entry atomically.
 pub(crate) fn write(entry: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut file = tempfile::NamedTempFile::new_in(entry.with_file_name("."))?;
     file.write_all(bytes)?;
@@ -72,7 +72,7 @@ mod tests {
         set_permissions(&entry, Permissions::from_mode(0o620)).unwrap();
         assert!(read(&entry).is_err());
 
-        // Only root can give a file away, and only root can open the private files of others.
+        // Only root can change a file's owner or open another user's private files.
         write(&entry, b"code").unwrap();
         if chown(&entry, Some(54321), None).is_ok() {
             assert!(read(&entry).is_err());

@@ -1,8 +1,8 @@
-//! Replaces indirect jumps in a WebAssembly module by direct ones, which are much faster.
+//! Replaces indirect jumps in a WebAssembly module with direct ones, which are much faster.
 //!
-//! WebAssembly has no `goto`. So Go puts a function into a loop that begins with a table of basic
-//! blocks. To jump, the function stores the number of the next block in its local 0 and continues
-//! the loop:
+//! WebAssembly has no `goto`, so Go wraps each function body in a loop that begins with a jump
+//! table of basic blocks. To jump, the function stores the target block's index in local 0 and
+//! continues the loop:
 //!
 //! ```text
 //! loop
@@ -16,14 +16,13 @@
 //! end
 //! ```
 //!
-//! Only jumps back need the table, and calls that continue after a goroutine has waited.
+//! Only backward jumps, and calls that resume a blocked goroutine, need the table.
 
 use wasmparser::{BinaryReader, FunctionBody, Operator, Result};
 
 use crate::module::{read, write};
 
-/// Returns the section with the code of all functions, with direct jumps. Returns `None` if the
-/// section is invalid.
+/// Rewrites the code section to use direct jumps. Returns `None` if the section is invalid.
 pub(crate) fn direct(section: &[u8]) -> Option<Vec<u8>> {
     let (functions, mut left) = read(section)?;
     let mut out = Vec::with_capacity(section.len());
@@ -41,7 +40,7 @@ pub(crate) fn direct(section: &[u8]) -> Option<Vec<u8>> {
     Some(out)
 }
 
-/// The table of a function.
+/// A function's jump table.
 struct Table {
     /// The number of labels around the loop that begins with the table, if there is such a loop.
     around: Option<usize>,
@@ -50,8 +49,8 @@ struct Table {
 }
 
 impl Table {
-    /// Returns the depth for a direct jump to `block`, if the jump with `depth` leads to the table
-    /// and the block comes later. `open` are the labels around the jump.
+    /// Returns the branch depth for a direct jump to `block`, provided that `depth` targets the
+    /// table and the jump is forward. `open` holds the enclosing labels.
     fn direct_depth(&self, open: &[Label], block: usize, depth: usize) -> Option<usize> {
         // A depth counts from the innermost label, and `around` counts from the outermost label.
         if open.len() != self.around? + 1 + depth {
@@ -60,7 +59,7 @@ impl Table {
 
         // A block that is not in the table uses the default label, which is the last one.
         let label = self.labels.get(block).or(self.labels.last())?;
-        // The label of an earlier block has already ended.
+        // An earlier block's label is already out of scope.
         if open.get(label.around) != Some(label) {
             return None;
         }
@@ -71,13 +70,13 @@ impl Table {
 /// The label of a `block`, `loop` or `if`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Label {
-    /// The number of labels around it.
+    /// The number of enclosing labels.
     around: usize,
     /// The offset of its instruction in the function.
     begin: usize,
 }
 
-/// Returns the body of a function in which the forward jumps do not use the table.
+/// Rewrites a function body so that forward jumps bypass the table.
 fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
     const EQUALS_ZERO: u8 = 0x45;
     const BRANCH_IF: u8 = 0x0d;
@@ -125,8 +124,8 @@ fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
                     .filter_map(|depth| open.iter().rev().nth(*depth as usize).copied())
                     .collect();
 
-                // Most calls begin with block 0, so a test for it comes before the table. The test
-                // consumes the value of local 0, so the table needs the value again.
+                // Most calls start at block 0, so test for it ahead of the table. The test consumes
+                // the value of local 0, which must then be reloaded.
                 out.extend(&body[copied..at]);
                 copied = at;
                 out.extend([EQUALS_ZERO, BRANCH_IF]);
@@ -197,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_code_is_refused() {
+    fn invalid_code_is_rejected() {
         for section in [&b""[..], b"\x01", b"\x01\x05\0", b"\x01\x02\0\xff"] {
             assert_eq!(direct(section), None);
         }

@@ -1,12 +1,12 @@
 //! Runs unmodified Go programs as nodes of the simulated cluster.
 //!
-//! Go compiles the program to WebAssembly with `GOOS=wasip1 GOARCH=wasm go build
-//! -buildmode=c-shared`. There, Go has one thread, and it asks its host for the time, for random
-//! numbers and for sleep. So a node with goroutines, timers and `select` is deterministic, and its
-//! state can be saved and restored.
+//! The program is compiled to WebAssembly with `GOOS=wasip1 GOARCH=wasm go build
+//! -buildmode=c-shared`. On that platform Go is single-threaded and relies on its host for time,
+//! random numbers and sleeping. A node that uses goroutines, timers and `select` is therefore
+//! deterministic, and its state can be saved and restored.
 //!
-//! The program uses the Go package `modelfuzz` in `sdk/go`. [`Program`] is the compiled program.
-//! Pass it to `Simulation::foreign` of the crate `modelfuzz`.
+//! The program imports the `modelfuzz` Go package from `sdk/go`. Load it as a [`Program`] and pass
+//! it to `Simulation::foreign` in the `modelfuzz` crate.
 //!
 //! ```no_run
 //! use std::path::Path;

@@ -1,8 +1,8 @@
-//! A machine that runs a program. Its state can be saved and restored between two calls.
+//! A virtual machine that runs a program. Its state can be saved and restored between calls.
 //!
-//! Go runs on one thread, and between two calls all goroutines wait. Then the state consists of the
-//! memory, the registers of Go's machine, which are global variables of WebAssembly, the clock and
-//! the random numbers.
+//! Go runs on one thread, and all goroutines are blocked between calls. At that point the whole
+//! state is the memory, Go's virtual registers (WebAssembly globals), the clock and the random
+//! number generator.
 
 use std::sync::Arc;
 
@@ -15,10 +15,10 @@ use crate::memory::{Changes, Image, Region};
 use crate::program::Program;
 use crate::world::{Record, World};
 
-/// The time at which machines start, in nanoseconds. Go expects a clock that is not 0.
+/// A machine's initial time, in nanoseconds. Go requires a non-zero clock.
 const START: u64 = 1_000_000_000;
 
-/// The functions that the Go package exports. They return what the node accepts.
+/// The Go package's exports. They return a bit mask of the operations that the node accepts.
 struct Calls {
     buffer: TypedFunc<u32, u32>,
     start: TypedFunc<(u32, u32, u32, u32), u32>,
@@ -29,7 +29,7 @@ struct Calls {
     call: TypedFunc<(u64, u32), u32>,
 }
 
-/// A call of a node.
+/// A call into a node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Call<'a> {
     /// The node starts. `pieces` are its options and the records on its disk.
@@ -45,11 +45,11 @@ pub(crate) enum Call<'a> {
     Operation(&'a Request),
     /// Some time passes.
     Tick,
-    /// The timer of the node fires.
+    /// The node's timer fires.
     Timeout,
 }
 
-/// A machine with a program.
+/// An instance of a program.
 pub(crate) struct Machine {
     store: Store<World>,
     region: Arc<Region>,
@@ -69,7 +69,7 @@ pub(crate) struct Snapshot {
     context: Context,
 }
 
-/// The state of a machine without its memory.
+/// A machine's state, excluding its memory.
 struct Context {
     registers: Vec<Val>,
     now: u64,
@@ -81,14 +81,14 @@ impl Machine {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the program does not use the Go package `modelfuzz` or if
-    /// it fails.
+    /// Returns a user-facing message if the program fails or does not use the `modelfuzz` Go
+    /// package.
     pub(crate) fn new(program: &Program, seed: u64) -> Result<Machine, String> {
         let (store, instance) = Machine::allocate(program, seed)?;
         Machine::initialize(program, store, instance)
     }
 
-    /// Carries out the first half of [`Machine::new`], which runs no code of the program.
+    /// The first half of [`Machine::new`], which runs none of the program's code.
     pub(crate) fn allocate(
         program: &Program,
         seed: u64,
@@ -106,7 +106,7 @@ impl Machine {
         Ok((store, instance))
     }
 
-    /// Carries out the second half of [`Machine::new`]: runs the `init` functions.
+    /// The second half of [`Machine::new`], which runs the `init` functions.
     pub(crate) fn initialize(
         program: &Program,
         mut store: Store<World>,
@@ -122,12 +122,12 @@ impl Machine {
 
         let calls = Calls::find(&instance, &mut store).map_err(|error| {
             format!(
-                "the program does not use the Go package `modelfuzz` of this version: {}",
+                "the program does not use this version of the `modelfuzz` Go package: {}",
                 error.root_cause()
             )
         })?;
 
-        // `module::prepare` has exported the registers with these names.
+        // `module::prepare` exported the registers under these names.
         let mut registers = Vec::new();
         for index in 0..program.globals {
             registers.extend(instance.get_global(&mut store, &format!("global{index}")));
@@ -142,24 +142,25 @@ impl Machine {
         })
     }
 
-    /// Returns the operations and the API spec that the `init` functions have declared.
+    /// Returns the operations and API spec declared by the `init` functions.
     pub(crate) fn declaration(&mut self) -> Result<Declaration, TargetError> {
         self.store.data_mut().begin();
         let declared = self.calls.declare.call(&mut self.store, ());
         declared.map_err(describe)?;
         let Some(Record::Write(text)) = self.take_records().pop() else {
-            return Err("the program has no declaration: update the Go package `modelfuzz`".into());
+            return Err("the program has no declaration: update the `modelfuzz` Go package".into());
         };
 
         Declaration::parse(&String::from_utf8_lossy(&text))
             .map_err(|error| format!("modelfuzz.Declare: {error}").into())
     }
 
-    /// Calls the node and returns what it accepts. [`Machine::take_records`] returns what it did.
+    /// Calls into the node and returns the mask of operations that it accepts. Use
+    /// [`Machine::take_records`] to collect its effects.
     ///
     /// # Errors
     ///
-    /// Returns the cause and the output of the program if it ended, for example because of a panic.
+    /// If the program terminated, for example by panicking, returns the reason and its output.
     pub(crate) fn call(&mut self, call: Call<'_>) -> Result<u32, String> {
         self.store.data_mut().begin();
         self.try_call(call)
@@ -197,8 +198,7 @@ impl Machine {
         }
     }
 
-    /// Writes pieces to the buffer of the program, with their lengths before them. Returns the
-    /// total length.
+    /// Writes length-prefixed pieces to the program's buffer. Returns the total length.
     fn put(&mut self, pieces: &[&[u8]]) -> wasmtime::Result<u32> {
         let mut bytes = Vec::with_capacity(pieces.iter().map(|piece| piece.len() + 4).sum());
         for piece in pieces {
@@ -222,12 +222,12 @@ impl Machine {
         std::mem::take(&mut self.store.data_mut().records)
     }
 
-    /// Returns the clock of the machine in nanoseconds.
+    /// Returns the machine's current time in nanoseconds.
     pub(crate) fn now(&self) -> u64 {
         self.store.data().now
     }
 
-    /// Sets the clock of the machine forward, and the seed for its random numbers.
+    /// Advances the machine's clock and reseeds its random number generator.
     pub(crate) fn prepare_restart(&mut self, now: u64, seed: u64) {
         let world = self.store.data_mut();
         world.now = world.now.max(now);
@@ -238,7 +238,7 @@ impl Machine {
     ///
     /// # Errors
     ///
-    /// Returns a message if the system has no memory for it.
+    /// Fails if the host is out of memory.
     pub(crate) fn save(&mut self) -> Result<(), String> {
         self.saved = Some(Saved {
             image: self.region.image()?,
@@ -247,11 +247,11 @@ impl Machine {
         Ok(())
     }
 
-    /// Returns to the saved state.
+    /// Restores the saved state.
     ///
     /// # Errors
     ///
-    /// Returns a message if the system refuses.
+    /// Fails if a system call fails.
     pub(crate) fn restore(&mut self) -> Result<(), String> {
         let saved = self.saved.as_ref().expect("the machine was saved");
 
@@ -259,11 +259,11 @@ impl Machine {
         saved.context.restore(&self.registers, &mut self.store)
     }
 
-    /// Returns the current state. The saved state stays.
+    /// Takes a snapshot without affecting the saved state.
     ///
     /// # Errors
     ///
-    /// Returns a message if the system refuses.
+    /// Fails if a system call fails.
     pub(crate) fn snapshot(&mut self) -> Result<Snapshot, String> {
         let saved = self.saved.as_ref().expect("the machine was saved");
 
@@ -273,18 +273,18 @@ impl Machine {
         })
     }
 
-    /// Returns to a snapshot of this machine.
+    /// Restores a snapshot taken from this machine.
     ///
     /// # Errors
     ///
-    /// Returns a message if the system refuses.
+    /// Fails if a system call fails.
     pub(crate) fn restore_snapshot(&mut self, snapshot: &Snapshot) -> Result<(), String> {
         let saved = self.saved.as_ref().expect("the machine was saved");
         self.region.restore(&saved.image)?;
         self.region.apply(&snapshot.changes)?;
 
-        // wasmtime reads the size only when the memory grows. After a restart of the node, that
-        // size can be smaller than the size of the snapshot.
+        // wasmtime rereads the size only when the memory grows. After a node restart, its cached
+        // size can be smaller than the snapshot's.
         let memory = self
             .store
             .data()
@@ -320,7 +320,7 @@ impl Context {
         for (global, value) in registers.iter().zip(&self.registers) {
             global
                 .set(&mut *store, *value)
-                .map_err(|error| format!("cannot restore a register of Go: {error}"))?;
+                .map_err(|error| format!("cannot restore a Go register: {error}"))?;
         }
 
         let world = store.data_mut();
@@ -330,8 +330,8 @@ impl Context {
     }
 }
 
-/// Returns the operation, and then the name, the kind and the text of each argument.
-/// `sdk/go/call.go` reads them.
+/// Encodes a request for `sdk/go/call.go`: the operation, followed by each argument's name, kind
+/// and string value.
 fn request_pieces(request: &Request) -> Vec<String> {
     let mut pieces = vec![request.name().to_owned()];
     for (name, value) in &request.arguments {

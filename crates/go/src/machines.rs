@@ -1,4 +1,4 @@
-//! The machines of a cluster. Each execution starts from a saved state of the started nodes.
+//! A cluster's machines. Every execution begins from the state saved just after the nodes started.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,24 +15,24 @@ use crate::program::Program;
 use crate::system::GoSystem;
 use crate::world::Record;
 
-/// The maximum number of operations. A node says in 32 bits which operations it accepts.
+/// The maximum number of operations. A node reports the ones that it accepts as a 32-bit mask.
 const MAX_OPERATIONS: usize = 32;
 
-/// The machines of a node. Loading a program takes milliseconds, so the machines are reused.
+/// One node's machines. They are reused because loading a program takes milliseconds.
 struct Slot {
-    /// The machine with which executions start, unless a node runs it now.
+    /// The machine that executions start on, or `None` while it is in use.
     first: Option<Started>,
-    /// The machine that runs after crashes, unless a node runs it now. Its saved state is the
+    /// The machine used after a crash, or `None` while it is in use. Its saved state is the freshly
     /// loaded program.
     restarted: Option<Machine>,
     crashes: Crashes,
 }
 
-/// The crashes of a node in this execution.
+/// A node's crashes in this execution.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Crashes {
     count: u64,
-    /// The clock at the last crash in nanoseconds.
+    /// The time of the last crash, in nanoseconds.
     time: u64,
 }
 
@@ -41,14 +41,14 @@ pub(crate) struct Started {
     pub machine: Machine,
     /// Everything that the node did when it started.
     pub records: Vec<Record>,
-    /// The result of the start.
+    /// The mask of operations that the node accepted after starting.
     pub accepts: u32,
 }
 
-/// The program and the machines of a cluster.
+/// A cluster's program and machines.
 pub(crate) struct Machines {
     program: Program,
-    /// One line for each option: `name=value`.
+    /// One `name=value` line per option.
     options: String,
     slots: RefCell<Vec<Slot>>,
     /// The operations that the program declares.
@@ -59,8 +59,8 @@ pub(crate) struct Machines {
 ///
 /// # Errors
 ///
-/// Returns a message for the user if the program fails when it starts, if its state cannot be
-/// restored, or if the number of nodes is not within [`NODES`].
+/// Returns a user-facing message if the program fails at startup, its state cannot be restored, or
+/// the node count is outside [`NODES`].
 pub(crate) fn cluster(
     program: &Program,
     nodes: u8,
@@ -80,7 +80,7 @@ pub(crate) fn cluster(
         .map(|(name, value)| format!("{name}={value}\n"))
         .collect();
 
-    // `Cluster::new` explains invalid numbers of nodes.
+    // `Cluster::new` reports an invalid node count.
     let mut started = Vec::new();
     if NODES.contains(&nodes) {
         for id in (0..nodes).map(NodeId) {
@@ -126,12 +126,13 @@ fn start(program: &Program, id: NodeId, nodes: u8, options: &str) -> Result<Star
     })
 }
 
-/// Checks that a node which returns to its saved state does the same again. The saved state depends
-/// on the runtime of Go.
+/// Checks that a node behaves identically after its state is restored. What must be saved depends
+/// on the Go runtime.
 fn check(machine: &mut Machine) -> Result<(), String> {
     let mut run = || -> Result<_, String> {
         machine.restore()?;
-        // If the program ends, executions end in the same way, and their reports are better.
+        // If the program terminates here, it will do so in executions as well, which report it
+        // better.
         let ended = [Call::Tick, Call::Timeout]
             .into_iter()
             .find_map(|call| machine.call(call).err());
@@ -153,10 +154,10 @@ fn check(machine: &mut Machine) -> Result<(), String> {
     Err(message.to_owned())
 }
 
-// An error in managing a machine says nothing about the program. So these methods panic instead of
-// ending the node, and the command ends with an internal error: see `GoNode::OWNER`.
+// A failure to manage a machine is not the program's fault. These methods therefore panic rather
+// than terminate the node, and the command exits with an internal error: see `GoNode::OWNER`.
 impl Machines {
-    /// Returns a node to the state in which executions start.
+    /// Resets a node to its initial state.
     pub(crate) fn first(&self, id: NodeId) -> Started {
         let slot = &mut self.slots.borrow_mut()[id.index()];
         slot.crashes = Crashes::default();
@@ -168,12 +169,12 @@ impl Machines {
         started
             .machine
             .restore()
-            .expect("the kernel restores the memory");
+            .expect("failed to restore node memory");
         started
     }
 
-    /// Starts a node from its disk. Also returns the result of the start. A machine whose program
-    /// ended can be used again.
+    /// Restarts a node from its disk, and also returns the result of the start call. A machine can
+    /// be reused even if its program terminated.
     pub(crate) fn restart(
         &self,
         id: NodeId,
@@ -183,21 +184,21 @@ impl Machines {
         let slot = &mut self.slots.borrow_mut()[id.index()];
         let mut machine = match slot.restarted.take() {
             Some(mut machine) => {
-                machine.restore().expect("the kernel restores the memory");
+                machine.restore().expect("failed to restore node memory");
                 machine
             }
             None => {
                 // All later restarts reuse this machine, so its seed must not depend on the
                 // execution.
                 let (store, instance) = Machine::allocate(&self.program, seed(id, 1))
-                    .expect("the kernel has memory for another machine");
+                    .expect("failed to allocate another machine");
                 let mut machine = Machine::initialize(&self.program, store, instance)?;
-                machine.save().expect("the kernel saves the memory");
+                machine.save().expect("failed to save node memory");
                 machine
             }
         };
 
-        // The clock continues from the crash, and each restart gets other random numbers.
+        // The clock continues from the crash, and every restart uses a different seed.
         let Crashes { count, time } = slot.crashes;
         machine.prepare_restart(time, seed(id, count));
 
@@ -212,7 +213,7 @@ impl Machines {
         Ok((machine, result))
     }
 
-    /// Returns the machine that a node had at a snapshot, in the state of the snapshot.
+    /// Returns the machine that a node was running at a snapshot, restored to that snapshot.
     pub(crate) fn restore(&self, id: NodeId, saved: &SavedMachine) -> Running {
         let slot = &mut self.slots.borrow_mut()[id.index()];
         let (running, snapshot) = match saved {
@@ -227,11 +228,11 @@ impl Machines {
         let machine = running.machine().expect("the program has started");
         machine
             .restore_snapshot(snapshot)
-            .expect("the kernel restores the memory");
+            .expect("failed to restore node memory");
         running
     }
 
-    /// Returns the crashes of each node.
+    /// Returns each node's crash history.
     pub(crate) fn crashes(&self) -> Vec<Crashes> {
         self.slots
             .borrow()
@@ -240,14 +241,14 @@ impl Machines {
             .collect()
     }
 
-    /// Replaces the crashes of each node.
+    /// Replaces each node's crash history.
     pub(crate) fn set_crashes(&self, crashes: &[Crashes]) {
         for (slot, crashes) in self.slots.borrow_mut().iter_mut().zip(crashes) {
             slot.crashes = *crashes;
         }
     }
 
-    /// Keeps the machine of a node that crashed, for the next start.
+    /// Keeps a crashed node's machine for the next start.
     pub(crate) fn keep(&self, id: NodeId, running: Running) {
         let slot = &mut self.slots.borrow_mut()[id.index()];
         slot.crashes.count += 1;
@@ -266,12 +267,12 @@ impl Machines {
     }
 }
 
-/// Returns the seed for the random numbers of a node after some crashes.
+/// Returns a node's random seed after the given number of crashes.
 fn seed(id: NodeId, crashes: u64) -> u64 {
     u64::from(id.0) << 32 | crashes
 }
 
-/// The machine of a running node.
+/// A running node's machine.
 pub(crate) enum Running {
     First(Started),
     Restarted(Machine),
@@ -296,7 +297,7 @@ impl Running {
             Running::Restarted(machine) => machine.snapshot().map(SavedMachine::Restarted),
             Running::Nothing => Ok(SavedMachine::Nothing),
         };
-        saved.expect("the kernel lists the written pages")
+        saved.expect("failed to list dirty pages")
     }
 }
 

@@ -1,8 +1,8 @@
-//! The memory of a node, which can return to an earlier state quickly.
+//! Node memory that can be rolled back quickly.
 //!
-//! The memories of all nodes begin as a file that is mapped copy-on-write, and each node has some
-//! pages of its own. To return to the image of a memory, only pages that were written are copied.
-//! The kernel knows these pages: they belong to this process and no longer to the file.
+//! Every node's memory starts as a copy-on-write mapping of a shared file, plus a few private
+//! pages. Restoring an image copies only the dirty pages. The kernel can list these, because they
+//! are no longer file-backed.
 
 use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -14,27 +14,27 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use wasmtime::{LinearMemory, MemoryCreator, MemoryType};
 
-/// The size of a page of the machine.
+/// The host's page size.
 const PAGE: usize = 4096;
 
-/// A page without contents.
+/// A zero-filled page.
 static EMPTY: [u8; PAGE] = [0; PAGE];
 
-/// The number of pages that an execution can add to a memory before they are returned to the
-/// system. Below it, copying pages takes less time.
+/// How many pages an execution may add before they are released to the kernel. Below this limit,
+/// copying them is faster.
 const MAX_ADDED_PAGES: usize = (64 << 20) / PAGE;
 
 /// The address space of a memory. WebAssembly can address 4 GiB.
 const RESERVED: usize = 4 << 30;
 
-/// A memory in reserved address space. It is never freed, because programs run until the process
-/// ends.
+/// A linear memory in reserved address space. It is never freed, because programs run until the
+/// process exits.
 #[derive(Debug)]
 pub(crate) struct Region {
     base: usize,
     state: Mutex<State>,
-    /// The first saved contents of a memory of this program. Most pages of all other images are the
-    /// same, so they share the caches of the processor.
+    /// The first memory contents saved for this program. Other images have most pages in common
+    /// with it, so they share CPU cache lines.
     common: Arc<OnceLock<Contents>>,
 }
 
@@ -42,16 +42,16 @@ pub(crate) struct Region {
 struct State {
     /// The size that the program sees, in bytes.
     size: usize,
-    /// The largest size since the image was mapped. All memory up to there is accessible.
+    /// The largest size since the image was mapped. All memory below it is accessible.
     reach: usize,
     /// The number of images so far.
     images: usize,
     /// The number of the mapped image, or 0.
     image: usize,
-    /// The numbers of the pages that belong to this memory alone.
+    /// The indices of the pages that are private to this memory.
     written: Vec<usize>,
-    /// The page faults of the process when the pages were last listed. Without new faults, the list
-    /// is complete.
+    /// The process's page fault count when the pages were last listed. The list is complete as long
+    /// as the count is unchanged.
     faults: i64,
 }
 
@@ -64,10 +64,10 @@ struct Contents {
     size: usize,
 }
 
-/// The contents of a memory at some time.
+/// A point-in-time copy of a memory.
 #[derive(Debug)]
 pub(crate) struct Image {
-    /// The number of the image. The first image of a memory has the number 1.
+    /// The image's sequence number within its memory, starting at 1.
     number: usize,
     size: usize,
     /// The pages that differ from the common contents.
@@ -81,7 +81,7 @@ impl Image {
         match self.own.get(page) {
             Some(Some(own)) => own,
             Some(None) if offset < common.size => &common.bytes()[offset..][..PAGE],
-            // The page comes after the end of the image or of the common contents.
+            // The page lies beyond the end of the image or the common contents.
             _ => &EMPTY,
         }
     }
@@ -92,7 +92,7 @@ impl Image {
 pub(crate) struct Changes {
     /// The size of the memory in bytes.
     size: usize,
-    /// The number and the contents of each page that differs.
+    /// The index and contents of each page that differs.
     pages: Vec<(usize, Box<[u8]>)>,
 }
 
@@ -106,7 +106,7 @@ impl Region {
             ));
         }
 
-        // SAFETY: a new mapping without access affects no other memory.
+        // SAFETY: a new `PROT_NONE` mapping affects no other memory.
         let base = unsafe { map(ptr::null_mut(), RESERVED + guard, libc::PROT_NONE, None, 0) }?;
         let region = Region {
             base,
@@ -143,7 +143,7 @@ impl Region {
         Ok(())
     }
 
-    /// Maps new contents between two offsets: those of a file, or zeros.
+    /// Maps a file, or zeros, between two offsets.
     fn map_part(&self, from: usize, to: usize, file: Option<&File>) -> Result<(), String> {
         if from >= to {
             return Ok(());
@@ -158,7 +158,7 @@ impl Region {
 
     /// Returns the first `size` bytes of the memory, which must be at least this large.
     fn bytes(&self, size: usize) -> &[u8] {
-        // SAFETY: the memory is accessible up to its size, and the program does not run.
+        // SAFETY: the memory is accessible up to its size, and the program is not running.
         unsafe { std::slice::from_raw_parts(ptr::with_exposed_provenance(self.base), size) }
     }
 
@@ -166,7 +166,7 @@ impl Region {
     ///
     /// # Errors
     ///
-    /// Returns a message if the system has no memory for them.
+    /// Fails if the host is out of memory.
     pub(crate) fn image(&self) -> Result<Image, String> {
         let mut state = self.lock();
         let memory = self.bytes(state.size);
@@ -178,7 +178,8 @@ impl Region {
             }
         };
 
-        // This memory can be larger than the common contents. The pages after them count as empty.
+        // This memory can be larger than the common contents. Pages beyond them are treated as
+        // zero.
         let common_pages = common
             .bytes()
             .chunks_exact(PAGE)
@@ -200,11 +201,11 @@ impl Region {
         })
     }
 
-    /// Returns to the contents of an image.
+    /// Restores the contents of an image.
     ///
     /// # Errors
     ///
-    /// Returns a message if the kernel refuses.
+    /// Fails if a system call fails.
     pub(crate) fn restore(&self, image: &Image) -> Result<(), String> {
         let mut state = self.lock();
         state.size = image.size;
@@ -237,11 +238,11 @@ impl Region {
         Ok(())
     }
 
-    /// Returns the changes since the memory was equal to an image.
+    /// Returns the changes relative to an image.
     ///
     /// # Errors
     ///
-    /// Returns a message if the kernel refuses.
+    /// Fails if a system call fails.
     pub(crate) fn changes(&self, image: &Image) -> Result<Changes, String> {
         let size = self.lock().size;
         let memory = self.bytes(size);
@@ -256,11 +257,11 @@ impl Region {
         Ok(Changes { size, pages })
     }
 
-    /// Repeats changes after the memory has returned to their image.
+    /// Reapplies changes after their base image has been restored.
     ///
     /// # Errors
     ///
-    /// Returns a message if the kernel refuses.
+    /// Fails if a system call fails.
     pub(crate) fn apply(&self, changes: &Changes) -> Result<(), String> {
         self.grow(changes.size)?;
         for (page, contents) in &changes.pages {
@@ -277,7 +278,7 @@ impl Region {
     /// The page must be accessible.
     unsafe fn write_page(&self, page: usize, contents: &[u8]) {
         let to = ptr::with_exposed_provenance_mut(self.base + page * PAGE);
-        // SAFETY: both pages are accessible and do not overlap, and the program does not run.
+        // SAFETY: both pages are accessible and do not overlap, and the program is not running.
         unsafe { ptr::copy_nonoverlapping(contents[..PAGE].as_ptr(), to, PAGE) };
     }
 
@@ -289,11 +290,11 @@ impl Region {
         hasher.finish()
     }
 
-    /// Lists the pages up to a size that no longer belong to the image.
+    /// Lists the dirty pages within the first `size` bytes.
     fn written(&self, size: usize) -> Result<Vec<usize>, String> {
-        /// The page is in memory, or the kernel moved it to the swap space.
+        /// The page is resident or swapped out.
         const USED: u64 = 1 << 63 | 1 << 62;
-        /// The page belongs to a file.
+        /// The page is file-backed.
         const OF_FILE: u64 = 1 << 61;
 
         // The file has a 64-bit entry for each page of the address space.
@@ -316,7 +317,7 @@ impl Region {
 
 impl Contents {
     fn new(memory: &[u8]) -> Result<Contents, String> {
-        // SAFETY: the name ends with a zero byte.
+        // SAFETY: the name is null-terminated.
         let descriptor = unsafe { libc::memfd_create(c"node".as_ptr(), libc::MFD_CLOEXEC) };
         if descriptor < 0 {
             return Err(failed("memfd_create"));
@@ -324,11 +325,11 @@ impl Contents {
         // SAFETY: the descriptor is new, so nothing else closes it.
         let file = unsafe { File::from_raw_fd(descriptor) };
 
-        let write = |error: std::io::Error| format!("cannot save the memory of a node: {error}");
+        let write = |error: std::io::Error| format!("cannot save a node's memory: {error}");
         let size = memory.len();
         file.set_len(size as u64).map_err(write)?;
         for (number, page) in memory.chunks_exact(PAGE).enumerate() {
-            // The file already consists of zeros, which take no memory until they are written.
+            // The file is sparse, so zero pages use no memory unless they are written.
             if page != EMPTY {
                 file.write_all_at(page, (number * PAGE) as u64)
                     .map_err(write)?;
@@ -402,23 +403,23 @@ fn failed(call: &str) -> String {
     format!("{call}: {}", std::io::Error::last_os_error())
 }
 
-/// Returns the number of page faults of this process.
+/// Returns this process's page fault count.
 fn faults() -> i64 {
     let mut usage = std::mem::MaybeUninit::<libc::rusage>::zeroed();
-    // SAFETY: the call writes to `usage`, for which zeros are valid, too.
+    // SAFETY: the call writes to `usage`, for which all zeros is a valid value.
     let usage = unsafe {
         libc::getrusage(libc::RUSAGE_SELF, usage.as_mut_ptr());
         usage.assume_init()
     };
-    // The kernel counts a fault as a major one if it had to try again.
+    // The kernel counts a retried fault as major.
     usage.ru_minflt + usage.ru_majflt
 }
 
-/// The view of wasmtime on a region.
+/// wasmtime's view of a region.
 struct Linear(Arc<Region>);
 
-// SAFETY: the region is always accessible up to `byte_size`, never moves, and has the requested
-// guard behind it.
+// SAFETY: the region is always accessible up to `byte_size`, never moves, and is followed by the
+// requested guard.
 unsafe impl LinearMemory for Linear {
     fn byte_size(&self) -> usize {
         self.0.lock().size
@@ -437,7 +438,7 @@ unsafe impl LinearMemory for Linear {
     }
 }
 
-/// Creates the memories of programs. It keeps the last one for the machine to which it belongs.
+/// Creates linear memories, and holds the latest one until its machine claims it.
 #[derive(Debug, Default)]
 pub(crate) struct Memories {
     last: Mutex<Option<Arc<Region>>>,
@@ -445,7 +446,7 @@ pub(crate) struct Memories {
 }
 
 impl Memories {
-    /// Returns the memory that was created last.
+    /// Returns the most recently created memory.
     pub(crate) fn take(&self) -> Option<Arc<Region>> {
         self.last
             .lock()
@@ -485,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    fn a_memory_returns_to_its_image() {
+    fn memory_is_restored_from_its_image() {
         let region = Region::new(4 * PAGE, PAGE, Arc::default()).unwrap();
         write(&region, 5000, 7);
         let image = region.image().unwrap();
@@ -500,7 +501,7 @@ mod tests {
             }
         }
 
-        // An execution that needs much memory does not slow down others.
+        // A memory-hungry execution does not slow down later ones.
         region.grow((5 + MAX_ADDED_PAGES) * PAGE).unwrap();
         for page in 0..5 + MAX_ADDED_PAGES {
             write(&region, page * PAGE, 1);

@@ -1,28 +1,28 @@
-//! Changes the WebAssembly module of a Go program before it is compiled.
+//! Transforms a Go program's WebAssembly module before it is compiled.
 
 use crate::jumps;
 
-/// The version of the changes. Increase it with each change, because compiled modules are stored.
+/// The version of the transformation. Bump it on every change, because compiled modules are cached.
 pub(crate) const VERSION: u8 = 1;
 
-/// The number of the section with exports.
+/// The export section's ID.
 const EXPORTS: u8 = 7;
 
-/// The number of the section with global variables.
+/// The global section's ID.
 const GLOBALS: u8 = 6;
 
-/// The number of the section with the code of functions.
+/// The code section's ID.
 const CODE: u8 = 10;
 
-/// The kind of an export that is a global variable.
+/// The export kind for a global.
 const EXPORT_GLOBAL: u8 = 3;
 
-/// Returns a faster module that also exports its global variables, as `global0`, `global1` and so
-/// on. Go keeps the registers of its machine there.
+/// Returns a faster module that also exports its globals, which hold Go's virtual registers, as
+/// `global0`, `global1` and so on.
 ///
 /// # Errors
 ///
-/// Returns a message if this is not a WebAssembly module.
+/// Fails if the input is not a WebAssembly module.
 pub(crate) fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
     let invalid = || "the program is not a WebAssembly module".to_owned();
     // The header has four magic bytes and a 32-bit version.
@@ -33,7 +33,7 @@ pub(crate) fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
 
     let mut out = head.to_vec();
     let mut globals = 0;
-    // A section consists of its number, its length and its contents.
+    // A section consists of an ID, a length and the contents.
     while let Some((id, rest)) = left.split_first() {
         let (length, rest) = read(rest).ok_or_else(invalid)?;
         let (section, rest) = rest.split_at_checked(length).ok_or_else(invalid)?;
@@ -58,7 +58,7 @@ pub(crate) fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
     Ok(out)
 }
 
-/// Returns the section of exports with one more export for each global variable.
+/// Returns the export section with an added export for each global.
 fn with_exports(section: &[u8], globals: usize) -> Option<Vec<u8>> {
     let (exports, rest) = read(section)?;
     let mut out = Vec::new();
@@ -75,7 +75,7 @@ fn with_exports(section: &[u8], globals: usize) -> Option<Vec<u8>> {
     Some(out)
 }
 
-/// Reads a number in LEB128. Returns the number and the remaining bytes.
+/// Reads a LEB128 integer. Returns it with the remaining bytes.
 pub(crate) fn read(bytes: &[u8]) -> Option<(usize, &[u8])> {
     let mut value = 0;
     let mut shift = 0;
@@ -92,7 +92,7 @@ pub(crate) fn read(bytes: &[u8]) -> Option<(usize, &[u8])> {
     }
 }
 
-/// Writes a number in LEB128.
+/// Writes a LEB128 integer.
 pub(crate) fn write(out: &mut Vec<u8>, mut value: usize) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn other_files_are_refused() {
+    fn non_wasm_files_are_rejected() {
         for bytes in [&b""[..], b"\x7fELF\0\0\0\0\0\0", b"\0asm\x01\0\0\0\x06\x7f"] {
             assert_eq!(
                 prepare(bytes).unwrap_err(),

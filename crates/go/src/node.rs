@@ -46,12 +46,12 @@ pub(crate) struct GoNode {
     calls: usize,
     /// The events to report after the next sync.
     unsynced_events: Vec<Event>,
-    /// The reason for which the program ended.
+    /// Why the program terminated.
     ended: Option<String>,
 }
 
-/// Returns the message if a program has ended with a panic that the Go package `modelfuzz` raises
-/// for a mistake in the adapter.
+/// Extracts the message from a panic that the `modelfuzz` Go package raised to report an adapter
+/// error.
 pub(crate) fn find_mistake(ended: &str) -> Option<String> {
     let message = ended.lines().next()?.strip_prefix("panic: modelfuzz: ")?;
     message
@@ -60,7 +60,7 @@ pub(crate) fn find_mistake(ended: &str) -> Option<String> {
 }
 
 impl GoNode {
-    /// Returns the mistake in the adapter that has ended the program, if there is one.
+    /// Returns the adapter error that terminated the program, if any.
     pub(crate) fn mistake(&self) -> Option<String> {
         find_mistake(self.ended.as_deref()?)
     }
@@ -99,10 +99,10 @@ impl GoNode {
 
     /// Processes the result of a call.
     ///
-    /// To the program, its writes are synced one after the other. So a crash can happen between two
-    /// of them, and everything after a write is visible only if the write is durable. The first
-    /// writes of a call are synced immediately. Their number changes with each call, and the last
-    /// write always waits.
+    /// From the program's point of view, writes are synced one at a time. A crash can therefore
+    /// fall between two writes, and whatever follows a write becomes visible only once that write
+    /// is durable. A call's first few writes are synced immediately; how many varies from call to
+    /// call, and the last write is always left pending.
     fn process(
         &mut self,
         result: Result<u32, String>,
@@ -219,7 +219,7 @@ impl Node for GoNode {
         }
     }
 
-    /// If the writes reached the disk, everything after them happened, too.
+    /// If the writes reached the disk, the effects that followed them also happened.
     fn crash(mut self, unsynced: Unsynced, cx: &mut Context<'_, GoNode>) {
         if unsynced == Unsynced::Kept {
             self.synced(cx);

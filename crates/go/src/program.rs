@@ -1,4 +1,4 @@
-//! A Go program, compiled for this machine.
+//! A Go program compiled to native code.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
@@ -16,7 +16,7 @@ use crate::memory::Memories;
 use crate::world::{self, World};
 use crate::{cache, machines, module};
 
-/// The maximum size of the stack of a program. Goroutines have their own stacks on the heap.
+/// A program's maximum stack size. Goroutines have their own stacks on the heap.
 const MAX_STACK: usize = 1 << 20;
 
 /// A Go program that was built with `GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared`.
@@ -30,18 +30,19 @@ pub struct Program {
 }
 
 impl Program {
-    /// Compiles a WebAssembly module. This takes up to a minute, so the result is stored in the
-    /// folder `cache` for the next time. If the folder does not exist, nothing is stored.
+    /// Compiles a WebAssembly module. This takes up to a minute, so the result is cached in the
+    /// `cache` directory if that exists.
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if this is not a module that Go built.
+    /// Returns a user-facing message if `wasm` is not a module built by Go.
     ///
     /// # Safety
     ///
-    /// The files `*.compiled` in `cache` contain machine code, which runs without checks. Files of
-    /// other users are ignored. The files of this user must come from this function, and not from
-    /// an archive of a stranger, for example. Cargo's `OUT_DIR` is a good folder.
+    /// The `*.compiled` files in `cache` contain machine code that runs unchecked. Files owned by
+    /// other users are ignored. The current user's files must have been written by this function
+    /// and not, for example, extracted from an untrusted archive. Cargo's `OUT_DIR` is a good
+    /// choice.
     pub unsafe fn load(wasm: &[u8], cache: &Path) -> Result<Program, TargetError> {
         let memories = Arc::new(Memories::default());
         let engine = create_engine(Arc::clone(&memories)).map_err(describe)?;
@@ -71,12 +72,12 @@ impl ForeignCode for Program {
     /// The nodes receive their messages in order.
     const UNUSED: &[ChoiceKind] = &[ChoiceKind::Duplicate, ChoiceKind::Reorder];
 
-    /// Runs the `init` functions of the program, and returns what they pass to `modelfuzz.Declare`.
+    /// Runs the program's `init` functions and returns what they pass to `modelfuzz.Declare`.
     fn declaration(&self) -> Result<Declaration, TargetError> {
         Machine::new(self, 0)?.declaration()
     }
 
-    /// Passes all options of the target to each node.
+    /// Passes all target options to every node.
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         machines::cluster(self, options.nodes, &options.extra)
     }
@@ -115,10 +116,10 @@ unsafe fn compile(engine: &Engine, wasm: &[u8], folder: &Path) -> Result<Module,
     (module::VERSION, wasm).hash(&mut hasher);
     let entry = folder.join(format!("{:016x}.compiled", hasher.finish()));
 
-    // Parallel jobs wait here for the first job. Errors of the cache only cost time.
+    // Parallel jobs wait here for the first one. A cache error only costs time.
     let _lock = cache::lock(&entry);
     if let Ok(bytes) = cache::read(&entry) {
-        // SAFETY: the bytes come from `serialize`. wasmtime refuses other versions and settings.
+        // SAFETY: the bytes come from `serialize`. wasmtime rejects other versions and settings.
         if let Ok(module) = unsafe { Module::deserialize(engine, bytes) } {
             return Ok(module);
         }
@@ -130,5 +131,5 @@ unsafe fn compile(engine: &Engine, wasm: &[u8], folder: &Path) -> Result<Module,
 }
 
 fn describe(error: wasmtime::Error) -> String {
-    format!("the Go program cannot be loaded: {error:#}")
+    format!("cannot load the Go program: {error:#}")
 }

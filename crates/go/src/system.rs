@@ -12,15 +12,15 @@ use modelfuzz_core::{CheckError, TargetError};
 use crate::machines::{Crashes, Machines};
 use crate::node::GoNode;
 
-/// The minimum number of choices with an effect before a snapshot. Repeating fewer choices costs
-/// about as much as saving the memory.
+/// The minimum number of effective choices before a snapshot is taken. Replaying fewer costs about
+/// as much as saving the memory.
 const MIN_CHOICES: usize = 5;
 
 /// A cluster of Go programs, with its snapshot.
 pub(crate) struct GoSystem {
     cluster: Cluster<GoNode>,
     machines: Rc<Machines>,
-    /// The number of choices with an effect since the last reset.
+    /// The number of effective choices since the last reset.
     choices: usize,
     saved: Option<Saved>,
 }

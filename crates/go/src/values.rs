@@ -1,4 +1,4 @@
-//! Decodes the events of Go programs. `sdk/go/value.go` encodes them.
+//! Decodes the events that `sdk/go/value.go` encodes.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use modelfuzz_core::trace::{Event, Text, Value};
 /// The maximum depth of nested values. Values in specs have only a few levels.
 const MAX_DEPTH: usize = 64;
 
-/// The maximum number of strings that are kept.
+/// The maximum number of interned strings.
 const MAX_NAMES: usize = 10_000;
 
 // The first byte of an encoded value.
@@ -25,8 +25,8 @@ const TAG_SET: u8 = 7;
 const TAG_RECORD: u8 = 8;
 
 thread_local! {
-    /// The names and strings so far, by their hashes. They are never freed, because comparing names
-    /// by their address is fast.
+    /// Interned names and strings, keyed by hash. They are never freed, so that names can be
+    /// compared quickly by address.
     static NAMES: RefCell<BTreeMap<u64, &'static str>> = const { RefCell::new(BTreeMap::new()) };
 }
 
@@ -56,7 +56,7 @@ pub(crate) fn value(bytes: &[u8]) -> Option<Value> {
     }
 }
 
-/// Returns the FNV-1a hash of a text.
+/// Returns the FNV-1a hash of a string.
 fn hash(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)
@@ -72,7 +72,7 @@ impl Input<'_> {
         Some(*byte)
     }
 
-    /// Reads a number in LEB128: seven bits in each byte, the lowest bits first.
+    /// Reads a LEB128 integer: seven bits per byte, least significant first.
     fn number(&mut self) -> Option<u64> {
         let mut value = 0;
         let mut shift = 0;
@@ -87,13 +87,13 @@ impl Input<'_> {
     }
 
     fn length(&mut self) -> Option<usize> {
-        // Each item has at least one byte.
+        // Every item occupies at least one byte.
         usize::try_from(self.number()?)
             .ok()
             .filter(|length| *length <= self.0.len())
     }
 
-    /// Reads a text. Equal texts share one string in `NAMES`, if possible.
+    /// Reads a string, interning it in `NAMES` if possible.
     fn text(&mut self) -> Option<Text> {
         let length = self.length()?;
         let (bytes, rest) = self.0.split_at_checked(length)?;
@@ -107,7 +107,7 @@ impl Input<'_> {
             }
 
             let name = lossless_text(bytes);
-            // Another text has the same hash, or the map is full.
+            // The hash collides with another string's, or the map is full.
             if known.is_some() || names.len() >= MAX_NAMES {
                 return Text::Owned(name);
             }
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_values_are_refused() {
+    fn invalid_values_are_rejected() {
         let nested = [&[6, 1].repeat(70)[..], &[0]].concat();
         for bytes in [
             &b""[..],

@@ -1,4 +1,4 @@
-//! The functions that a program can call: those of modelfuzz, and the part of WASI that Go needs.
+//! The host functions that a program can call: modelfuzz's own, and the WASI subset that Go needs.
 
 use std::ops::Range;
 
@@ -8,7 +8,7 @@ use wasmtime::{Error, Linker, Memory, Module, Result, Val};
 
 use crate::values;
 
-/// Something that a node did.
+/// A side effect of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Record {
     /// The node reported an event.
@@ -23,55 +23,55 @@ pub(crate) enum Record {
     Write(Vec<u8>),
 }
 
-/// Everything around a program.
+/// A program's host environment.
 #[derive(Debug, Default)]
 pub(crate) struct World {
-    /// The memory of the program.
+    /// The program's memory.
     pub memory: Option<Memory>,
-    /// The time since the start of the machine in nanoseconds.
+    /// Nanoseconds since the machine started.
     pub now: u64,
     /// The state of the random number generator.
     pub random: u64,
-    /// The things that the node did since the last call.
+    /// The node's side effects since the last call.
     pub records: Vec<Record>,
-    /// The latest output of the program since the last call, without that of a panic.
+    /// The tail of the program's output since the last call, excluding panic output.
     pub output: Vec<u8>,
-    /// The beginning of the output of a panic.
+    /// The start of the panic output.
     pub panic: Vec<u8>,
-    /// The number of times that the program read the clock since it last waited.
+    /// The number of clock reads since the program last blocked.
     pub clock_reads: u32,
 }
 
-/// The date at which machines start, in nanoseconds since 1970.
+/// A machine's initial wall-clock time, in nanoseconds since the Unix epoch.
 const START: u64 = 1_700_000_000_000_000_000;
 
-/// The precision of timers in nanoseconds, as in Linux. Programs that wait for a few nanoseconds
-/// again and again would need millions of calls to let time pass.
+/// Timer slack in nanoseconds, as on Linux. Without it, a program that repeatedly sleeps for a few
+/// nanoseconds would need millions of calls to advance the clock.
 const TIMER_SLACK: u64 = 50_000;
 
-/// The number of times that a program can read the clock before time passes without a wait. Some
-/// programs read the clock in a loop until it advances.
+/// How many times a program can read the clock before time advances on its own. Some programs
+/// busy-wait on the clock.
 const MAX_CLOCK_READS: u32 = 100_000;
 
-/// The maximum number of bytes of a log or a panic that an error contains.
+/// The maximum number of bytes of log or panic output to include in an error.
 const MAX_OUTPUT: usize = 8 << 10;
 
-/// The name of the program, which is its only argument. Many programs read it when they start.
+/// The program name, which is the only argument. Many programs read it at startup.
 const NAME: &[u8] = b"node\0";
 
-/// The error number of WASI for a descriptor that is not open.
+/// WASI's `EBADF`.
 const BAD_DESCRIPTOR: i32 = 8;
 
-/// The error number of WASI for functions that do not exist here.
+/// WASI's `ENOTSUP`, returned by unimplemented functions.
 const NOT_SUPPORTED: i32 = 58;
 
-/// The module of the functions of WASI.
+/// The WASI import module.
 const WASI: &str = "wasi_snapshot_preview1";
 
 /// The program that calls a function.
 type Caller<'a> = wasmtime::Caller<'a, World>;
 
-/// Returns the memory of the program and the world, so that a call can change both.
+/// Borrows the program's memory and the world together, so that a host function can modify both.
 fn parts<'a>(caller: &'a mut Caller<'_>) -> Result<(&'a mut [u8], &'a mut World)> {
     let memory = caller
         .data()
@@ -80,25 +80,25 @@ fn parts<'a>(caller: &'a mut Caller<'_>) -> Result<(&'a mut [u8], &'a mut World)
     Ok(memory.data_and_store_mut(caller))
 }
 
-/// Returns `length` bytes at an address of the program. Fails if they are outside of its memory.
+/// Returns `length` bytes at a guest address. Fails if they are out of bounds.
 fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]> {
     let bytes = memory
         .get_mut(at as usize..)
         .and_then(|rest| rest.get_mut(..length as usize));
     bytes.ok_or_else(|| {
         Error::msg(format!(
-            "the program passes {length} bytes at the invalid address {at}"
+            "the program passed {length} bytes at invalid address {at}"
         ))
     })
 }
 
-/// Reads a 32-bit number at an address of the program.
+/// Reads a 32-bit integer at a guest address.
 fn word(memory: &mut [u8], at: u32) -> Result<u32> {
     let bytes = slice(memory, at, 4)?;
     Ok(u32::from_le_bytes(bytes.try_into()?))
 }
 
-/// Writes bytes to an address of the program.
+/// Writes bytes to a guest address.
 fn put(memory: &mut [u8], at: u32, bytes: &[u8]) -> Result<()> {
     slice(memory, at, u32::try_from(bytes.len())?)?.copy_from_slice(bytes);
     Ok(())
@@ -110,7 +110,7 @@ fn put_length(memory: &mut [u8], at: u32, length: usize) -> Result<()> {
 
 /// Defines all functions that a program imports.
 pub(crate) fn define(linker: &mut Linker<World>, module: &Module) -> Result<()> {
-    // Each function of WASI fails, unless a later definition replaces it.
+    // Every WASI function fails unless a later definition overrides it.
     linker.allow_shadowing(true);
     for import in module.imports() {
         if import.module() == WASI
@@ -138,7 +138,8 @@ pub(crate) fn define(linker: &mut Linker<World>, module: &Module) -> Result<()> 
     linker.func_wrap(WASI, "poll_oneoff", poll_oneoff)?;
     linker.func_wrap(WASI, "fd_write", fd_write)?;
 
-    // Go asks for open folders until it gets this error. So a program has no files.
+    // Go enumerates preopened directories until it sees this error, so a program has no file
+    // access.
     linker.func_wrap(WASI, "fd_prestat_get", |_: u32, _: u32| BAD_DESCRIPTOR)?;
     Ok(())
 }
@@ -152,7 +153,7 @@ fn send_message(
     content_length: u32,
 ) -> Result<()> {
     let Ok(to) = u8::try_from(to).map(NodeId) else {
-        return Err(Error::msg(format!("the program sends to the node {to}")));
+        return Err(Error::msg(format!("the program sent to invalid node {to}")));
     };
 
     let (memory, world) = parts(&mut caller)?;
@@ -165,7 +166,7 @@ fn send_message(
 fn report_event(mut caller: Caller<'_>, at: u32, length: u32) -> Result<()> {
     let (memory, world) = parts(&mut caller)?;
     let Some(event) = values::event(slice(memory, at, length)?) else {
-        return Err(Error::msg("the program reports an invalid event"));
+        return Err(Error::msg("the program reported an invalid event"));
     };
 
     world.records.push(Record::Event(event));
@@ -200,7 +201,7 @@ fn environ_sizes_get(mut caller: Caller<'_>, count_to: u32, size_to: u32) -> Res
     Ok(0)
 }
 
-/// Prints the buffers of a list. A program can write only to its standard output and error.
+/// Prints a list of buffers. A program can write only to standard output and standard error.
 fn fd_write(
     mut caller: Caller<'_>,
     _fd: u32,
@@ -210,7 +211,7 @@ fn fd_write(
 ) -> Result<i32> {
     let (memory, world) = parts(&mut caller)?;
 
-    // Each entry of the list has the address and the length of a buffer.
+    // Each entry holds a buffer's address and length.
     let mut text = Vec::new();
     for entry in (list..).step_by(8).take(count as usize) {
         let at = word(memory, entry)?;
@@ -228,10 +229,11 @@ fn proc_exit(caller: Caller<'_>, code: u32) -> Result<()> {
     let output = caller.data().output();
     let last = output.lines().last().unwrap_or("no output");
 
-    // `log.Fatal` puts the time before the text, but equal failures need equal texts.
+    // Strip the timestamp that `log.Fatal` prepends, so that identical failures have identical
+    // messages.
     let last = last.trim_start_matches(|c: char| c.is_ascii_digit() || "/:. ".contains(c));
     Err(Error::msg(format!(
-        "the program ended with exit code {code}: {last}"
+        "the program exited with code {code}: {last}"
     )))
 }
 
@@ -246,7 +248,7 @@ fn clock_time_get(
     let (memory, world) = parts(&mut caller)?;
     world.clock_reads = world.clock_reads.saturating_add(1);
 
-    // The program seems to read the clock in a loop until the time changes.
+    // The program appears to be busy-waiting on the clock.
     if world.clock_reads > MAX_CLOCK_READS {
         world.now += TIMER_SLACK;
     }
@@ -268,7 +270,7 @@ fn random_get(mut caller: Caller<'_>, at: u32, length: u32) -> Result<i32> {
     Ok(0)
 }
 
-/// Moves the clock to the next timer. Go calls this function only if all goroutines wait.
+/// Advances the clock to the next timer. Go calls this only when all goroutines are blocked.
 fn poll_oneoff(
     mut caller: Caller<'_>,
     subscriptions: u32,
@@ -276,7 +278,7 @@ fn poll_oneoff(
     count: u32,
     count_to: u32,
 ) -> Result<i32> {
-    // The layout of a subscription in WASI.
+    // The layout of a WASI subscription.
     const SIZE: u32 = 48;
     const USER_DATA: Range<usize> = 0..8;
     const KIND: usize = 8;
@@ -287,7 +289,7 @@ fn poll_oneoff(
     let bytes = slice(memory, subscriptions, count.saturating_mul(SIZE))?;
     let mut subscriptions = bytes.chunks_exact(SIZE as usize);
     let Some(timer) = subscriptions.find(|subscription| subscription[KIND] == KIND_CLOCK) else {
-        return Err(Error::msg("all goroutines wait forever"));
+        return Err(Error::msg("all goroutines are blocked forever"));
     };
 
     let timeout = u64::from_le_bytes(timer[TIMEOUT].try_into()?);
@@ -319,8 +321,7 @@ impl World {
         self.clock_reads = 0;
     }
 
-    /// Keeps the output of the program, which is part of errors: the end of its log, and the
-    /// beginning of a panic.
+    /// Captures program output for error messages: the tail of the log and the start of a panic.
     fn print(&mut self, text: &[u8]) {
         // Go starts a new write with these words. All output after them belongs to the panic.
         if !self.panic.is_empty()
@@ -340,8 +341,7 @@ impl World {
         }
     }
 
-    /// Explains why the program ended. The first line contains the cause, and the output of the
-    /// program follows.
+    /// Explains why the program terminated: the reason on the first line, followed by its output.
     pub(crate) fn explain(&self, error: &Error) -> String {
         let log = self.output();
         let panic = String::from_utf8_lossy(&self.panic);
@@ -358,7 +358,7 @@ impl World {
         }
     }
 
-    /// Returns the log of the program during the call.
+    /// Returns what the program logged during the call.
     fn output(&self) -> String {
         String::from_utf8_lossy(&self.output).trim_end().to_owned()
     }
@@ -375,13 +375,13 @@ mod tests {
             for text in output {
                 world.print(text.as_bytes());
             }
-            world.explain(&Error::msg("all goroutines wait forever"))
+            world.explain(&Error::msg("all goroutines are blocked forever"))
         };
 
-        assert_eq!(explain(&[]), "all goroutines wait forever");
+        assert_eq!(explain(&[]), "all goroutines are blocked forever");
         assert_eq!(
             explain(&["12:01 start\n"]),
-            "all goroutines wait forever\noutput before:\n12:01 start"
+            "all goroutines are blocked forever\noutput before:\n12:01 start"
         );
         let panic = ["panic: ", "a\n", "\ngoroutine 1\n"];
         assert_eq!(explain(&panic), "panic: a\n\ngoroutine 1");

@@ -1,4 +1,4 @@
-//! Compares the build script of the included targets with the script that `modelfuzz new` writes.
+//! Compares the bundled targets' build script with the one that `modelfuzz new` generates.
 
 #[test]
 fn all_targets_build_their_go_program_in_the_same_way() {

@@ -1,4 +1,5 @@
-//! Tests with the Go program in the folder `program`. They are skipped if Go is not installed.
+//! Tests that run the Go program in the `program` directory. They are skipped if Go is not
+//! installed.
 
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
@@ -35,7 +36,7 @@ fn build(folder: &Path) -> Option<Vec<u8>> {
     Some(fs::read(file).unwrap())
 }
 
-/// Starts two nodes with a behaviour of the program. Returns `None` if Go is not installed.
+/// Starts two nodes with the named test behaviour. Returns `None` if Go is not installed.
 fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
     static WASM: OnceLock<Option<Vec<u8>>> = OnceLock::new();
 
@@ -45,7 +46,7 @@ fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
         return None;
     };
 
-    // SAFETY: only the tests write to this folder.
+    // SAFETY: only the tests write to this directory.
     let program = unsafe { Program::load(wasm, folder) }.unwrap();
     OPERATIONS.get_or_init(|| program.declaration().unwrap().operations());
 
@@ -81,7 +82,7 @@ fn a_node_cannot_send_to_itself() {
 }
 
 #[test]
-fn a_panic_is_a_failure_of_each_execution() {
+fn a_panic_fails_every_execution() {
     let Some(system) = cluster("panics") else {
         return;
     };
@@ -100,7 +101,7 @@ fn a_panic_is_a_failure_of_each_execution() {
 }
 
 #[test]
-fn each_outcome_of_an_assertion_is_reported_once() {
+fn each_assertion_outcome_is_reported_once() {
     let Some(system) = cluster("asserts") else {
         return;
     };
@@ -139,7 +140,7 @@ fn a_program_has_no_files() {
 }
 
 #[test]
-fn a_snapshot_keeps_the_size_of_its_memory() {
+fn a_snapshot_preserves_the_memory_size() {
     let Some(system) = cluster("grows") else {
         return;
     };
@@ -189,7 +190,7 @@ fn a_program_receives_calls_and_reports_their_outcomes() {
 }
 
 #[test]
-fn mistakes_in_the_adapter_are_errors_of_the_setup() {
+fn adapter_mistakes_are_setup_errors() {
     let Some(system) = cluster("lacks Handle") else {
         return;
     };

@@ -1,7 +1,7 @@
-//! Converts the values of the protocol to bytes and back.
+//! The protocol's wire format.
 //!
-//! Integers are little-endian, a list starts with its length, and a variant starts with its number.
-//! The controller and the loader are always built together, so the format has no version.
+//! Integers are little-endian, lists are length-prefixed, and enum variants start with a tag. The
+//! format is unversioned because the controller and the loader are always built together.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -15,17 +15,17 @@ pub trait Encode: Sized {
     /// Appends the value to `output`.
     fn encode(&self, output: &mut Vec<u8>);
 
-    /// Removes a value from the start of `input`. Returns `None` if the bytes are invalid.
+    /// Consumes a value from the front of `input`. Returns `None` if the bytes are invalid.
     fn decode(input: &mut &[u8]) -> Option<Self>;
 
-    /// Appends several values. Bytes replace this method by a single copy.
+    /// Appends several values. `u8` overrides this with a single copy.
     fn encode_all(values: &[Self], output: &mut Vec<u8>) {
         for value in values {
             value.encode(output);
         }
     }
 
-    /// Removes `count` values from the start of `input`.
+    /// Consumes `count` values from the front of `input`.
     fn decode_all(count: usize, input: &mut &[u8]) -> Option<Vec<Self>> {
         (0..count).map(|_| Self::decode(input)).collect()
     }
@@ -206,7 +206,7 @@ impl<K: Encode + Ord, V: Encode> Encode for BTreeMap<K, V> {
     }
 }
 
-/// An IPv4 address is written as the IPv6 address that maps it.
+/// An IPv4 address is encoded as an IPv4-mapped IPv6 address.
 impl Encode for SocketAddr {
     fn encode(&self, output: &mut Vec<u8>) {
         let address = match self.ip() {

@@ -1,74 +1,77 @@
-//! The description of a process of a server, from which the controller makes stacks and core files.
+//! A description of a server process, from which the controller builds stack traces and core dumps.
 
-#![allow(missing_docs, reason = "the text of each variant explains its fields")]
+#![allow(
+    missing_docs,
+    reason = "each variant's documentation covers its fields"
+)]
 
 use alloc::vec::Vec;
 
 use crate::disk::InodeId;
 use crate::encoding::{encode_enum, encode_struct};
 
-/// The general registers and the flags, in the order of `gregs` in `ucontext_t`.
+/// The general-purpose registers and flags, ordered like `gregs` in `ucontext_t`.
 pub type Registers = [u64; 18];
 
-/// A process without the content of its memory.
+/// A process, excluding its memory contents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Image {
-    /// The simulated id of the process.
+    /// The simulated process ID.
     pub pid: u32,
-    /// The path of the program, as the server sees it.
+    /// The executable's path, as the server sees it.
     pub program: Vec<u8>,
-    /// The arguments, each with a zero at its end.
+    /// The arguments, each null-terminated.
     pub command_line: Vec<u8>,
-    /// The kinds and values of the auxiliary vector, in turn.
+    /// The auxiliary vector, as alternating types and values.
     pub auxiliary_vector: Vec<u64>,
-    /// The `siginfo_t` of the signal that has arrived last.
+    /// The `siginfo_t` of the most recently delivered signal.
     pub last_signal: Vec<u8>,
-    /// The threads. The thread that has run last comes first.
+    /// The threads, starting with the one that ran last.
     pub threads: Vec<Thread>,
-    /// The mappings, in the order of their addresses.
+    /// The mappings, in address order.
     pub mappings: Vec<Mapping>,
 }
 
-/// The registers of a thread.
+/// A thread's registers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Thread {
-    /// The simulated id.
+    /// The simulated thread ID.
     pub id: u32,
     pub registers: Registers,
-    /// The base of the segment `fs`.
+    /// The `fs` segment base.
     pub thread_pointer: u64,
-    /// The registers of x87 and SSE, as `fxsave` writes them.
+    /// The x87 and SSE registers, in `fxsave` format.
     pub float_registers: Vec<u8>,
 }
 
-/// Pages with the same properties.
+/// A contiguous range of pages with the same attributes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mapping {
     pub start: u64,
     pub end: u64,
     /// The end of the pages that can be read. A mapping can be much longer than its file.
     pub readable_end: u64,
-    /// The rights, as for `mmap`.
+    /// The `PROT_*` flags, as for `mmap`.
     pub protection: u32,
     pub file: Option<File>,
-    /// The position of the first byte in the file.
+    /// The file offset of the first byte.
     pub offset: u64,
 }
 
 /// A mapped file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct File {
-    /// The path that the server sees. It is empty if the server has removed the file.
+    /// The path as the server sees it, or empty if the file has been unlinked.
     pub path: Vec<u8>,
     pub origin: Origin,
 }
 
-/// The place of the content of a [`File`].
+/// Where a [`File`]'s contents are stored.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Origin {
-    /// The real file with this real path.
+    /// A file on the host, identified by its host path.
     Real { path: Vec<u8> },
-    /// A file on the disk of the node.
+    /// A file on the node's disk.
     Disk { inode: InodeId },
 }
 

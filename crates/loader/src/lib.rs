@@ -1,10 +1,10 @@
-//! The loader starts a server in its own process, and carries out all system calls of the server.
+//! The loader runs a server inside its own process and emulates all of the server's system calls.
 //!
-//! The crate is compiled twice. As a library, it gives the controller in `modelfuzz-server` the
-//! [`protocol`], the model of a [`disk`], and the bytes of the `PROGRAM`. As this program, it runs
-//! without the standard library. The file README.md describes the design.
+//! The crate is compiled twice. As a library, it provides the controller in `modelfuzz-server` with
+//! the [`protocol`], the [`disk`] model and the embedded `PROGRAM`. As that executable, it runs
+//! without the standard library. See README.md for the design.
 //!
-//! The crate needs x86_64 Linux. It is empty on all other systems and processors.
+//! The crate requires x86_64 Linux and is empty on all other platforms.
 
 #![cfg_attr(not(test), no_std)]
 #![cfg_attr(program, no_main)]
@@ -19,11 +19,11 @@ pub mod image;
 pub mod protocol;
 mod random;
 
-// Only the program needs the other modules. Tests and lints see them, too.
+// Only the executable needs the remaining modules, but tests and lints also compile them.
 #[cfg(any(program, test, clippy))]
 #[cfg_attr(not(program), allow(dead_code))]
 mod simulation;
 
-/// The loader as an executable file.
+/// The loader executable.
 #[cfg(not(program))]
 pub const PROGRAM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/loader"));

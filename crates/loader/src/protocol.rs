@@ -1,12 +1,15 @@
 //! The messages between the controller and the loader.
 //!
-//! Both sides take turns. The controller sends a frame of [`Command`]s. The loader carries them
-//! out, lets the server run until all its threads wait, and answers with a frame of [`Report`]s. A
-//! frame is its length in 32 bits, followed by encoded values.
+//! The two sides take turns. The controller sends a frame of [`Command`]s. The loader executes
+//! them, runs the server until all its threads block, and replies with a frame of [`Report`]s. A
+//! frame is a 32-bit length followed by encoded values.
 //!
-//! All times are nanoseconds since 1970 on a clock that never jumps.
+//! All times are monotonic, in nanoseconds since the Unix epoch.
 
-#![allow(missing_docs, reason = "the text of each variant explains its fields")]
+#![allow(
+    missing_docs,
+    reason = "each variant's documentation covers its fields"
+)]
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -27,38 +30,39 @@ pub const SECOND: i64 = 1000 * MILLISECOND;
 /// The time at which all clocks start: 14 November 2023.
 pub const START: i64 = 1_700_000_000 * SECOND;
 
-/// The processor time after which a server that does not wait has a hang, in seconds.
+/// The CPU time, in seconds, after which a server that never blocks is considered hung.
 pub const HANG_SECONDS: u32 = 20;
 
-/// The time in which other threads and nodes can end the loop of such a server, in nanoseconds.
+/// The grace period in which other threads and nodes can release such a server from its loop, in
+/// nanoseconds.
 pub const GRACE: i64 = 2 * SECOND;
 
-/// The path of a device for the results of assertions. The controller gets all written bytes.
+/// The device for assertion results. Everything written to it is forwarded to the controller.
 pub const ASSERTIONS: &str = "/dev/assertions";
 
-/// The path of the file in which the dynamic linker looks up libraries.
+/// The path of the dynamic linker's library cache.
 pub const LIBRARY_CACHE: &str = "/etc/ld.so.cache";
 
-/// The number of bytes before the values of a frame.
+/// The frame header size, in bytes.
 pub const FRAME_HEADER: usize = 4;
 
-/// The number of the variant [`Report::Broken`].
+/// The tag of [`Report::Broken`].
 pub const BROKEN: u8 = 15;
 
-/// The number of the variant [`Report::HostRefuses`].
+/// The tag of [`Report::HostRefuses`].
 pub const HOST_REFUSES: u8 = 90;
 
-/// The maximum size of the writable memory of a node, in bytes.
+/// The limit on a node's writable memory, in bytes.
 pub const MAX_MEMORY: u64 = 32 << 30;
 
-/// The number with which a node names its end of a TCP connection.
+/// A node's identifier for its end of a TCP connection.
 pub type Connection = u64;
 
 /// The connections that are the standard input and output of a [client](Role::Client).
 pub const STANDARD_INPUT: Connection = 1 << 61;
 pub const STANDARD_OUTPUT: Connection = STANDARD_INPUT + 1;
 
-/// The maximum size of a reply to a client, and of the output of a client program between two calls.
+/// The size limit for a reply to a client, and for a client program's output between two calls.
 pub const MAX_REPLY_BYTES: usize = 4 << 20;
 
 /// Everything that the loader needs to start a server.
@@ -69,58 +73,58 @@ pub struct Launch {
     /// The host names of all nodes.
     pub hosts: Vec<String>,
     pub program: String,
-    /// The arguments, beginning with the name of the program.
+    /// The arguments, starting with the program name.
     pub arguments: Vec<String>,
     /// The environment variables, each as `NAME=VALUE`.
     pub environment: Vec<String>,
-    /// Real files and folders, by the path under which the server sees them.
+    /// Host files and directories, keyed by the path at which the server sees them.
     pub mounts: BTreeMap<String, String>,
-    /// The content of the file [`LIBRARY_CACHE`].
+    /// The contents of [`LIBRARY_CACHE`].
     pub library_cache: Vec<u8>,
-    /// The preloaded libraries in which the loader looks for the function `mf_observe`.
+    /// The preloaded libraries to search for `mf_observe`.
     pub probes: Vec<String>,
     pub now: i64,
     /// The difference between the wall clock and `now`.
     pub wall_offset: i64,
-    /// The number of the first connection that the server opens.
+    /// The ID of the first connection that the server opens.
     pub first_connection: Connection,
     pub role: Role,
-    /// Whether each system call adds a line to the output.
+    /// Whether to log every system call to the output.
     pub traces: bool,
-    /// The texts of [`Report::Unsupported`] that the loader does not send.
+    /// The [`Report::Unsupported`] messages to suppress.
     pub allowed: Vec<String>,
-    /// The seed of all random numbers.
+    /// The seed for all random numbers.
     pub seed: u64,
-    /// If this is a number, the server stops with [`Report::Paused`] before it depends on data that
-    /// can change, and at the latest before the system call with this number.
+    /// If set, the server stops with [`Report::Paused`] before it depends on mutable data, and no
+    /// later than just before the system call with this sequence number.
     pub pause_before: Option<u64>,
 }
 
-/// The task of a program, which determines its standard input and output.
+/// A program's role, which determines its standard input and output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// The input stays open, and never has any bytes.
+    /// Standard input stays open but never delivers data.
     Server,
-    /// The input is at its end.
+    /// Standard input is at end of file.
     Setup,
-    /// The program talks to the controller on its input and output.
+    /// Standard input and output are connected to the controller.
     Client,
 }
 
 /// A message to the loader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Reads a part of a file for the later copies of a process that has no server. The answer is
-    /// [`Report::Preloaded`].
+    /// Preloads part of a file for future copies of a process that has not loaded a server. The
+    /// reply is [`Report::Preloaded`].
     Preload { part: FilePart },
-    /// Sends a part of the disk for the next [`Command::Start`] or [`Command::Resume`]. The answer
-    /// is [`Report::DiskReceived`].
+    /// Sends part of the disk for the next [`Command::Start`] or [`Command::Resume`]. The reply is
+    /// [`Report::DiskReceived`].
     ReceiveDisk { part: DiskPart },
     /// Loads the server.
     Start { launch: Box<Launch> },
-    /// Continues after [`Report::Paused`] with another disk. The numbers of new connections start
-    /// at `first_connection`. Copies with different values of `seed` get different random numbers.
-    /// For the monotonic clock and the timers of the server, no time passes until `now`.
+    /// Resumes after [`Report::Paused`] with a different disk. New connection IDs start at
+    /// `first_connection`, and copies with different `seed`s draw different random numbers. The
+    /// time up to `now` is hidden from the server's monotonic clock and timers.
     Resume {
         now: i64,
         first_connection: Connection,
@@ -128,12 +132,12 @@ pub enum Command {
     },
     /// Moves the clock forward.
     Time { now: i64 },
-    /// Lets timers up to this time fire at once, as long as the server sends nothing.
+    /// Fires timers up to this time immediately, as long as the server sends nothing.
     RunTimers { until: i64 },
-    /// Sets the difference between the wall clock and the clock of the protocol.
+    /// Sets the wall clock's offset from protocol time.
     WallClock { offset: i64 },
 
-    /// Adds a connection to the queue of a listener.
+    /// Adds a connection to a listener's accept queue.
     Accept {
         connection: Connection,
         from: SocketAddr,
@@ -143,20 +147,20 @@ pub enum Command {
     Connected { connection: Connection },
     /// Refuses a connection that the server has opened.
     Refused { connection: Connection },
-    /// Delivers bytes of a connection.
+    /// Delivers data on a connection.
     Deliver {
         connection: Connection,
         bytes: Vec<u8>,
     },
-    /// Frees this number of bytes in the send buffer of a connection.
+    /// Frees `count` bytes in a connection's send buffer.
     Acknowledged { connection: Connection, count: u64 },
-    /// Says that the other end will send no more bytes.
+    /// The peer will send no more data.
     Finished { connection: Connection },
-    /// Says that the other end has closed the connection.
+    /// The peer has closed the connection.
     Closed { connection: Connection },
-    /// Ends a connection with `ECONNRESET`.
+    /// Fails a connection with `ECONNRESET`.
     Reset { connection: Connection },
-    /// Ends a connection, or an attempt to connect, with `ETIMEDOUT`.
+    /// Fails a connection or connection attempt with `ETIMEDOUT`.
     TimedOut { connection: Connection },
     /// Delivers a datagram.
     Datagram {
@@ -165,55 +169,55 @@ pub enum Command {
         bytes: Vec<u8>,
     },
 
-    /// Lets the next operation of the disk fail with `EIO`.
+    /// Fails the next disk operation with `EIO`.
     FailDisk,
-    /// Lets writes that need more space fail with `ENOSPC`.
+    /// Fails writes that need more space with `ENOSPC`.
     FillDisk,
-    /// Stops the server before this operation of the disk. The next operation has the number 1.
+    /// Stops the server before the given disk operation, counting the next one as 1.
     CrashAt { count: u8 },
-    /// Lets the next sync take this long.
+    /// Delays the next sync by `duration`.
     SlowSync { duration: i64 },
-    /// Ends all faults of the disk.
+    /// Clears all disk faults.
     RepairDisk,
-    /// Lets only one thread run, until the server has waited this often.
+    /// Runs only one thread until the server has blocked `count` times.
     Late { count: u8 },
-    /// Stops the thread that passes this point. The next point has the number 1.
+    /// Pauses the thread that reaches the given preemption point, counting the next one as 1.
     PauseThread { point: u16, duration: i64 },
-    /// Says whether the next points count for [`Command::PauseThread`].
+    /// Sets whether subsequent preemption points count towards [`Command::PauseThread`].
     CountPoints { counts: bool },
-    /// Lets paused threads run, and cancels [`Command::PauseThread`].
+    /// Resumes paused threads and cancels any pending [`Command::PauseThread`].
     EndPauses,
-    /// Kills one of the children that [`Report::Waits`] has counted. The oldest has the index 0.
+    /// Kills one of the children counted in [`Report::Waits`]. Index 0 is the oldest.
     Kill { index: u16 },
     /// Sends SIGTERM to the main processes, and later to the processes that they leave behind.
     Terminate,
 
-    /// Copies the process. The frame carries the two sockets of the copy. The server does not run,
-    /// and the answer is [`Report::Copied`]. The copy prepares for [`Command::Rewind`] if its used
-    /// pages have at most `max_saved` bytes.
+    /// Forks the process without running the server. The frame carries the copy's two sockets, and
+    /// the reply is [`Report::Copied`]. The copy prepares for [`Command::Rewind`] if its used pages
+    /// total at most `max_saved` bytes.
     Copy { max_saved: Option<u64> },
-    /// Returns a copy to the state in which it was created. Its original must still exist, and must
-    /// not have run. The answer is [`Report::Rewound`].
+    /// Restores a copy to its initial state. Its original must still exist and must not have run
+    /// since. The reply is [`Report::Rewound`].
     Rewind,
-    /// Asks for [`Report::Disk`]. The server does not run.
+    /// Requests [`Report::Disk`] without running the server.
     SendDisk,
-    /// Asks for [`Report::Resets`]. The server does not run.
+    /// Requests [`Report::Resets`] without running the server.
     ListResets,
-    /// Selects the process for the next two commands. The oldest process has the index 0. The answer
-    /// is [`Report::Selected`].
+    /// Selects the process for the next two commands. Index 0 is the oldest. The reply is
+    /// [`Report::Selected`].
     Select { index: usize },
-    /// Asks for [`Report::Image`]. The server does not run.
+    /// Requests [`Report::Image`] without running the server.
     SendImage,
-    /// Asks for [`Report::Memory`] with the pages in this range. The server does not run.
+    /// Requests [`Report::Memory`] for this address range without running the server.
     SendMemory { start: u64, end: u64 },
-    /// After a hang, lets the thread run briefly, at most up to an instruction. The answer is
-    /// [`Report::Continued`], unless the server ends.
+    /// After a hang, runs the thread briefly, stopping if it reaches `address`. The reply is
+    /// [`Report::Continued`] unless the server terminates.
     RunTo { address: u64 },
-    /// Selects a thread that has not waited for about a second, which changes the order of the
-    /// threads. The answer is [`Report::Selected`], with the ID of the thread.
+    /// Selects a thread that has not blocked for about a second, which changes the thread order.
+    /// The reply is [`Report::Selected`] with the thread ID.
     SelectSpinning,
-    /// After a hang, sends `SIGQUIT` if the server has a handler, and lets all threads run briefly.
-    /// The answer is [`Report::Continued`], unless the server ends.
+    /// After a hang, sends `SIGQUIT` if the server handles it, and runs all threads briefly. The
+    /// reply is [`Report::Continued`] unless the server terminates.
     Quit,
 }
 
@@ -235,23 +239,23 @@ pub enum Report {
         connection: Connection,
         bytes: Vec<u8>,
     },
-    /// This number of further bytes has found space in the receive buffer of a connection.
+    /// Another `count` bytes have been accepted into a connection's receive buffer.
     Acknowledges { connection: Connection, count: u64 },
-    /// The receive window has become full, so a real sender would still hold some of the delivered
-    /// bytes, or it has opened again.
+    /// The receive window has filled up or reopened. While it is full, a real sender would still be
+    /// holding some of the delivered bytes.
     Window {
         connection: Connection,
         is_full: bool,
     },
     /// The send buffer is nearly full, so the server may wait for [`Command::Acknowledged`].
     LacksSpace { connection: Connection },
-    /// The server will send no more bytes, but still receives.
+    /// The server has shut down its sending side but can still receive.
     Finishes { connection: Connection },
     /// The server has closed a connection.
     Closes { connection: Connection },
     /// The server has closed a connection with an RST, for example because it had unread data.
     Aborts { connection: Connection },
-    /// A connection has these timeouts. Until this report, it has the default ones.
+    /// A connection's timeouts have changed. The defaults apply until this is first reported.
     SetsTimeouts {
         connection: Connection,
         timeouts: TcpTimeouts,
@@ -266,33 +270,33 @@ pub enum Report {
     },
     /// The server has written to its standard output or standard error.
     Prints { bytes: Vec<u8> },
-    /// The server has written to the file [`ASSERTIONS`].
+    /// The server has written to [`ASSERTIONS`].
     Asserts { bytes: Vec<u8> },
-    /// A probe describes the state of the server.
+    /// A probe's description of the server state.
     Observes { text: Vec<u8> },
-    /// The server has received an error of its disk.
+    /// A disk error was returned to the server.
     DiskFailed,
-    /// The server has asked for an optional feature of Linux, and has received `ENOSYS`.
+    /// The server requested an optional Linux feature and received `ENOSYS`.
     Lacks { feature: String },
-    /// The program of the launch cannot be loaded.
+    /// The executable cannot be loaded.
     CannotStart { message: String },
-    /// The server has tried something that the loader does not simulate. This report ends its
-    /// frame, so that the controller can fill in the stack. An empty frame lets the server continue.
+    /// The server attempted something that the loader does not emulate. This report is last in its
+    /// frame, so that the controller can fill in the stack trace. An empty frame resumes the
+    /// server.
     Unsupported { what: String, stack: Vec<String> },
     /// A main process has exited with code 0, and other processes take its place.
     MovesToBackground,
-    /// [`Command::Kill`] has ended this process. Zeros separate the words of its title.
+    /// [`Command::Kill`] terminated this process. The words in its title are null-separated.
     Killed { pid: u32, title: Vec<u8> },
-    /// A thread has made no call for [`HANG_SECONDS`]. It waits for [`GRACE`], and then the server
-    /// ends.
+    /// A thread has made no system call for [`HANG_SECONDS`]. It is suspended for [`GRACE`], after
+    /// which the server is terminated.
     Overdue,
-    /// The server reads or maps the real file with this path. A program is a file that a main
-    /// process executes.
+    /// The server reads or maps this host file. `is_program` is set if a main process executes it.
     Uses { path: Vec<u8>, is_program: bool },
 
-    /// All threads wait, at most until a time. `digest` is a hash of all system calls so far. Only a
-    /// [client](Role::Client) can have unread input. `children` counts the processes that are
-    /// not main processes.
+    /// All threads are blocked, possibly with a deadline. `digest` is a hash of all system calls so
+    /// far. Only a [client](Role::Client) can have unread input. `children` counts the processes
+    /// other than the main ones.
     Waits {
         now: i64,
         until: Option<i64>,
@@ -300,49 +304,49 @@ pub enum Report {
         children: u16,
         has_unread_input: bool,
     },
-    /// The server has stopped because of [`Launch::pause_before`]. It has made these `looks` at the
-    /// disk.
+    /// The server has stopped because of [`Launch::pause_before`]. `looks` lists what it has
+    /// observed on the disk.
     Paused { looks: Vec<Look> },
-    /// The server has ended. The loader still answers commands such as [`Command::SendDisk`].
+    /// The server has terminated. The loader still answers commands such as [`Command::SendDisk`].
     Ended { now: i64, ending: Ending },
-    /// The server has not started, because it needs this part. Its process ends.
+    /// The server cannot start until this file part is preloaded. Its process exits.
     Needs { part: FilePart },
-    /// The answer to [`Command::Preload`].
+    /// The reply to [`Command::Preload`].
     Preloaded,
-    /// The copy has this real process id. It is a child of the controller.
+    /// The copy's host PID. The copy is a child of the controller.
     Copied { pid: i32 },
-    /// The process is like a new copy. If `is_done` is false, the process is useless instead.
+    /// The process is equivalent to a fresh copy or, if `is_done` is false, unusable.
     Rewound { is_done: bool },
-    /// A part of the disk. The frames with the other parts follow without a command.
+    /// One part of the disk. The remaining parts follow in further frames, unprompted.
     Disk { part: DiskPart },
-    /// The answer to [`Command::ReceiveDisk`].
+    /// The reply to [`Command::ReceiveDisk`].
     DiskReceived,
-    /// The id of the selected process, if the index exists.
+    /// The selected process's ID, or `None` if the index is out of range.
     Selected { pid: Option<u32> },
-    /// The threads and mappings of the process that was selected or has run last.
+    /// The threads and mappings of the selected or most recently run process.
     Image { image: Box<Image> },
-    /// Pages by their address. The other pages contain only zeros or cannot be read.
+    /// Pages keyed by address. Omitted pages are all zero or unreadable.
     Memory { pages: BTreeMap<u64, Vec<u8>> },
     /// The server has run after a hang. `has_arrived` refers to [`Command::RunTo`].
     Continued { has_arrived: bool },
-    /// The loader itself has failed, and its process ends.
+    /// The loader itself has failed and is exiting.
     Broken { reason: String },
-    /// The host lacks a resource for a real system call. `size` is the call's second argument. The
-    /// process gives this answer to all further commands.
+    /// A real system call failed because the host ran out of a resource. `size` is the call's
+    /// second argument. The process repeats this reply to all further commands.
     HostRefuses { call: u64, error: u16, size: u64 },
 }
 
-/// A large part of a real file, which a server maps only for reading.
+/// A large part of a host file that a server maps read-only.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FilePart {
     pub path: Vec<u8>,
     pub offset: u64,
     pub length: u64,
-    /// The distance of the mapping from the start of a huge page, in bytes.
+    /// The mapping's byte offset within a huge page.
     pub start_in_huge_page: u64,
 }
 
-/// The way in which a server has ended.
+/// How a server terminated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
     Exit {
@@ -351,9 +355,9 @@ pub enum Ending {
     Signal {
         signal: u32,
     },
-    /// The server did not wait within [`HANG_SECONDS`].
+    /// The server did not block within [`HANG_SECONDS`].
     Hang,
-    /// The server has reached the operation of [`Command::CrashAt`].
+    /// The server reached the disk operation selected by [`Command::CrashAt`].
     Crash,
 }
 
@@ -391,12 +395,12 @@ impl TcpTimeouts {
 pub struct Port {
     pub is_udp: bool,
     pub address: SocketAddr,
-    /// Whether a socket for all IPv6 addresses also receives IPv4.
+    /// Whether a socket bound to the IPv6 wildcard address also receives IPv4.
     pub is_dual_stack: bool,
 }
 
 impl Port {
-    /// Returns whether the socket receives packets for an address of its node.
+    /// Returns whether the socket receives packets sent to `to`, one of its node's addresses.
     pub fn receives(&self, is_udp: bool, to: SocketAddr) -> bool {
         if self.is_udp != is_udp || self.address.port() != to.port() {
             return false;
@@ -411,13 +415,12 @@ impl Port {
     }
 }
 
-/// Returns the address that belongs to one node alone. The node with index 0 has 127.0.1.1.
+/// Returns a node's unique address, starting at 127.0.1.1 for node 0.
 pub fn address_of(node: u8) -> IpAddr {
     Ipv4Addr::new(127, 0, 1, node + 1).into()
 }
 
-/// Returns the index of the node that owns an address. All nodes share the other addresses of the
-/// loopback interface.
+/// Returns the index of the node that owns an address. All other loopback addresses are shared.
 pub fn node_of(address: IpAddr) -> Option<u8> {
     match address {
         IpAddr::V4(address) if address.octets()[..3] == [127, 0, 1] => {
@@ -427,7 +430,7 @@ pub fn node_of(address: IpAddr) -> Option<u8> {
     }
 }
 
-/// Returns the frame with these values.
+/// Encodes values as a frame.
 pub fn encode_frame<T: Encode>(values: &[T]) -> Vec<u8> {
     let mut frame = Vec::with_capacity(256);
     frame.resize(FRAME_HEADER, 0);
@@ -438,7 +441,7 @@ pub fn encode_frame<T: Encode>(values: &[T]) -> Vec<u8> {
     frame
 }
 
-/// Returns the values in the bytes after the header of a frame, or `None` if they are invalid.
+/// Decodes a frame's payload (the bytes after the header). Returns `None` if it is invalid.
 pub fn decode_frame<T: Encode>(mut bytes: &[u8]) -> Option<Vec<T>> {
     let mut values = Vec::new();
     while !bytes.is_empty() {
@@ -592,7 +595,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn reports_are_read_back(bytes: Vec<u8>, what: String, now: i64, until: Option<i64>) {
+        fn reports_round_trip(bytes: Vec<u8>, what: String, now: i64, until: Option<i64>) {
             let reports = [
                 Report::Datagram {
                     from: "127.0.1.2:9".parse().unwrap(),
@@ -611,7 +614,7 @@ mod tests {
 
         #[test]
         fn arbitrary_bytes_cause_no_panic(
-            // Zeros and ones are valid lengths and variants, so the decoder gets to later fields.
+            // Zeros and ones are valid lengths and tags, so the decoder reaches later fields.
             bytes in proptest::collection::vec(
                 prop_oneof![8 => Just(0), 1 => Just(1), 1 => any::<u8>()],
                 0..200,

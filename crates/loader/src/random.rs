@@ -1,16 +1,16 @@
 //! Random numbers that depend only on a seed.
 
-/// The generator SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
+/// The SplitMix64 generator (Steele, Lea and Flood, OOPSLA 2014).
 #[derive(Clone, Debug)]
 pub(crate) struct Random(u64);
 
 impl Random {
     pub(crate) fn new(seed: u64) -> Random {
-        // Without this step, similar seeds could give the same numbers at different positions.
+        // Without this step, similar seeds could produce shifted copies of the same sequence.
         Random(Random(seed).next())
     }
 
-    /// Changes all further numbers, unless `seed` is 0.
+    /// Perturbs all subsequent output, unless `seed` is 0.
     #[cfg(any(program, test, clippy))]
     pub(crate) fn mix(&mut self, seed: u64) {
         self.0 ^= seed;
@@ -25,7 +25,7 @@ impl Random {
         value ^ (value >> 31)
     }
 
-    /// Returns a number from 0 to `max`, which is included.
+    /// Returns a number in `0..=max`.
     pub(crate) fn up_to(&mut self, max: usize) -> usize {
         (self.next() % (max as u64 + 1)) as usize
     }

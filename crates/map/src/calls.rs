@@ -1,4 +1,4 @@
-//! The calls of actions in the next-state relation, as text.
+//! The action calls in the next-state relation, as TLA+ text.
 
 use modelfuzz_tla::ast::{Expr, ExprKind, Pattern};
 use modelfuzz_tla::pretty::expression;
@@ -7,29 +7,29 @@ use modelfuzz_tla::{Context, NextAction, Occurrence, Spec};
 
 use crate::text;
 
-/// A call of an action. All expressions use the names that `scopes` binds.
+/// An action call. All expressions use the names bound by `scopes`.
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
     pub action: String,
     pub params: Vec<String>,
     pub args: Vec<String>,
-    /// Whether the step is a call of the action, and not a step without a name inside of it.
+    /// Whether the step is a call to the action itself, rather than an anonymous step inside it.
     pub has_name: bool,
     /// The step. A [`placeholder`] can stand for an argument.
     pub step: String,
-    /// The expressions around the step, outermost first.
+    /// The expressions that enclose the step, outermost first.
     pub scopes: Vec<Scope>,
 }
 
-/// An expression around a step.
+/// An expression that encloses a step.
 #[derive(Clone, Debug)]
 pub(crate) enum Scope {
     /// `\E pattern \in set : ...`
     Exists {
         pattern: String,
         set: String,
-        /// Whether the set is an interval, or a constant set of numbers. Such a set often only
-        /// keeps the model checker's search small.
+        /// Whether the set is an interval or a constant set of numbers. Such sets often exist only
+        /// to bound the model checker's search.
         is_bound: bool,
     },
     /// `conjunct /\ ...`
@@ -43,7 +43,7 @@ pub(crate) fn placeholder(param: usize) -> String {
     format!("modelfuzzPlaceholder{param}")
 }
 
-/// Returns the calls in the next-state relation of a spec.
+/// Returns the calls in a spec's next-state relation.
 pub(crate) fn all(spec: &Spec) -> Vec<Call> {
     let mut calls = Vec::new();
     for action in spec.next_actions() {
@@ -68,7 +68,7 @@ impl Call {
             scopes: occurrence.context.iter().flat_map(scopes).collect(),
         };
 
-        // The step is an operator with its arguments, unless the step has no name.
+        // Unless it is anonymous, the step is an operator application.
         let mut head = occurrence.step.clone();
         let mut step_args = Vec::new();
         if let ExprKind::Apply { args, .. } = &mut *head.kind
@@ -82,7 +82,7 @@ impl Call {
             match step_args.iter_mut().find(|other| **other == arg) {
                 Some(place) => *place = placeholder(call.params.len()),
                 None if call.binds(&arg) => {}
-                // The step has no place for a value from the line.
+                // The step has nowhere to take a value from the log line.
                 None => continue,
             }
             call.params.push(param.to_string());
@@ -95,8 +95,8 @@ impl Call {
         call
     }
 
-    /// Returns the call with the quantified names as its parameters, if one of them is only a part
-    /// of an argument. In `\E v \in Value : Append([value |-> v])`, an event may give only `v`.
+    /// Reparameterises the call by its quantified variables, if one of them is only part of an
+    /// argument. In `\E v \in Value : Append([value |-> v])`, an event might supply just `v`.
     fn with_quantified_names(&self, occurrence: &Occurrence) -> Option<Call> {
         let step = expression(&occurrence.step);
 
@@ -118,7 +118,7 @@ impl Call {
             })
     }
 
-    /// Returns whether a quantifier around the step binds this name alone.
+    /// Returns whether an enclosing quantifier binds this name on its own.
     pub fn binds(&self, name: &str) -> bool {
         let binds =
             |scope: &Scope| matches!(scope, Scope::Exists { pattern, .. } if pattern == name);
@@ -136,7 +136,7 @@ fn scopes(context: &Context) -> Vec<Scope> {
                 Pattern::Tuple(_) => format!("<<{}>>", names.join(", ")),
             };
 
-            // The forms of a quantifier without a set fail to load, and are left out then.
+            // Forms with an unbounded quantifier fail to load and are dropped at that point.
             let set = bound.set.as_ref().map(expression).unwrap_or_default();
             let is_interval = bound.set.as_ref().is_some_and(
                 |set| matches!(&*set.kind, ExprKind::Apply { op, .. } if &*op.name.name == ".."),

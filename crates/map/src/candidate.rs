@@ -1,7 +1,7 @@
-//! Candidates for the operator of an event, and their scores.
+//! Candidate operators for an event, and their scores.
 //!
-//! A score is a number of bits. It estimates how much information in the lines a candidate
-//! predicts. So an action that allows every line gains nearly nothing.
+//! A score estimates, in bits, how much of the information in the log lines a candidate predicts.
+//! An action that allows every line therefore scores almost nothing.
 
 use std::rc::Rc;
 
@@ -14,27 +14,28 @@ use crate::forms::Form;
 use crate::names::similarity;
 use crate::stepper::{FormStep, Stepper};
 
-/// The bits for a line that changes the state.
+/// The reward for a line that changes the state.
 const CHANGE_BITS: f64 = 0.5;
 
-/// The cost of a line for a form with open parameters. Some step of such a form is nearly always
-/// possible, so the form must not gain from a change of the state alone.
+/// The per-line cost of a form with open parameters. Such a form is almost always enabled, so a
+/// state change alone must not earn it anything.
 const OPEN_BITS: f64 = 0.75;
 
-/// The bits that a leaf must have before its prediction counts fully. With fewer bits, one of the
-/// many terms and arguments is likely to match by accident.
+/// The bits that a leaf must carry before predicting it earns full credit. With fewer, one of the
+/// many terms and arguments is likely to match by chance.
 const ACCIDENT_BITS: f64 = 4.0;
 
-/// The bits for an action that has the same name as the event.
+/// The reward for an action with the same name as the event.
 const ACTION_NAME_BITS: f64 = 8.0;
 
-/// The bits for a parameter that has the same name as its source.
+/// The reward for a parameter with the same name as its source.
 const PARAMETER_NAME_BITS: f64 = 2.0;
 
-/// The number of lines of a candidate whose arguments are mutated.
+/// The number of lines per candidate on which mutated arguments are tried.
 const MUTATED_LINES: usize = 24;
 
-/// The maximum number of ways in which a candidate continues with a part of its equations.
+/// The maximum number of branches, each with a subset of the equations, that a candidate splits
+/// into.
 const MAX_BRANCHES: usize = 4;
 
 /// A form with a source for each given parameter, and its results for the lines so far.
@@ -46,11 +47,11 @@ pub(crate) struct Candidate {
     pub equations: Rc<[Equation]>,
     /// The number of lines that changed the state.
     changes: usize,
-    /// The bits for the names and for the simplicity of the form.
+    /// The score for name similarity and the form's simplicity.
     pub prior: f64,
-    /// The bits for the lines.
+    /// The score for fitting the lines.
     pub fit: f64,
-    /// The information that the lines lack to select one step.
+    /// The extra information needed for the lines to determine a single step.
     choice_bits: f64,
     /// The results of mutated arguments, for each given parameter.
     mutations: Vec<Mutations>,
@@ -85,7 +86,7 @@ impl Evidence {
 }
 
 impl Candidate {
-    /// Creates a candidate that has seen no line.
+    /// Creates a candidate that has not seen any lines.
     pub fn new(forms: &[Form], form: usize, sources: Vec<usize>, kind: &Kind) -> Candidate {
         Candidate {
             form,
@@ -164,7 +165,7 @@ impl Candidate {
         }
     }
 
-    /// Returns the sources without parts that give no parameter.
+    /// Returns the leaf sources that do not supply a parameter.
     fn free_sources(&self, kind: &Kind) -> Vec<usize> {
         let mut free = Vec::new();
         for (index, source) in kind.sources.iter().enumerate() {
@@ -182,8 +183,8 @@ impl Candidate {
         given.any(|source| source.leaves.contains(&leaf))
     }
 
-    /// Returns the best sets of equations that hold together for a step, each as a candidate with
-    /// the states of its steps.
+    /// Returns the best sets of equations that hold simultaneously for some step, each as a
+    /// candidate with its resulting states.
     fn branch(
         &self,
         kind: &Kind,
@@ -205,7 +206,7 @@ impl Candidate {
         best.dedup();
         best.truncate(MAX_BRANCHES);
 
-        // The equations may hold by accident, so one branch keeps all steps.
+        // The equations may hold by chance, so one branch keeps all steps.
         let common: Vec<bool> = (0..self.equations.len())
             .map(|index| masks.iter().all(|mask| mask[index]))
             .collect();
@@ -237,7 +238,8 @@ impl Candidate {
         branches
     }
 
-    /// Returns the bits of the leaves that the arguments and the equations in `mask` predict.
+    /// Returns the information in the leaves predicted by the arguments and by the equations in
+    /// `mask`.
     fn measure(&self, kind: &Kind, evidence: &Evidence, mask: &[bool]) -> f64 {
         let mut predicted = vec![0.0_f64; kind.leaves.len()];
 
@@ -257,7 +259,7 @@ impl Candidate {
         predicted.iter().map(discount).sum()
     }
 
-    /// Returns the simplest equation for each leaf whose equations are unlikely to be an accident.
+    /// Returns the simplest equation for each leaf whose equations are unlikely to be coincidental.
     pub fn reliable_equations(&self, kind: &Kind, evidence: &Evidence) -> Vec<&Equation> {
         let mut reliable = Vec::new();
         for (leaf, &bits) in evidence.bits.iter().enumerate() {
@@ -269,8 +271,8 @@ impl Candidate {
         reliable
     }
 
-    /// Returns whether the candidate is as precise as another candidate for the same lines: it uses
-    /// as many values of the lines, and leaves as few parameters open.
+    /// Returns whether this candidate is as precise as another on the same lines: it uses as many
+    /// logged values and leaves as few parameters open.
     pub fn is_as_precise(
         &self,
         other: &Candidate,
@@ -282,13 +284,13 @@ impl Candidate {
             && self.used_leaves(kind, evidence) >= other.used_leaves(kind, evidence)
     }
 
-    /// Returns the number of leaves that give a parameter or have a reliable equation.
+    /// Returns the number of leaves that supply a parameter or have a reliable equation.
     fn used_leaves(&self, kind: &Kind, evidence: &Evidence) -> usize {
         let given = (0..kind.leaves.len()).filter(|&leaf| self.gives(kind, leaf));
         given.count() + self.reliable_equations(kind, evidence).len()
     }
 
-    /// Returns whether the candidate has the action and all arguments of another candidate.
+    /// Returns whether this candidate has the same action as `other`, and all of its arguments.
     pub fn includes(&self, other: &Candidate, forms: &[Form]) -> bool {
         let is_own = |argument| self.arguments(forms).any(|own| own == argument);
         forms[self.form].call.action == forms[other.form].call.action
@@ -303,7 +305,8 @@ impl Candidate {
     }
 }
 
-/// Rates a candidate by its names and its simplicity. This decides only if the lines say little.
+/// Scores a candidate by name similarity and simplicity. This is decisive only when the lines are
+/// uninformative.
 fn prior(form: &Form, sources: &[usize], kind: &Kind) -> f64 {
     if form.is_stuttering {
         return 0.0;

@@ -1,4 +1,4 @@
-//! Equations between the values in a line and the values in a step of the spec, such as
+//! Equations that relate logged values to the values in a spec step, such as
 //! `index = Len(log'[node])`.
 
 use std::rc::Rc;
@@ -13,19 +13,19 @@ use crate::text;
 /// The maximum number of keys in a term.
 const MAX_KEYS: usize = 2;
 
-/// An equation between a source of a line and a term.
+/// An equation between a source in a log line and a term.
 #[derive(Clone, Debug)]
 pub(crate) struct Equation {
     pub source: usize,
     term: Term,
 }
 
-/// A part of a step.
+/// A value within a step.
 #[derive(Clone, Debug)]
 struct Term {
     root: Root,
     keys: Vec<Key>,
-    /// The operator that counts the items of the part, if the term is this number.
+    /// The size operator to apply, if the term is the value's element count.
     size: Option<&'static str>,
 }
 
@@ -35,7 +35,7 @@ enum Root {
     After(usize),
     /// A variable before the step.
     Before(usize),
-    /// The only key of a variable whose value the step changes.
+    /// The only key at which the step changes a variable.
     Changed(usize),
     /// An open parameter.
     Open(usize),
@@ -43,16 +43,16 @@ enum Root {
 
 #[derive(Clone, Debug)]
 enum Key {
-    /// A field of a record.
+    /// A record field.
     Field(Value),
-    /// The value of a source of the line.
+    /// The value of one of the line's sources.
     Source(usize),
 }
 
-/// Returns the equations that hold for one of the steps, and the number of terms that were tried.
-/// `sources` are the sources that may have an equation.
+/// Returns the equations over `sources` that hold for at least one step, and the number of terms
+/// tried.
 ///
-/// The simplest equations of a source come first.
+/// Each source's simplest equations come first.
 pub(crate) fn find(
     spec: &Spec,
     steps: &[Rc<FormStep>],
@@ -117,11 +117,11 @@ fn terms(spec: &Spec, step: &FormStep, values: &[Value]) -> Vec<Term> {
 
     terms.extend(variables.map(|variable| Term::new(Root::Changed(variable))));
 
-    // An equation for a whole open parameter is the same as a form that gives the parameter.
+    // An equation for an entire open parameter is equivalent to a form in which it is given.
     terms.split_off(step.open.len())
 }
 
-/// Returns the keys that select a part of a value.
+/// Returns the keys that can index into a value.
 fn keys(whole: &Value, values: &[Value]) -> Vec<Key> {
     let mut keys = Vec::new();
     for (source, value) in values.iter().enumerate() {
@@ -183,12 +183,12 @@ impl Term {
 }
 
 impl Equation {
-    /// Returns whether the equation holds for a step and the values of a line.
+    /// Returns whether the equation holds for a step and a line's values.
     pub fn holds(&self, step: &FormStep, values: &[Value]) -> bool {
         self.term.value(step, values).as_ref() == Some(&values[self.source])
     }
 
-    /// Returns the equation as TLA+, with the texts of the sources and of the open parameters.
+    /// Renders the equation as TLA+, given the expressions for the sources and open parameters.
     pub fn render(&self, spec: &Spec, sources: &[String], open: &[String]) -> String {
         let mut term = match self.term.root {
             Root::After(variable) => format!("{}'", spec.variables()[variable]),

@@ -1,4 +1,4 @@
-//! Groups the lines of logs by the names of their events, and lists the values in each line.
+//! Groups log lines by event name, and lists the values in each line.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -8,53 +8,54 @@ use modelfuzz_validate::{LogLine, NODE_PARAMETER, prefixed_operator};
 
 use crate::text;
 
-/// The items of an array are separate values if all lines have the same number, up to this number.
+/// Array elements are treated as separate values if the length is the same in every line and at
+/// most this.
 const MAX_ITEMS: usize = 4;
 
-/// The maximum number of nested objects and arrays whose parts are separate values.
+/// The maximum depth to which nested objects and arrays are split into separate values.
 const MAX_DEPTH: usize = 3;
 
 /// The number of sources of one kind after which objects and arrays are no longer split.
 const MAX_SOURCES: usize = 60;
 
-/// The maximum number of different values of a tag.
+/// The maximum number of distinct tag values.
 const MAX_TAGS: usize = 12;
 
-/// The number of earlier values of a source with which a value is compared.
+/// How many of a source's earlier values each value is compared with.
 const RECENT_LINES: usize = 100;
 
-/// The events of all logs.
+/// The events in all logs.
 pub(crate) struct Events {
     pub kinds: Vec<Kind>,
     pub runs: usize,
-    /// The lines of all runs, in the order in which the search follows them.
+    /// The lines from all runs, in search order.
     pub lines: Vec<Line>,
-    /// The last values of a source in the lines of all kinds, the latest one first.
+    /// Each source's recent values across all event kinds, newest first.
     recent: BTreeMap<String, VecDeque<Value>>,
 }
 
-/// The events with one name and one tag.
+/// The events that share a name and a tag.
 pub(crate) struct Kind {
     pub name: String,
-    /// The source that says which other values a line has, such as `message.type`, with its value.
-    /// Most events have no tag.
+    /// The discriminator that determines a line's other fields, such as `message.type`, with its
+    /// value. Most events have no tag.
     pub tag: Option<(Source, Value)>,
     pub lines: usize,
-    /// The values that all of these lines have.
+    /// The values present in all of these lines.
     pub sources: Vec<Source>,
     /// The indices of the sources that have no parts.
     pub leaves: Vec<usize>,
 }
 
-/// A field of a line, or a part of a field.
+/// A field in a log line, or a value nested inside one.
 #[derive(Clone)]
 pub(crate) struct Source {
     pub field: String,
-    /// The keys that lead from the field to the part.
+    /// The key path from the field to the nested value.
     pub path: Vec<Value>,
-    /// Whether the value is the set of the items of an array.
+    /// Whether the value is an array interpreted as a set.
     pub is_set: bool,
-    /// The parts of the value, as indices of [`Kind::leaves`].
+    /// The value's leaves, as indices into [`Kind::leaves`].
     pub leaves: Range<usize>,
 }
 
@@ -64,7 +65,7 @@ pub(crate) struct Line {
     pub run: usize,
     pub kind: usize,
     pub values: Vec<Value>,
-    /// The information in each leaf, in bits. A rare value has more bits than a common value.
+    /// The information content of each leaf, in bits. Rare values carry more than common ones.
     pub bits: Vec<f64>,
     /// For each source, a different value from an earlier line, if there is one.
     pub mutated: Vec<Option<Value>>,
@@ -72,7 +73,7 @@ pub(crate) struct Line {
 
 impl Events {
     pub fn new(runs: Vec<Vec<LogLine>>) -> Events {
-        // Names such as `vote-sent` and `vote sent` have the same operator.
+        // Names such as `vote-sent` and `vote sent` map to the same operator.
         let mut names = Vec::new();
         let mut groups: BTreeMap<String, Vec<&LogLine>> = BTreeMap::new();
         for line in runs.iter().flatten() {
@@ -116,8 +117,8 @@ impl Events {
 
     /// Creates a line, and compares its values with those of recent lines.
     ///
-    /// Only recent lines count, because many values are counters. A small number is no surprise at
-    /// the start of a log, and each action rejects a number from the end of the log there.
+    /// Only recent lines count, because many values are counters. Early in a log, a small number is
+    /// unsurprising, and any action would reject a number taken from the end.
     fn line(&mut self, run: usize, kind: usize, logged: LogLine) -> Line {
         let mut line = Line {
             logged,
@@ -138,7 +139,8 @@ impl Events {
             line.mutated
                 .push(recent.iter().find(|other| **other != value).cloned());
             if kind.leaves.contains(&index) {
-                // The value of this line counts half, so a new value has a finite number of bits.
+                // This line's own value has half weight, so that an unseen value carries finite
+                // information.
                 let same = recent.iter().filter(|other| **other == value).count();
                 line.bits.push(bits(2 * recent.len() + 2, 2 * same + 1));
             }
@@ -151,10 +153,11 @@ impl Events {
     }
 }
 
-/// Merges the lines of all runs. A run waits at a new kind of event until all runs wait.
+/// Interleaves the lines from all runs. A run stops at a new event kind until all runs have
+/// stopped.
 ///
-/// So the search sees the first lines of a kind in many runs, one after the other. These lines
-/// refute most wrong actions before the next kind multiplies the number of hypotheses.
+/// The search thus sees a kind's first lines from many runs in succession. They refute most
+/// incorrect actions before the next kind multiplies the number of hypotheses.
 fn interleave(mut queues: Vec<VecDeque<Line>>, kinds: usize) -> Vec<Line> {
     let mut is_known = vec![false; kinds];
     let mut lines = Vec::new();
@@ -183,14 +186,14 @@ fn interleave(mut queues: Vec<VecDeque<Line>>, kinds: usize) -> Vec<Line> {
 
 /// Returns the information in a choice of `part` out of `whole` cases.
 pub(crate) fn bits(whole: usize, part: usize) -> f64 {
-    // The last digits of a logarithm differ between platforms, and must not decide a tie.
+    // The last digits of a logarithm differ between platforms, and must not break a tie.
     ((whole as f64 / part as f64).log2() * 64.0).round() / 64.0
 }
 
-/// Returns the kinds of the lines with one name.
+/// Splits the lines that share an event name into kinds.
 ///
-/// An event such as `received` is often a different action for each type of message. So the lines
-/// are split if a string says which fields they have.
+/// An event such as `received` often maps to a different action for each message type, so lines are
+/// split if a string value determines which fields they have.
 fn split(lines: &[&LogLine]) -> Vec<Kind> {
     let whole = Kind::new(lines, lines);
 
@@ -222,9 +225,9 @@ fn split(lines: &[&LogLine]) -> Vec<Kind> {
     kinds
 }
 
-/// Returns whether all lines of some groups have a field, and no line of the other groups has it.
+/// Returns whether some field appears in every line of some groups and in no line of the others.
 fn differ_in_fields(groups: &BTreeMap<Value, Vec<&LogLine>>) -> bool {
-    // For each field, the number of its lines, and the number of all lines in their groups.
+    // For each field, the number of lines that contain it and the total size of their groups.
     let mut counts: BTreeMap<String, (usize, usize)> = BTreeMap::new();
     for group in groups.values() {
         let mut names = Vec::new();
@@ -239,7 +242,7 @@ fn differ_in_fields(groups: &BTreeMap<Value, Vec<&LogLine>>) -> bool {
         }
     }
 
-    // A field in a single line would match each string that only this line has.
+    // A field that appears in only one line would match any string unique to that line.
     let total: usize = groups.values().map(Vec::len).sum();
     counts
         .values()
@@ -256,7 +259,7 @@ fn add_field_names(name: String, value: &Value, names: &mut Vec<String>) {
 }
 
 impl Kind {
-    /// Creates the kind of some of the lines with one name. `all` has all of these lines.
+    /// Creates a kind from `lines`, a subset of `all` the lines with the same event name.
     fn new(lines: &[&LogLine], all: &[&LogLine]) -> Kind {
         let mut kind = Kind {
             name: all[0].event.clone(),
@@ -275,7 +278,7 @@ impl Kind {
                 leaves: 0..0,
             };
 
-            // The operator gets its parameters from each line with the name.
+            // The operator's parameters must be present in every line with this name.
             let Some(values) = source.values(all) else {
                 continue;
             };
@@ -296,7 +299,7 @@ impl Kind {
             .is_none_or(|(source, value)| source.value(line).as_ref() == Some(value))
     }
 
-    /// Adds a source and its parts, if all lines have the source.
+    /// Adds a source and its parts, if it is present in every line.
     fn add(&mut self, source: Source, lines: &[&LogLine]) {
         let Some(values) = source.values(lines) else {
             return;
@@ -317,7 +320,7 @@ impl Kind {
         }
         self.sources[index].leaves = first_leaf..self.leaves.len();
 
-        // JSON has no sets, so an array may mean a set.
+        // JSON has no sets, so an array may represent one.
         if values.iter().all(|value| matches!(value, Value::Seq(_))) {
             self.sources.push(Source {
                 is_set: true,
@@ -327,7 +330,7 @@ impl Kind {
     }
 }
 
-/// Returns the keys of the parts that the values may have in common.
+/// Returns the keys that the values may have in common.
 fn keys(values: &[Value]) -> Vec<Value> {
     let has_length = |length| values.iter().all(|value| value.parts_count() == length);
 
@@ -356,12 +359,12 @@ impl Source {
         lines.iter().map(|line| self.value(line)).collect()
     }
 
-    /// Returns a text that is equal for the same source of different kinds.
+    /// Returns a string that identifies the same source across kinds.
     fn key(&self) -> String {
         format!("{} {:?} {}", self.field, self.path, self.is_set)
     }
 
-    /// Returns the field with the keys, such as `message.term`.
+    /// Returns the full field path, such as `message.term`.
     pub fn part(&self) -> String {
         self.field.clone() + &self.path.iter().map(selector).collect::<String>()
     }
@@ -374,7 +377,8 @@ impl Source {
         }
     }
 
-    /// Returns the source as TLA+. `parameter` gets the field, and `index` is an unused name.
+    /// Renders the source as TLA+. `parameter` is bound to the field, and `index` is an unused
+    /// name.
     pub fn render(&self, parameter: &str, index: &str) -> String {
         let text = self.part().replacen(&self.field, parameter, 1);
         if self.is_set {
@@ -385,7 +389,7 @@ impl Source {
     }
 }
 
-/// Returns the text that selects a part of a value, such as `.term` or `[1]`.
+/// Returns a selector such as `.term` or `[1]`.
 pub(crate) fn selector(key: &Value) -> String {
     match key {
         Value::Str(name) if text::is_name(name.as_str()) => format!(".{name}"),

@@ -1,18 +1,18 @@
-//! The files of a spec, and generated modules that extend the spec.
+//! A spec's files, and generated modules that extend it.
 
 use std::path::Path;
 
 use modelfuzz_tla::loader::{LoadResult, Loader};
 use modelfuzz_tla::{LoadError, Spec};
 
-/// The files of a spec, as [`Spec::load`] takes them.
+/// A spec's files, as passed to [`Spec::load`].
 #[derive(Clone, Copy)]
 pub struct SpecFiles<'a> {
-    /// The source of all files.
+    /// The loader that reads the files.
     pub loader: &'a dyn Loader,
-    /// The file of the root module.
+    /// The root module's file.
     pub root: &'a str,
-    /// The file of the configuration.
+    /// The configuration file.
     pub config: &'a str,
 }
 
@@ -29,7 +29,7 @@ impl SpecFiles<'_> {
         format!("---- MODULE {name} ----\nEXTENDS {root}\n{body}====\n")
     }
 
-    /// Loads a module that is not in a file, with the configuration of the spec.
+    /// Loads an in-memory module with the spec's configuration.
     ///
     /// # Errors
     ///
@@ -44,7 +44,7 @@ impl SpecFiles<'_> {
     }
 }
 
-/// A loader with one more file.
+/// A loader with one extra file.
 struct Extended<'a> {
     others: &'a dyn Loader,
     file: String,

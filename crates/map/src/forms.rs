@@ -1,8 +1,9 @@
-//! Builds the forms of actions.
+//! Enumerates the forms of each action.
 //!
-//! An event may name the node that times out, but not the new term. The event then is a step of
+//! An event may name the node that times out but not the new term, which makes it a step of
 //! `\E term \in Terms : Timeout(i, term)`. This expression is a [`Form`] of `Timeout`: the event
-//! gives some parameters, and the others get the values that the next-state relation uses.
+//! supplies the *given* parameters, and the remaining *open* ones range over the values that the
+//! next-state relation uses.
 
 use std::rc::Rc;
 
@@ -11,27 +12,27 @@ use modelfuzz_tla::Spec;
 use crate::calls::{self, Call, Scope, placeholder};
 use crate::text::{self, Replacements};
 
-/// An event can give each subset of this number of parameters. If an action has more parameters,
-/// the event must give nearly all or nearly none.
+/// Up to this many parameters, an event can supply any subset. Beyond it, the event must supply
+/// almost all or almost none.
 const MAX_PARAMS_FOR_SUBSETS: usize = 4;
 
-/// An event must give all parameters of an action that has more.
+/// Beyond this many parameters, an event must supply them all.
 const MAX_PARAMS: usize = 10;
 
 /// The index of the stuttering step in the result of [`all`].
 pub(crate) const STUTTERING: usize = 0;
 
-/// An action of which an event gives some parameters.
+/// An action with some of its parameters supplied by an event.
 #[derive(Clone, Debug)]
 pub(crate) struct Form {
     pub call: Rc<Call>,
-    /// The indices of the parameters that the event gives.
+    /// The indices of the parameters that the event supplies.
     pub given: Vec<usize>,
     /// The indices of the other parameters.
     pub open: Vec<usize>,
-    /// The scopes that the form leaves out, because they only bound a given number.
+    /// The scopes that the form omits because they merely bound a given numeric parameter.
     pub left_out: Vec<usize>,
-    /// Whether the step changes nothing and is always possible.
+    /// Whether this is the stuttering step, which is always enabled.
     pub is_stuttering: bool,
 }
 
@@ -83,7 +84,7 @@ fn stuttering(spec: &Spec) -> Form {
     }
 }
 
-/// Returns the subsets of the parameters that an event can give.
+/// Returns the parameter subsets that an event can supply.
 fn subsets(params: usize) -> Vec<Vec<usize>> {
     if params > MAX_PARAMS {
         return vec![(0..params).collect()];
@@ -100,7 +101,7 @@ fn subsets(params: usize) -> Vec<Vec<usize>> {
 }
 
 impl Form {
-    /// Returns the scopes that only bound a given number.
+    /// Returns the scopes that merely bound a given numeric parameter.
     fn bounding_scopes(&self) -> Vec<usize> {
         let mut scopes = Vec::new();
         for (index, scope) in self.call.scopes.iter().enumerate() {
@@ -117,7 +118,7 @@ impl Form {
         scopes
     }
 
-    /// Returns the conditions that the form leaves out, such as `v \in Value`.
+    /// Returns the conditions that the form omits, such as `v \in Value`.
     pub fn left_out_conditions(&self) -> Vec<String> {
         let mut conditions = Vec::new();
         for &index in &self.left_out {
@@ -128,9 +129,10 @@ impl Form {
         conditions
     }
 
-    /// Returns the form as TLA+, with `values` for the given parameters.
+    /// Renders the form as TLA+, with `values` for the given parameters.
     ///
-    /// `conditions` gets the arguments for the open parameters, and returns further conjuncts.
+    /// `conditions` receives the arguments for the open parameters and returns additional
+    /// conjuncts.
     pub fn render(
         &self,
         values: &[String],
@@ -138,7 +140,7 @@ impl Form {
     ) -> String {
         let call = &self.call;
 
-        // If the event gives `i` in `\E i \in S : P(i) /\ A(i)`, its value replaces every `i`.
+        // If the event supplies `i` in `\E i \in S : P(i) /\ A(i)`, its value replaces every `i`.
         let mut replacements = Replacements::new();
         for (&param, value) in self.given.iter().zip(values) {
             let arg = &call.args[param];
@@ -166,7 +168,7 @@ impl Form {
             body = format!("{body} /\\ {condition}");
         }
 
-        // The expression grows from the call outwards.
+        // Build the expression outwards from the call.
         for (index, scope) in call.scopes.iter().enumerate().rev() {
             body = match scope {
                 _ if self.left_out.contains(&index) => body,

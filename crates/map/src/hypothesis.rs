@@ -1,4 +1,4 @@
-//! Hypotheses: candidates for each kind of event, and the states that they lead to.
+//! Hypotheses: candidates for each event kind, and the states that they lead to.
 
 use std::rc::Rc;
 
@@ -8,24 +8,24 @@ use crate::candidate::{Candidate, Evidence};
 use crate::events::bits;
 use crate::forms::Form;
 
-/// The cost of a further alternative for a kind of event, in bits.
+/// The cost of an additional alternative for an event kind, in bits.
 const ALTERNATIVE_BITS: f64 = 24.0;
 
-/// The cost of each line of an action that another kind of event already has, in bits. Such an
-/// action also gains nothing itself, so it wins only if other lines need its steps.
+/// The per-line cost, in bits, of an action that another event kind already uses. Such an action
+/// also earns nothing itself, so it wins only if other lines need its steps.
 const REPEATED_ACTION_BITS: f64 = 0.5;
 
-/// The cost of a line that a hypothesis cannot explain, in bits. The hypothesis also misses the
-/// bits of the later lines of the run.
+/// The cost, in bits, of a line that a hypothesis cannot explain. The hypothesis also forfeits the
+/// score for the rest of that run.
 const UNEXPLAINED_BITS: f64 = 32.0;
 
-/// One disjunct of the operator for a kind of event.
+/// One disjunct of an event kind's operator.
 ///
-/// All of its candidates have led to the same states so far. So the search can postpone the choice
-/// between them, and needs only one hypothesis for all of them.
+/// All its candidates have led to the same states so far, so one hypothesis covers them all and the
+/// search can defer choosing between them.
 #[derive(Clone, Default)]
 pub(crate) struct Alternative {
-    /// The candidates, the best one first.
+    /// The candidates, best first.
     pub candidates: Vec<Candidate>,
     pub evidence: Evidence,
 }
@@ -33,10 +33,10 @@ pub(crate) struct Alternative {
 /// A mapping for the lines so far.
 #[derive(Clone)]
 pub(crate) struct Hypothesis {
-    /// The alternatives for each kind of event.
+    /// The alternatives for each event kind.
     pub kinds: Vec<Vec<Rc<Alternative>>>,
-    /// For each run, the states that match its lines so far, ordered by their fingerprints. There
-    /// are none after a line that the hypothesis cannot explain.
+    /// For each run, the states that match its lines so far, sorted by fingerprint. Empty after a
+    /// line that the hypothesis cannot explain.
     pub states: Vec<Rc<[State]>>,
     /// The number of runs with such a line.
     pub unexplained: usize,
@@ -54,8 +54,8 @@ pub(crate) struct Selected<'h> {
 }
 
 impl Hypothesis {
-    /// Selects a candidate for each alternative. Different events are usually different actions,
-    /// so the alternatives with the most bits select first, and the others avoid their actions.
+    /// Selects a candidate for each alternative. Different events usually map to different actions,
+    /// so the highest-scoring alternatives choose first and the rest avoid their actions.
     pub fn select(&self, forms: &[Form]) -> Vec<Selected<'_>> {
         let mut selected = Vec::new();
         for (kind, alternatives) in self.kinds.iter().enumerate() {
@@ -97,7 +97,7 @@ impl Hypothesis {
         selected
     }
 
-    /// Computes the score again.
+    /// Recomputes the score.
     pub fn rate(&mut self, forms: &[Form]) {
         let selected = self.select(forms);
         let mut score: f64 = selected.iter().map(|best| best.score).sum();
@@ -111,7 +111,7 @@ impl Hypothesis {
         for alternatives in self.kinds.iter().filter(|all| all.len() > 1) {
             score -= ALTERNATIVE_BITS * (alternatives.len() - 1) as f64;
 
-            // Each line pays for the information which alternative explains the line.
+            // Each line is charged for the information needed to identify its alternative.
             let counts = alternatives.iter().map(|one| one.evidence.lines);
             let total = counts.clone().sum();
             score -= counts.map(|n| n as f64 * bits(total, n)).sum::<f64>();

@@ -26,9 +26,9 @@
 //! # Ok::<(), modelfuzz_map::MapError>(())
 //! ```
 //!
-//! The spec does not know the event `tick`. The search finds that `tick` is the action `Raise`, and
-//! that the field `value` is its parameter. [`Proposal::module`] returns a module that says so, and
-//! that [`modelfuzz_validate::Validator`] can check.
+//! The spec does not define the `tick` event. The search infers that `tick` is the `Raise` action,
+//! with the `value` field as its parameter. [`Proposal::module`] returns this as a mapping module,
+//! which [`modelfuzz_validate::Validator`] can check.
 
 mod calls;
 mod candidate;
@@ -65,12 +65,12 @@ const MAX_LINES: usize = 20_000;
 /// The maximum number of initial states that the search computes.
 const MAX_INITIAL_STATES: usize = 10_000;
 
-/// The settings of the search.
+/// Search settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The maximum number of steps that the system may take before each line without logging them.
+    /// The maximum number of unlogged steps that the system may take before each line.
     pub unlogged: usize,
-    /// The work after which the search stops. The unit is about one step of the evaluator.
+    /// The work budget, roughly in evaluator steps.
     pub max_work: u64,
 }
 
@@ -83,16 +83,16 @@ impl Default for Settings {
     }
 }
 
-/// A reason why there is no proposal.
+/// Why no mapping could be proposed.
 #[derive(Debug)]
 pub enum MapError {
-    /// The spec has an error.
+    /// The spec is invalid.
     Spec(LoadError),
-    /// A log has an error, or it has no events.
+    /// A log is invalid or contains no events.
     Log(InputError),
-    /// There is no log.
+    /// No logs were supplied.
     NoLogs,
-    /// The next-state relation calls no action with a name.
+    /// The next-state relation contains no named action.
     NoActions,
 }
 
@@ -115,14 +115,15 @@ impl std::error::Error for MapError {}
 /// The result of the search. It may be wrong or incomplete, so check it with the validator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proposal {
-    /// The operators, in the order of the first lines of their events.
+    /// The operators, in the order in which their events first appear.
     pub operators: Vec<Operator>,
-    /// Whether the search used up [`Settings::max_work`]. More work may give a better proposal.
+    /// Whether the search exhausted [`Settings::max_work`]. A larger budget may yield a better
+    /// proposal.
     pub reached_limit: bool,
 }
 
 impl Proposal {
-    /// Returns whether the search found an action for each case of each event.
+    /// Returns whether the search found an action for every case of every event.
     pub fn has_all_actions(&self) -> bool {
         let mut cases = self.operators.iter().flat_map(|operator| &operator.cases);
         cases.all(|case| !case.actions.is_empty())
@@ -156,7 +157,7 @@ fn comments(case: &Case) -> String {
         lines.push(format!("This fits the logs as well: {tie}"));
     }
     for condition in &case.left_out {
-        lines.push(format!("Left out to fit the logs: {condition}"));
+        lines.push(format!("Omitted to fit the logs: {condition}"));
     }
 
     if let Some(condition) = &case.condition
@@ -167,12 +168,12 @@ fn comments(case: &Case) -> String {
     lines.iter().map(|line| format!("\\* {line}\n")).collect()
 }
 
-/// Searches for the operators that explain the logs. Each run has one log, or several logs that
-/// are merged by time.
+/// Searches for operators that explain the logs. Each run consists of one log, or of several merged
+/// by timestamp.
 ///
 /// # Errors
 ///
-/// Fails if the spec or a log has an error, or if a log has no events.
+/// Fails if the spec or a log is invalid, or if a log contains no events.
 pub fn propose(
     files: &SpecFiles<'_>,
     format: &LogFormat,

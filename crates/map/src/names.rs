@@ -1,6 +1,6 @@
 //! Measures how similar two names are.
 
-/// The number of letters that similar words must share at their start.
+/// The shortest common prefix that makes two words similar.
 const MIN_PREFIX: usize = 3;
 
 /// Compares two names, from 0 for no common words to 1 for the same words.
@@ -38,7 +38,7 @@ fn word_similarity(a: &str, b: &str) -> f64 {
     0.9 * prefix as f64 / longest as f64
 }
 
-/// Splits a name such as `HandleVote` or `handle_vote` into words in lower case.
+/// Splits a name such as `HandleVote` or `handle_vote` into lowercase words.
 fn words(name: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     let mut previous = '_';

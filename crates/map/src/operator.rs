@@ -1,4 +1,4 @@
-//! Writes the result of the search as TLA+ operators.
+//! Renders the search result as TLA+ operators.
 
 use std::rc::Rc;
 
@@ -13,38 +13,38 @@ use crate::hypothesis::{Hypothesis, Selected};
 use crate::pass::prefer_given;
 use crate::text;
 
-/// The number of bits by which another hypothesis may be worse and still fit as well.
+/// Hypotheses within this many bits of the best one count as ties.
 const TIE_BITS: f64 = 2.0;
 
-/// The operator that a proposal has for the events with one name.
+/// The proposed operator for one event name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operator {
-    /// The name of the events.
+    /// The event name.
     pub event: String,
-    /// One case, or a case for each type of message.
+    /// A single case, or one per message type.
     pub cases: Vec<Case>,
-    /// The definition in TLA+. A case without an action is a step that changes nothing, unless even
-    /// this step does not fit. There is no definition if no step fits any case.
+    /// The TLA+ definition, or `None` if no step fits any case. A case without an action becomes a
+    /// stuttering step, unless even that does not fit.
     pub definition: Option<String>,
 }
 
-/// The result for all lines of an event, or for the lines with one type of message.
+/// The result for all of an event's lines, or for those with one message type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Case {
     /// The condition for these lines, such as `message.type = "vote"`, if there are several cases.
     pub condition: Option<String>,
     /// The number of these lines that the search has read.
     pub lines: usize,
-    /// The actions, such as `Vote(node, _)`, each with the number of lines that it explained in the
-    /// search. `_` is a parameter that no field gives. The list is empty if no action was found.
+    /// The actions, such as `Vote(node, _)`, each with the number of lines that it explained during
+    /// the search. `_` marks a parameter that no field supplies. Empty if no action was found.
     pub actions: Vec<(String, usize)>,
-    /// Other actions or arguments that fit the logs as well.
+    /// Other actions or arguments that fit the logs equally well.
     pub ties: Vec<String>,
-    /// The conditions of the next-state relation that are left out, such as `v \in 1..3`.
+    /// The conditions omitted from the next-state relation, such as `v \in 1..3`.
     pub left_out: Vec<String>,
 }
 
-/// Returns the operator for each kind of event. `beam` starts with the best hypothesis.
+/// Returns the operator for each event kind. `beam` starts with the best hypothesis.
 pub(crate) fn all(
     spec: &Spec,
     forms: &[Form],
@@ -85,7 +85,7 @@ pub(crate) fn all(
     operators
 }
 
-/// Returns the definition of the operator for the kinds with one name.
+/// Returns the operator definition for the kinds that share a name.
 fn definition(spec: &Spec, writers: &[Writer<'_>]) -> Option<String> {
     let body = |parameter: &dyn Fn(&str) -> String, index: &str| {
         let disjuncts: Vec<String> = writers
@@ -99,8 +99,8 @@ fn definition(spec: &Spec, writers: &[Writer<'_>]) -> Option<String> {
         }
     };
 
-    // The body decides which parameters there are, and which names they cannot have. So the first
-    // version of the body has names that no spec uses.
+    // The body determines which parameters are needed and which names would clash, so draft it
+    // first with names that no spec uses.
     let draft_name = |field: &str| format!("modelfuzzField_{field}");
     let draft = body(&draft_name, "modelfuzzIndex")?;
 
@@ -122,7 +122,7 @@ fn definition(spec: &Spec, writers: &[Writer<'_>]) -> Option<String> {
         is_taken(name) || params.iter().any(|param| param == name)
     });
 
-    // The spec may be a mapping module that has this operator already.
+    // The spec may be a mapping module that already defines this operator.
     let name = prefixed_operator(&writers[0].kind.name);
     if spec.has_name(&name) {
         return None;
@@ -134,14 +134,14 @@ fn definition(spec: &Spec, writers: &[Writer<'_>]) -> Option<String> {
     ))
 }
 
-/// A writer for the result of one kind of event.
+/// Renders the result for one event kind.
 struct Writer<'a> {
     spec: &'a Spec,
     forms: &'a [Form],
     kind: &'a Kind,
     /// The alternatives of the best hypothesis.
     best: Vec<&'a Selected<'a>>,
-    /// The alternatives of all hypotheses that fit as well as the best one.
+    /// The alternatives from all hypotheses that tie with the best one.
     tied: Vec<&'a Selected<'a>>,
 }
 
@@ -165,14 +165,14 @@ impl Writer<'_> {
             }
         }
 
-        // Many actions can change nothing, so each skipped event would have a long list.
+        // Many actions can stutter, so every skipped event would have a long list of ties.
         if !case.actions.is_empty() {
             case.ties = self.ties();
         }
         case
     }
 
-    /// Returns the action of a candidate with its arguments, such as `Vote(node, _)`.
+    /// Returns a candidate's action and arguments, such as `Vote(node, _)`.
     fn summary(&self, candidate: &Candidate) -> String {
         let form = &self.forms[candidate.form];
         if form.is_stuttering {
@@ -198,7 +198,7 @@ impl Writer<'_> {
         text::replace(&call.step, &replacements)
     }
 
-    /// Returns the other candidates that explain the same lines, and that are as precise.
+    /// Returns the other candidates that explain the same lines just as precisely.
     fn ties(&self) -> Vec<String> {
         let mut ties = Vec::new();
         for selected in &self.tied {
@@ -221,8 +221,8 @@ impl Writer<'_> {
         ties
     }
 
-    /// Returns each alternative as TLA+. `parameter` returns the name of the parameter for a field,
-    /// and `index` is an unused name.
+    /// Renders each alternative as TLA+. `parameter` maps a field to its parameter name, and
+    /// `index` is an unused name.
     fn disjuncts(&self, parameter: &dyn Fn(&str) -> String, index: &str) -> Vec<String> {
         let render = |source: &Source| source.render(&parameter(&source.field), index);
         let sources: Vec<String> = self.kind.sources.iter().map(render).collect();

@@ -1,8 +1,8 @@
 //! One pass of the search: a beam search that follows the logs line by line.
 //!
-//! At the first line of a kind, a hypothesis splits: each new hypothesis has the candidates that
-//! lead to the same states. A wrong hypothesis falls behind later, when the spec no longer allows
-//! the lines, or when its states do not match the values in the lines.
+//! At a kind's first line, a hypothesis splits into one per group of candidates that lead to the
+//! same states. An incorrect hypothesis falls behind later, when the spec no longer allows the
+//! lines or its states contradict the logged values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -18,42 +18,42 @@ use crate::stepper::Stepper;
 /// The maximum number of hypotheses.
 const MAX_HYPOTHESES: usize = 128;
 
-/// The number of hypotheses that follow a line even if its share of the work is used up.
+/// The number of hypotheses that follow a line even if its budget is exhausted.
 const MIN_HYPOTHESES: usize = 4;
 
-/// The numbers of shares into which the remaining work is divided for one line.
+/// Divisors that derive one line's budget from the remaining work.
 const SHARES: u64 = 512;
 const SHARES_FOR_NEW_KINDS: u64 = 64;
 
 /// The maximum number of hypotheses that only combine the forms of better hypotheses.
 const MAX_COMBINATIONS: usize = 32;
 
-/// The maximum number of states of one hypothesis.
+/// The maximum number of states per hypothesis.
 const MAX_STATES: usize = 128;
 
-/// The number of states of a hypothesis in which the search looks for new candidates.
+/// The number of states per hypothesis in which the search looks for new candidates.
 const SAMPLED_STATES: usize = 4;
 
-/// The maximum number of candidates of an alternative.
+/// The maximum number of candidates per alternative.
 const MAX_CANDIDATES: usize = 4000;
 
-/// The maximum number of these candidates that have open parameters. They take much longer.
+/// How many of those may have open parameters, which are much slower to evaluate.
 const MAX_OPEN_CANDIDATES: usize = 30;
 
-/// The maximum number of alternatives for a kind of event.
+/// The maximum number of alternatives per event kind.
 const MAX_ALTERNATIVES: usize = 4;
 
-/// The number of hypotheses that may get another alternative at a line. This takes long.
+/// How many hypotheses may gain another alternative on one line, which is expensive.
 const MAX_EXTENDED: usize = 3;
 
-/// The number of bits by which a hypothesis or a candidate may be worse than the best one.
+/// How far a hypothesis or candidate may trail the best one, in bits.
 const MAX_LAG: f64 = 100.0;
 
-/// The number of lines after which an argument from the lines is trusted. The candidates that
-/// leave the parameter open are slow, and are dropped then.
+/// The number of lines after which a logged argument is trusted, and the slow candidates that leave
+/// its parameter open are dropped.
 const TRUSTED_LINES: usize = 16;
 
-/// The operators that a pass of the search considers. Each stage includes the earlier stages.
+/// The operators that a search pass considers. Each stage includes the earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub(crate) enum Stage {
     /// One action, with all arguments from the line.
@@ -71,14 +71,14 @@ pub(crate) struct Pass<'a> {
     pub stage: Stage,
     /// For each kind, the only candidates to consider. An empty list allows all candidates.
     pub allowed: Vec<Vec<Candidate>>,
-    /// The maximum number of steps without a line before each line.
+    /// The maximum number of unlogged steps before each line.
     pub unlogged: usize,
     pub max_work: u64,
 }
 
 impl Pass<'_> {
-    /// Follows the lines until the work is used up. Returns the beam, and the best score after each
-    /// line. Returns `None` if these scores fall far behind `rival`.
+    /// Follows the lines until the budget is exhausted. Returns the beam and the best score after
+    /// each line, or `None` if the scores fall far behind `rival`.
     pub fn run(&mut self, start: Hypothesis, rival: &[f64]) -> Option<(Vec<Hypothesis>, Vec<f64>)> {
         let mut beam = vec![start];
         let mut scores = Vec::new();
@@ -106,10 +106,10 @@ impl Pass<'_> {
         self.stepper.work() >= self.max_work
     }
 
-    /// Returns the hypotheses that continue the beam with a line.
+    /// Advances the beam by one line.
     ///
-    /// A line gets a share of the remaining work. The worse hypotheses are dropped when the share
-    /// is used up, so that the search reaches the later lines.
+    /// Each line is allotted a share of the remaining budget. Once that is spent, the weaker
+    /// hypotheses are dropped so that the search can reach later lines.
     fn follow_all(&mut self, beam: &[Hypothesis], line: &Line) -> Vec<Hypothesis> {
         let start = self.stepper.work();
         let alternatives = beam[0].kinds[line.kind].iter();
@@ -126,8 +126,8 @@ impl Pass<'_> {
         let mut skipped_kinds = BTreeSet::new();
 
         for (rank, hypothesis) in beam.iter().enumerate() {
-            // An action can explain the first lines of an event that is no step of the spec. So the
-            // best hypothesis that skips the event always stays.
+            // An action may happen to explain the first lines of an event that is not a spec step,
+            // so always keep the best hypothesis that skips the event.
             let mut is_needed = rank < MIN_HYPOTHESES;
             for &(kind, form) in &hypothesis.forms {
                 is_needed |= self.stepper.forms[form].is_stuttering && skipped_kinds.insert(kind);
@@ -141,7 +141,7 @@ impl Pass<'_> {
         children
     }
 
-    /// Returns the hypotheses that continue a hypothesis with a line. There is at least one.
+    /// Advances a hypothesis by one line. Returns at least one successor.
     fn follow(&mut self, parent: &Hypothesis, line: &Line, may_extend: bool) -> Vec<Hypothesis> {
         if parent.states[line.run].is_empty() {
             return vec![parent.clone()];
@@ -195,7 +195,7 @@ impl Pass<'_> {
                 successors.extend(self.stepper.successors(state));
             }
 
-            // If there are too many states, the states after the fewest steps stay.
+            // If there are too many states, keep those reached in the fewest steps.
             successors.retain(|successor| !states.contains(successor));
             states.extend(normalize(successors));
             states.truncate(MAX_STATES);
@@ -210,7 +210,7 @@ impl Pass<'_> {
         line: &Line,
         states: &[State],
     ) -> Vec<Hypothesis> {
-        // An operator such as `Release(c) \/ UNCHANGED vars` would accept every bug. So the
+        // An operator such as `Release(c) \/ UNCHANGED vars` would accept every bug, so the
         // stuttering step is never one of several alternatives.
         let mut parent = parent.clone();
         let is_first = parent.kinds[line.kind].is_empty();
@@ -267,7 +267,7 @@ impl Pass<'_> {
         candidates
     }
 
-    /// Follows a line with all candidates, and groups them by the states after the line.
+    /// Follows a line with every candidate, and groups them by their resulting states.
     fn split(
         &mut self,
         alternative: &Alternative,
@@ -311,8 +311,8 @@ impl Pass<'_> {
         let forms = &self.stepper.forms;
         candidates.sort_by(|a, b| b.score().total_cmp(&a.score()));
 
-        // The stuttering step stays, in case no action explains all lines. A candidate that is as
-        // precise as the best one stays, because the report names it as a tie.
+        // Keep the stuttering step in case no action explains all lines. Also keep any candidate as
+        // precise as the best one, because the report lists it as a tie.
         let best = candidates[0].clone();
         let (mut all, mut open) = (0, 0);
         candidates.retain(|candidate| {
@@ -339,8 +339,8 @@ impl Pass<'_> {
 
 /// Returns the next beam, the most promising hypothesis first.
 ///
-/// A few open questions have so many combinations of answers that they would fill the beam. So a
-/// hypothesis comes early if no better hypothesis has all of its forms.
+/// A few undecided choices have enough combinations to fill the beam, so a hypothesis is
+/// prioritised if no better one has all of its forms.
 fn keep_best(mut children: Vec<Hypothesis>) -> Vec<Hypothesis> {
     children.sort_by(|a, b| b.score.total_cmp(&a.score));
     let limit = children[0].score - MAX_LAG;
@@ -366,7 +366,7 @@ fn keep_best(mut children: Vec<Hypothesis>) -> Vec<Hypothesis> {
     beam
 }
 
-/// Removes each candidate that leaves a parameter open, if another candidate gives the parameter.
+/// Removes candidates that leave a parameter open when another candidate supplies it.
 pub(crate) fn prefer_given(candidates: &mut Vec<Candidate>, forms: &[Form]) {
     let all = candidates.clone();
     candidates.retain(|candidate| {
@@ -377,7 +377,7 @@ pub(crate) fn prefer_given(candidates: &mut Vec<Candidate>, forms: &[Form]) {
     });
 }
 
-/// Sorts states, and removes the duplicates and the states above the limit.
+/// Sorts and deduplicates states, and truncates the list to the limit.
 pub(crate) fn normalize(mut states: Vec<State>) -> Vec<State> {
     states.sort_by_key(State::fingerprint);
     states.dedup();

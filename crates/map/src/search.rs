@@ -10,25 +10,25 @@ use crate::hypothesis::Hypothesis;
 use crate::pass::{Pass, Stage, normalize};
 use crate::stepper::Stepper;
 
-/// The number of bits by which a later pass must be better. A smaller gain is an accident.
+/// The margin, in bits, by which a later pass must win. A smaller gain is noise.
 const MIN_GAIN: f64 = 4.0;
 
-/// The numbers of shares into which the remaining work is divided for one pass.
+/// Divisors that derive one pass's budget from the remaining work.
 const SHARES: u64 = 2;
 const SHARES_FOR_REPAIRS: u64 = 8;
 
-/// The state of the search.
+/// The search state.
 pub(crate) struct Search<'a> {
     stepper: &'a mut Stepper,
     events: &'a Events,
     settings: Settings,
     /// The hypothesis before the first line.
     start: Hypothesis,
-    /// The hypotheses of the best pass, the best one first.
+    /// The hypotheses from the best pass, best first.
     pub beam: Vec<Hypothesis>,
-    /// The best score of this pass after each line.
+    /// That pass's best score after each line.
     scores: Vec<f64>,
-    /// Whether a pass has used up its work.
+    /// Whether any pass exhausted its budget.
     pub reached_limit: bool,
 }
 
@@ -58,10 +58,10 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Runs passes until each line has an action, or until no pass finds a better hypothesis.
+    /// Runs passes until every line has an action or no pass finds a better hypothesis.
     ///
-    /// Complex operators explain many lines by accident, and can push a simple and correct
-    /// hypothesis out of the beam. So each stage has passes of its own.
+    /// Complex operators explain many lines by chance and can push a simple, correct hypothesis out
+    /// of the beam, so each stage runs its own passes.
     pub fn run(&mut self) {
         for stage in [Stage::Given, Stage::Open, Stage::Alternatives] {
             let all_candidates = vec![Vec::new(); self.events.kinds.len()];
@@ -77,8 +77,8 @@ impl<'a> Search<'a> {
     /// Searches again for one kind at a time, while the other kinds keep their candidates. Returns
     /// whether this found a better hypothesis.
     ///
-    /// The first lines of a log have many new kinds and say little. The beam cannot hold all
-    /// combinations of their candidates, but it can hold all candidates of one kind.
+    /// A log's first lines introduce many kinds but carry little information. The beam cannot hold
+    /// every combination of their candidates, but it can hold all the candidates for one kind.
     fn repair(&mut self, stage: Stage) -> bool {
         let mut is_better = false;
         for kind in 0..self.events.kinds.len() {
@@ -101,14 +101,14 @@ impl<'a> Search<'a> {
             && !best.forms.iter().any(is_skipped)
     }
 
-    /// Returns the candidates of the best hypothesis for each kind, without their results.
+    /// Returns the best hypothesis's candidates for each kind, without their results.
     fn best_candidates(&self) -> Vec<Vec<Candidate>> {
         let mut all = Vec::new();
         for (kind, alternatives) in self.events.kinds.iter().zip(&self.beam[0].kinds) {
             let old = alternatives.iter().flat_map(|one| &one.candidates);
             let mut calls: Vec<_> = old.map(|one| (one.form, one.sources.to_vec())).collect();
 
-            // A wrong action of one kind must not prevent the right action of another kind.
+            // An incorrect action for one kind must not rule out the correct action for another.
             if !calls.is_empty() {
                 calls.push((STUTTERING, Vec::new()));
             }
@@ -121,7 +121,8 @@ impl<'a> Search<'a> {
         all
     }
 
-    /// Runs a pass with a share of the remaining work. Returns whether it is the best pass so far.
+    /// Runs a pass with a share of the remaining budget. Returns whether it is the best pass so
+    /// far.
     fn pass(&mut self, stage: Stage, allowed: Vec<Vec<Candidate>>, shares: u64) -> bool {
         let work = self.stepper.work();
         let mut pass = Pass {
@@ -140,7 +141,7 @@ impl<'a> Search<'a> {
             return false;
         };
 
-        // More bits do not make up for a log that the best pass so far explains.
+        // A higher score does not make up for failing on a log that the best pass so far explains.
         let is_complete = self.scores.len() == self.events.lines.len();
         let explains_less = is_complete && beam[0].unexplained > self.beam[0].unexplained;
 

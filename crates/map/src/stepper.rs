@@ -1,7 +1,7 @@
-//! Evaluates the forms of actions, and counts the work.
+//! Evaluates action forms and tracks the work done.
 //!
-//! The forms are guesses, and many guesses apply an operator to a value of the wrong type. So an
-//! evaluation that fails counts as a step that is not possible.
+//! Forms are guesses, and many apply an operator to a value of the wrong type, so an evaluation
+//! error is treated as a disabled step.
 
 use std::rc::Rc;
 
@@ -18,19 +18,19 @@ use crate::text;
 /// The name of the generated module that defines the forms.
 const MODULE: &str = "ModelfuzzForms";
 
-/// The start of the names of the parameters in this module.
+/// The prefix for parameter names in that module.
 const PARAMETER: &str = "modelfuzzArg";
 
-/// The maximum number of steps of the evaluator for one form in one state.
+/// The maximum number of evaluator steps for one form in one state.
 const MAX_STEPS: u64 = 300_000;
 
-/// The work for an evaluation, in addition to its steps.
+/// The fixed cost of an evaluation, on top of its steps.
 const WORK_PER_EVALUATION: u64 = 50;
 
-/// The maximum number of evaluations that search for the arguments of one form in one state.
+/// The maximum number of evaluations spent searching for one form's arguments in one state.
 const MAX_TRIALS: usize = 3000;
 
-/// The number of ways to take these arguments from a line after which the search stops.
+/// The search stops after finding this many ways to take those arguments from a line.
 const MAX_WAYS: usize = 2000;
 
 /// A step of a form.
@@ -41,26 +41,26 @@ pub(crate) struct FormStep {
     pub open: Vec<Value>,
 }
 
-/// An evaluator for the forms of a spec.
+/// An evaluator for a spec's forms.
 pub(crate) struct Stepper {
     pub spec: Spec,
     pub forms: Vec<Form>,
     reader: LineReader,
     evaluator: Evaluator,
-    /// The spec with an operator for each form, and with a last variable that gets the values of
-    /// the open parameters.
+    /// The spec, extended with an operator per form and a final variable that captures the open
+    /// parameters' values.
     extended: Spec,
     extended_evaluator: Evaluator,
     operators: Vec<ActionId>,
     other_work: u64,
-    /// The results for the current line. Many hypotheses have the same states.
+    /// Cached results for the current line, since many hypotheses share states.
     known_steps: Map<(usize, Vec<Value>, State), Vec<Rc<FormStep>>>,
     known_arguments: Map<(usize, State), Vec<Vec<usize>>>,
 }
 
 impl Stepper {
-    /// Compiles the forms. Leaves out the forms that do not compile, for example because they use
-    /// a `LOCAL` definition.
+    /// Compiles the forms, skipping any that do not compile, for example because they use a `LOCAL`
+    /// definition.
     pub fn new(
         files: &SpecFiles<'_>,
         spec: Spec,
@@ -96,33 +96,33 @@ impl Stepper {
         })
     }
 
-    /// Forgets the results for the last line. Call this before each line.
+    /// Clears the previous line's cached results. Call this before every line.
     pub fn begin_line(&mut self) {
         self.known_steps = Map::default();
         self.known_arguments = Map::default();
     }
 
-    /// Returns the work so far. The unit is a step of the evaluator.
+    /// Returns the work done so far, in evaluator steps.
     pub fn work(&self) -> u64 {
         self.evaluator.action_steps() + self.extended_evaluator.action_steps() + self.other_work
     }
 
-    /// Counts work that the evaluator does not see.
+    /// Accounts for work done outside the evaluator.
     pub fn add_work(&mut self, work: usize) {
         self.other_work += work as u64;
     }
 
-    /// Returns the successors of a state by the next-state relation.
+    /// Returns a state's successors under the next-state relation.
     pub fn successors(&mut self, state: &State) -> Vec<State> {
         let mut successors = Vec::new();
         let mut add = |_: &str, successor| successors.push(successor);
 
-        // The successors before an error are still successors. The validator reports the error.
+        // Successors found before an error are still valid. The validator reports the error.
         let _ = self.evaluator.successors(&self.spec, state, &mut add);
         successors
     }
 
-    /// Returns the steps of a form that lead to the values of the variables in a line.
+    /// Returns a form's steps that lead to the variable values logged in a line.
     pub fn steps(
         &mut self,
         form: usize,
@@ -158,15 +158,15 @@ impl Stepper {
         steps
     }
 
-    /// Returns each way to take the given parameters of a form from a line so that the form
-    /// allows a step. A way has the index of a source for each given parameter.
+    /// Returns every assignment of a line's sources to a form's given parameters that enables the
+    /// form. An assignment holds one source index per given parameter.
     pub fn arguments(&mut self, form: usize, line: &Line, from: &State) -> Vec<Vec<usize>> {
         let key = (form, from.clone());
         if let Some(ways) = self.known_arguments.get(&key) {
             return ways.clone();
         }
 
-        // The first method is faster, but it finds only the arguments that the relation has.
+        // The first method is faster, but finds only arguments that the relation itself uses.
         let own = &self.forms[form];
         let is_open = |other: &Form| other.given.is_empty() && Rc::ptr_eq(&other.call, &own.call);
         let found = match self.forms.iter().position(is_open) {
@@ -188,8 +188,8 @@ impl Stepper {
         ways
     }
 
-    /// Returns the arguments for a form that the next-state relation has. `open` is the form of the
-    /// same call that leaves all parameters open.
+    /// Returns the arguments that the next-state relation uses for a form. `open` is the same
+    /// call's form with all parameters open.
     fn arguments_of_relation(
         &mut self,
         form: usize,
@@ -208,11 +208,11 @@ impl Stepper {
         found
     }
 
-    /// Returns the combinations of values with which a form allows a step.
+    /// Returns the value combinations that enable a form.
     ///
-    /// There are too many combinations to try them all. But TLA+ evaluates an argument only when it
-    /// is needed. So the search starts without any value, and chooses a value when the evaluation
-    /// asks for it. A false condition then excludes all values for the other parameters at once.
+    /// There are too many combinations to try them all, but TLA+ evaluates arguments lazily. The
+    /// search therefore starts with no values and chooses each one when the evaluation demands it,
+    /// so a false condition rules out all values of the remaining parameters at once.
     fn try_arguments(&mut self, form: usize, values: &[Value], from: &State) -> Vec<Vec<Value>> {
         let mut distinct = Vec::new();
         for value in values {
@@ -306,14 +306,14 @@ fn sources_of(args: &[Value], values: &[Value]) -> Vec<Vec<usize>> {
     ways
 }
 
-/// Puts an argument into a tuple. The empty tuple is a missing argument.
+/// Wraps an argument in a tuple. The empty tuple represents a missing argument.
 fn wrap(value: &Value) -> Value {
     Value::seq(vec![value.clone()])
 }
 
-/// Loads a module with an operator for each form. Returns the forms that the module has.
+/// Loads a module with an operator per form. Returns the forms that it contains.
 fn load_forms(files: &SpecFiles<'_>, forms: Vec<Form>) -> Result<(Spec, Vec<Form>), LoadError> {
-    // Several calls of an action can have the same form.
+    // Several calls to an action can have the same form.
     let mut known = Set::default();
     let mut defined = Vec::new();
     for form in forms {
@@ -343,7 +343,7 @@ fn load_forms(files: &SpecFiles<'_>, forms: Vec<Form>) -> Result<(Spec, Vec<Form
     }
 }
 
-/// Returns the definition of the operator for a form, without the name of the operator.
+/// Returns a form's operator definition, without the operator name.
 fn definition(form: &Form) -> String {
     let params: Vec<String> = (0..form.given.len())
         .map(|index| format!("{PARAMETER}{index}"))

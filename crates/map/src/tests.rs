@@ -93,7 +93,7 @@ fn map(body: &str, logs: &[String]) -> Mapped {
     try_map(body, logs, Settings::default()).unwrap()
 }
 
-/// Returns a log with the lines of 30 rounds. `lines` gets a worker and the number of the round.
+/// Returns a log of 30 rounds. `lines` is called with a worker and the round number.
 fn rounds(lines: impl Fn(&str, usize) -> Vec<String>) -> String {
     let mut text = String::new();
     for round in 1..=30 {
@@ -114,7 +114,7 @@ fn jobs_log() -> String {
 }
 
 #[test]
-fn names_without_a_hint_are_mapped_and_the_result_is_repeatable() {
+fn uninformative_names_are_mapped_deterministically() {
     let mapped = map(JOBS, &[jobs_log()]);
 
     assert_eq!(mapped.actions(), ["Take(y, x)", "Finish(y, x)"]);
@@ -125,13 +125,13 @@ fn names_without_a_hint_are_mapped_and_the_result_is_repeatable() {
     assert!(
         mapped
             .module
-            .contains(r"Left out to fit the logs: job \in 1..2")
+            .contains(r"Omitted to fit the logs: job \in 1..2")
     );
 }
 
 #[test]
 fn events_and_fields_can_have_names_that_the_module_cannot_use() {
-    // `Finish` is the name of the other action, and `Worker` is a definition of the spec.
+    // `Finish` is the other action's name, and `Worker` is defined in the spec.
     let text = jobs_log()
         .replace("e1", "Finish")
         .replace("e2", "job <done>");
@@ -149,7 +149,7 @@ fn events_and_fields_can_have_names_that_the_module_cannot_use() {
 }
 
 #[test]
-fn a_field_with_a_part_of_the_state_gets_an_equation() {
+fn a_field_that_logs_state_yields_an_equation() {
     let text = rounds(|worker, job| {
         let take = |size| format!(r#""event": "e1", "x": {job}, "y": "{worker}", "n": {size}"#);
         let finish = |size| format!(r#""event": "e2", "x": {job}, "y": "{worker}", "n": {size}"#);
@@ -166,7 +166,7 @@ fn a_field_with_a_part_of_the_state_gets_an_equation() {
 }
 
 #[test]
-fn an_event_that_is_no_step_gets_no_action() {
+fn an_event_that_is_not_a_step_has_no_action() {
     let text = rounds(|worker, round| {
         // The numbers 1, 2, 3 would equal the length of a queue from which no job is removed.
         let job = round * 7 % 31;
@@ -183,7 +183,7 @@ fn an_event_that_is_no_step_gets_no_action() {
 }
 
 #[test]
-fn a_wrong_line_is_not_hidden_by_a_weaker_operator() {
+fn an_invalid_line_is_not_hidden_by_a_weaker_operator() {
     let wrong = jobs_log().replace(r#""e2", "x": 20"#, r#""e2", "x": 77"#);
     let spec = JOBS.replace(
         "UNCHANGED inbox\nFinish",
@@ -196,7 +196,7 @@ fn a_wrong_line_is_not_hidden_by_a_weaker_operator() {
 }
 
 #[test]
-fn the_type_of_a_message_selects_the_action() {
+fn the_message_type_selects_the_action() {
     let text = rounds(|worker, job| {
         let line = |rest| format!(r#""event": "e", "y": "{worker}", "m": {{{rest}}}"#);
         vec![
@@ -263,7 +263,7 @@ fn an_array_can_be_a_set() {
 }
 
 #[test]
-fn steps_without_a_line_can_be_allowed() {
+fn unlogged_steps_can_be_allowed() {
     let text = rounds(|worker, round| {
         vec![format!(
             r#""event": "Finish", "x": {}, "y": "{worker}""#,

@@ -1,14 +1,14 @@
 //! Finds and replaces names in the text of TLA+ expressions.
 //!
-//! The text must come from [`modelfuzz_tla::pretty`]. A replacement cannot capture a name, because
-//! TLA+ forbids to bind a name twice. Such an expression fails to load.
+//! The text must come from [`modelfuzz_tla::pretty`]. Substitution cannot capture a name, because
+//! TLA+ forbids shadowing: such an expression fails to load.
 
 use std::ops::Range;
 
-/// Names, each with the expression that replaces the name.
+/// Pairs of a name and the expression to substitute for it.
 pub(crate) type Replacements = Vec<(String, String)>;
 
-/// Returns the names in an expression, except the names of record fields.
+/// Returns the names in an expression, excluding record fields.
 pub(crate) fn names(text: &str) -> impl Iterator<Item = &str> {
     places(text).into_iter().map(|place| &text[place])
 }
@@ -18,7 +18,7 @@ pub(crate) fn mentions(text: &str, name: &str) -> bool {
     names(text).any(|other| other == name)
 }
 
-/// Replaces names by expressions. The last replacement of a name counts.
+/// Substitutes expressions for names. The last replacement for a name wins.
 pub(crate) fn replace(text: &str, replacements: &Replacements) -> String {
     let mut result = String::new();
     let mut copied = 0;
@@ -46,7 +46,7 @@ pub(crate) fn replace(text: &str, replacements: &Replacements) -> String {
     result + &text[copied..]
 }
 
-/// Returns an expression in a form that can be the operand of each operator.
+/// Parenthesises an expression if necessary, so that it can be an operand of any operator.
 pub(crate) fn operand(text: &str) -> String {
     if text.contains([' ', '~', '-']) {
         format!("({text})")
@@ -55,7 +55,7 @@ pub(crate) fn operand(text: &str) -> String {
     }
 }
 
-/// Returns an expression in a form that can be an operand of `/\`.
+/// Parenthesises an expression if necessary, so that it can be an operand of `/\`.
 pub(crate) fn conjunct(text: &str) -> String {
     let weaker = [
         "\\/", "=>", "\\E ", "\\A ", "CHOOSE ", "IF ", "CASE ", "LET ",
@@ -76,7 +76,7 @@ pub(crate) fn call(name: &str, args: &[String]) -> String {
     }
 }
 
-/// Appends underscores to a name until the name is not taken.
+/// Appends underscores to a name until it is unused.
 pub(crate) fn unused(name: &str, is_taken: &dyn Fn(&str) -> bool) -> String {
     let mut name = name.to_owned();
     while is_taken(&name) {
@@ -85,7 +85,7 @@ pub(crate) fn unused(name: &str, is_taken: &dyn Fn(&str) -> bool) -> String {
     name
 }
 
-/// Returns whether TLA+ allows a text as the name of a parameter, an operator or a module.
+/// Returns whether a string is a valid TLA+ parameter, operator or module name.
 pub fn is_name(text: &str) -> bool {
     use modelfuzz_tla::ast::ExprKind;
     use modelfuzz_tla::source::FileId;
@@ -127,8 +127,8 @@ fn places(text: &str) -> Vec<Range<usize>> {
     places
 }
 
-/// Returns whether the word between two texts is a name, and neither a field nor a part of an
-/// operator such as `\in` or `I!Send`.
+/// Returns whether the word between `before` and `after` is a name, rather than a field or part of
+/// an operator such as `\in` or `I!Send`.
 fn is_use_of_name(before: &str, after: &str) -> bool {
     let is_selected = before.ends_with(['.', '!', '\\']) && !before.ends_with("..");
     let starts_entry = before.ends_with('[') || before.ends_with(", ");
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn keywords_and_numbers_are_no_names() {
+    fn keywords_and_numbers_are_not_names() {
         assert!(is_name("last_index"));
         for text in ["", "7", "IF", "TRUE", "a-b", "a b", "WF_x"] {
             assert!(!is_name(text), "{text}");

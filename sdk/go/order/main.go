@@ -1,5 +1,5 @@
-// The command order writes a changed scheduler of Go, which runs goroutines in random order. Its
-// argument is the folder for the files. Build the node program with -overlay=FOLDER/overlay.json
+// Command order generates a patched Go scheduler that runs goroutines in random order. Its argument
+// is the output directory, DIR. Build the node program with -overlay=DIR/overlay.json
 // -tags=goroutine_order.
 package main
 
@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// begin is the function of the scheduler that puts a goroutine into the queue.
+// begin is the scheduler function that adds a goroutine to the run queue.
 const begin = "func runqput(pp *p, gp *g, next bool) {\n"
 
 // swap exchanges the goroutine with a random one in the queue. The order depends only on

@@ -1,4 +1,4 @@
-//! The bytes of a file.
+//! File contents.
 
 use alloc::rc::Rc;
 use alloc::vec;
@@ -8,20 +8,20 @@ use core::ops::Range;
 use super::shared_map::SharedMap;
 use crate::encoding::encode_struct;
 
-/// The size of a page of memory and of a block of the disk, in bytes.
+/// The size of a memory page and of a disk block, in bytes.
 pub const PAGE: u64 = 4096;
 
 static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
 
-/// At most [`PAGE`] bytes. With the reference count in the same block, a page would need 8 KiB of
-/// the loader's heap.
+/// At most [`PAGE`] bytes. Storing the reference count in the same allocation would make each page
+/// take 8 KiB of the loader's heap.
 pub(super) type Page = Rc<Vec<u8>>;
 
-/// The bytes of a file. Zeros need no memory, because servers reserve many megabytes for logs.
+/// File contents, stored sparsely because servers preallocate many megabytes for their logs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Content {
     pub(super) size: u64,
-    /// The pages by their index. Missing pages and missing bytes at the end of a page are zero.
+    /// Pages keyed by index. Missing pages, and missing bytes at the end of a page, read as zero.
     pub(super) pages: SharedMap<Page>,
 }
 
@@ -47,7 +47,7 @@ impl Content {
         self.size
     }
 
-    /// Returns the bytes from `offset` on. The result is shorter at the end of the file.
+    /// Reads `length` bytes at `offset`, or fewer at end of file.
     pub fn read(&self, offset: u64, length: u64) -> Vec<u8> {
         let end = offset.saturating_add(length).min(self.size).max(offset);
 
@@ -58,7 +58,7 @@ impl Content {
         bytes
     }
 
-    /// Returns whether the page with an index begins with these bytes.
+    /// Returns whether page `index` starts with `bytes`.
     pub fn page_starts_with(&self, index: u64, bytes: &[u8]) -> bool {
         let page = self.pages.get(index).map_or(&[][..], |page| page);
         let (stored, rest) = bytes.split_at(page.len().min(bytes.len()));
@@ -103,7 +103,7 @@ impl Content {
         let first = (piece.offset % PAGE) as usize;
         let end = first + piece.length as usize;
         if page.len() < end {
-            // The usual growth of a vector could exceed the size of a page.
+            // A vector's default growth could exceed the page size.
             page.reserve_exact(end.next_power_of_two() - page.len());
             page.resize(end, 0);
         }
@@ -121,7 +121,7 @@ impl Content {
 }
 
 impl Piece {
-    /// Splits a write at the borders of pages.
+    /// Splits a write at page boundaries.
     pub(super) fn split(mut offset: u64, mut rest: &[u8]) -> Vec<Piece> {
         let mut pieces = Vec::with_capacity(rest.len().div_ceil(PAGE as usize));
         while !rest.is_empty() {

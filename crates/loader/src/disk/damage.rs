@@ -1,4 +1,4 @@
-//! Damaged files and replaced disks.
+//! File corruption and disk replacement.
 
 use alloc::format;
 use alloc::string::String;
@@ -7,20 +7,20 @@ use alloc::vec::Vec;
 use super::{Change, Disk, HOME, InodeId, Kind, Name};
 use crate::random::Random;
 
-/// The way in which a file is damaged.
+/// How a file is corrupted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Damage {
-    /// One bit changes.
+    /// One bit is flipped.
     Flip,
-    /// The file loses its end.
+    /// The file is truncated.
     Cut,
-    /// The file loses its name.
+    /// The file is unlinked.
     Remove,
 }
 
 impl Disk {
-    /// Makes everything durable, and damages a file in `/node` that the server has written. `seed`
-    /// selects the file and the place.
+    /// Syncs everything, then corrupts a file in `/node` that the server has written. `seed`
+    /// selects the file and the offset.
     ///
     /// Returns a sentence such as `/node/log was removed`, or `None` if there is no such file.
     pub fn damage(&mut self, damage: Damage, seed: u64) -> Option<String> {
@@ -32,7 +32,7 @@ impl Disk {
         let path = format!("{}/{}", folder.escape_ascii(), name.text.escape_ascii());
         let (size, time) = (self.content(inode).size(), self.inode(inode).modified);
 
-        // Most of a reserved file has only zeros, which the server never reads.
+        // A preallocated file is mostly zeros, which the server never reads.
         let parts = Vec::from_iter(self.used_parts(inode));
         let (start, last) = parts[random.up_to(parts.len() - 1)];
         let offset = start + random.up_to(last) as u64;
@@ -62,16 +62,16 @@ impl Disk {
         Some(description)
     }
 
-    /// Replaces all files by those with which this disk has begun.
+    /// Resets the disk to its initial files.
     pub fn replace(&mut self, first: &Disk) {
-        // A paused server knows files by their numbers, so no number is used again.
+        // A paused server refers to files by inode number, so numbers are never reused.
         *self = Disk {
             next_inode: self.next_inode,
             ..first.clone()
         };
     }
 
-    /// Lists the files in `/node` that have data and have changed since the setup.
+    /// Lists the files in `/node` that contain data and have changed since setup.
     fn written_files(&self) -> Vec<(Name, InodeId)> {
         let mut files = Vec::new();
         let mut folders = alloc::vec![HOME];
@@ -93,7 +93,7 @@ impl Disk {
         files
     }
 
-    /// Lists the pages with data: their offset, and the index of their last byte that is not zero.
+    /// Lists the offset of each page that contains data, with the index of its last non-zero byte.
     fn used_parts(&self, file: InodeId) -> impl Iterator<Item = (u64, usize)> {
         let parts = self.content(file).parts(0..u64::MAX);
         parts.filter_map(|(start, bytes)| Some((start, bytes.iter().rposition(|byte| *byte != 0)?)))

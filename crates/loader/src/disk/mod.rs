@@ -1,4 +1,4 @@
-//! The disk of a node, and the data that survives a loss of power.
+//! A node's disk, and the data that survives a power failure.
 //!
 //! ```
 //! use modelfuzz_loader::disk::{Disk, HOME, Kind, Name};
@@ -15,10 +15,10 @@
 //! assert_eq!(disk.content(inode).read(0, 100), b"one");
 //! ```
 //!
-//! The model is a file system with a journal, such as ext4 or XFS. Changes of names, sizes and
-//! modes go through the journal, so they reach the disk in their order. The data of different files
-//! reaches the disk in any order. Pillai et al. compare real file systems in "All File Systems Are
-//! Not Created Equal" (OSDI 2014, section 2).
+//! The model is a journaling file system such as ext4 or XFS. Directory operations and size and
+//! mode changes are journaled, so they reach the disk in order. Data in different files can reach
+//! the disk in any order. Pillai et al. compare real file systems in "All File Systems Are Not
+//! Created Equal" (OSDI 2014, section 2).
 
 mod content;
 mod damage;
@@ -47,43 +47,46 @@ use crate::protocol::{SECOND, START};
 /// The age at which Linux writes dirty data back (`vm.dirty_expire_centisecs`).
 pub const WRITE_BACK_AGE: i64 = 30 * SECOND;
 
-/// The files of a node. A clone takes constant time.
+/// A node's files. Cloning takes constant time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disk {
     /// The files as the server sees them.
     current: Tree,
-    /// The files that survive every loss of power.
+    /// The files that are guaranteed to survive a power failure.
     durable: Tree,
     /// The changes that lead from `durable` to `current`.
     unsynced: Unsynced,
-    /// The folders that have changed in `durable` since their last sync.
+    /// The directories that have changed in `durable` since they were last synced.
     synced_folders: SharedMap<SyncedFolder>,
     memory: Memory,
     next_inode: InodeId,
-    /// The time on the clock that never jumps, in nanoseconds since 1970.
+    /// The monotonic time, in nanoseconds since the Unix epoch.
     now: i64,
-    /// The time on the wall clock, which files show.
+    /// The wall-clock time, used for file timestamps.
     wall_clock: i64,
 }
 
-/// The files that are only in memory, such as those in `/run`.
+/// The in-memory files, such as those in `/run`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Memory {
     tree: Tree,
     next_inode: InodeId,
 }
 
-/// Something that a server has seen on its disk while it started.
+/// Something that a server observed on its disk during startup.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the text of each variant explains its fields")]
+#[allow(
+    missing_docs,
+    reason = "each variant's documentation covers its fields"
+)]
 pub enum Look {
-    /// A name has led to this inode, or to none. The server had not seen this before `call`.
+    /// A name resolved to this inode, or to none. The server first observed this in `call`.
     Name {
         call: u64,
         name: Name,
         inode: Option<InodeId>,
     },
-    /// The server has read an inode that has never changed.
+    /// The server read an unmodified inode.
     Content { call: u64, inode: InodeId },
 }
 
@@ -115,8 +118,8 @@ impl Default for Disk {
 }
 
 impl Disk {
-    /// Returns whether an inode is only in memory. Such an inode has no faults, and each crash of
-    /// the node removes the inode.
+    /// Returns whether an inode exists only in memory. Such inodes are immune to disk faults and
+    /// are lost whenever the node crashes.
     pub fn is_in_memory(id: InodeId) -> bool {
         id >= RUN
     }
@@ -129,7 +132,7 @@ impl Disk {
         }
     }
 
-    /// Replaces everything by the state of another disk, except for the files in memory.
+    /// Copies another disk's state, but keeps this disk's in-memory files.
     pub fn load(&mut self, other: &Disk) {
         *self = Disk {
             memory: self.memory.clone(),
@@ -142,7 +145,7 @@ impl Disk {
         self.tree(id).get(id).expect("the inode exists")
     }
 
-    /// Returns the bytes of a file. Panics if the inode is not a file.
+    /// Returns a file's contents. Panics if the inode is not a regular file.
     pub fn content(&self, id: InodeId) -> &Content {
         match &self.inode(id).kind {
             Kind::File { content } => content,
@@ -150,7 +153,7 @@ impl Disk {
         }
     }
 
-    /// Returns the entries of a folder, or `None` if the inode is not a folder.
+    /// Returns a directory's entries, or `None` if the inode is not a directory.
     pub fn entries(&self, id: InodeId) -> Option<&BTreeMap<Vec<u8>, InodeId>> {
         match &self.tree(id).get(id)?.kind {
             Kind::Folder { entries, .. } => Some(entries),
@@ -158,15 +161,16 @@ impl Disk {
         }
     }
 
-    /// Returns the inode with a name.
+    /// Looks up a directory entry.
     pub fn find(&self, name: &Name) -> Option<InodeId> {
         self.entries(name.folder)?.get(&name.text).copied()
     }
 
-    /// Returns the number of the call of a look, if the server would now see something else.
+    /// If an observation no longer holds on this disk, returns the sequence number of the system
+    /// call that made it.
     pub fn contradicts(&self, look: &Look) -> Option<u64> {
         match look {
-            // A paused server keeps its own files in memory.
+            // A paused server keeps its own in-memory files.
             Look::Name { name, .. } if Disk::is_in_memory(name.folder) => None,
             Look::Content { inode, .. } if Disk::is_in_memory(*inode) => None,
             Look::Name { call, name, inode } => (self.find(name) != *inode).then_some(*call),
@@ -177,7 +181,7 @@ impl Disk {
         }
     }
 
-    /// Returns an absolute path of an inode, or `None` if the inode has no name.
+    /// Returns an absolute path to an inode, or `None` if it is unlinked.
     pub fn path_of(&self, mut id: InodeId) -> Option<Vec<u8>> {
         let mut parts = Vec::new();
         loop {
@@ -203,7 +207,7 @@ impl Disk {
         }
     }
 
-    /// Creates an inode and returns its number. An inode without a name is on the disk.
+    /// Creates an inode and returns its number. An unnamed inode is created on disk.
     pub fn create(&mut self, name: Option<Name>, kind: Kind, mode: u32) -> InodeId {
         let inode = self.new_inode(name.as_ref().map_or(HOME, |name| name.folder));
         self.change(Change::Create {
@@ -215,7 +219,7 @@ impl Disk {
         inode
     }
 
-    /// Creates a file in memory that has no name, and returns its number.
+    /// Creates an anonymous in-memory file and returns its inode number.
     pub fn create_in_memory(&mut self, mode: u32) -> InodeId {
         let inode = self.new_inode(RUN);
         self.change(Change::Create {
@@ -236,7 +240,7 @@ impl Disk {
         core::mem::replace(next, *next + 1)
     }
 
-    /// Writes bytes to a file. The bytes are not durable yet.
+    /// Writes to a file without syncing it.
     pub fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) {
         let pieces = Piece::split(offset, bytes);
         self.change(Change::Write { inode, pieces });
@@ -256,12 +260,12 @@ impl Disk {
         });
     }
 
-    /// Lets time pass, and writes old changes back.
+    /// Advances the clock and writes back expired changes.
     pub fn set_time(&mut self, now: i64, wall_clock: i64) {
         self.now = now;
         self.wall_clock = wall_clock;
 
-        // Linux writes all data of a file when its oldest dirty page expires.
+        // Linux writes back the whole file when its oldest dirty page expires.
         while let Some((time, file)) = self.unsynced.oldest()
             && time + WRITE_BACK_AGE <= now
         {
@@ -269,7 +273,7 @@ impl Disk {
         }
     }
 
-    /// Makes the data of an inode and the whole journal durable, as `fsync` does on ext4.
+    /// Makes an inode's data and the whole journal durable, as `fsync` does on ext4.
     pub fn sync(&mut self, inode: InodeId) {
         if !Disk::is_in_memory(inode) {
             self.commit(self.unsynced.next_number, Some(inode));
@@ -286,7 +290,7 @@ impl Disk {
         self.synced_folders = SharedMap::default();
     }
 
-    /// Makes the current files the first files of a node: they are durable and count as unchanged.
+    /// Marks the current files as the node's initial state: durable and unmodified.
     pub fn finish_setup(&mut self) {
         self.sync_all();
         self.durable.forget_changes();
@@ -295,7 +299,7 @@ impl Disk {
         self.lose_power();
     }
 
-    /// Makes the journal and the data of `file` durable, up to the change with the number `end`.
+    /// Makes the journal and the data in `file` durable, up to change number `end`.
     fn commit(&mut self, end: u64, file: Option<InodeId>) {
         for entry in self.unsynced.take(end, file) {
             self.remember_folder(&entry);
@@ -303,7 +307,7 @@ impl Disk {
         }
     }
 
-    /// Loses all changes that are not durable.
+    /// Discards all unsynced changes.
     pub fn lose_power(&mut self) {
         self.unsynced.clear();
         self.synced_folders = SharedMap::default();

@@ -6,16 +6,16 @@ use alloc::vec::Vec;
 
 use crate::encoding::Encode;
 
-/// The number of keys in a group of the lowest level, and in a group of the middle level.
+/// The number of keys in a bottom-level group and in a middle-level group.
 const SMALL: u64 = 32;
 const LARGE: u64 = SMALL * SMALL;
 
 pub(super) type Group<V> = Rc<BTreeMap<u64, V>>;
 
-/// A map from numbers to values. A clone takes constant time.
+/// A persistent map with integer keys. Cloning takes constant time.
 ///
-/// A change copies one small group on each of three levels. The copy of a flat map would change the
-/// reference count of each value, and the kernel would then copy most pages of the loader's heap.
+/// An update copies one small group at each of three levels. Copying a flat map would touch every
+/// value's reference count, causing the kernel to copy most of the loader's heap pages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SharedMap<V>(pub Group<Group<Group<V>>>);
 
@@ -50,7 +50,7 @@ impl<V: Clone> SharedMap<V> {
         let small = Rc::make_mut(large.get_mut(&(key / SMALL))?);
         let value = small.remove(&key);
 
-        // Maps with equal entries must be equal, so no empty group stays.
+        // Remove empty groups, so that maps with equal entries compare equal.
         if small.is_empty() {
             large.remove(&(key / SMALL));
         }
@@ -60,7 +60,7 @@ impl<V: Clone> SharedMap<V> {
         value
     }
 
-    /// Removes the entries from the key `start` on for which `is_removed` returns true.
+    /// Removes the entries at or after `start` for which `is_removed` returns true.
     pub(super) fn remove_from(&mut self, start: u64, is_removed: impl Fn(&V) -> bool) {
         let removed = self.iter_from(start).filter(|(_, value)| is_removed(value));
         let keys: Vec<u64> = removed.map(|(key, _)| key).collect();
@@ -69,7 +69,7 @@ impl<V: Clone> SharedMap<V> {
         }
     }
 
-    /// Lists the entries from the key `start` on, in the order of their keys.
+    /// Iterates over the entries at or after `start`, in key order.
     pub(super) fn iter_from(&self, start: u64) -> impl Iterator<Item = (u64, &V)> {
         self.0
             .range(start / LARGE..)

@@ -1,7 +1,7 @@
-//! The stricter disk, on which a change of a name needs a sync of its folder.
+//! The strict disk model, in which a directory entry is durable only once its directory is synced.
 //!
-//! POSIX promises no more than this (`man 2 fsync`). The disk remembers how each folder was before
-//! the journal changed the folder, so one disk serves both models.
+//! This is all that POSIX guarantees (`man 2 fsync`). The disk records each directory's state
+//! before the journal modifies it, so one disk serves both models.
 
 use alloc::rc::Rc;
 use alloc::string::String;
@@ -12,21 +12,21 @@ use super::unsynced::Entry;
 use super::{Change, Disk, Inode, InodeId, Kind, Name, WRITE_BACK_AGE};
 use crate::encoding::encode_struct;
 
-/// A folder as it was at its last sync.
+/// A directory as of its last sync.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SyncedFolder {
     inode: Rc<Inode>,
-    /// The time at which Linux writes the later changes back, in nanoseconds since 1970.
+    /// When Linux would write back the later changes, in nanoseconds since the Unix epoch.
     expiry: i64,
 }
 
 encode_struct!(SyncedFolder { inode, expiry });
 
 impl Disk {
-    /// Remembers the folder that a change of the journal is about to change.
+    /// Records the directory that a journal entry is about to modify.
     pub(super) fn remember_folder(&mut self, entry: &Entry) {
         let folder = match &entry.change {
-            // A rename is atomic, so the file must not get lost between two folders.
+            // A rename is atomic, so the file must not vanish from both directories.
             Change::Rename { from, to, .. } if from.folder != to.folder => {
                 self.synced_folders = SharedMap::default();
                 return;
@@ -51,8 +51,8 @@ impl Disk {
         }
     }
 
-    /// Loses power, and returns each folder to its last sync. Lists the paths that differ from the
-    /// result of [`Disk::lose_power`].
+    /// Simulates a power failure that also loses unsynced directory entries. Returns the paths that
+    /// differ from the result of [`Disk::lose_power`].
     pub fn lose_names(&mut self) -> Vec<String> {
         self.current = self.durable.clone();
 
@@ -78,7 +78,7 @@ impl Disk {
         paths
     }
 
-    /// Lists the names that have changed since the last sync of their folder, with their old inodes.
+    /// Lists the unsynced directory entries with their previous inodes.
     fn unsynced_names(&self) -> Vec<(Name, Option<InodeId>)> {
         let mut names = Vec::new();
         for (folder, synced) in self.synced_folders.iter_from(0) {

@@ -1,4 +1,4 @@
-//! A loss of power that keeps a part of the unsynced changes.
+//! Torn writes: a power failure that preserves some of the unsynced changes.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -7,10 +7,11 @@ use super::{Change, Content, Disk, InodeId, PAGE, Piece};
 use crate::random::Random;
 
 impl Disk {
-    /// Loses a part of the changes that are not durable. `variant` selects the part.
+    /// Discards some of the unsynced changes. `variant` selects which.
     ///
-    /// The journal survives up to some moment. Each file keeps some of its first writes before this
-    /// moment, and the first pages of the next write. Later writes may have replaced single pages.
+    /// The journal survives up to a cut-off. Each file keeps a prefix of its writes before the
+    /// cut-off, plus the first pages of the next write. Later writes may have overwritten
+    /// individual pages.
     pub fn tear(&mut self, variant: u8) {
         let count = self.unsynced.entries.values().count();
         let mut random = Random::new((count as u64) << 8 | u64::from(variant));
@@ -18,7 +19,7 @@ impl Disk {
         let end = first_lost.map_or(self.unsynced.next_number, |(number, _)| number);
         self.commit(end, None);
 
-        // A write after a lost change of the size is lost, too.
+        // A write that follows a lost size change is also lost.
         let mut files: BTreeMap<InodeId, Vec<Write<'_>>> = BTreeMap::new();
         let mut resized = BTreeSet::new();
         for (number, entry) in self.unsynced.entries.iter_from(0) {
@@ -46,14 +47,14 @@ impl Disk {
     }
 }
 
-/// A write that may survive a loss of power.
+/// A write that may survive a power failure.
 struct Write<'a> {
     pieces: &'a [Piece],
-    /// Whether the journal has survived up to the write, so that the file can have a new size.
+    /// Whether the journal survived up to this write, which allows the file to grow.
     can_grow: bool,
 }
 
-/// Applies a part of the writes to a file.
+/// Applies some of the writes to a file.
 fn tear_file(content: &mut Content, writes: &[Write<'_>], random: &mut Random) {
     let mut first_pages: Vec<&Piece> = Vec::new();
     let mut other_pages = Vec::new();
@@ -66,8 +67,8 @@ fn tear_file(content: &mut Content, writes: &[Write<'_>], random: &mut Random) {
         pages.extend(write.pieces);
     }
 
-    // The journal has already cut the writes. If each file always cut them again, the few variants
-    // of a schedule would rarely keep any write.
+    // The journal cut-off has already dropped some writes. If every file always dropped more, the
+    // few variants available to a schedule would rarely keep any.
     let keeps_all = random.up_to(1) == 0;
     let count = if keeps_all {
         first_pages.len()
@@ -80,7 +81,7 @@ fn tear_file(content: &mut Content, writes: &[Write<'_>], random: &mut Random) {
         content.write(piece);
     }
 
-    // Each page within the file has either none or all of the remaining writes.
+    // Each page within the file receives either all of the remaining writes or none.
     let seed = random.next();
     for &piece in rest.iter().chain(&other_pages) {
         let length = content

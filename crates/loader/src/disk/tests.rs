@@ -66,7 +66,7 @@ fn disk_with(text: &str) -> (Disk, InodeId) {
 }
 
 #[test]
-fn a_sync_saves_its_own_data_and_all_names() {
+fn a_sync_persists_its_own_data_and_all_directory_entries() {
     let (mut disk, a) = disk_with("old");
     let b = create(&mut disk, "b");
     write(&mut disk, b, 0, "data");
@@ -130,7 +130,7 @@ fn a_file_does_not_grow_after_a_lost_rename() {
 }
 
 #[test]
-fn writes_keep_their_order_with_a_truncation() {
+fn writes_are_not_reordered_across_a_truncation() {
     let (mut disk, a) = disk_with("old");
     write(&mut disk, a, 3, "er");
     disk.change(Change::Resize { inode: a, size: 0 });
@@ -155,7 +155,7 @@ fn a_file_is_written_back_when_its_oldest_change_expires() {
 }
 
 #[test]
-fn a_change_contradicts_an_earlier_look() {
+fn a_change_contradicts_an_earlier_observation() {
     let (mut disk, a) = disk_with("a");
     let content = Look::Content { call: 1, inode: a };
     let missing = Look::Name {
@@ -175,7 +175,7 @@ fn a_change_contradicts_an_earlier_look() {
 }
 
 #[test]
-fn a_name_on_the_stricter_disk_needs_a_sync_of_its_folder_or_30_seconds() {
+fn strict_disk_entries_persist_after_a_directory_sync_or_30_seconds() {
     let (mut disk, _) = disk_with("old");
     let b = create(&mut disk, "b");
     write(&mut disk, b, 0, "new");
@@ -201,7 +201,7 @@ fn a_name_on_the_stricter_disk_needs_a_sync_of_its_folder_or_30_seconds() {
 }
 
 #[test]
-fn damage_lasts_and_hits_only_the_data_that_the_server_has_written() {
+fn corruption_is_durable_and_affects_only_data_written_by_the_server() {
     let (mut disk, _) = disk_with("setup");
     let b = create(&mut disk, "b");
     disk.write(b, 0, &[0; 20_000]);
@@ -266,7 +266,7 @@ fn only_the_changed_pages_of_a_large_disk_are_sent() {
 }
 
 #[test]
-fn the_difference_from_another_disk_is_refused() {
+fn a_delta_against_another_disk_is_rejected() {
     let (disk, _) = disk_with("a");
     let mut sender = Transfer::default();
     sender.send(&disk);
@@ -277,7 +277,7 @@ fn the_difference_from_another_disk_is_refused() {
 
 proptest! {
     #[test]
-    fn a_disk_goes_back_and_forth_and_a_sync_saves_its_file(
+    fn a_disk_round_trips_and_a_sync_persists_its_file(
         steps in proptest::collection::vec((0..14, 0..3_u8, 0..4_usize, 0..9000_usize), 0..40),
     ) {
         let mut disk = Disk::default();

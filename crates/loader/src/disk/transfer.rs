@@ -1,4 +1,4 @@
-//! Sends a disk between the controller and a loader, as its difference from the last sent disk.
+//! Sends a disk between the controller and a loader, as a delta against the previous transfer.
 //!
 //! ```
 //! use modelfuzz_loader::disk::{Disk, Kind, Transfer};
@@ -13,7 +13,7 @@
 //! assert_eq!(receiver.disk(), &disk);
 //! ```
 //!
-//! The files in memory are never sent, so each crash loses them.
+//! In-memory files are never sent, so they are lost on every crash.
 
 use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
@@ -27,18 +27,18 @@ use super::unsynced::{Entry, Unsynced};
 use super::{Change, Content, Disk, Inode, Kind};
 use crate::encoding::{Encode, encode_struct};
 
-/// The maximum number of pages in a part. The heap of the loader never shrinks, so a frame must
-/// not contain a whole disk.
+/// The maximum number of pages per part. The loader's heap never shrinks, so a frame must not hold
+/// a whole disk.
 const PAGES_IN_PART: usize = 30;
 
-/// The byte before a value that the receiver does not know. Smaller bytes select a known value.
+/// The tag for a value that is new to the receiver. Lower tags select a known value.
 const NEW: u8 = 2;
 
-/// A part of a disk, which needs a frame of its own.
+/// One part of a disk, sent in its own frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskPart {
     pages: Vec<Page>,
-    /// The difference without the bytes of the pages. Only the last part has this field.
+    /// The delta, excluding page contents. Present only in the last part.
     difference: Option<Vec<u8>>,
 }
 
@@ -53,12 +53,12 @@ pub struct Transfer {
 }
 
 impl Transfer {
-    /// Returns the disk that was last sent or received. Both sides know this disk.
+    /// Returns the disk that was last sent or received, which both sides hold.
     pub fn disk(&self) -> &Disk {
         &self.disk
     }
 
-    /// Returns the parts that the other side must receive, in their order.
+    /// Returns the parts to send to the other side, in order.
     pub fn send(&mut self, disk: &Disk) -> Vec<DiskPart> {
         let mut writer = Writer::default();
         writer.disk(disk, &self.disk);
@@ -95,13 +95,13 @@ impl Transfer {
 /// The versions of a value that both sides have.
 type Known<'a, T> = [Option<&'a T>; 2];
 
-/// Returns the known versions of a part of a value.
+/// Narrows the known versions of a value to one of its components.
 fn select<'a, T, U>(known: Known<'a, T>, part: impl Fn(&'a T) -> Option<&'a U>) -> Known<'a, U> {
     known.map(|value| part(value?))
 }
 
-/// A value that can refer to its known versions. Shared values are compared by their address, so
-/// the unchanged parts of a disk cost no time.
+/// A value that can be delta-encoded against its known versions. Shared values are compared by
+/// address, so the unchanged parts of a disk cost nothing.
 trait Difference: Clone + Eq {
     fn write(&self, known: Known<'_, Self>, writer: &mut Writer);
 
@@ -112,7 +112,7 @@ trait Difference: Clone + Eq {
 struct Writer {
     bytes: Vec<u8>,
     pages: Vec<Page>,
-    /// The index of each page by its address. So the receiver shares the same pages as the sender.
+    /// Page indices keyed by address, so that page sharing is preserved at the receiver.
     indexes: BTreeMap<*const Vec<u8>, usize>,
 }
 
@@ -169,7 +169,7 @@ impl Reader<'_> {
     }
 
     fn disk(&mut self, old: &Disk) -> Option<Disk> {
-        // The difference from another disk would silently give wrong files.
+        // A delta against a different disk would silently corrupt files.
         if self.whole::<u64>()? != old.unsynced.next_number {
             return None;
         }
@@ -210,7 +210,7 @@ impl Difference for Page {
     }
 }
 
-/// A small value, which is sent completely if it has changed.
+/// A small value that is sent in full whenever it changes.
 trait Small: Encode + Clone + Eq {}
 
 impl Small for Rc<Vec<u64>> {}
@@ -263,7 +263,7 @@ fn pages_of(inode: &Rc<Inode>) -> Option<&SharedMap<Page>> {
     }
 }
 
-/// The pages of a file follow after its inode.
+/// A file's pages follow its inode.
 impl Difference for Rc<Inode> {
     fn write(&self, known: Known<'_, Self>, writer: &mut Writer) {
         let Kind::File { content } = &self.kind else {
@@ -288,7 +288,7 @@ impl Difference for Rc<Inode> {
     }
 }
 
-/// The pieces of a write follow after its change.
+/// A write's pieces follow its change record.
 impl Difference for Rc<Entry> {
     fn write(&self, _: Known<'_, Self>, writer: &mut Writer) {
         writer.whole(&[self.time, self.wall_clock]);

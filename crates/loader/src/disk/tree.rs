@@ -1,4 +1,4 @@
-//! Files and folders at one moment, and the changes that lead to the next moment.
+//! A point-in-time file system tree, and the changes that can be applied to it.
 
 use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
@@ -8,22 +8,22 @@ use super::shared_map::SharedMap;
 use super::{Content, Piece};
 use crate::encoding::{encode_enum, encode_struct};
 
-/// The number of a file, folder or link. Numbers are never used again.
+/// An inode number. Numbers are never reused.
 pub type InodeId = u32;
 
-/// The folder in which a node starts. The server sees it as `/node`.
+/// The node's data directory and initial working directory, visible as `/node`.
 pub const HOME: InodeId = 1;
 
-/// The folder that the server sees as `/tmp`.
+/// The `/tmp` directory.
 pub const TEMPORARY: InodeId = 2;
 
-/// The folder `/run`. This inode and all inodes with larger numbers are in memory.
+/// The `/run` directory. This inode and all higher-numbered ones are in memory.
 pub const RUN: InodeId = 1 << 30;
 
-/// The folder `/dev/shm`.
+/// The `/dev/shm` directory.
 pub const SHARED_MEMORY: InodeId = RUN + 1;
 
-/// The paths of the folders in which a server can write.
+/// The directories that a server can write to.
 pub const ROOTS: [(&[u8], InodeId); 4] = [
     (b"/node", HOME),
     (b"/tmp", TEMPORARY),
@@ -31,16 +31,16 @@ pub const ROOTS: [(&[u8], InodeId); 4] = [
     (b"/dev/shm", SHARED_MEMORY),
 ];
 
-/// A file, folder or link without its name.
+/// A file, directory or symbolic link, independent of its name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inode {
-    /// The kind, with the data that belongs to it.
+    /// The file type and its associated data.
     pub kind: Kind,
     /// The permissions, as for `chmod`.
     pub mode: u32,
-    /// The number of names.
+    /// The hard link count.
     pub links: u32,
-    /// The time of the last change on the wall clock, in nanoseconds since 1970.
+    /// The wall-clock modification time, in nanoseconds since the Unix epoch.
     pub modified: i64,
     /// Whether the inode has changed since [`Disk::finish_setup`](super::Disk::finish_setup).
     pub has_changed: bool,
@@ -48,7 +48,7 @@ pub struct Inode {
 
 /// The kind of an [`Inode`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the names say everything")]
+#[allow(missing_docs, reason = "the names are self-explanatory")]
 pub enum Kind {
     File {
         content: Content,
@@ -81,21 +81,18 @@ impl Kind {
     }
 }
 
-/// An entry of a folder, which may not exist.
+/// A directory entry, which need not exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Name {
-    /// The folder.
+    /// The parent directory.
     pub folder: InodeId,
-    /// The name within the folder.
+    /// The file name within that directory.
     pub text: Vec<u8>,
 }
 
-/// An atomic change. The caller has checked that the change is possible.
+/// An atomic change that the caller has already validated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(
-    missing_docs,
-    reason = "the fields are the arguments of the system calls"
-)]
+#[allow(missing_docs, reason = "the fields mirror the system call arguments")]
 pub enum Change {
     /// Creates an inode. A temporary file has no name.
     Create {
@@ -111,7 +108,7 @@ pub enum Change {
     Remove {
         name: Name,
     },
-    /// Moves a name. If `to` exists, its inode loses this name or gets the name `from`.
+    /// Renames an entry. If `to` exists, it is either replaced or exchanged with `from`.
     Rename {
         from: Name,
         to: Name,
@@ -157,7 +154,7 @@ pub(super) struct Tree {
 }
 
 impl Tree {
-    /// Creates a tree with empty root folders, which have these numbers and modes.
+    /// Creates a tree of empty root directories with the given inode numbers and modes.
     pub(super) fn new(roots: [(InodeId, u32); 2], time: i64) -> Tree {
         let mut inodes = SharedMap::default();
         for (id, mode) in roots {
@@ -181,14 +178,14 @@ impl Tree {
         self.inodes.iter_from(0).map(|(id, _)| id as InodeId)
     }
 
-    /// Lets all inodes count as unchanged.
+    /// Marks all inodes as unmodified.
     pub(super) fn forget_changes(&mut self) {
         for id in Vec::from_iter(self.ids()) {
             self.change(id).has_changed = false;
         }
     }
 
-    /// Applies a change that happened at this time of the wall clock.
+    /// Applies a change made at the given wall-clock time.
     pub(super) fn apply(&mut self, change: &Change, time: i64) {
         match change {
             Change::Create {

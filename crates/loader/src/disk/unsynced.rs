@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::shared_map::SharedMap;
 use super::{Change, InodeId};
 
-/// A change with its times, in nanoseconds since 1970.
+/// A change with its timestamps, in nanoseconds since the Unix epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
     pub change: Change,
@@ -14,14 +14,14 @@ pub(super) struct Entry {
     pub wall_clock: i64,
 }
 
-/// The list of unsynced changes. The cost of a sync does not depend on the changes that stay.
+/// The unsynced changes. The cost of a sync is independent of how many remain unsynced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Unsynced {
-    /// The changes by their number. Older changes have smaller numbers.
+    /// The changes, keyed by ascending sequence number.
     pub entries: SharedMap<Rc<Entry>>,
-    /// The numbers of the writes to each inode.
+    /// The sequence numbers of the writes to each inode.
     pub writes: SharedMap<Rc<Vec<u64>>>,
-    /// The number before which all entries are writes.
+    /// All entries below this sequence number are writes.
     pub journal_start: u64,
     pub next_number: u64,
 }
@@ -67,8 +67,8 @@ impl Unsynced {
         low
     }
 
-    /// Removes the changes of the journal and the writes to `file` that have a number below `end`.
-    /// Returns the removed changes, oldest first.
+    /// Removes and returns the journal entries, and the writes to `file`, with sequence numbers
+    /// below `end`, oldest first.
     pub(super) fn take(&mut self, end: u64, file: Option<InodeId>) -> Vec<Rc<Entry>> {
         let mut numbers = Vec::new();
         let mut files = Vec::from_iter(file.map(|inode| (inode, end)));
@@ -77,7 +77,7 @@ impl Unsynced {
         for (number, entry) in journal.take_while(|(number, _)| *number < end) {
             match entry.change {
                 Change::Write { .. } => continue,
-                // The writes before a change of the size must not be applied after that change.
+                // Writes that precede a size change must not be applied after it.
                 Change::Resize { inode, .. } => files.push((inode, number)),
                 _ => {}
             }

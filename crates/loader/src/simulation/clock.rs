@@ -1,22 +1,22 @@
-//! The clocks of a node. Usually only the controller moves them.
+//! A node's clocks. Normally only the controller advances them.
 
 use super::linux::*;
 use super::{Node, Outcome, require};
 use crate::disk::WRITE_BACK_AGE;
 use crate::protocol::{SECOND, START};
 
-/// The time at which the machine of the first node was booted.
+/// The first node's boot time.
 const FIRST_BOOT: i64 = START - 1000 * SECOND;
 
-/// The time that a reading takes on a [busy](super::polling) node, in nanoseconds.
+/// How long a clock read takes on a [busy](super::polling) node, in nanoseconds.
 const READ_DURATION: i64 = 1000;
 
-/// The clocks of a node.
+/// A node's clocks.
 #[derive(Debug)]
 pub(super) struct Clock {
-    /// The time of the node, which never jumps.
+    /// The node's time, which never jumps.
     pub now: i64,
-    /// The time for which the server has paused. The time of the protocol is `now + lag`.
+    /// How long the server has spent paused. Protocol time is `now + lag`.
     pub lag: i64,
     /// The difference between the wall clock and `now`.
     pub wall_offset: i64,
@@ -30,7 +30,8 @@ impl Clock {
             now,
             lag: 0,
             wall_offset,
-            // Java seeds its random numbers with the monotonic clock, so the nodes must differ.
+            // Java seeds its random number generator from the monotonic clock, so it must differ
+            // between nodes.
             boot: FIRST_BOOT - i64::from(node) * SECOND,
         }
     }
@@ -43,7 +44,7 @@ impl Clock {
         self.now + self.wall_offset
     }
 
-    /// Returns the difference between a clock of Linux and `now`.
+    /// Returns a Linux clock's offset from `now`.
     pub(super) fn offset(&self, clock: u32) -> i64 {
         match clock {
             CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_REALTIME_ALARM | CLOCK_TAI => {
@@ -70,24 +71,24 @@ pub(super) fn from_timespec(
     }: Timespec,
 ) -> Outcome<i64> {
     require(seconds >= 0 && (0..SECOND).contains(&nanoseconds), EINVAL)?;
-    // The limit of 140 years keeps sums of times from overflowing.
+    // Clamp to about 140 years, so that adding times cannot overflow.
     Ok(seconds.min(1 << 32) * SECOND + nanoseconds)
 }
 
 impl Node {
-    /// Returns the time of a clock of Linux, in nanoseconds.
+    /// Reads a Linux clock, in nanoseconds.
     pub(super) fn read_clock(&mut self, clock: u32) -> i64 {
-        // MariaDB measures the resolution of its clocks, and waits for a step of a microsecond.
+        // MariaDB measures clock resolution by waiting for a one-microsecond step.
         if self.scheduler.polling.is_busy() {
             self.advance_clock(self.clock.now + READ_DURATION);
         }
         self.clock.now + self.clock.offset(clock)
     }
 
-    /// Moves the clock to a time, unless the time is in the past.
+    /// Advances the clock to `now`, unless that is in the past.
     pub(super) fn advance_clock(&mut self, now: i64) {
-        // The disk cannot write back changes of mapped files that it does not know. The search for
-        // these changes is slow, so it happens only once in each period.
+        // The disk cannot write back changes to mapped files until it knows about them. Scanning
+        // for them is slow, so do it only once per period.
         if now / WRITE_BACK_AGE > self.clock.now / WRITE_BACK_AGE && self.pause.is_none() {
             self.save_all_mappings();
         }
@@ -96,7 +97,7 @@ impl Node {
         self.expire_timers();
     }
 
-    /// Reads a timeout that counts from the start of the call. Returns the time of its end.
+    /// Reads a timeout relative to the start of the call, and returns the deadline.
     pub(super) fn deadline(&self, timespec: u64) -> Outcome<Option<i64>> {
         match self.memory.get_optional(timespec)? {
             Some(timeout) => Ok(Some(self.thread().call.start + from_timespec(timeout)?)),
@@ -104,7 +105,7 @@ impl Node {
         }
     }
 
-    /// Reads a time of a clock of Linux, and converts it to the time of the node.
+    /// Reads an absolute time on a Linux clock, and converts it to node time.
     pub(super) fn absolute_deadline(&self, clock: u32, timespec: u64) -> Outcome<Option<i64>> {
         match self.memory.get_optional(timespec)? {
             Some(time) => Ok(Some(from_timespec(time)? - self.clock.offset(clock))),

@@ -15,14 +15,14 @@ use crate::protocol::{
     decode_frame, encode_frame,
 };
 
-/// The number of bytes that the loader asks for at the start of a frame.
+/// The size of the first read of a frame, in bytes.
 const FIRST_READ: usize = 2048;
 
-/// The maximum number of bytes that a server can print in one run. A server that prints in an
-/// endless loop must not fill the heap.
+/// The maximum number of bytes that a server can print in one run, so that printing in an infinite
+/// loop cannot exhaust the heap.
 const MAX_OUTPUT: usize = 64 << 20;
 
-/// The distance between the ids of processes before and after a restart.
+/// How far process IDs advance at each restart.
 const IDS_PER_RESTART: u32 = 10_000;
 
 /// The state of the connection.
@@ -32,13 +32,13 @@ pub(super) struct Control {
     reports: Vec<Report>,
     /// The output for the next frame.
     output: Vec<u8>,
-    /// The results of assertions for the next frame.
+    /// The assertion results for the next frame.
     assertions: Vec<u8>,
     /// The number of bytes that a client program has written for the next frame.
     pub answered: usize,
-    /// The reports about real files for the next frame. They are no reason to send a frame.
+    /// The host file reports for the next frame. They do not trigger a frame on their own.
     used_files: Vec<Report>,
-    /// Whether the server has caused a frame, which ends its start.
+    /// Whether the server has triggered a frame, which marks the end of its startup.
     pub has_reported: bool,
     pub transfer: Transfer,
     /// The time up to which timers fire without the controller.
@@ -56,21 +56,21 @@ impl Control {
         }
     }
 
-    /// Adds bytes to the output of the server.
+    /// Appends to the server's output.
     pub(super) fn print(&mut self, bytes: &[u8]) {
         if self.output.len() < MAX_OUTPUT {
             self.output.extend_from_slice(bytes);
         }
     }
 
-    /// Adds bytes to the results of assertions.
+    /// Appends to the assertion results.
     pub(super) fn add_assertions(&mut self, bytes: &[u8]) {
         if self.assertions.len() < MAX_OUTPUT {
             self.assertions.extend_from_slice(bytes);
         }
     }
 
-    /// Tells the controller that the execution depends on a real file.
+    /// Tells the controller that the execution depends on a host file.
     pub(super) fn report_file(&mut self, path: &[u8], is_program: bool) {
         let path = path.to_vec();
         self.used_files.push(Report::Uses { path, is_program });
@@ -94,7 +94,7 @@ impl Control {
         self.answered = 0;
     }
 
-    /// Waits for the next frame. The controller never sends two frames without an answer.
+    /// Waits for the next frame. The controller always awaits a reply before sending another.
     fn receive(&mut self) -> Vec<Command> {
         let mut frame = alloc::vec![0; FIRST_READ];
         let mut received = 0;
@@ -110,7 +110,7 @@ impl Control {
         decode_frame(&frame[FRAME_HEADER..]).expect("the controller sends valid commands")
     }
 
-    /// Carries out the commands of a process without a server, until the server is known.
+    /// Handles commands until the controller says which server to launch.
     pub(super) fn wait_for_launch(&mut self, preloaded: &mut Preloaded) -> Box<Launch> {
         loop {
             match self.receive().pop() {
@@ -136,7 +136,7 @@ impl Control {
         self.send(Report::DiskReceived);
     }
 
-    /// Asks the controller to preload a part of a file, and ends this process.
+    /// Asks the controller to preload part of a file, and exits.
     pub(super) fn ask_for(&mut self, part: FilePart) -> ! {
         self.send(Report::Needs { part });
         kernel::exit()
@@ -146,8 +146,8 @@ impl Control {
         self.sockets.take().expect("sockets come with the command")
     }
 
-    /// Copies the real process. Returns true in the copy, which waits for its own commands. Only
-    /// the original answers.
+    /// Forks the host process. Returns true in the copy, which waits for its own commands. Only the
+    /// original replies.
     fn fork(&mut self, sockets: Sockets) -> bool {
         let Some(pid) = kernel::fork() else {
             sockets.replace_control();
@@ -160,21 +160,21 @@ impl Control {
 }
 
 impl Node {
-    /// Tells the controller that all threads wait, at most until a time. Returns when a thread may
-    /// be able to run.
+    /// Tells the controller that all threads are blocked, with an optional deadline. Returns when a
+    /// thread may be runnable.
     pub(super) fn wait_for_controller(&mut self, until: Option<i64>) {
         if self.pause.is_some() {
             return self.wait_before_pause(until);
         }
 
-        // A paused or busy thread may be in the middle of a change, or hold a lock that the probe
+        // A paused or busy thread may be partway through an update, or hold a lock that the probe
         // needs.
         let polling = &self.scheduler.polling;
         if !self.has_paused_thread() && (!polling.is_busy() || polling.is_at_empty_poll) {
             self.run_probe();
         }
 
-        // A node with nothing to report saves the switch to the controller.
+        // With nothing to report, skip the context switch to the controller.
         if let Some(until) = until.map(|time| time.max(self.clock.now + MILLISECOND))
             && until <= self.control.timers_until
             && self.control.reports.is_empty()
@@ -192,7 +192,7 @@ impl Node {
         });
     }
 
-    /// Reports the end of the server. The controller then ends the process.
+    /// Reports that the server has terminated, after which the controller kills the process.
     pub(super) fn end(&mut self, ending: Ending) -> ! {
         loop {
             self.hand_over(Report::Ended {
@@ -202,7 +202,7 @@ impl Node {
         }
     }
 
-    /// Sends all reports, and carries out commands until the server may run again.
+    /// Sends all reports, then handles commands until the server may run again.
     pub(super) fn hand_over(&mut self, last: Report) {
         self.control.send(last);
         self.control.has_reported = true;
@@ -257,7 +257,7 @@ impl Node {
                         self.carry_out(command);
                     }
 
-                    // The time for thousands of copies must not look like a hang of the server.
+                    // Time spent making thousands of copies must not be mistaken for a server hang.
                     cpu::take_ticks();
                     return;
                 }
@@ -266,7 +266,7 @@ impl Node {
     }
 
     fn copy(&mut self, max_saved: Option<u64>) {
-        // The search for written pages would miss a later change of the heap before the copy.
+        // The dirty page scan would miss a heap change made between the scan and the fork.
         let sockets = self.control.take_sockets();
         self.prepare_fork();
         if !self.control.fork(sockets) {
@@ -291,8 +291,8 @@ impl Node {
                 self.disk.load(self.control.transfer.disk());
                 self.network.next_connection = first_connection;
 
-                // A file on the disk may have the id of an earlier process. A server refuses to
-                // start if another process has this id now.
+                // A PID file on disk may name an earlier process, and a server refuses to start if
+                // that PID is now in use.
                 self.last_id += IDS_PER_RESTART * (first_connection >> 32) as u32;
             }
             Command::Time { now } => self.advance_clock(now - self.clock.lag),
@@ -357,7 +357,7 @@ impl Node {
         }
     }
 
-    /// Lets threads with a timeout try their call again, if `applies` returns true for their wait.
+    /// Makes threads with a timeout retry their call, if `applies` returns true for their wait.
     fn recompute_timeouts(&mut self, applies: impl Fn(Wait) -> bool) {
         for thread in &mut self.threads {
             if let Some((wait, Some(until))) = &mut thread.waiting

@@ -1,6 +1,6 @@
-//! The faults that a schedule injects into operations of the disk.
+//! Disk faults injected by a schedule.
 //!
-//! Each function gets the file or folder of the operation, because files in memory have no faults.
+//! Every function takes the inode being operated on, because in-memory files are immune to faults.
 
 use super::linux::*;
 use super::process::Pid;
@@ -9,24 +9,24 @@ use super::{Node, Outcome, Stop};
 use crate::disk::{Disk, InodeId};
 use crate::protocol::{Ending, Report};
 
-/// The faults that wait for an operation.
+/// The pending disk faults.
 #[derive(Debug, Default)]
 pub(super) struct DiskFaults {
     /// Whether the next operation that needs the device fails.
     pub fails: bool,
     pub is_full: bool,
-    /// The number of the operation before which the node crashes. The next operation has number 1.
+    /// The operation before which the node crashes, counting the next one as 1.
     pub crash_at: Option<u8>,
     /// The duration of the next sync, in nanoseconds.
     pub slow_sync: Option<i64>,
-    /// The threads that are in a slow sync, with the time of its end.
+    /// The threads blocked in a slow sync, with their completion times.
     held: alloc::collections::BTreeMap<Pid, i64>,
-    /// The time at which the last slow sync of Linux AIO ends.
+    /// When the last slow AIO sync completes.
     slow_aio_end: Option<i64>,
 }
 
 impl Node {
-    /// Announces a call that changes the disk. The node may crash here.
+    /// Marks the start of a call that modifies the disk. The node may crash here.
     pub(super) fn begin_disk_operation(&mut self, inode: InodeId) -> Outcome<()> {
         self.require_resumed()?;
 
@@ -41,7 +41,7 @@ impl Node {
         Ok(())
     }
 
-    /// Announces a write, a sync, or the creation of a file. These operations can also fail.
+    /// Marks the start of a write, sync or file creation. These operations can also fail.
     pub(super) fn begin_disk_write(&mut self, inode: InodeId) -> Outcome<()> {
         self.begin_disk_operation(inode)?;
         if !Disk::is_in_memory(inode) && core::mem::take(&mut self.disk_faults.fails) {
@@ -60,7 +60,7 @@ impl Node {
         Ok(())
     }
 
-    /// Holds the current thread if the disk is slow. Other threads go on.
+    /// Blocks the current thread if the disk is slow. Other threads keep running.
     pub(super) fn wait_for_slow_disk(&mut self, inode: InodeId) -> Outcome<()> {
         if Disk::is_in_memory(inode) {
             return Ok(());
@@ -78,7 +78,7 @@ impl Node {
         }
     }
 
-    /// Announces a sync that holds no thread. Returns whether it is slow.
+    /// Marks the start of an asynchronous sync. Returns whether it is slow.
     pub(super) fn begin_slow_aio(&mut self, inode: InodeId) -> bool {
         if Disk::is_in_memory(inode) {
             return false;

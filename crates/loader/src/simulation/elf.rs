@@ -10,16 +10,16 @@ use super::paths::Place;
 /// The size of a program header, in bytes.
 pub(super) const SEGMENT_SIZE: u64 = size_of::<Segment>() as u64;
 
-/// The bits of an address or size that count. Sums of such values cannot overflow.
+/// The significant bits of an address or size. Sums of masked values cannot overflow.
 const ADDRESS_BITS: u64 = (1 << 48) - 1;
 
-/// The headers of a program or library for x86_64.
+/// The headers of an x86_64 executable or shared object.
 #[derive(Debug)]
 pub(super) struct Elf {
     /// Whether the file can be loaded at any address.
     pub is_relocatable: bool,
     pub entry: u64,
-    /// The position of the program headers in the file.
+    /// The file offset of the program headers.
     pub segments_offset: u64,
     pub segments: Vec<Segment>,
 }
@@ -76,7 +76,7 @@ impl Segment {
 }
 
 impl Node {
-    /// Returns a symbol that a library exports, and the offset of its entry in the file.
+    /// Returns an exported symbol and the file offset of its symbol table entry.
     pub(super) fn find_symbol(&mut self, library: &Place, name: &[u8]) -> Option<(u64, Symbol)> {
         let mut read = |offset, length| self.read_place(library, offset, length).ok();
 
@@ -107,7 +107,7 @@ impl Node {
     }
 }
 
-/// Reads an entry of the table that starts at an offset of the file.
+/// Reads an entry from the table at the given file offset.
 fn entry<T: Plain>(file: &[u8], table: u64, index: usize) -> Option<T> {
     let table = file.get(table as usize..)?;
     T::read_from(table.get(index * size_of::<T>()..)?)
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_code_of_the_loader_shares_no_page_with_other_segments() {
+    fn loader_code_shares_no_page_with_other_segments() {
         let elf = Elf::parse(crate::PROGRAM).unwrap();
         let segments: Vec<&Segment> = elf.segments(PT_LOAD).collect();
         let [code, next, ..] = segments[..] else {

@@ -14,13 +14,13 @@ use super::{Node, Outcome, Stop, USER, require, vdso};
 use crate::disk::PAGE;
 use crate::protocol::{Ending, Launch, Report};
 
-/// The size of the stack of the first thread, in bytes.
+/// The main thread's stack size, in bytes.
 pub(super) const STACK_SIZE: u64 = 8 << 20;
 
-/// The maximum length of a chain of scripts and their interpreters.
+/// The maximum nesting depth of script interpreters.
 const MAX_INTERPRETERS: usize = 5;
 
-/// The maximum length of the name of a process, in bytes.
+/// The maximum length of a process name, in bytes.
 const MAX_NAME: usize = 15;
 
 /// The features that every x86_64 processor has, as `cpuid` reports them in edx.
@@ -36,7 +36,7 @@ struct Program {
     elf: Elf,
 }
 
-/// Joins strings, with a zero after each of them.
+/// Concatenates strings, null-terminating each one.
 fn join_with_zeros(texts: &[Vec<u8>]) -> Vec<u8> {
     texts
         .iter()
@@ -45,7 +45,7 @@ fn join_with_zeros(texts: &[Vec<u8>]) -> Vec<u8> {
 }
 
 impl Node {
-    /// Loads the server. If this fails, the controller learns the reason.
+    /// Loads the server, reporting any failure to the controller.
     pub(super) fn start(&mut self, launch: Launch) {
         self.open_standard_streams(launch.role);
 
@@ -87,7 +87,7 @@ impl Node {
         Err(Stop::NoReturn)
     }
 
-    /// Reads a list of strings that ends with a null pointer.
+    /// Reads a null-terminated array of string pointers.
     fn read_strings(&self, mut list: u64) -> Outcome<Vec<Vec<u8>>> {
         let mut strings = Vec::new();
         while let Some(address @ 1..) = self.memory.get_optional::<u64>(list)? {
@@ -119,7 +119,7 @@ impl Node {
             .sum();
         require(size as u64 <= STACK_SIZE / 4, E2BIG)?;
 
-        // From here on, the old program cannot continue.
+        // This is the point of no return for the old program.
         self.clear_process();
         self.process_mut().program = self.path_of(&program.file)?;
         let name = path.rsplit(|&byte| byte == b'/').next().unwrap_or(path);
@@ -132,13 +132,13 @@ impl Node {
             .is_err()
         {
             self.control
-                .print(b"error: the segments of the program cannot be mapped\n");
+                .print(b"error: could not map the executable's segments\n");
             return Err(self.end_process(Ending::Signal { signal: SIGSEGV }));
         }
         Ok(())
     }
 
-    /// Opens a program. If it is a script, opens its interpreter and changes the arguments.
+    /// Opens an executable. For a script, opens its interpreter and adjusts the arguments.
     fn open_program(&mut self, path: &[u8], arguments: &mut Vec<Vec<u8>>) -> Outcome<Program> {
         let mut path = path.to_vec();
         for _ in 0..MAX_INTERPRETERS {
@@ -176,7 +176,7 @@ impl Node {
         Err(ELOOP.into())
     }
 
-    /// Removes everything from the process that does not survive `execve`.
+    /// Discards the process attributes that are not preserved across `execve`.
     fn clear_process(&mut self) {
         let (pid, id) = (self.running, self.thread().id);
         self.remove_threads(|thread| thread.process == pid && thread.id != id);
@@ -206,7 +206,7 @@ impl Node {
         arguments: &[Vec<u8>],
         environment: &[Vec<u8>],
     ) -> Outcome<()> {
-        // The pages around the stack stay inaccessible, so that an overflow is a crash.
+        // Guard pages surround the stack, so that an overflow crashes.
         let area = self.allocate(STACK_SIZE + 257 * PAGE, PROT_NONE)?;
         let stack = area.end - PAGE - STACK_SIZE..area.end - PAGE;
         self.map_anonymous(stack.clone(), PROT_READ | PROT_WRITE)?;
@@ -255,7 +255,7 @@ impl Node {
         Ok(())
     }
 
-    /// Maps the segments of a program. Returns the difference to the addresses in the file.
+    /// Maps a program's segments and returns the load bias.
     fn map_program(&mut self, program: &Program) -> Outcome {
         let segments = || program.elf.segments(PT_LOAD);
         let start = segments()
@@ -306,8 +306,8 @@ impl Node {
         Ok(())
     }
 
-    /// Writes the arguments, the environment and the auxiliary vector to the stack, as the System V
-    /// ABI describes in section 3.4.1. Returns the stack pointer.
+    /// Writes the arguments, environment and auxiliary vector to the stack, following section 3.4.1
+    /// of the System V ABI. Returns the stack pointer.
     fn build_stack(
         &mut self,
         arguments: &[Vec<u8>],
@@ -320,7 +320,8 @@ impl Node {
             (AT_EXECFN, self.process().program.clone()),
         ];
 
-        // Servers that change their title expect the environment directly after the arguments.
+        // Servers that set their process title expect the environment to follow the arguments
+        // directly.
         let all = arguments
             .iter()
             .chain(environment)

@@ -1,5 +1,5 @@
-//! Shows the threads and the memory of a server to the controller, and lets a server continue after
-//! a hang. Only failures and dumps need this module.
+//! Exposes a server's threads and memory to the controller, and resumes a server after a hang. Used
+//! only for failures and dumps.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -17,16 +17,16 @@ use crate::disk::PAGE;
 use crate::image::{self, File, Image, Mapping, Origin};
 use crate::protocol::MILLISECOND;
 
-/// The processor time in which a thread must arrive at a breakpoint.
+/// The CPU time allowed for a thread to reach a breakpoint.
 const ARRIVAL_TICKS: u32 = TICKS_PER_SECOND;
 
-/// The processor time that a server gets after `SIGQUIT`.
+/// The CPU time allowed for a server after `SIGQUIT`.
 const QUIT_TICKS: u32 = TICKS_PER_SECOND;
 
 /// The maximum number of turns that each thread gets after `SIGQUIT`.
 const QUIT_ROUNDS: u32 = 1000;
 
-/// The instruction `int3`.
+/// The `int3` instruction.
 const BREAKPOINT: u8 = 0xcc;
 
 /// The size of the area that `fxsave` writes, in bytes.
@@ -74,7 +74,7 @@ impl Node {
             let Range { start, end } = region.range;
             let file = self.mapped_file(&region.backing);
 
-            // On Linux, an access after the end of a file raises SIGBUS.
+            // On Linux, an access beyond end of file raises SIGBUS.
             let readable_end = match &file {
                 _ if region.protection & (PROT_READ | PROT_WRITE) == 0 => start,
                 Some((_, size)) => {
@@ -95,7 +95,7 @@ impl Node {
         mappings
     }
 
-    /// Returns the file of a region, with its size.
+    /// Returns a region's backing file and its size.
     fn mapped_file(&mut self, backing: &Backing) -> Option<(File, u64)> {
         let (place, origin) = match backing {
             Backing::Real { path } => {
@@ -114,7 +114,7 @@ impl Node {
         Some((File { path, origin }, self.size(&place)))
     }
 
-    /// Returns the pages in a range that are readable and not zero, by their address.
+    /// Returns the readable, non-zero pages in a range, keyed by address.
     pub(super) fn pages(&mut self, range: Range<u64>) -> BTreeMap<u64, Vec<u8>> {
         let mut pages = BTreeMap::new();
         for mapping in self.mappings(range.clone()) {
@@ -132,8 +132,8 @@ impl Node {
         pages
     }
 
-    /// Lets only the current thread run, until it arrives at an instruction. Returns false if the
-    /// thread waits, spins or needs too much time.
+    /// Runs only the current thread until it reaches `address`. Returns false if it blocks, spins
+    /// or runs out of time.
     pub(super) fn run_to(&mut self, address: u64) -> bool {
         let Ok(original) = self.memory.get::<u8>(address) else {
             return false;
@@ -162,13 +162,13 @@ impl Node {
         has_arrived
     }
 
-    /// Sends `SIGQUIT`, at which Go and the JVM print the stacks of all threads.
+    /// Sends `SIGQUIT`, which makes Go and the JVM print every thread's stack trace.
     pub(super) fn quit(&mut self) {
         if !self.process().signals.has_handler(SIGQUIT) {
             return;
         }
         self.control
-            .print(b"modelfuzz: the server has a hang, so it gets SIGQUIT\n");
+            .print(b"modelfuzz: the server is hung; sending SIGQUIT\n");
         self.kill(self.running.cast_signed(), SIGQUIT)
             .expect("the process exists");
         self.scheduler.is_inspected = true;
@@ -176,7 +176,7 @@ impl Node {
         cpu::take_ticks();
         for _ in 0..QUIT_ROUNDS {
             for _ in 0..self.threads.len() {
-                // The timer ends a turn, because the thread with the hang never waits.
+                // The timer has to end each turn, because the hung thread never blocks.
                 let turn = cpu::ticks();
                 while cpu::ticks() == turn && self.current_thread_is(|thread| self.can_run(thread))
                 {

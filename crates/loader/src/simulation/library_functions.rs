@@ -1,7 +1,7 @@
-//! Replaces two functions of shared libraries that make no system call. The loader changes the symbol
-//! table of the library, so that programs call a function of the [vDSO](super::vdso) instead.
+//! Interposes on two shared library functions that make no system call. The loader patches the
+//! library's symbol table so that programs call into the [vDSO](super::vdso) instead.
 //!
-//! `std::random_device` would get real random numbers from the instruction `rdseed`.
+//! `std::random_device` would otherwise read true random numbers with the `rdseed` instruction.
 //!
 //! `pthread_mutex_lock` counts its calls, so that this loop lets other threads run:
 //!
@@ -13,8 +13,8 @@
 //! }
 //! ```
 //!
-//! The registers of this loop never repeat, so [`spin`](super::spin) finds no point that is equal in
-//! each run. A count of the locks gives such a point.
+//! The registers never repeat in this loop, so [`spin`](super::spin) cannot find a deterministic
+//! preemption point. Counting lock acquisitions provides one.
 
 use alloc::vec::Vec;
 use core::sync::atomic::AtomicU32;
@@ -26,26 +26,26 @@ use super::patch::call_code;
 use super::paths::Place;
 use super::{Node, Outcome, vdso};
 
-/// The number of the system call with which `pthread_mutex_lock` gives up the turn.
+/// The private system call with which `pthread_mutex_lock` yields.
 pub(super) const SYS_MANY_LOCKS: u64 = 0x4d47;
 
-/// The number of the system call that returns 32 random bits.
+/// The private system call that returns 32 random bits.
 pub(super) const SYS_RANDOM_NUMBER: u64 = 0x4d48;
 
-/// The number of locks without a system call after which a thread gives up its turn.
+/// How many locks a thread can take without a system call before it yields.
 const LOCKS_PER_TURN: u32 = 5000;
 
 /// The number of system calls that take about as long as these locks.
 const CALLS_PER_TURN: u32 = 500;
 
-/// The room for each new function, in bytes.
+/// The space reserved for each replacement function, in bytes.
 const SLOT_SIZE: u64 = 128;
 
 struct Replacement {
-    /// The start of the name of the file.
+    /// A prefix of the library's file name.
     library: &'static [u8],
     symbol: &'static [u8],
-    /// Returns the new function. The arguments are its address and that of the original.
+    /// Generates the replacement function, given its address and the original's.
     code: fn(u64, u64) -> Vec<u8>,
 }
 
@@ -64,12 +64,12 @@ const REPLACEMENTS: [Replacement; 2] = [
 
 static LOCKS_LEFT: AtomicU32 = AtomicU32::new(0);
 
-/// Starts the count again, before a thread runs.
+/// Resets the lock count before a thread runs.
 pub(super) fn reset_locks() {
     LOCKS_LEFT.store(LOCKS_PER_TURN, Relaxed);
 }
 
-/// Returns a function at this address that counts a lock, and then jumps to `lock`.
+/// Generates code for `address` that counts a lock acquisition and then jumps to `lock`.
 fn count_lock(address: u64, lock: u64) -> Vec<u8> {
     let counter = (&raw const LOCKS_LEFT).expose_provenance() as u32;
     let call_size = 5 + call_code(0, 0).len() as u8;
@@ -95,13 +95,13 @@ fn count_lock(address: u64, lock: u64) -> Vec<u8> {
 }
 
 impl Node {
-    /// Replaces the function of a library whose start the server has just mapped at `base`.
+    /// Replaces the function in a library that the server has just mapped at `base`.
     pub(super) fn replace_function(&mut self, file: &Place, base: u64) -> Outcome<()> {
         let Place::Outside(entry) = file else {
             return Ok(());
         };
         let library = entry.path.rsplit(|&byte| byte == b'/').next();
-        let library = library.expect("a path has a last part");
+        let library = library.expect("a path has a final component");
 
         for (slot, replacement) in (0..).zip(&REPLACEMENTS) {
             // A second copy of the library keeps its function.

@@ -1,9 +1,9 @@
-//! The program of the loader: a small kernel for one node.
+//! The loader executable: a small kernel for one node.
 //!
-//! All state is in one [`Node`]. The loop in [`Node::run`] selects a thread, lets the processor run
-//! the thread until it makes a system call, and carries the call out. A call that cannot finish
-//! returns [`Stop::Wait`] and is tried again later. So a waiting thread consists only of its
-//! registers, and the loader needs no stack for it.
+//! All state lives in one [`Node`]. The loop in [`Node::run`] selects a thread, runs it until it
+//! makes a system call, and emulates the call. A call that would block returns [`Stop::Wait`] and
+//! is retried later. A blocked thread is therefore just a set of registers and needs no loader
+//! stack.
 
 mod calls;
 mod clock;
@@ -61,22 +61,22 @@ use crate::disk::{Disk, InodeId};
 use crate::protocol::{Launch, Report};
 use crate::random::Random;
 
-/// The id of the user and of the group that a server sees.
+/// The user and group ID that a server sees.
 const USER: u32 = 1000;
 
 /// The result of a system call.
 type Outcome<T = u64> = Result<T, Stop>;
 
-/// The reason why a system call has no result.
+/// Why a system call did not produce a result.
 #[derive(Clone, Copy, Debug)]
 enum Stop {
     /// The call fails.
     Error(Errno),
-    /// The call must wait, at most until a time. Then it is tried again.
+    /// The call blocks, with an optional deadline, and is retried afterwards.
     Wait(Wait, Option<i64>),
     /// The server must [pause](pause) before the call, which has had no effect yet.
     Pause,
-    /// The call has replaced the registers of the thread, or has ended the thread.
+    /// The call has replaced the thread's registers or terminated the thread.
     NoReturn,
 }
 
@@ -94,15 +94,15 @@ struct Node {
     control: Control,
     clock: Clock,
     random: Random,
-    /// A hash of all system calls, their results, and the bytes that they have written.
+    /// A hash of all system calls, their results and the bytes that they wrote.
     digest: u64,
     /// The number of system calls so far.
     calls: u64,
-    /// Whether each system call adds a line to the output.
+    /// Whether to log every system call to the output.
     traces: bool,
-    /// The limits that the cluster file allows, or that the node has reported.
+    /// The unsupported features that the cluster file allows or that the node has already reported.
     known_limits: Vec<String>,
-    /// The state of a server that is still on the way to its point of restart.
+    /// The state of a server that has not yet reached its restart point.
     pause: Option<Pause>,
     checkpoint: Option<Checkpoint>,
 
@@ -110,14 +110,14 @@ struct Node {
     disk_faults: DiskFaults,
     /// The files that have ever had a shared mapping.
     mapped_files: BTreeSet<InodeId>,
-    /// The files of which some bytes have had several shared mappings.
+    /// The files that have had overlapping shared mappings.
     files_mapped_twice: BTreeSet<InodeId>,
     locks: Vec<Lock>,
     aio: Aio,
-    /// The content of `/proc/sys/kernel/random/boot_id`, once the server has asked for it.
+    /// The contents of `/proc/sys/kernel/random/boot_id`, generated on first use.
     boot_id: Option<String>,
     outside: Outside,
-    /// The real files that the real process has open, by their real path.
+    /// The open host files, keyed by host path.
     real_files: BTreeMap<Vec<u8>, Descriptor>,
     preloaded: Preloaded,
     files: OpenFiles,
@@ -129,11 +129,11 @@ struct Node {
     processes: BTreeMap<Pid, Process>,
     /// The process whose address space is current.
     running: Pid,
-    /// The threads of all processes, in the order in which they get their turn.
+    /// The threads of all processes, in scheduling order.
     threads: Vec<Thread>,
-    /// The thread whose extended registers are in the processor.
+    /// The thread whose extended registers are in the CPU.
     loaded: Option<Pid>,
-    /// The last id of a process or thread.
+    /// The most recently assigned process or thread ID.
     last_id: Pid,
     /// Whether a graceful shutdown has begun.
     is_terminating: bool,
@@ -141,7 +141,7 @@ struct Node {
     thread_pauses: ThreadPauses,
 }
 
-/// Confines this process, receives the description of the server, and runs the server.
+/// Confines this process, receives the launch parameters and runs the server.
 fn main() -> ! {
     cpu::prepare();
     filter::confine();
@@ -237,7 +237,7 @@ impl Node {
         (0..length).map(|_| self.random.next() as u8).collect()
     }
 
-    /// Reports something that the loader does not simulate. Returns the error for the server.
+    /// Reports something that the loader does not emulate. Returns the error to give the server.
     fn unsupported(&mut self, what: impl Into<String>, error: Errno) -> Stop {
         let what = what.into();
         if !self.known_limits.contains(&what) {
@@ -249,12 +249,12 @@ impl Node {
     }
 }
 
-/// Fails with `error` unless a condition is true.
+/// Fails with `error` unless `condition` holds.
 fn require(condition: bool, error: Errno) -> Outcome<()> {
     if condition { Ok(()) } else { Err(error.into()) }
 }
 
-/// Fails with `EINVAL` if `flags` has other bits than `known`.
+/// Fails with `EINVAL` if `flags` contains bits outside `known`.
 fn require_flags(flags: u32, known: u32) -> Outcome<()> {
     require(flags & !known == 0, EINVAL)
 }

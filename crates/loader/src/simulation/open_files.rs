@@ -1,7 +1,7 @@
-//! Descriptors, and the open files to which they refer.
+//! File descriptors, and the open file descriptions that they refer to.
 //!
-//! As in Linux, each process has a table of descriptors. Descriptors that were duplicated or
-//! inherited share an open file, with its position and flags.
+//! As on Linux, every process has a file descriptor table. Duplicated and inherited descriptors
+//! share an open file description, including its file offset and status flags.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -19,7 +19,7 @@ use super::thread::Thread;
 use super::{Node, Outcome, Stop, require};
 use crate::protocol::{Role, STANDARD_INPUT, STANDARD_OUTPUT};
 
-/// The number of descriptors that a process can have.
+/// The maximum number of file descriptors per process.
 pub(super) const MAX_DESCRIPTORS: i32 = 16_384;
 
 /// The index of an open file.
@@ -27,30 +27,30 @@ pub(super) const MAX_DESCRIPTORS: i32 = 16_384;
 pub(super) struct FileId(pub usize);
 
 impl FileId {
-    /// Returns the number of the inode that the server sees for a file without a path.
+    /// Returns the inode number that the server sees for an anonymous file.
     pub(super) fn inode(self) -> u64 {
         self.0 as u64 + 1
     }
 }
 
-/// An open file.
+/// An open file description.
 pub(super) struct OpenFile {
     pub object: Object,
     /// The access mode, and flags such as `O_NONBLOCK`.
     pub flags: u32,
-    /// The receivers of SIGIO as an argument of `kill`, or 0.
+    /// The recipients of SIGIO, encoded like `kill`'s `pid` argument, or 0.
     pub owner: i32,
-    /// The number of the last change that may have made the file readable.
+    /// The sequence number of the last change that may have made the file readable.
     pub read_change: u64,
-    /// The number of the last change that may have made the file writable.
+    /// The sequence number of the last change that may have made the file writable.
     pub write_change: u64,
-    /// The number of the last change of any kind.
+    /// The sequence number of the last change of any kind.
     any_change: u64,
     /// The number of descriptors, calls and listeners that hold the file.
     references: u32,
 }
 
-/// The thing behind an open file.
+/// The object that an open file description refers to.
 pub(super) enum Object {
     /// A file, folder or link with a path.
     File(File),
@@ -58,7 +58,7 @@ pub(super) enum Object {
     Pipe(PipeEnd),
     Event(Event),
     Timer(Timer),
-    /// The set of signals of a `signalfd`.
+    /// A `signalfd`'s signal mask.
     Signals(u64),
     Epoll(Epoll),
     Socket(Box<Socket>),
@@ -74,15 +74,15 @@ impl OpenFile {
     }
 }
 
-/// The open files of all processes of a node.
+/// The node-wide open file table.
 #[derive(Default)]
 pub(super) struct OpenFiles {
     files: Vec<Option<OpenFile>>,
     changes: u64,
-    /// The number of the last change that may concern any thread.
+    /// The sequence number of the last change that may affect any thread.
     general_change: u64,
     pub pipes: Pipes,
-    /// The owners of the files with `O_ASYNC` that have new input.
+    /// The owners of `O_ASYNC` files that have new input.
     owners_to_signal: Vec<i32>,
     /// The time at which the next timer expires.
     pub next_timer: Option<i64>,
@@ -124,23 +124,23 @@ impl OpenFiles {
         files.filter_map(|(index, file)| Some((FileId(index), file.as_ref()?)))
     }
 
-    /// Returns the number of the last change.
+    /// Returns the sequence number of the last change.
     pub(super) fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// Lets all threads that wait for a change try their call again.
+    /// Makes all threads that are waiting for a change retry their calls.
     pub(super) fn announce_change(&mut self) {
         self.general_change = self.next_change();
     }
 
-    /// Counts a change, and returns its number.
+    /// Records a change and returns its sequence number.
     pub(super) fn next_change(&mut self) -> u64 {
         self.changes += 1;
         self.changes
     }
 
-    /// Announces that a file may have one of these events of `poll` now.
+    /// Signals that a file may now be ready for one of these `poll` events.
     pub(super) fn notify(&mut self, id: FileId, events: u32) {
         self[id].any_change = self.next_change();
         if events & EPOLLIN != 0 {
@@ -169,30 +169,31 @@ impl IndexMut<FileId> for OpenFiles {
     }
 }
 
-/// An entry in the table of a process.
+/// An entry in a file descriptor table.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Descriptor {
     pub file: FileId,
     pub closes_on_exec: bool,
 }
 
-/// The descriptors of a process, by their number.
+/// A process's file descriptor table.
 pub(super) type Descriptors = BTreeMap<i32, Descriptor>;
 
 impl Node {
-    /// Returns the file of a descriptor, even if it was opened with `O_PATH`.
+    /// Resolves a file descriptor, even one opened with `O_PATH`.
     pub(super) fn any_file(&self, fd: i32) -> Outcome<FileId> {
         Ok(self.process().descriptors.get(&fd).ok_or(EBADF)?.file)
     }
 
-    /// Returns the file of a descriptor. Most calls refuse a descriptor with `O_PATH`.
+    /// Resolves a file descriptor, rejecting `O_PATH` descriptors as most calls do.
     pub(super) fn file(&self, fd: i32) -> Outcome<FileId> {
         let id = self.any_file(fd)?;
         require(self.files[id].flags & O_PATH == 0, EBADF)?;
         Ok(id)
     }
 
-    /// Returns the file of a call that can wait. Later attempts get the file of the first attempt.
+    /// Resolves a file descriptor for a call that can block. Retries reuse the first attempt's
+    /// file.
     pub(super) fn file_of_call(&self, fd: i32) -> Outcome<FileId> {
         match self.thread().call.file {
             Some(file) => Ok(file),
@@ -200,7 +201,8 @@ impl Node {
         }
     }
 
-    /// Keeps a file open until the current call ends, even if another thread closes its descriptor.
+    /// Keeps a file open until the current call returns, even if another thread closes its
+    /// descriptor.
     pub(super) fn hold_file_of_call(&mut self, id: FileId) {
         if self.thread().call.file.is_none() {
             self.thread_mut().call.file = Some(self.files.hold(id));
@@ -210,13 +212,13 @@ impl Node {
     /// Sends SIGIO for the files that have new input.
     pub(super) fn signal_owners(&mut self) {
         while let Some(owner) = self.files.owners_to_signal.pop() {
-            // The owner may have ended.
+            // The owner may have exited.
             let _ = self.kill(owner, SIGIO);
         }
     }
 
-    /// Returns whether a change after the change `seen` concerns the process of a thread. A needless
-    /// attempt of a call would cost a switch between processes.
+    /// Returns whether any change since `seen` affects the thread's process. A needless retry would
+    /// cost a process switch.
     pub(super) fn has_change_for(&self, thread: &Thread, seen: u64) -> bool {
         let process = &self.processes[&thread.process];
         if self.files.general_change.max(process.last_change) > seen {
@@ -235,7 +237,7 @@ impl Node {
         }
     }
 
-    /// Returns a wait for a file, or `EAGAIN` if the file must not block.
+    /// Blocks on a file, or fails with `EAGAIN` if it is non-blocking.
     pub(super) fn wait_for_file(&mut self, id: FileId, until: Option<i64>) -> Stop {
         if self.files[id].flags & O_NONBLOCK != 0 || self.has_passed(until) {
             return EAGAIN.into();
@@ -245,13 +247,14 @@ impl Node {
         self.wait_for_change(until)
     }
 
-    /// Opens an object. `flags` are those of `open`. Returns the new descriptor.
+    /// Opens an object and returns the new file descriptor. `flags` are as for `open`.
     pub(super) fn add_file(&mut self, object: Object, flags: u32) -> Outcome {
         let file = self.files.add(object, flags & !O_CLOEXEC);
         self.add_descriptor(file, 0, flags & O_CLOEXEC != 0)
     }
 
-    /// Moves a reference to the first free descriptor from `lowest` on, and returns its number.
+    /// Transfers a reference to the first free file descriptor at or above `lowest`, and returns
+    /// that descriptor.
     pub(super) fn add_descriptor(
         &mut self,
         file: FileId,
@@ -281,7 +284,7 @@ impl Node {
         Ok(fd as u64)
     }
 
-    /// Removes a reference. The last reference closes the file.
+    /// Drops a reference, closing the file if it was the last one.
     pub(super) fn release_file(&mut self, id: FileId) {
         self.files[id].references -= 1;
         if self.files[id].references > 0 {
@@ -305,7 +308,7 @@ impl Node {
 
     pub(super) fn open_standard_streams(&mut self, role: Role) {
         let input = match role {
-            // Some servers stop at the end of their input, so the writing end stays open.
+            // Some servers exit at end of input, so keep the write end open.
             Role::Server => self.add_pipe(0)[0],
             Role::Setup => self.files.add(Object::Device(Device::Null), O_RDONLY),
             Role::Client => self.add_stream(STANDARD_INPUT),

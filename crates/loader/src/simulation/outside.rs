@@ -1,7 +1,7 @@
-//! The files outside of the disk of a node. A server can only read them.
+//! The files outside a node's disk, which are read-only to the server.
 //!
-//! Most of these files are real. Those that describe the machine or its user are
-//! [simulated](super::system_files), or do not exist.
+//! Most of them are host files. Those that describe the machine or its user are
+//! [simulated](super::system_files) or absent.
 
 use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
@@ -15,10 +15,10 @@ use super::paths::join;
 use super::{Node, Outcome, system_files};
 use crate::protocol::{LIBRARY_CACHE, SECOND, START};
 
-/// The maximum number of real files that a process keeps open.
+/// The maximum number of host files that a process keeps open.
 const MAX_OPEN: usize = 200;
 
-/// The folders whose real content the server never sees.
+/// The directories whose host contents are hidden from the server.
 const HIDDEN: [&str; 4] = ["/proc", "/sys", "/dev", "/run"];
 
 /// The files that would tell a server about the host. MinIO, for example, refuses loopback
@@ -37,24 +37,24 @@ const HOST_MARKERS: [&str; 11] = [
     "/var/lib/dbus/machine-id",
 ];
 
-/// A file, folder or link outside of the disk.
+/// A file, directory or symbolic link outside the disk.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Entry {
-    /// The absolute path, without links.
+    /// The absolute path, with symbolic links resolved.
     pub path: Vec<u8>,
     pub source: Source,
-    /// The simulated number of the inode.
+    /// The simulated inode number.
     pub number: u64,
     pub mode: u32,
     pub size: u64,
-    /// The time of the last change, in nanoseconds since 1970.
+    /// The modification time, in nanoseconds since the Unix epoch.
     pub modified: i64,
 }
 
-/// The origin of the content of an [`Entry`].
+/// Where an [`Entry`]'s contents come from.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Source {
-    /// A real file or folder with this real path.
+    /// The file or directory at this host path.
     Real(Vec<u8>),
     Text(Vec<u8>),
     Link(Vec<u8>),
@@ -75,24 +75,24 @@ pub(super) enum Device {
     Null,
     Zero,
     Random,
-    /// The standard output and standard error of the server.
+    /// The server's standard output and standard error.
     Output,
-    /// The file [`ASSERTIONS`](crate::protocol::ASSERTIONS).
+    /// The [`ASSERTIONS`](crate::protocol::ASSERTIONS) device.
     Assertions,
 }
 
-/// The real files that the node has seen.
+/// The host files that the node has seen.
 #[derive(Debug)]
 pub(super) struct Outside {
-    /// Real paths, by the path that the server sees.
+    /// Host paths, keyed by the path that the server sees.
     mounts: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// The results of earlier lookups. They save real system calls.
+    /// A lookup cache that avoids real system calls.
     entries: BTreeMap<Vec<u8>, Option<Rc<Entry>>>,
-    /// The simulated numbers of real inodes, which differ between machines.
+    /// Simulated replacements for host inode numbers, which differ between machines.
     numbers: BTreeMap<(u64, u64), u64>,
 }
 
-/// Returns the rest of a path that is equal to a folder or below it.
+/// Strips a directory prefix, if `path` is that directory or lies below it.
 fn below<'a>(path: &'a [u8], folder: &[u8]) -> Option<&'a [u8]> {
     path.strip_prefix(folder)
         .filter(|rest| matches!(rest.first(), None | Some(b'/')))
@@ -138,7 +138,8 @@ impl Outside {
         let mut status = kernel::status(&real, false).ok()?;
         let mut source = None;
         if status.mode & S_IFMT == S_IFLNK {
-            // The server could not follow some links in a mount, so it sees their targets.
+            // The server would be unable to follow some symbolic links in a mount, so it sees their
+            // targets instead.
             let target = kernel::read_link(&real).ok()?;
             if is_mounted && (target.starts_with(b"..") || target.starts_with(b"/tmp/")) {
                 status = kernel::status(&real, true).ok()?;
@@ -147,14 +148,14 @@ impl Outside {
             }
         }
 
-        // Even reading could change a real device, pipe or socket.
+        // Even a read could have side effects on a host device, pipe or socket.
         let kind = status.mode & S_IFMT;
         if ![S_IFREG, S_IFDIR, S_IFLNK].contains(&kind) {
             return None;
         }
 
-        // The JVM and Python compare the times of installed files with their caches. The times of
-        // the user's files depend on the checkout.
+        // The JVM and Python validate their caches against the timestamps of installed files. The
+        // timestamps of the user's files depend on the checkout.
         let modified = if is_mounted {
             START
         } else {
@@ -178,9 +179,9 @@ impl Outside {
 }
 
 impl Node {
-    /// Returns the entry with an absolute path without links.
+    /// Looks up an absolute path that contains no symbolic links.
     pub(super) fn outside_entry(&mut self, path: &[u8]) -> Outcome<Option<Rc<Entry>>> {
-        // Only real files are in the cache.
+        // Only host files are cached.
         if let Some(entry) = self.outside.entries.get(path) {
             return Ok(entry.clone());
         }
@@ -226,7 +227,7 @@ impl Node {
         })))
     }
 
-    /// Returns the entries of a folder with their names, sorted by name.
+    /// Returns a directory's entries, sorted by name.
     pub(super) fn list_outside(&mut self, folder: &Entry) -> Outcome<Vec<(Vec<u8>, Rc<Entry>)>> {
         let path = String::from_utf8_lossy(&folder.path);
         let mut names = match &folder.source {
@@ -256,7 +257,7 @@ impl Node {
         Ok(entries)
     }
 
-    /// Returns a real descriptor, which stays valid until the next call of this function.
+    /// Returns a host file descriptor, which is valid until the next call to this function.
     pub(super) fn open_real(&mut self, path: &[u8]) -> Outcome<Descriptor> {
         if let Some(descriptor) = self.real_files.get(path) {
             return Ok(*descriptor);

@@ -1,14 +1,14 @@
-//! Replaces system calls by jumps to the loader, because the signal of the filter is slow.
+//! Rewrites system call sites as jumps to the loader, because trapping through SIGSYS is slow.
 //!
-//! A jump needs five bytes, and `syscall` has two. So the loader patches only two sequences, which
-//! cover the C library and Go. It does so when the call first traps.
+//! A jump takes five bytes but `syscall` only two, so the loader patches just two instruction
+//! sequences, which cover the C library and Go. A call site is patched when it first traps.
 //!
 //! ```text
 //! mov eax, NUMBER; syscall     the jump replaces `mov`
 //! syscall; cmp rax, -4096      the jump replaces `syscall` and a part of `cmp`
 //! ```
 //!
-//! In the second case, the loader carries out the comparison itself when the call returns.
+//! In the second case, the loader emulates the comparison when the call returns.
 
 use alloc::vec::Vec;
 
@@ -18,24 +18,24 @@ use super::machine::memory::{Backing, Region};
 use super::{Node, Outcome, require};
 use crate::disk::PAGE;
 
-/// The size of the instruction `syscall`, in bytes.
+/// The length of the `syscall` instruction, in bytes.
 pub(super) const SYSCALL_SIZE: u64 = 2;
 
-/// The size of the instruction `cmp rax, OPERAND`, in bytes.
+/// The length of the `cmp rax, OPERAND` instruction, in bytes.
 const CMP_SIZE: u64 = 6;
 
-/// The room for the code between a patched call and the loader, in bytes.
+/// The size of the stub between a patched call and the loader, in bytes.
 const STUB_SIZE: u64 = 48;
 
 /// The maximum distance between a call and its stub, in bytes. A jump reaches twice as far.
 const REACH: u64 = 1 << 30;
 
-/// The number of bytes before and after a call in which the loader looks for jumps into the patch.
+/// How many bytes on either side of a call are scanned for jumps into the patch.
 const NEIGHBOURHOOD: u64 = 2048;
 
-/// Returns code that works like `syscall` at the address before `next`.
+/// Generates code that behaves like a `syscall` instruction just before `next`.
 ///
-/// The operand of an overwritten comparison travels in r11. It is 0 if there is no comparison.
+/// r11 carries the overwritten comparison's operand, or 0 if there is none.
 pub(super) fn call_code(next: u64, operand: u32) -> Vec<u8> {
     [
         // mov rcx, NEXT
@@ -51,7 +51,7 @@ pub(super) fn call_code(next: u64, operand: u32) -> Vec<u8> {
     .concat()
 }
 
-/// Carries out the overwritten instruction `cmp rax, OPERAND`.
+/// Emulates the overwritten `cmp rax, OPERAND` instruction.
 pub(super) fn compare(registers: &mut General, operand: u32) {
     const CARRY: u64 = 1 << 0;
     const ZERO: u64 = 1 << 6;
@@ -71,7 +71,7 @@ pub(super) fn compare(registers: &mut General, operand: u32) {
     registers.rip += CMP_SIZE;
 }
 
-/// Returns whether any bytes of `code` look like a jump to the offset `target`.
+/// Returns whether anything in `code` looks like a jump to offset `target`.
 fn has_jump_to(code: &[u8], target: usize) -> bool {
     (0..code.len()).any(|start| {
         let (length, distance) = match code[start..] {
@@ -85,8 +85,8 @@ fn has_jump_to(code: &[u8], target: usize) -> bool {
 }
 
 impl Node {
-    /// Patches the call that the current thread has just made. Returns the operand of the
-    /// comparison, if the patch has overwritten it. Fails if the call cannot be patched.
+    /// Patches the call that the current thread has just made. If this overwrites a comparison,
+    /// returns its operand. Fails if the call cannot be patched.
     pub(super) fn patch_call(&mut self) -> Outcome<Option<u32>> {
         let General {
             rip: next,
@@ -94,7 +94,7 @@ impl Node {
             ..
         } = self.thread().registers.general;
 
-        // Generated code can move. Unwinders recognise the return from a signal by its bytes.
+        // Generated code can move, and unwinders recognise the signal trampoline by its bytes.
         let region = self.memory.region(next).ok_or(EFAULT)?;
         require(matches!(region.backing, Backing::Real { .. }), EINVAL)?;
         require(number != SYS_RT_SIGRETURN, EINVAL)?;

@@ -1,6 +1,6 @@
-//! Finds the file to which a path leads.
+//! Path resolution.
 //!
-//! `/node` and `/tmp` are on the disk of the node, and `/run` and `/dev/shm` are in its memory. All
+//! `/node` and `/tmp` are on the node's disk, and `/run` and `/dev/shm` are in its memory. All
 //! other paths are [outside](super::outside).
 
 use alloc::rc::Rc;
@@ -25,33 +25,33 @@ pub(super) enum Place {
     Outside(Rc<Entry>),
 }
 
-/// The result of a path whose last part may not exist.
+/// A resolved path whose final component need not exist.
 #[derive(Debug)]
 pub(super) struct Lookup {
-    /// The folder that contains the last part.
+    /// The directory that contains the final component.
     pub folder: Place,
-    /// The last part. It is `.` for the root.
+    /// The final component, or `.` for the root.
     pub name: Vec<u8>,
     pub place: Option<Place>,
-    /// Whether a slash follows the last part.
+    /// Whether the path has a trailing slash.
     pub has_slash: bool,
 }
 
 impl Lookup {
-    /// Returns whether the last part is `.` or `..`.
+    /// Returns whether the final component is `.` or `..`.
     pub(super) fn is_dot(&self) -> bool {
         self.name == b"." || self.name == b".."
     }
 }
 
-/// Returns the path of an entry in a folder.
+/// Joins a directory path and a file name.
 pub(super) fn join(folder: &[u8], name: &[u8]) -> Vec<u8> {
     [folder.strip_suffix(b"/").unwrap_or(folder), b"/", name].concat()
 }
 
 impl Node {
-    /// Returns the place of a path that is relative to a descriptor. `follows` says whether a
-    /// symbolic link at the end of the path is followed.
+    /// Looks up a path relative to a file descriptor. A trailing symbolic link is followed if
+    /// `follows` is set.
     pub(super) fn find(&mut self, fd: i32, path: &[u8], follows: bool) -> Outcome<Place> {
         let lookup = self.resolve(fd, path, follows || path.ends_with(b"/"))?;
         let place = lookup.place.ok_or(ENOENT)?;
@@ -59,7 +59,7 @@ impl Node {
         Ok(place)
     }
 
-    /// Works like [`Node::find`], but accepts a path whose last part does not exist.
+    /// Like [`Node::find`], but the final component need not exist.
     pub(super) fn resolve(&mut self, fd: i32, path: &[u8], follows: bool) -> Outcome<Lookup> {
         require(path.len() <= MAX_PATH, ENAMETOOLONG)?;
         let start = match path.first() {
@@ -71,7 +71,7 @@ impl Node {
         self.walk(start, path, follows, &mut 0)
     }
 
-    /// Returns the place behind a descriptor, or `None` for an object such as a socket.
+    /// Returns the file that a descriptor refers to, or `None` for an object such as a socket.
     pub(super) fn place_of(&self, fd: i32) -> Outcome<Option<Place>> {
         match &self.files[self.any_file(fd)?].object {
             Object::File(file) => Ok(Some(file.place.clone())),
@@ -160,7 +160,7 @@ impl Node {
         }
     }
 
-    /// Returns the place with a path that has no links and does not lead into the disk.
+    /// Looks up a path that contains no symbolic links and does not descend into the disk.
     fn place_at(&mut self, path: &[u8]) -> Outcome<Option<Place>> {
         match ROOTS.iter().find(|(root, _)| *root == path) {
             Some((_, inode)) => Ok(Some(Place::Disk(*inode))),
@@ -168,7 +168,7 @@ impl Node {
         }
     }
 
-    /// Returns the parent of a folder. The roots of the disk are their own parents.
+    /// Returns a directory's parent. The disk's root directories are their own parents.
     pub(super) fn parent(&self, folder: InodeId) -> InodeId {
         match self.disk.inode(folder).kind {
             Kind::Folder { parent, .. } => parent,
@@ -176,7 +176,7 @@ impl Node {
         }
     }
 
-    /// Returns the text of a symbolic link, or `None` for other places.
+    /// Returns a symbolic link's target, or `None` for other file types.
     pub(super) fn link_target(&self, place: &Place) -> Option<Vec<u8>> {
         match place {
             Place::Disk(inode) => match &self.disk.inode(*inode).kind {
@@ -190,7 +190,7 @@ impl Node {
         }
     }
 
-    /// Returns the kind and the permissions of a place, as `stat` shows them.
+    /// Returns the file type and permissions, as in `st_mode`.
     pub(super) fn mode(&self, place: &Place) -> u32 {
         match place {
             Place::Outside(entry) => entry.mode,
@@ -212,7 +212,7 @@ impl Node {
         self.mode(place) & S_IFMT == S_IFDIR
     }
 
-    /// Returns an absolute path of a place. Fails if the place has no name.
+    /// Returns an absolute path to a file. Fails if the file is unlinked.
     pub(super) fn path_of(&self, place: &Place) -> Outcome<Vec<u8>> {
         match place {
             Place::Outside(entry) => Ok(entry.path.clone()),
@@ -220,7 +220,7 @@ impl Node {
         }
     }
 
-    /// Returns the name on the disk that a call wants to create, rename or remove.
+    /// Returns the on-disk directory entry that a call is about to create, rename or remove.
     pub(super) fn name_to_change(&mut self, lookup: &Lookup) -> Outcome<Name> {
         match (&lookup.folder, &lookup.place) {
             (Place::Disk(folder), None | Some(Place::Disk(_))) => {
@@ -234,7 +234,7 @@ impl Node {
         }
     }
 
-    /// Returns the inode that a call wants to change.
+    /// Returns the inode that a call is about to modify.
     pub(super) fn inode_to_change(&mut self, place: &Place) -> Outcome<InodeId> {
         match place {
             Place::Disk(inode) => Ok(*inode),
@@ -243,14 +243,15 @@ impl Node {
     }
 
     fn refuse_change(&mut self, path: &[u8]) -> Stop {
-        // Servers tune the kernel through these folders, and expect that they may lack the right.
+        // Servers tune the kernel through these directories, and are prepared to be denied
+        // permission.
         if path.starts_with(b"/proc/") || path.starts_with(b"/sys/") {
             return EACCES.into();
         }
 
         let path = alloc::string::String::from_utf8_lossy(path);
         self.unsupported(
-            alloc::format!("writing outside of the folder: {path}"),
+            alloc::format!("writing outside the data directory: {path}"),
             EACCES,
         )
     }

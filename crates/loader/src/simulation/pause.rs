@@ -1,9 +1,9 @@
-//! Stops a starting server at its point of restart.
+//! Pauses a starting server at its restart point.
 //!
-//! A restarted node is a copy of a server that has done as much of its start as possible. This
-//! server pauses before it changes its disk, reads a file that has changed, or talks to another
-//! node. The loader records each look at the disk. The controller uses the copy only for a disk on
-//! which all these looks have the same result.
+//! A restarted node is a copy of a server that has completed as much of its startup as possible.
+//! That server pauses before it modifies its disk, reads a modified file or talks to another node.
+//! The loader records everything that it observes on disk, and the controller uses the copy only
+//! with disks on which all those observations still hold.
 
 use alloc::vec::Vec;
 
@@ -14,10 +14,10 @@ use crate::protocol::{MILLISECOND, Report};
 /// The maximum time that a server sleeps before it pauses, in nanoseconds.
 const MAX_SLEEP: i64 = 20 * MILLISECOND;
 
-/// The state of a server before its pause.
+/// The state of a server that has not yet paused.
 #[derive(Debug)]
 pub(super) struct Pause {
-    /// The number of the call before which the server pauses at the latest.
+    /// The server pauses no later than just before the call with this sequence number.
     last_call: u64,
     looks: Vec<Look>,
     slept: i64,
@@ -34,7 +34,7 @@ impl Pause {
 }
 
 impl Node {
-    /// Asks for the pause if it is due before this attempt of a system call.
+    /// Requests the pause if it is due before this system call attempt.
     pub(super) fn check_pause(&self) -> Outcome<()> {
         match &self.pause {
             Some(pause) if self.calls >= pause.last_call => Err(Stop::Pause),
@@ -42,7 +42,7 @@ impl Node {
         }
     }
 
-    /// Asks for the pause, unless the server has already paused.
+    /// Requests the pause, unless it has already happened.
     pub(super) fn require_resumed(&self) -> Outcome<()> {
         if self.pause.is_some() {
             Err(Stop::Pause)
@@ -51,7 +51,7 @@ impl Node {
         }
     }
 
-    /// Returns the inode with a name.
+    /// Looks up a directory entry.
     pub(super) fn look_up(&mut self, name: &Name) -> Option<InodeId> {
         let inode = self.disk.find(name);
         if let Some(pause) = &mut self.pause {
@@ -64,7 +64,7 @@ impl Node {
         inode
     }
 
-    /// Announces that the server reads the content or the properties of an inode.
+    /// Records that the server is reading an inode's contents or metadata.
     pub(super) fn look_at(&mut self, inode: InodeId) -> Outcome<()> {
         if let Some(pause) = &mut self.pause {
             if self.disk.inode(inode).has_changed {
@@ -78,7 +78,7 @@ impl Node {
         Ok(())
     }
 
-    /// Lets a short sleep pass, or pauses because all threads wait.
+    /// Lets a short sleep elapse, or pauses because all threads are blocked.
     pub(super) fn wait_before_pause(&mut self, until: Option<i64>) {
         let pause = self.pause.as_mut().expect("the server has not paused");
 

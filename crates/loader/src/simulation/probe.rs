@@ -1,4 +1,4 @@
-//! Calls the function `mf_observe` of a preloaded library, which describes the state of the server.
+//! Calls a preloaded library's `mf_observe` function, which describes the server state.
 
 use alloc::vec::Vec;
 
@@ -10,29 +10,29 @@ use super::thread::Thread;
 use super::{Node, Outcome, Stop, vdso};
 use crate::protocol::Report;
 
-/// The number of the system call with which the function returns to the loader.
+/// The private system call with which the function returns to the loader.
 pub(super) const SYS_PROBE_RETURNS: u64 = 0x4d46;
 
-/// The id of the thread that runs the function.
+/// The ID of the thread that runs the function.
 const PROBE_THREAD: Pid = 99;
 
-/// The maximum length of the text, in bytes.
+/// The maximum length of the probe's output, in bytes.
 const MAX_TEXT: u64 = 4096;
 
 const STACK_SIZE: u64 = 256 << 10;
 
-/// The probe of a process.
+/// A process's probe.
 #[derive(Clone, Debug)]
 pub(super) struct Probe {
     function: u64,
-    /// The end of the stack of the function, and the start of the buffer for its text.
+    /// The top of the function's stack, and the start of its output buffer.
     buffer: u64,
-    /// The last text that the controller has received.
+    /// The output last sent to the controller.
     text: Vec<u8>,
 }
 
 impl Node {
-    /// Looks for the function in a file whose start the server has just mapped at `address`.
+    /// Looks for the function in a file that the server has just mapped at `address`.
     pub(super) fn find_probe(&mut self, file: &Place, address: u64) -> Outcome<()> {
         if self.probes.is_empty() || self.process().probe.is_some() {
             return Ok(());
@@ -55,8 +55,8 @@ impl Node {
         Ok(())
     }
 
-    /// Returns the process in which the probe runs. A start script loads the library, too. So the
-    /// oldest process with a listening socket counts as the server, or else the only process.
+    /// Returns the process to run the probe in. Wrapper scripts also load the library, so the
+    /// server is taken to be the oldest process with a listening socket, or else the only process.
     fn probed_process(&self) -> Option<Pid> {
         let is_listener = |descriptor: &Descriptor| matches!(&self.files[descriptor.file].object, Object::Socket(socket) if socket.is_listener());
 
@@ -67,7 +67,7 @@ impl Node {
         Some(pid)
     }
 
-    /// Runs the function on a thread of its own, while all threads of the server wait.
+    /// Runs the function on a dedicated thread while all server threads are blocked.
     pub(super) fn run_probe(&mut self) {
         let Some(pid) = self.probed_process() else {
             return;
@@ -82,11 +82,11 @@ impl Node {
 
         let return_address = self.process().vdso + vdso::PROBE_RETURN;
         if self.memory.put(buffer - 8, return_address).is_err() {
-            self.unsupported("a server that unmaps the stack of its probe", EFAULT);
+            self.unsupported("a server that unmaps its probe's stack", EFAULT);
             return;
         }
 
-        // The function borrows the thread-local variables of the first thread.
+        // The function borrows the first thread's thread-local storage.
         self.unload_thread();
         let first = self.threads.iter().find(|thread| thread.process == pid);
         let first = first.expect("a process has a thread");
@@ -122,7 +122,7 @@ impl Node {
             .is_some_and(|thread| thread.id == PROBE_THREAD)
     }
 
-    /// Ends the thread of the probe, which has written `length` bytes.
+    /// Terminates the probe thread, which has written `length` bytes.
     pub(super) fn finish_probe(&mut self, length: u64) -> Outcome {
         if !self.is_in_probe() {
             return Err(ENOSYS.into());

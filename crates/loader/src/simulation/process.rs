@@ -1,4 +1,4 @@
-//! The state of a process.
+//! Per-process state.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -14,50 +14,50 @@ use super::probe::Probe;
 use crate::disk::HOME;
 use crate::protocol::Ending;
 
-/// The simulated id of a process or thread.
+/// A simulated process or thread ID.
 pub(super) type Pid = u32;
 
-/// The parent of all processes whose parent is not a part of the node.
+/// The parent of every process that has no parent on the node.
 pub(super) const INIT: Pid = 1;
 
-/// A process of the node.
+/// A simulated process.
 #[derive(Clone)]
 pub(super) struct Process {
     pub parent: Pid,
     pub group: Pid,
     pub session: Pid,
-    /// Whether the node ends with this process. This is the first process, or a process that the
-    /// first process has left in the background.
+    /// Whether the node stops when this process exits. True for the first process and any that it
+    /// left running in the background.
     pub is_main: bool,
-    /// The ending of a process whose parent has not waited for it yet.
+    /// A zombie's termination status.
     pub ending: Option<Ending>,
-    /// The time of its start on the monotonic clock, in nanoseconds.
+    /// The start time on the monotonic clock, in nanoseconds.
     pub started: i64,
-    /// Whether the process has called `execve` since its start.
+    /// Whether the process has called `execve`.
     pub has_executed: bool,
-    /// The signal that the process gets when its parent ends, or 0.
+    /// The parent-death signal, or 0.
     pub orphan_signal: u32,
-    /// The number of the last change that concerns this process, but none of its files.
+    /// The sequence number of the last change that affects this process but none of its files.
     pub last_change: u64,
 
-    /// The path of the program, without symbolic links.
+    /// The executable's path, with symbolic links resolved.
     pub program: Vec<u8>,
     /// The name that `ps` shows.
     pub name: Vec<u8>,
-    /// The arguments at the start, each with a zero at its end.
+    /// The initial arguments, each null-terminated.
     pub command_line: Vec<u8>,
-    /// The environment at the start, in the same form.
+    /// The initial environment, in the same format.
     pub environment: Vec<u8>,
-    /// The addresses of the arguments and the environment. Servers write their title there.
+    /// The memory that holds the arguments and environment. Servers write their process title here.
     pub strings: Range<u64>,
-    /// The kinds and values of the facts that the program got at its start.
+    /// The auxiliary vector, as type and value pairs.
     pub auxiliary_vector: Vec<(u32, u64)>,
 
-    /// The address space. The child of `vfork` uses the address space of its parent.
+    /// The address space. A `vfork` child shares its parent's.
     pub space: Space,
-    /// The memory of `brk`.
+    /// The `brk` heap.
     pub heap: Range<u64>,
-    /// The stack of the first thread.
+    /// The main thread's stack.
     pub stack: Range<u64>,
     /// The address of the [vDSO](super::vdso).
     pub vdso: u64,
@@ -66,18 +66,18 @@ pub(super) struct Process {
     pub descriptors: Descriptors,
     pub folder: Place,
     pub umask: u32,
-    /// The limits that the server has set, by resource. They have no effect.
+    /// The resource limits that the server has set. They are not enforced.
     pub limits: BTreeMap<u32, Limit>,
     pub signals: ProcessSignals,
     pub alarm: Option<Alarm>,
 }
 
 impl Process {
-    /// Returns the first process of a node, which has no program yet.
+    /// Returns a node's first process, with no program loaded yet.
     pub(super) fn first(pid: Pid, started: i64) -> Process {
         Process {
             parent: INIT,
-            // A shell outside of the node leads the group, so the process can start a session.
+            // The group leader is a shell outside the node, so the process can create a session.
             group: pid - 1,
             session: pid - 1,
             is_main: true,

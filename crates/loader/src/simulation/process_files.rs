@@ -1,5 +1,5 @@
-//! The folders `/proc/PID`, in which the processes of a node see each other. proc(5) describes the
-//! files. The figures for memory and processor time are fixed.
+//! The `/proc/PID` directories, through which a node's processes see each other; see proc(5). The
+//! memory and CPU time figures are fixed.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -14,7 +14,7 @@ use super::process::Pid;
 use super::{Node, USER, system_files};
 use crate::protocol::SECOND;
 
-/// The entries of the folder of a process.
+/// The entries in a process's directory.
 const NAMES: [&str; 19] = [
     "cgroup",
     "cmdline",
@@ -37,13 +37,13 @@ const NAMES: [&str; 19] = [
     "task",
 ];
 
-/// The entries of the folder of a thread.
+/// The entries in a thread's directory.
 const THREAD_NAMES: [&str; 3] = ["comm", "stat", "status"];
 
 const IO_STATISTICS: &str = "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\n\
                              cancelled_write_bytes: 0\n";
 
-/// The name and the unit of each resource limit, in the order of their numbers.
+/// Each resource limit's name and unit, indexed by resource number.
 const LIMITS: [(&str, &str); 16] = [
     ("cpu time", "seconds"),
     ("file size", "bytes"),
@@ -64,7 +64,7 @@ const LIMITS: [(&str, &str); 16] = [
 ];
 
 impl Region {
-    /// Returns whether Linux would count this region and the next region as one mapping.
+    /// Returns whether Linux would merge this region and `next` into one mapping.
     fn continues_in(&self, next: &Region) -> bool {
         self.range.end == next.range.start
             && (self.protection, &self.backing) == (next.protection, &next.backing)
@@ -73,7 +73,7 @@ impl Region {
 }
 
 impl Node {
-    /// Splits a path into the id of a process and the path within the folder of the process.
+    /// Splits a path into a PID and the path relative to that process's directory.
     fn split_process_path<'a>(&self, path: &'a str) -> Option<(Pid, &'a str)> {
         let path = path.strip_prefix("/proc/")?;
         let (folder, rest) = path.split_once('/').unwrap_or((path, ""));
@@ -82,7 +82,7 @@ impl Node {
         self.processes.contains_key(&pid).then_some((pid, rest))
     }
 
-    /// Returns the content of a path, if the path belongs to a process.
+    /// Returns a file's contents if its path belongs to a process.
     pub(super) fn process_file(&mut self, path: &str) -> Option<Source> {
         if path == "/proc/self" {
             return Some(Source::Link(self.running.to_string().into()));
@@ -121,7 +121,7 @@ impl Node {
         })
     }
 
-    /// Returns the content of a path below `/proc/PID/task`.
+    /// Returns the contents of a file below `/proc/PID/task`.
     fn thread_file(&mut self, pid: Pid, path: &str) -> Option<Source> {
         let (folder, name) = path.split_once('/').unwrap_or((path, ""));
         let id = self.thread_ids(pid).find(|&id| folder.parse() == Ok(id))?;
@@ -135,7 +135,7 @@ impl Node {
         }
     }
 
-    /// Returns the names in a folder that belong to processes.
+    /// Returns the process-related entries in a directory.
     pub(super) fn list_process_files(&self, folder: &str) -> Vec<String> {
         if folder == "/proc" {
             return self.processes.keys().map(Pid::to_string).collect();
@@ -170,8 +170,7 @@ impl Node {
         Some(Source::Descriptor { id, kind, text })
     }
 
-    /// Returns the arguments of a process, each with a zero at its end. The process may have replaced
-    /// them by a title.
+    /// Returns a process's null-terminated arguments, which it may have overwritten with a title.
     pub(super) fn title(&mut self, pid: Pid) -> Vec<u8> {
         self.as_process(pid, |node| {
             let (strings, length) = (&node.process().strings, node.process().command_line.len());
@@ -182,7 +181,7 @@ impl Node {
                 return Vec::new();
             };
 
-            // A long title continues in the place of the environment.
+            // A long title spills over into the environment.
             match bytes[..length].last() {
                 Some(1..) => [until_zero(bytes), &[0]].concat(),
                 _ => bytes[..length].to_vec(),
@@ -190,7 +189,7 @@ impl Node {
         })
     }
 
-    /// Returns the state of a process, as `status` shows it. `stat` has only its first letter.
+    /// Returns the process state as shown in `status`. `stat` shows only the first letter.
     fn process_state(&self, pid: Pid) -> &'static str {
         match self.processes[&pid].ending {
             Some(_) => "Z (zombie)",

@@ -1,15 +1,15 @@
-//! Returns a copy of a process to the state in which it was created.
+//! Restores a copy of a process to its initial state.
 //!
-//! A new copy pays a page fault for each page that it writes to, and the kernel must create and
-//! remove its page tables. Most executions write to the same pages. So it is faster to keep the
-//! copy, and to restore these pages.
+//! A fresh fork takes a page fault for every page that it writes, and the kernel has to build and
+//! tear down its page tables. Most executions write the same pages, so it is faster to keep the
+//! copy and restore those pages.
 //!
 //! A copy first saves its memory in a *checkpoint*. A *rewind* then has three steps:
 //!
-//! 1. It undoes the changes of mappings, which [`Memory`] has recorded.
-//! 2. It restores the written pages. These are the pages that the copy no longer shares with its
+//! 1. Undo the mapping changes that [`Memory`] has recorded.
+//! 2. Restore the dirty pages. These are the pages that the copy no longer shares with its
 //!    original, so the original must stay alive.
-//! 3. It restores the heap and the stack of the loader, which hold the rest of the node.
+//! 3. Restore the loader's heap and stack, which hold the rest of the node's state.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -24,22 +24,22 @@ use super::machine::kernel::Descriptor;
 use super::machine::memory::{Backing, Changes, Memory, intersection, is_zero};
 use crate::disk::PAGE;
 
-/// The maximum size of all mappings of a process with a checkpoint, in bytes. The search for used
-/// pages would take too long in a program with a sanitizer, which reserves terabytes.
+/// The largest total mapping size that can be checkpointed, in bytes. Sanitizers reserve terabytes,
+/// which would take too long to scan for used pages.
 const MAX_MAPPED: u64 = 32 << 30;
 
-/// The maximum size of a new part of a heap whose pages a rewind keeps, in bytes.
+/// The largest heap extension whose pages a rewind keeps, in bytes.
 const MAX_KEPT: u64 = 64 << 20;
 
-/// The state of the server to which a rewind returns.
+/// The server state that a rewind restores.
 pub(super) struct Checkpoint {
     /// The regions of all processes, as one address space.
     memory: Memory,
-    /// The pages that are not zero, in the order of their addresses.
+    /// The non-zero pages, in address order.
     pages: Vec<SavedPage>,
     real_files: BTreeMap<Vec<u8>, Descriptor>,
     page_map: PageMap,
-    /// The pages that are known to be written, in the order of their addresses.
+    /// The pages known to be dirty, in address order.
     written: Vec<u64>,
 }
 
@@ -48,8 +48,8 @@ struct SavedPage {
     bytes: &'static [u8],
 }
 
-/// Lists the pages that a checkpoint must save. Fails if these pages and the heap of the loader
-/// have more than `max_saved` bytes.
+/// Lists the pages that a checkpoint must save. Fails if, together with the loader's heap, they
+/// exceed `max_saved` bytes.
 fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<u64>, Errno> {
     let regions = memory.regions(0..u64::MAX);
     let sizes = regions.map(|region| region.range.end - region.range.start);
@@ -59,7 +59,7 @@ fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<
 
     let mut pages = Vec::new();
     for region in memory.regions(0..u64::MAX) {
-        // Only patches change the code of a program, and `Changes` has the old bytes.
+        // Only patches modify program code, and `Changes` holds the old bytes.
         if !region.is_real_file() {
             page_map.visit(region.range.clone(), |address, state| {
                 if state.has_content() {
@@ -77,7 +77,7 @@ fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<
     Ok(pages)
 }
 
-/// Lists the parts of a range that lie between some sorted ranges.
+/// Lists the parts of `whole` that the sorted `ranges` do not cover.
 fn gaps(whole: Range<u64>, ranges: impl IntoIterator<Item = Range<u64>>) -> Vec<Range<u64>> {
     let mut gaps = Vec::new();
     let mut start = whole.start;
@@ -105,7 +105,7 @@ impl Checkpoint {
         }
     }
 
-    /// Saves the pages of the server. Returns the backup that has them.
+    /// Saves the server's pages and returns the backup that holds them.
     fn save_pages(&mut self, max_saved: u64) -> Result<Backup, Errno> {
         let pages = used_pages(&self.memory, self.page_map, max_saved)?;
         let mut backup = Backup::new()?;
@@ -140,7 +140,7 @@ impl Checkpoint {
         regions.map(|region| region.range.clone()).collect()
     }
 
-    /// Adds the pages that the process has written to since its last `fork` to `written`.
+    /// Adds the pages dirtied since the last `fork` to `written`.
     fn find_written_pages(&mut self, changes: &Changes) -> Result<(), Errno> {
         for part in changes.kept().filter(|part| part.is_writable) {
             self.page_map.visit(part.range.clone(), |address, state| {
@@ -156,7 +156,7 @@ impl Checkpoint {
         Ok(())
     }
 
-    /// Gives `memory` the mappings of the checkpoint. Fails if the code of a program is gone.
+    /// Restores the checkpoint's mappings in `memory`. Fails if program code has been unmapped.
     fn restore_mappings(&self, memory: &mut Memory) -> Result<(), Errno> {
         let changes = core::mem::take(&mut memory.changes);
         memory.reserved.clear();
@@ -199,10 +199,10 @@ impl Checkpoint {
         Ok(())
     }
 
-    /// Clears a range that was reserved, but keeps its pages. Returns whether this is possible.
+    /// Zeroes a previously reserved range but keeps its pages. Returns whether it succeeded.
     ///
-    /// Go and the JVM reserve addresses for their heap, and map them when the heap grows. The next
-    /// execution probably uses these pages, too.
+    /// Go and the JVM reserve address space for their heaps and map it as they grow. The next
+    /// execution will probably use the same pages.
     fn reserve_again(&self, memory: &mut Memory, range: &Range<u64>) -> Result<bool, Errno> {
         let is_heap = memory.region(range.start).is_some_and(|region| {
             region.backing == Backing::Anonymous
@@ -248,7 +248,7 @@ impl Checkpoint {
         Ok(())
     }
 
-    /// Closes the real files that are newer than the checkpoint. Fails if an older one is closed.
+    /// Closes the host files opened since the checkpoint. Fails if an older one has been closed.
     fn restore_files(&self, open: &BTreeMap<Vec<u8>, Descriptor>) -> Result<(), Errno> {
         for (path, descriptor) in &self.real_files {
             if open.get(path) != Some(descriptor) {
@@ -266,8 +266,8 @@ impl Checkpoint {
 }
 
 impl Node {
-    /// Makes a checkpoint in a new copy, unless the server is too large or the kernel does not show
-    /// written pages. Returns false, and returns again with true after each rewind.
+    /// Checkpoints a new copy, unless the server is too large or the kernel does not expose dirty
+    /// pages. Returns false at first, and true after every rewind.
     pub(super) fn make_checkpoint(&mut self, max_saved: u64) -> bool {
         self.try_checkpoint(max_saved).unwrap_or_else(|_| {
             self.forget_checkpoint();
@@ -284,24 +284,24 @@ impl Node {
         self.memory.reserved = checkpoint.memory.reserved.clone();
         self.memory.changes = Changes::since(&self.memory);
 
-        // The processor still has these registers of the last thread.
+        // The last thread's extended registers are still in the CPU.
         let mut extended = Extended::new();
         extended.save();
-        // SAFETY: `rewind` restores the memory and the real files of the server, and the next line
-        // restores the other registers.
+        // SAFETY: `rewind` restores the server's memory and host files, and the next line restores
+        // the remaining registers.
         let is_rewound = unsafe { backup.save_loader() }?;
         extended.load();
         Ok(is_rewound)
     }
 
-    /// Removes the checkpoint. A copy must not use the checkpoint of its original.
+    /// Discards the checkpoint, because a copy must not use its original's.
     pub(super) fn forget_checkpoint(&mut self) {
         if let Some(checkpoint) = self.checkpoint.take() {
             checkpoint.page_map.close();
         }
     }
 
-    /// Records the written pages before a `fork`, which shares them with the new process.
+    /// Records the dirty pages before a `fork` makes them shared again.
     pub(super) fn prepare_fork(&mut self) {
         if let Some(checkpoint) = &mut self.checkpoint
             && checkpoint.find_written_pages(&self.memory.changes).is_err()
@@ -310,8 +310,8 @@ impl Node {
         }
     }
 
-    /// Continues at the checkpoint. If this function returns, the server must not run again.
-    #[expect(unsafe_code, reason = "the function replaces the state of the loader")]
+    /// Resumes from the checkpoint. If this function returns, the server must not run again.
+    #[expect(unsafe_code, reason = "the function replaces the loader's state")]
     pub(super) fn rewind(&mut self) {
         if let Ok(page_map) = self.restore_server() {
             // SAFETY: `restore_server` has restored the mappings.

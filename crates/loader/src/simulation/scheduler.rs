@@ -1,5 +1,4 @@
-//! Decides which thread runs. A thread runs until it waits or yields, and then the next thread in
-//! a circle gets its turn. So the order is the same in each run.
+//! A deterministic round-robin thread scheduler. Each thread runs until it blocks or yields.
 
 use super::calls::signals::Info;
 use super::linux::*;
@@ -10,8 +9,8 @@ use super::thread::{Thread, Wait};
 use super::{Node, Stop, library_functions, spin};
 use crate::protocol::{Ending, HANG_SECONDS, MILLISECOND};
 
-/// The longest sleep that passes without the controller. Runtimes sleep this briefly while they
-/// wait for their own threads.
+/// The longest sleep that elapses without involving the controller. Runtimes take such short sleeps
+/// while waiting for their own threads.
 const MAX_NAP: i64 = MILLISECOND / 10;
 
 /// The maximum number of such sleeps in one run.
@@ -20,30 +19,30 @@ const MAX_NAPS: u32 = 10;
 /// The maximum time that passes in one run for a Go program that [panics](Node::is_go_panicking).
 const MAX_PANIC_TIME: i64 = 10 * MILLISECOND;
 
-/// The number of system calls after which a thread that never waits lets the others run.
+/// The number of system calls after which a thread that never blocks is preempted.
 const CALLS_PER_TURN: u32 = 10_000;
 
-/// The same number for a [busy](super::polling) node.
+/// The same limit for a [busy](super::polling) node.
 const CALLS_PER_BUSY_TURN: u32 = 100;
 
-/// The number of times in one run that threads may yield or poll in vain. After that, they probably
-/// wait for a late thread.
+/// How many times per run threads may yield or poll unsuccessfully. Beyond that, they are probably
+/// waiting for a late thread.
 const MAX_LATE_ROUNDS: u32 = 1000;
 
-/// The state of the scheduler. A run lasts until all threads wait.
+/// The scheduler state. A run lasts until all threads block.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Scheduler {
-    /// The index of the thread that runs, or that is tried first.
+    /// The index of the running thread, or of the one to try first.
     pub current: usize,
-    /// Whether the current thread gives up its turn after this call.
+    /// Whether the current thread yields after this call.
     pub yields: bool,
-    /// A number that grows whenever a thread may have changed memory.
+    /// A counter that is incremented whenever a thread may have modified memory.
     pub progress: u64,
     /// The number of runs in which only one thread may run.
     pub late_runs: u8,
     pub polling: Polling,
-    /// Whether the server runs after its hang, for an [inspection](super::inspection). The timer
-    /// and breakpoints then end a step.
+    /// Whether the server has been resumed after a hang for [inspection](super::inspection). If so,
+    /// the timer and breakpoints end a step.
     pub is_inspected: bool,
     /// The thread that may run while the others are late.
     only: Option<Pid>,
@@ -51,12 +50,12 @@ pub(super) struct Scheduler {
     naps: u32,
     panic_time: i64,
     idle_rounds: u32,
-    /// The processor time of this run, in the units of [`cpu::ticks`].
+    /// The CPU time used by this run, in [`cpu::ticks`].
     ticks: u32,
 }
 
 impl Node {
-    /// Runs the server until it ends.
+    /// Runs the server until it terminates.
     pub(super) fn run(&mut self) -> ! {
         loop {
             self.select_thread();
@@ -68,7 +67,7 @@ impl Node {
 
             self.scheduler.ticks += cpu::take_ticks();
             if self.scheduler.ticks > HANG_SECONDS * TICKS_PER_SECOND {
-                // The threads may have waited for a paused thread.
+                // The threads may be waiting for a paused thread.
                 if !self.release_paused_threads() {
                     self.end(Ending::Hang);
                 }
@@ -77,14 +76,14 @@ impl Node {
         }
     }
 
-    /// Makes the next thread the current thread. The controller may have its turn first.
+    /// Switches to the next thread, possibly handing over to the controller first.
     fn select_thread(&mut self) {
         self.complete_delayed_aio();
         self.signal_owners();
         let yields = core::mem::take(&mut self.scheduler.yields);
         self.scheduler.current += usize::from(yields);
 
-        // A switch to another process is slow, so a process keeps the turn until it waits or polls.
+        // Process switches are slow, so a process keeps running until it blocks or polls.
         let keeps_turn = self.processes.len() > 1 && !yields && !self.scheduler.polling.is_busy();
         if keeps_turn && let Some(index) = self.next_thread(Some(self.running)) {
             self.scheduler.current = index;
@@ -101,7 +100,7 @@ impl Node {
         }
     }
 
-    /// Returns the index of the next thread in the circle that may run.
+    /// Returns the index of the next runnable thread in round-robin order.
     fn next_thread(&self, only_in: Option<Pid>) -> Option<usize> {
         let count = self.threads.len();
         let first = self.scheduler.current % count;
@@ -112,13 +111,13 @@ impl Node {
         })
     }
 
-    /// Makes the thread with an index the current thread.
+    /// Switches to the thread at `index`.
     pub(super) fn switch_thread(&mut self, index: usize) {
         self.scheduler.current = index;
         self.switch_process(self.thread().process);
     }
 
-    /// Runs the current thread until it needs the loader, or for one instruction.
+    /// Runs the current thread until it traps, or for one instruction.
     #[expect(unsafe_code, reason = "the server changes its memory")]
     pub(super) fn run_server(&mut self, single_step: bool) -> Trap {
         loop {
@@ -137,7 +136,7 @@ impl Node {
         !is_late && self.can_run(thread)
     }
 
-    /// Returns whether a thread can run, or should try its system call again.
+    /// Returns whether a thread is runnable or should retry its system call.
     pub(super) fn can_run(&self, thread: &Thread) -> bool {
         let Some((wait, until)) = thread.waiting else {
             return true;
@@ -157,9 +156,9 @@ impl Node {
             || (wait.is_interruptible() && thread.signals.may_have_signal)
     }
 
-    /// Lets time pass, because no thread can run.
+    /// Advances time when no thread is runnable.
     fn idle(&mut self) {
-        // A thread that spins may wait for a paused thread.
+        // A spinning thread may be waiting for a paused one.
         let spins = |thread: &Thread| {
             matches!(thread.waiting, Some((Wait::Spin { .. } | Wait::Overdue, _)))
         };
@@ -201,9 +200,9 @@ impl Node {
         self.end_run(until);
     }
 
-    /// Lets some nanoseconds pass, although threads can still run.
+    /// Lets `delay` nanoseconds pass even though threads are still runnable.
     fn end_busy_run(&mut self, delay: i64) {
-        // The threads may poll for a paused thread, as the JVM does.
+        // The threads may be polling for a paused thread, as the JVM's do.
         self.release_paused_threads();
         self.scheduler.late_runs = 0;
         self.scheduler.yields = true;
@@ -217,7 +216,7 @@ impl Node {
         self.end_run(times.chain([self.clock.now + delay]).min());
     }
 
-    /// Waits for the controller, at most until a time.
+    /// Waits for the controller, with an optional deadline.
     fn end_run(&mut self, until: Option<i64>) {
         let scheduler = &mut self.scheduler;
         scheduler.late_runs = scheduler.late_runs.saturating_sub(1);
@@ -233,8 +232,9 @@ impl Node {
 
     /// Returns whether the server looks like a Go program that is about to report a panic.
     ///
-    /// Go handles SIGURG, and sleeps for exactly one millisecond several times before the report.
-    /// This time must pass at once, because the schedule may end or crash the node.
+    /// Go handles SIGURG, and sleeps for exactly one millisecond several times before printing a
+    /// panic. That time must elapse immediately, because the schedule may end or crash the node
+    /// first.
     fn is_go_panicking(&self) -> bool {
         self.threads.iter().any(|thread| {
             thread.waiting == Some((Wait::Sleep, Some(thread.call.start + MILLISECOND)))
@@ -242,7 +242,7 @@ impl Node {
         })
     }
 
-    /// Lets the current thread run until it needs the loader, and handles the reason.
+    /// Runs the current thread until it traps, and handles the trap.
     pub(super) fn step(&mut self) {
         let mut was_spinning = false;
         let mut has_passed_point = false;
@@ -278,7 +278,8 @@ impl Node {
         };
         self.scheduler.progress += 1;
 
-        // The loop may hold a lock where it stops. This call then wakes a thread that needs the lock.
+        // The loop may have been preempted while holding a lock, in which case this call wakes a
+        // thread that needs it.
         self.scheduler.yields |= self.thread_mut().spin.take().is_some();
 
         match trap {
@@ -293,10 +294,11 @@ impl Node {
         }
     }
 
-    /// Runs the current thread until it makes a call or fails. Returns `None` if it now waits.
+    /// Runs the current thread until it makes a system call or faults. Returns `None` if it is now
+    /// blocked.
     ///
-    /// The timer comes at other instructions in each run. So it must not change anything, unless
-    /// the thread spins.
+    /// The timer interrupts at a different instruction in every run, so it must have no effect
+    /// unless the thread is spinning.
     fn run_thread(&mut self, was_spinning: bool) -> Option<Trap> {
         let start = cpu::ticks();
         let mut interruptions = 0;
@@ -331,7 +333,7 @@ impl Node {
         }
     }
 
-    /// Puts the extended registers of the current thread into the processor.
+    /// Loads the current thread's extended registers into the CPU.
     pub(super) fn load_thread(&mut self) {
         let id = Some(self.thread().id);
         if self.loaded != id {
@@ -353,7 +355,7 @@ impl Node {
         }
     }
 
-    /// Updates the extended registers of all threads, so that they can be read and changed.
+    /// Saves the extended registers from the CPU, so that every thread's can be read and modified.
     pub(super) fn unload_thread(&mut self) {
         let loaded = self.loaded.take();
         if let Some(thread) = self
@@ -365,7 +367,7 @@ impl Node {
         }
     }
 
-    /// Lets other threads run after a call that has found nothing to do.
+    /// Yields after a call that found nothing to do.
     pub(super) fn yield_thread(&mut self) {
         let scheduler = &mut self.scheduler;
         scheduler.idle_rounds += 1;
@@ -377,7 +379,7 @@ impl Node {
         scheduler.yields = true;
     }
 
-    /// Returns a wait for the next change of any descriptor, lock or process.
+    /// Blocks until the next change to any file descriptor, lock or process.
     pub(super) fn wait_for_change(&self, until: Option<i64>) -> Stop {
         Stop::Wait(
             Wait::Change {
@@ -396,7 +398,7 @@ impl Node {
         let instruction = [RDTSC, RDTSCP].into_iter().find(is_at);
 
         match instruction {
-            // The counter of the processor counts nanoseconds of the simulation.
+            // The time-stamp counter counts simulated nanoseconds.
             Some(code) if fault.signal == SIGSEGV && fault.code == SI_KERNEL => {
                 let count = self.read_clock(CLOCK_MONOTONIC) as u64;
                 let registers = &mut self.thread_mut().registers.general;
@@ -415,7 +417,7 @@ impl Node {
         }
     }
 
-    /// Removes the threads of the running process for which `ends` returns true.
+    /// Removes the running process's threads for which `ends` returns true.
     pub(super) fn remove_threads(&mut self, ends: impl Fn(&Thread) -> bool) {
         for index in (0..self.threads.len()).rev() {
             if !ends(&self.threads[index]) {

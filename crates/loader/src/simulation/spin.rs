@@ -1,9 +1,9 @@
-//! Finds threads that spin without a system call, for example on a spin lock.
+//! Detects threads that busy-wait without making system calls, for example on a spin lock.
 //!
 //! Only one thread runs at a time, so such a thread would spin forever. A timer interrupts threads
-//! that make no calls. The loader then executes single instructions. If all registers repeat, the
-//! thread gives up its turn at a fixed point of the loop. So the moment of the interruption has no
-//! effect on the execution.
+//! that make no calls, and the loader then single-steps them. If all registers repeat, the thread
+//! is preempted at a fixed position in the loop, so the timing of the interrupt does not affect the
+//! execution.
 
 use alloc::vec::Vec;
 
@@ -20,27 +20,28 @@ const SHORT_LOOP: usize = 64;
 /// The maximum number of instructions in a loop.
 const LONG_LOOP: usize = 50_000;
 
-/// The number of equal rounds that make a loop endless. A counter in memory changes the flags
-/// within fewer rounds.
+/// The number of identical iterations after which a loop is considered infinite. A counter in
+/// memory would change the flags sooner.
 const ROUNDS: usize = 8;
 
 /// The number of [busy](super::polling) runs that take about a second.
 const BUSY_RUNS_PER_SECOND: u32 = 400;
 
-/// An endless loop in which a thread waits.
+/// A loop in which a thread is busy-waiting.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Spin {
-    /// The time since which the thread is in the loop.
+    /// When the thread entered the loop.
     since: i64,
-    /// The lowest address of an instruction.
+    /// The lowest instruction address in the loop.
     place: u64,
     /// The number of instructions.
     length: usize,
 }
 
-/// Returns the length of the loops to look for after some interruptions without a call, or 0.
+/// Returns the maximum loop length to look for after this many interrupts without a system call, or
+/// 0.
 ///
-/// Single steps are slow, and most threads without calls only compute.
+/// Single-stepping is slow, and most threads that make no calls are simply computing.
 pub(super) fn max_loop(interruptions: usize) -> usize {
     if interruptions >= 8 && interruptions.is_power_of_two() {
         LONG_LOOP.min(256 * interruptions)
@@ -64,14 +65,14 @@ impl Node {
         Some(self.thread().id)
     }
 
-    /// Returns the length of the loops to look for when a spinning thread gets its next turn.
+    /// Returns the loop length to look for when a spinning thread next runs.
     pub(super) fn length_of_last_loop(&self) -> usize {
         let spin = self.thread().spin.expect("the thread was spinning");
         spin.length.max(SHORT_LOOP)
     }
 
-    /// Executes single instructions of the current thread. Returns `None` if the thread spins and
-    /// now waits, and otherwise the last trap.
+    /// Single-steps the current thread. Returns the last trap, or `None` if the thread was spinning
+    /// and is now blocked.
     pub(super) fn examine_loop(&mut self, max_length: usize) -> Option<Trap> {
         let round = match self.find_loop(max_length) {
             Ok(round) => round,
@@ -95,10 +96,10 @@ impl Node {
         None
     }
 
-    /// Handles spinning threads when no other thread can run. `until` is the time of the next
-    /// timer. Returns true if the clock has moved.
+    /// Handles spinning threads when nothing else is runnable. `until` is the next timer deadline.
+    /// Returns true if the clock advanced.
     ///
-    /// A loop is a hang only if no other thread can end it, and no signal comes in time.
+    /// A loop is a hang only if no other thread can release it and no signal arrives in time.
     pub(super) fn pass_time_for_spinning_threads(&mut self, until: Option<i64>) -> bool {
         let waits_for_file =
             |thread: &Thread| matches!(thread.waiting, Some((Wait::Change { .. }, _)));
@@ -108,7 +109,7 @@ impl Node {
                 continue;
             };
 
-            // A loop with one instruction reads no memory.
+            // A one-instruction loop reads no memory.
             if spin.length > 1 && (until.is_some() || self.threads.iter().any(waits_for_file)) {
                 continue;
             }
@@ -125,10 +126,11 @@ impl Node {
         false
     }
 
-    /// Lets the other threads and nodes run after the current thread has made no call for too long.
+    /// Lets other threads and nodes run once the current thread has gone too long without a system
+    /// call.
     ///
-    /// The thread may wait for another thread in a loop whose registers do not repeat. That would
-    /// be a limit of the loader, and not a bug of the server.
+    /// The thread may be waiting for another one in a loop whose registers never repeat. That would
+    /// be a loader limitation, not a server bug.
     pub(super) fn suspend_overdue_thread(&mut self) {
         if self.threads.len() == 1 {
             self.end(Ending::Hang);
@@ -139,15 +141,15 @@ impl Node {
         self.thread_mut().waiting = Some((Wait::Overdue, Some(self.clock.now + GRACE)));
     }
 
-    /// Gives an overdue thread one more second. If it now leaves its loop, the execution depended
-    /// on the moment of the interruption, so it says nothing about the server.
+    /// Runs an overdue thread for one more second. If it now leaves its loop, the execution
+    /// depended on the timing of the interrupt and proves nothing about the server.
     pub(super) fn finish_overdue_thread(&mut self) {
         self.load_thread();
         cpu::take_ticks();
 
         while cpu::ticks() < TICKS_PER_SECOND {
             if self.run_server(false) != Trap::Timer {
-                // No cluster file can allow this limit.
+                // A cluster file cannot suppress this report.
                 self.known_limits.clear();
                 let what =
                     "a thread that counts in a loop without system calls until another thread runs";
@@ -158,8 +160,8 @@ impl Node {
         self.end(Ending::Hang);
     }
 
-    /// Returns the registers before each instruction of an endless loop, and stops at the smallest of
-    /// them. Returns the last trap if there is no such loop.
+    /// Returns the register state before each instruction of an infinite loop, and stops at the
+    /// smallest state. Returns the last trap if there is no such loop.
     fn find_loop(&mut self, max_length: usize) -> Result<Vec<Registers>, Trap> {
         let mut round = Vec::new();
         loop {
@@ -190,7 +192,7 @@ impl Node {
         loop {
             match self.run_server(true) {
                 Trap::Step => return Ok(()),
-                // The timer has come before the instruction.
+                // The timer fired before the instruction ran.
                 Trap::Timer => {}
                 trap => return Err(trap),
             }

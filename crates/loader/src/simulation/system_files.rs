@@ -74,7 +74,7 @@ Inter-|   Receive                                                |  Transmit
     lo: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0
 ";
 
-/// How a system file gets its content.
+/// The source of a system file's contents.
 #[derive(Clone, Copy)]
 enum Content {
     Text(&'static str),
@@ -170,7 +170,7 @@ const FILES: &[(&str, Content)] = &[
     ("/var/tmp", Link("/tmp")),
 ];
 
-/// Returns the names of the system files and their folders within a folder. A name can repeat.
+/// Lists the system files and subdirectories in a directory, possibly with duplicates.
 pub(super) fn names_in(folder: &str) -> Vec<&'static str> {
     let name = |path: &'static str| {
         let rest = path.strip_prefix(folder)?.strip_prefix('/')?;
@@ -202,7 +202,7 @@ pub(super) fn mount_info() -> String {
 }
 
 impl Node {
-    /// Returns the content of a path, if it is a system file or a folder with such files.
+    /// Returns the contents of a system file, or of a directory that contains system files.
     pub(super) fn system_file(&mut self, path: &str) -> Outcome<Option<Source>> {
         let Some(&(_, content)) = FILES.iter().find(|(name, _)| *name == path) else {
             return Ok((!names_in(path).is_empty()).then_some(Source::Folder));

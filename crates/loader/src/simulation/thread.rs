@@ -1,4 +1,4 @@
-//! The state of a thread.
+//! Per-thread state.
 
 use alloc::boxed::Box;
 
@@ -9,26 +9,26 @@ use super::open_files::FileId;
 use super::process::Pid;
 use super::spin::Spin;
 
-/// A thread of the server. All threads of a node take turns on one real thread.
+/// A server thread. All threads on a node are multiplexed onto one host thread.
 #[derive(Clone)]
 pub(super) struct Thread {
     pub id: Pid,
     pub process: Pid,
     pub registers: Registers,
-    /// The other registers. They are outdated while the thread is loaded into the processor.
+    /// The remaining registers. They are stale while the thread is loaded into the CPU.
     pub extended: Box<Extended>,
-    /// The reason why the thread cannot run, and the time at which it tries again anyway.
+    /// Why the thread is blocked, and the deadline at which it retries regardless.
     pub waiting: Option<(Wait, Option<i64>)>,
-    /// The system call that the thread has begun.
+    /// The system call in progress.
     pub call: Call,
     pub signals: ThreadSignals,
-    /// The futex that tells the C library about the end of the thread, or 0.
+    /// The futex that notifies the C library when the thread exits, or 0.
     pub clear_at_exit: u64,
-    /// The list of the robust mutexes that the thread holds, or 0.
+    /// The head of the thread's robust futex list, or 0.
     pub robust_list: u64,
-    /// The loop that the thread was in since its last call.
+    /// The loop that the thread has been spinning in since its last call.
     pub spin: Option<Spin>,
-    /// The number of [busy](super::polling) runs since a call of the thread last had to wait.
+    /// The number of [busy](super::polling) runs since the thread last blocked in a call.
     pub busy_runs: u32,
 }
 
@@ -50,48 +50,50 @@ impl Thread {
     }
 }
 
-/// The state that a system call keeps between its attempts.
+/// The state that a system call keeps across retries.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Call {
-    /// The time of the first attempt. Relative timeouts count from this time.
+    /// The time of the first attempt, from which relative timeouts are measured.
     pub start: i64,
-    /// Whether an earlier attempt had to wait.
+    /// Whether an earlier attempt blocked.
     pub has_waited: bool,
-    /// Whether another thread has woken the futex, or has ended `vfork`.
+    /// Whether another thread has woken the futex or completed the `vfork`.
     pub is_woken: bool,
     /// The number of bytes that earlier attempts have transferred.
     pub done: u64,
-    /// The child for which `vfork` waits.
+    /// The child that `vfork` is waiting for.
     pub child: Option<Pid>,
-    /// The file for which the call waits. It stays open if another thread closes the descriptor.
+    /// The file that the call is blocked on. It stays open even if another thread closes the
+    /// descriptor.
     pub file: Option<FileId>,
-    /// The operand of the instruction `cmp` that a [patch](super::patch) has overwritten.
+    /// The operand of the `cmp` instruction overwritten by a [patch](super::patch).
     pub compares_with: Option<u32>,
 }
 
-/// The event for which a thread waits.
+/// What a thread is blocked on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Wait {
-    /// Only time or a signal ends the wait.
+    /// Only a timeout or a signal ends the wait.
     Sleep,
     /// A slow disk, which signals do not interrupt.
     Disk,
-    /// Any change of a descriptor, a lock or a process after the change with this number.
+    /// Any change to a file descriptor, lock or process after sequence number `seen`.
     Change { seen: u64 },
     /// A futex. The thread with the lowest `order` has waited longest.
     Futex { futex: Futex, bits: u32, order: u64 },
-    /// The child of `vfork` still uses the memory.
+    /// The `vfork` child is still using the address space.
     Vfork { child: Pid },
     /// The thread [spins](super::spin) until another thread makes progress.
     Spin { seen: u64 },
-    /// The thread has made no call for too long. The other threads run before it counts as a hang.
+    /// The thread has gone too long without a call. Other threads run before this is declared a
+    /// hang.
     Overdue,
     /// The schedule has [paused](super::thread_pause) the thread, before or after its call.
     Paused { is_before_call: bool },
 }
 
 impl Wait {
-    /// Returns whether a signal ends the wait.
+    /// Returns whether a signal interrupts the wait.
     pub(super) fn is_interruptible(self) -> bool {
         !matches!(
             self,

@@ -1,19 +1,19 @@
-//! Stops one thread for a while, as the scheduler of Linux may do. The other threads go on.
+//! Deschedules one thread for a while, as Linux might, while the others keep running.
 //!
-//! A thread can only stop at a point, where the loader has control anyway: after a reading of a
-//! clock, and before or after a system call. The points of all threads share one count, which is
-//! the same in each run.
+//! A thread can stop only at a preemption point, where the loader has control anyway: after a clock
+//! read, and before or after a system call. Preemption points are counted across all threads, and
+//! the count is deterministic.
 
 use super::Node;
 use super::linux::*;
 use super::thread::{Thread, Wait};
 
-/// The number of steps in one run after which the other threads probably poll for a paused thread.
-/// No time passes while they poll, so the pause would never end.
+/// The number of steps in one run after which the other threads are assumed to be polling for a
+/// paused thread. No time passes while they poll, so the pause would never end.
 const MAX_STEPS: u32 = 5000;
 
-/// The calls that have no point before them. They are frequent, and a pause before them has about
-/// the same effect as a pause after them.
+/// The calls with no preemption point before them. They are frequent, and pausing before them has
+/// much the same effect as pausing after.
 const ONLY_AFTER: [u64; 7] = [
     SYS_CLOCK_GETTIME,
     SYS_GETTIMEOFDAY,
@@ -24,16 +24,16 @@ const ONLY_AFTER: [u64; 7] = [
     SYS_SCHED_YIELD,
 ];
 
-/// The pause that waits for its point.
+/// The pending thread pause.
 #[derive(Debug, Default)]
 pub(super) struct ThreadPauses {
-    /// The number of points before the point of the pause, if a pause is planned.
+    /// The number of preemption points to pass before pausing, if a pause is planned.
     points_left: Option<u32>,
     /// The duration of the pause, in nanoseconds.
     duration: i64,
-    /// Whether the controller has suspended the count.
+    /// Whether the controller has suspended counting.
     pub ignores_points: bool,
-    /// The number of steps since the last pause began or all threads waited.
+    /// The number of steps since the last pause began or all threads blocked.
     pub steps: u32,
 }
 
@@ -46,12 +46,12 @@ impl ThreadPauses {
 }
 
 impl Node {
-    /// Passes the point before the call that has just begun. Returns whether the thread stops.
+    /// Passes the preemption point at system call entry. Returns whether the thread pauses.
     pub(super) fn pauses_before_call(&mut self) -> bool {
         !ONLY_AFTER.contains(&self.thread().registers.general.rax) && self.pauses(true)
     }
 
-    /// Passes the point before the thread continues. Returns whether the thread stops.
+    /// Passes the preemption point at system call exit. Returns whether the thread pauses.
     pub(super) fn pauses_after_call(&mut self) -> bool {
         self.thread_pauses.steps += 1;
         if self.thread_pauses.steps == MAX_STEPS {
@@ -79,19 +79,20 @@ impl Node {
         true
     }
 
-    /// Returns the number of points that the current thread can pass without a pause.
+    /// Returns how many preemption points the current thread can pass without pausing.
     pub(super) fn points_before_pause(&self) -> u32 {
         self.counted_points().unwrap_or(u32::MAX)
     }
 
-    /// Counts points that come before the point of the pause.
+    /// Counts preemption points that precede the pause.
     pub(super) fn pass_points(&mut self, count: u32) {
         if let Some(left) = self.counted_points() {
             self.thread_pauses.points_left = Some(left - count);
         }
     }
 
-    /// Returns the number of points that are left, if the points of the current thread count.
+    /// Returns the number of remaining preemption points, if the current thread's are being
+    /// counted.
     fn counted_points(&self) -> Option<u32> {
         self.thread_pauses.points_left.filter(|_| {
             !self.thread_pauses.ignores_points
@@ -105,7 +106,7 @@ impl Node {
         self.threads.iter().any(is_paused)
     }
 
-    /// Lets all paused threads run next. Returns whether this has ended a pause.
+    /// Makes all paused threads run next. Returns whether this ended a pause.
     pub(super) fn release_paused_threads(&mut self) -> bool {
         let mut has_released = false;
         for thread in &mut self.threads {

@@ -1,8 +1,8 @@
-//! Builds the vDSO: the small library in which glibc and Go look for the clock.
+//! Builds the vDSO, the small shared library through which glibc and Go read the clock.
 //!
-//! The vDSO of the kernel would return the real time. Each function of this vDSO is a patched
-//! system call. Only `clock_gettime` first tries the [`Clocks`], because Go calls this function
-//! more often than all system calls together.
+//! The kernel's vDSO would return the real time. Every function in this one is a patched system
+//! call, except that `clock_gettime` first tries [`Clocks`], because Go calls it more often than
+//! all system calls combined.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -34,7 +34,7 @@ const SYMBOLS: u64 = 0x200;
 const NAMES: u64 = 0x300;
 const CODE: u64 = 0x400;
 
-/// The binding `STB_GLOBAL` and the kind `STT_FUNC` of a symbol.
+/// Symbol binding `STB_GLOBAL` with type `STT_FUNC`.
 const GLOBAL_FUNCTION: u8 = 0x12;
 
 /// The offset of the code to which a probe returns.
@@ -46,12 +46,13 @@ pub(super) const LIBRARY_FUNCTIONS: u64 = 0x900;
 /// The maximum number of times that a thread reads the [`Clocks`] between two system calls.
 const MAX_READS: u32 = 100;
 
-/// The values with which `clock_gettime` answers without a system call.
+/// The values that `clock_gettime` returns without a system call.
 #[repr(C)]
 struct Clocks {
-    /// The times of `CLOCK_REALTIME` and `CLOCK_MONOTONIC`, each as `struct timespec`.
+    /// The `CLOCK_REALTIME` and `CLOCK_MONOTONIC` times, each as a `struct timespec`.
     times: [[AtomicI64; 2]; 2],
-    /// The number of further answers. The loader must notice a loop that waits for the clock.
+    /// The number of fast-path reads left. The loader must notice a thread that busy-waits on the
+    /// clock.
     reads_left: AtomicI64,
 }
 
@@ -61,8 +62,8 @@ static CLOCKS: Clocks = Clocks {
 };
 
 impl Node {
-    /// Lets the vDSO answer with the current time while `run` runs the server. Returns the result
-    /// of `run`, and the number of answers.
+    /// Publishes the current time to the vDSO while `run` runs the server. Returns its result and
+    /// the number of clock reads.
     pub(super) fn with_clocks<T>(&mut self, run: impl FnOnce(&mut Node) -> T) -> (T, u32) {
         for (clock, [seconds, nanoseconds]) in (0..).zip(&CLOCKS.times) {
             let time = to_timespec(self.clock.now + self.clock.offset(clock));
@@ -84,7 +85,7 @@ impl Node {
     }
 }
 
-/// Returns the bytes of a vDSO at this address.
+/// Builds a vDSO image to be mapped at `address`.
 pub(super) fn build(address: u64) -> Vec<u8> {
     let mut image = Image(vec![0; PAGE as usize]);
     image.put_headers();
@@ -129,8 +130,8 @@ pub(super) fn build(address: u64) -> Vec<u8> {
     image.0
 }
 
-/// Returns the start of `clock_gettime`. It either returns a time from [`CLOCKS`], or continues
-/// after its end.
+/// Generates the `clock_gettime` fast path, which either returns a time from [`CLOCKS`] or falls
+/// through.
 fn read_clocks() -> Vec<u8> {
     let clocks = (&raw const CLOCKS).expose_provenance() as u32;
     [
@@ -149,7 +150,7 @@ fn read_clocks() -> Vec<u8> {
     .concat()
 }
 
-/// Returns a function at this address that makes a system call.
+/// Generates a system call wrapper to be placed at `address`.
 pub(super) fn function(address: u64, number: u64) -> Vec<u8> {
     let length = 5 + call_code(0, 0).len() as u64;
     // mov eax, NUMBER; the call; ret
@@ -169,9 +170,9 @@ impl Image {
         self.0[offset as usize..][..bytes.len()].copy_from_slice(bytes);
     }
 
-    /// Describes a shared object for x86_64, and says where its tables are.
+    /// Writes the ELF headers that describe an x86_64 shared object and locate its tables.
     fn put_headers(&mut self) {
-        // The last entry ends the list. The name of the library is the first name.
+        // The last entry terminates the list. The library's name is the first in the string table.
         let entries = [
             (DT_SYMTAB, SYMBOLS),
             (DT_STRTAB, NAMES),
@@ -219,7 +220,8 @@ impl Image {
         };
         self.put(0, header.as_bytes());
 
-        // Go needs a list of versions. This list has only the entry for the file itself.
+        // Go requires a version definition table. This one has only the base entry for the file
+        // itself.
         let version = VersionDefinition {
             revision: 1,
             flags: VER_FLG_BASE,

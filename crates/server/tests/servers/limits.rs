@@ -42,7 +42,10 @@ fn uncontrolled_calls_are_errors_of_the_setup_whenever_they_happen() {
         ("swapon", "swapon"),
         ("swapon_and_abort", "swapon"),
         ("swapon_in_child", "swapon"),
-        ("outside_file", "writing outside of the folder: /var/log/"),
+        (
+            "outside_file",
+            "writing outside the data directory: /var/log/",
+        ),
     ] {
         for moment in ["before_libraries", "start", "formation"] {
             setup.write("cluster.toml", cluster(moment, action));
@@ -102,7 +105,7 @@ fn a_trace_ends_with_the_last_calls() {
 fn an_address_outside_of_the_cluster_is_an_error_of_the_setup() {
     let setup = python(1, "", "socket.create_connection(('192.0.2.1', 80))");
 
-    let limit = "an address outside of the cluster: 192.0.2.1";
+    let limit = "an address outside the cluster: 192.0.2.1";
     assert_limit(&setup.start_error(), limit);
 }
 

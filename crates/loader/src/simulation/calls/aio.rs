@@ -1,8 +1,8 @@
 //! Linux AIO: `io_setup`, `io_submit` and `io_getevents`.
 //!
-//! A request has the same faults as the ordinary call, and usually completes within `io_submit`. Only
-//! a sync on a slow disk completes later, while its thread goes on. A server that acknowledges a
-//! write before the completion can therefore lose it.
+//! A request is subject to the same faults as the synchronous call, and usually completes within
+//! `io_submit`. Only a sync on a slow disk completes later, while its thread keeps running. A
+//! server that acknowledges a write before completion can therefore lose it.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec;
@@ -22,19 +22,19 @@ const MAX_REQUESTS: u32 = 1 << 20;
 /// The number of requests that fit into the smallest context. Linux also rounds the size up.
 const MIN_CAPACITY: usize = 127;
 
-/// The owner of a context, and the address by which the owner knows it.
+/// A context's owner, and the address that the owner uses as its handle.
 type ContextId = (Pid, u64);
 
-/// The contexts of all processes of a node.
+/// All AIO contexts on a node.
 #[derive(Default)]
 pub(in crate::simulation) struct Aio {
     contexts: BTreeMap<ContextId, Context>,
-    /// The requests that wait for a slow disk.
+    /// The requests waiting for a slow disk.
     delayed: Vec<Submission>,
 }
 
 struct Context {
-    /// The number of further requests that the context accepts.
+    /// How many more requests the context can accept.
     free: usize,
     completed: VecDeque<AioEvent>,
 }
@@ -43,7 +43,7 @@ struct Context {
 struct Submission {
     context: ContextId,
     file: FileId,
-    /// The `eventfd` that announces the completion.
+    /// The `eventfd` that signals completion.
     counter: Option<FileId>,
     operation: Operation,
     event: AioEvent,
@@ -56,13 +56,13 @@ enum Operation {
     },
     Write {
         inode: InodeId,
-        /// A bad buffer is an error of the completion, not of `io_submit`.
+        /// An invalid buffer is reported in the completion event, not by `io_submit`.
         bytes: Outcome<Vec<u8>>,
         offset: u64,
-        /// The flags of the open file, with those that the request adds.
+        /// The file status flags, combined with the per-request flags.
         flags: u32,
     },
-    /// Files outside of the disk have no inode, and need no sync.
+    /// Files outside the disk have no inode and need no sync.
     Sync(Option<InodeId>),
 }
 
@@ -112,7 +112,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Removes the contexts of the running process, with the requests that have not completed.
+    /// Destroys the running process's contexts and their outstanding requests.
     pub(super) fn remove_aio_contexts(&mut self) {
         let pid = self.running;
         self.aio.contexts.retain(|&(owner, _), _| owner != pid);
@@ -130,7 +130,7 @@ impl Node {
         require(count >= 0, EINVAL)?;
         self.aio_context(context)?;
 
-        // A pause in the middle of the list would repeat the earlier requests.
+        // Pausing partway through the list would resubmit the earlier requests.
         self.require_resumed()?;
 
         for index in 0..count as u64 {
@@ -199,7 +199,7 @@ impl Node {
                     Place::Outside(_) => Ok(Operation::Sync(None)),
                 }
             }
-            // Kernels before 4.18 give the same answer, so programs fall back to epoll.
+            // Kernels before 4.18 return the same error, so programs fall back to epoll.
             IOCB_CMD_POLL => Err(self.refuse_feature("polling with Linux AIO", EINVAL)),
             _ => Err(EINVAL.into()),
         }

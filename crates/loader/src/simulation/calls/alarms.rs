@@ -1,4 +1,4 @@
-//! The timer of `setitimer` and `alarm`, which sends SIGALRM to its process.
+//! The `setitimer` and `alarm` timer, which sends SIGALRM to its process.
 
 use alloc::vec::Vec;
 
@@ -9,12 +9,12 @@ use crate::simulation::linux::*;
 use crate::simulation::machine::cpu::Fault;
 use crate::simulation::{Node, Outcome, require};
 
-/// A timer that runs.
+/// An armed timer.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::simulation) struct Alarm {
     /// The time of the next signal.
     pub next: i64,
-    /// The time between two signals, or 0.
+    /// The interval between signals, or 0 for a one-shot timer.
     interval: i64,
 }
 
@@ -33,7 +33,7 @@ impl Node {
         if kind == ITIMER_REAL {
             self.set_alarm(interval, rest);
         } else if rest != 0 {
-            return Err(self.unsupported("setitimer for processor time", ENOSYS));
+            return Err(self.unsupported("setitimer with a CPU-time timer", ENOSYS));
         }
         Ok(0)
     }
@@ -50,7 +50,7 @@ impl Node {
         self.answer(result, times)
     }
 
-    /// Returns the seconds that the earlier timer had left. They are 0 only if there was no timer.
+    /// Returns the seconds remaining on the previous timer, which is 0 only if none was armed.
     pub(super) fn alarm(&mut self, seconds: u32) -> u64 {
         let rest = self.process().alarm.map_or(0, |alarm| {
             ((alarm.next - self.clock.now + SECOND / 2) / SECOND).max(1)

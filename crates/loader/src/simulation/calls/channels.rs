@@ -1,4 +1,4 @@
-//! The descriptors of `eventfd` and `timerfd`.
+//! `eventfd` and `timerfd` file descriptors.
 
 use alloc::vec::Vec;
 
@@ -7,25 +7,25 @@ use crate::simulation::linux::*;
 use crate::simulation::open_files::{FileId, Object};
 use crate::simulation::{Node, Outcome, require, require_flags};
 
-/// The counter of `eventfd`.
+/// An `eventfd` counter.
 pub(in crate::simulation) struct Event {
     count: u64,
     is_semaphore: bool,
 }
 
-/// The timer of `timerfd_create`.
+/// A `timerfd` timer.
 pub(in crate::simulation) struct Timer {
     clock: u32,
     /// The time of the next expiry.
     next: Option<i64>,
-    /// The time between two expiries, or 0.
+    /// The interval between expirations, or 0 for a one-shot timer.
     interval: i64,
-    /// The number of expiries since the last read.
+    /// The number of expirations since the last read.
     count: u64,
 }
 
 impl Node {
-    /// Returns the events of `poll` that an event or a timer has now.
+    /// Returns the current `poll` events for an `eventfd` or `timerfd`.
     pub(super) fn channel_events(&self, id: FileId) -> u32 {
         let flag = |is_set: bool, event: u32| if is_set { event } else { 0 };
 
@@ -34,7 +34,7 @@ impl Node {
                 flag(event.count > 0, EPOLLIN) | flag(event.count < u64::MAX - 1, EPOLLOUT)
             }
             Object::Timer(timer) => flag(timer.count > 0, EPOLLIN),
-            _ => panic!("the caller has checked the kind of the file"),
+            _ => panic!("the caller has checked the file type"),
         }
     }
 
@@ -47,7 +47,7 @@ impl Node {
         self.add_file(Object::Event(event), O_RDWR | flags & !EFD_SEMAPHORE)
     }
 
-    /// Reads the counter of an event or a timer.
+    /// Reads an `eventfd` or `timerfd` counter.
     pub(super) fn read_counter(&mut self, id: FileId, length: u64) -> Outcome<Vec<u8>> {
         require(length >= 8, EINVAL)?;
         let (count, most) = match &mut self.files[id].object {
@@ -56,7 +56,7 @@ impl Node {
                 if event.is_semaphore { 1 } else { u64::MAX },
             ),
             Object::Timer(timer) => (&mut timer.count, u64::MAX),
-            _ => panic!("the caller has checked the kind of the file"),
+            _ => panic!("the caller has checked the file type"),
         };
         if *count == 0 {
             return Err(self.wait_for_file(id, None));
@@ -72,7 +72,7 @@ impl Node {
         let value = u64::from_le_bytes(*bytes.first_chunk().ok_or(EINVAL)?);
         require(value < u64::MAX, EINVAL)?;
         let Object::Event(event) = &mut self.files[id].object else {
-            panic!("the caller has checked the kind of the file");
+            panic!("the caller has checked the file type");
         };
         if event.count.saturating_add(value) == u64::MAX {
             return Err(self.wait_for_file(id, None));
@@ -83,10 +83,10 @@ impl Node {
         Ok(8)
     }
 
-    /// Adds one to an event on behalf of the kernel, which never waits.
+    /// Increments an `eventfd` on behalf of the kernel, which never blocks.
     pub(super) fn increment_event(&mut self, id: FileId) {
         let Object::Event(event) = &mut self.files[id].object else {
-            panic!("the caller has checked the kind of the file");
+            panic!("the caller has checked the file type");
         };
         event.count = event.count.saturating_add(1);
         self.files.notify(id, EPOLLIN);
@@ -141,7 +141,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Counts the expiries of timers after the clock has moved.
+    /// Counts timer expirations after the clock has advanced.
     pub(in crate::simulation) fn expire_timers(&mut self) {
         if self.has_passed(self.files.next_timer) {
             self.update_timers();

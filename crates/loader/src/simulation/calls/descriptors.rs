@@ -1,4 +1,4 @@
-//! Closes, duplicates and configures descriptors.
+//! Closes, duplicates and configures file descriptors.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -12,7 +12,7 @@ use crate::simulation::{Node, Outcome, require, require_flags};
 /// The flags that `F_SETFL` can change.
 const CHANGEABLE_FLAGS: u32 = O_APPEND | O_NONBLOCK | O_ASYNC | O_DIRECT | O_NOATIME;
 
-/// The size of the settings of a terminal, in bytes.
+/// The size of the kernel's `struct termios`, in bytes.
 const TERMIOS_SIZE: usize = 36;
 
 impl Node {
@@ -123,15 +123,15 @@ impl Node {
             SIOCGIFNAME..=SIOCGIFINDEX if matches!(self.files[id].object, Object::Socket(_)) => {
                 self.ask_interface(command, argument)
             }
-            // The C library writes each line to a terminal at once. For other files, it would keep
-            // the last assertions in its buffer.
+            // The C library line-buffers terminals. For any other file, the last assertions would
+            // remain in its buffer.
             TCGETS | TCGETS2
                 if matches!(self.files[id].object, Object::Device(Device::Assertions)) =>
             {
                 self.memory.write(argument, &[0; TERMIOS_SIZE])?;
                 Ok(0)
             }
-            // No other descriptor is a terminal or has the features of a particular file system.
+            // No other file is a terminal or supports file-system-specific requests.
             _ => Err(ENOTTY.into()),
         }
     }

@@ -1,4 +1,4 @@
-//! Waits for descriptors with epoll.
+//! The epoll(7) interface.
 
 use alloc::vec::Vec;
 
@@ -8,7 +8,7 @@ use crate::simulation::open_files::{FileId, Object};
 use crate::simulation::outside::Device;
 use crate::simulation::{Node, Outcome, require, require_flags};
 
-/// An instance of epoll.
+/// An epoll instance.
 #[derive(Default)]
 pub(in crate::simulation) struct Epoll {
     watches: Vec<Watch>,
@@ -17,15 +17,15 @@ pub(in crate::simulation) struct Epoll {
 struct Watch {
     fd: i32,
     file: FileId,
-    /// The wanted events and the flags. They are 0 after `EPOLLONESHOT` has fired.
+    /// The requested events and flags, or 0 once `EPOLLONESHOT` has fired.
     events: u32,
     data: [u8; 8],
-    /// The number of the last change when the watch was reported.
+    /// The change sequence number when the watch was last reported.
     reported: Option<u64>,
 }
 
 impl Epoll {
-    /// Removes the watches of a file that is closed.
+    /// Removes a closed file from the interest list.
     pub(in crate::simulation) fn forget(&mut self, file: FileId) {
         self.watches.retain(|watch| watch.file != file);
     }
@@ -42,7 +42,7 @@ impl Node {
     fn watches_mut(&mut self, id: FileId) -> &mut Vec<Watch> {
         match &mut self.files[id].object {
             Object::Epoll(epoll) => &mut epoll.watches,
-            _ => panic!("the caller has checked the kind of the file"),
+            _ => panic!("the caller has checked the file type"),
         }
     }
 
@@ -100,14 +100,14 @@ impl Node {
         Ok(0)
     }
 
-    /// Returns whether a file is an epoll that watches another file, directly or indirectly.
+    /// Returns whether `id` is an epoll instance that watches `other`, directly or indirectly.
     fn watches(&self, id: FileId, other: FileId) -> bool {
         let leads_there = |watch: &Watch| watch.file == other || self.watches(watch.file, other);
         self.epoll(id)
             .is_ok_and(|epoll| epoll.watches.iter().any(leads_there))
     }
 
-    /// Returns the number of the last change that may have caused one of the events.
+    /// Returns the sequence number of the last change that may have triggered one of `events`.
     pub(in crate::simulation) fn last_change(&self, id: FileId, events: u32) -> u64 {
         let file = &self.files[id];
         match &file.object {
@@ -133,7 +133,7 @@ impl Node {
         self.events(watch.file) & watch.events
     }
 
-    /// Returns the events of `poll` that the epoll itself has.
+    /// Returns the `poll` events for the epoll instance itself.
     pub(super) fn epoll_events(&self, epoll: &Epoll) -> u32 {
         if epoll
             .watches

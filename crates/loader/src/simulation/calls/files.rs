@@ -11,18 +11,18 @@ use crate::simulation::outside::{Device, Source};
 use crate::simulation::paths::Place;
 use crate::simulation::{Node, Outcome, require};
 
-/// The maximum size of a file, in bytes.
+/// The maximum file size, in bytes.
 const MAX_SIZE: u64 = 1 << 44;
 
-/// The flag that `F_GETFL` shows for each file of a 64-bit program.
+/// `O_LARGEFILE`, which `F_GETFL` reports for every file in a 64-bit program.
 const LARGE_FILE: u32 = 0o100000;
 
 /// An open file, folder or link.
 pub(in crate::simulation) struct File {
     pub place: Place,
-    /// The offset in a file, or the number of entries of a folder that were read.
+    /// The file offset, or the number of directory entries read so far.
     pub position: u64,
-    /// The entries that a folder had at the first read.
+    /// The directory's entries as of the first read.
     pub(super) listing: Option<Vec<Listed>>,
 }
 
@@ -31,12 +31,12 @@ impl Node {
     pub(super) fn file_mut(&mut self, id: FileId) -> &mut File {
         match &mut self.files[id].object {
             Object::File(file) => file,
-            _ => panic!("the caller has checked the kind of the file"),
+            _ => panic!("the caller has checked the file type"),
         }
     }
 
     pub(super) fn openat(&mut self, folder: i32, path: u64, mut flags: u32, mode: u32) -> Outcome {
-        // Only a named pipe lets this call wait. The pipe may have lost its name in the meantime.
+        // This call blocks only on a FIFO, which may have been unlinked in the meantime.
         if let Some(end) = self.thread().call.file {
             return self.await_other_end(end, flags);
         }
@@ -117,7 +117,7 @@ impl Node {
         )
     }
 
-    /// Checks that a place can be opened with these flags, and truncates it if they say so.
+    /// Checks that a file can be opened with `flags`, and truncates it if requested.
     fn open_existing(&mut self, place: &Place, flags: u32) -> Outcome<()> {
         let changes = flags & (O_ACCMODE | O_TRUNC) != 0;
         match self.mode(place) & S_IFMT {
@@ -137,7 +137,7 @@ impl Node {
         }
     }
 
-    /// Returns the size of a place in bytes.
+    /// Returns a file's size in bytes.
     pub(in crate::simulation) fn size(&self, place: &Place) -> u64 {
         match place {
             Place::Outside(entry) => entry.size,
@@ -150,7 +150,7 @@ impl Node {
         }
     }
 
-    /// Returns bytes of a file. The result is shorter at the end of the file.
+    /// Reads from a file. The read is short at end of file.
     pub(in crate::simulation) fn read_place(
         &mut self,
         place: &Place,
@@ -222,8 +222,8 @@ impl Node {
         Ok(bytes.len() as u64)
     }
 
-    /// Writes to a file, even if the disk is slow. `flags` are those of `open`. Returns the offset
-    /// after the last written byte.
+    /// Writes to a file without waiting for a slow disk. `flags` are as for `open`. Returns the
+    /// offset just past the last byte written.
     pub(super) fn write_without_waiting(
         &mut self,
         inode: InodeId,
@@ -326,7 +326,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Reserves space. The reserved bytes are a hole, which needs no memory.
+    /// Preallocates space as a hole, which uses no memory.
     pub(super) fn fallocate(&mut self, fd: i32, mode: u32, offset: i64, length: i64) -> Outcome {
         const PUNCH_HOLE: u32 = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
 
@@ -386,7 +386,7 @@ impl Node {
         self.sync_without_waiting(inode)
     }
 
-    /// Syncs a file, even if the disk is slow.
+    /// Syncs a file without waiting for a slow disk.
     pub(super) fn sync_without_waiting(&mut self, inode: InodeId) -> Outcome {
         self.begin_disk_write(inode)?;
 

@@ -1,4 +1,4 @@
-//! Lets threads wait for each other, also in different processes.
+//! Futexes, including those shared between processes.
 
 use alloc::vec::Vec;
 
@@ -8,13 +8,13 @@ use crate::simulation::machine::memory::{Backing, Space};
 use crate::simulation::thread::{Thread, Wait};
 use crate::simulation::{Node, Outcome, Stop, require};
 
-/// The mask of a futex that matches all waiting threads.
+/// The futex bit mask that matches every waiter.
 const ALL_BITS: u32 = u32::MAX;
 
-/// The maximum length of a list of robust mutexes. Linux has the same limit.
+/// The maximum length of a robust futex list, as on Linux.
 const MAX_ROBUST: usize = 2048;
 
-/// A word of memory. Processes that share the word may see it at different addresses.
+/// A futex word. Processes that share it may map it at different addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::simulation) enum Futex {
     Private { space: Space, address: u64 },
@@ -42,7 +42,7 @@ impl Node {
         Futex::Private { space, address }
     }
 
-    /// Carries out `futex`. Some operations pass a number in the place of `timeout`.
+    /// Emulates `futex`. Some operations pass an integer in place of `timeout`.
     pub(super) fn futex(
         &mut self,
         address: u64,
@@ -114,7 +114,7 @@ impl Node {
         ))
     }
 
-    /// Returns the indices of the threads that wait for a futex, the one that waits longest first.
+    /// Returns the indices of the threads waiting on a futex, longest-waiting first.
     fn waiters(&self, wanted: Futex, wanted_bits: u32, most: u32) -> Vec<usize> {
         let mut waiters = Vec::new();
         for (index, thread) in self.threads.iter().enumerate() {
@@ -153,14 +153,14 @@ impl Node {
         waiters.len() as u64
     }
 
-    /// Writes a word, and wakes one thread that waits for it. Ignores a wrong address, as Linux does.
+    /// Writes a futex word and wakes one waiter. Ignores an invalid address, as Linux does.
     pub(super) fn set_and_wake(&mut self, address: u64, value: u32) {
         if self.memory.put(address, value).is_ok() {
             self.wake(self.futex_at(address, 0), 1, ALL_BITS);
         }
     }
 
-    /// Marks the robust mutexes of a thread that has ended, as get_robust_list(2) describes.
+    /// Marks the robust mutexes held by a terminated thread; see get_robust_list(2).
     pub(in crate::simulation) fn release_robust_futexes(&mut self, thread: &Thread) {
         let Ok([mut next, distance, pending]) = self.memory.get::<[u64; 3]>(thread.robust_list)
         else {

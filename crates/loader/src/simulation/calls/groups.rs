@@ -1,10 +1,10 @@
-//! Process groups and sessions, as credentials(7) describes them. No session has a terminal.
+//! Process groups and sessions; see credentials(7). No session has a controlling terminal.
 
 use crate::simulation::linux::*;
 use crate::simulation::process::{Pid, Process};
 use crate::simulation::{Node, Outcome, require};
 
-/// The processes that an argument of `kill` or `wait4` stands for.
+/// The processes selected by the `pid` argument of `kill` or `wait4`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Selection {
     One(Pid),
@@ -32,7 +32,7 @@ impl Node {
         }
     }
 
-    /// Returns the process with an id. The id 0 stands for the running process.
+    /// Looks up a process by ID, where 0 means the calling process.
     pub(super) fn find_process(&self, pid: Pid) -> Outcome<&Process> {
         let pid = if pid == 0 { self.running } else { pid };
         Ok(self.processes.get(&pid).ok_or(ESRCH)?)

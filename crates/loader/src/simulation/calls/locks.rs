@@ -1,6 +1,6 @@
-//! Locks of files: `flock`, and both kinds of lock of `fcntl`.
+//! File locks: `flock`, and both kinds of `fcntl` lock.
 //!
-//! Locks are not part of the disk, so they end with the node.
+//! Locks are not stored on disk, so they disappear when the node stops.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -11,7 +11,7 @@ use crate::simulation::paths::Place;
 use crate::simulation::process::Pid;
 use crate::simulation::{Node, Outcome, require};
 
-/// The end of a lock that covers all future bytes of its file.
+/// The end offset of a lock that extends to end of file, however large the file grows.
 const FOREVER: u64 = 1 << 63;
 
 /// A locked range of a file.
@@ -25,7 +25,7 @@ pub(in crate::simulation) struct Lock {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Owner {
-    /// A lock of `flock`. It does not conflict with the other kinds.
+    /// A `flock` lock, which does not conflict with the other kinds.
     Flock(FileId),
     File(FileId),
     Process(Pid),
@@ -51,7 +51,7 @@ impl Node {
             return Ok(0);
         };
 
-        // Linux gives up the old lock before it asks for the new lock.
+        // Linux releases the old lock before acquiring the new one.
         let lock = Lock {
             place,
             owner,
@@ -66,7 +66,7 @@ impl Node {
         }
     }
 
-    /// Carries out a command of `fcntl` for the `struct flock` at `address`.
+    /// Emulates an `fcntl` locking command for the `struct flock` at `address`.
     pub(super) fn lock_range(&mut self, id: FileId, command: u32, address: u64) -> Outcome {
         let request: RangeLock = self.memory.get(address)?;
         let kind = u32::from(request.kind);
@@ -163,7 +163,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Removes a range from the locks of its owner.
+    /// Removes a range from its owner's locks.
     fn unlock(&mut self, removed: &Lock) {
         let mut kept = Vec::new();
         for lock in core::mem::take(&mut self.locks) {
@@ -188,12 +188,12 @@ impl Node {
         self.locks = kept;
     }
 
-    /// Removes the locks of an open file that is closed.
+    /// Releases an open file description's locks when it is closed.
     pub(in crate::simulation) fn unlock_file(&mut self, id: FileId) {
         self.remove_locks(|lock| lock.owner == Owner::Flock(id) || lock.owner == Owner::File(id));
     }
 
-    /// Removes the locks that the process has on a file. POSIX demands this for each `close`.
+    /// Releases the process's locks on a file, as POSIX requires on every `close`.
     pub(super) fn unlock_for_process(&mut self, id: FileId) {
         if let Object::File(file) = &self.files[id].object
             && self.files[id].flags & O_PATH == 0

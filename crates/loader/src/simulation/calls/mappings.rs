@@ -21,7 +21,7 @@ const ALL_RIGHTS: u32 = PROT_READ | PROT_WRITE | PROT_EXEC;
 /// The maximum length of a mapping, in bytes.
 const MAX_LENGTH: u64 = 1 << 47;
 
-/// Returns the whole pages of a range that starts at a page.
+/// Rounds a range with a page-aligned start up to whole pages.
 fn pages(address: u64, length: u64) -> Outcome<Range<u64>> {
     require(address.is_multiple_of(PAGE), EINVAL)?;
     require(address <= MAX_LENGTH && length <= MAX_LENGTH, ENOMEM)?;
@@ -29,7 +29,7 @@ fn pages(address: u64, length: u64) -> Outcome<Range<u64>> {
 }
 
 impl Node {
-    /// Maps zeros at a free address.
+    /// Maps zero-filled memory at a free address.
     pub(in crate::simulation) fn allocate(
         &mut self,
         length: u64,
@@ -80,7 +80,7 @@ impl Node {
         Ok(self.memory.protect(range, protection)?)
     }
 
-    /// Maps a copy of a text, from this offset on.
+    /// Maps a copy of a simulated file's text, starting at the given offset.
     fn map_text(
         &mut self,
         range: Range<u64>,
@@ -130,7 +130,7 @@ impl Node {
         }
         result?;
 
-        // The loader copies whole regions, and an access after the end of the file would end it.
+        // The loader copies whole regions, and would crash on an access beyond end of file.
         let end = range.start + entry.size.saturating_sub(offset).next_multiple_of(PAGE);
         if end < range.end {
             self.memory.map(region.part(end..range.end), None)?;
@@ -138,8 +138,8 @@ impl Node {
         Ok(())
     }
 
-    /// Returns the preloaded pages for a mapping of a real file. If a starting server lacks them,
-    /// the controller preloads them and starts the server again.
+    /// Returns the preloaded pages for a host file mapping. If they are missing during startup, the
+    /// controller preloads them and starts the server again.
     fn preloaded_pages(&mut self, path: &[u8], region: &Region) -> Option<Pages> {
         // A rewind would not move the pages back.
         if self.checkpoint.is_some() {
@@ -178,8 +178,8 @@ impl Node {
 
         match file.map(|id| &self.files[id]) {
             Some(file) if !matches!(file.object, Object::Device(Device::Zero)) => {
-                // Only persistent memory has this flag. A server that gets such a mapping flushes
-                // the caches of the processor instead of syncing the file.
+                // Only persistent memory supports this flag. Given such a mapping, a server would
+                // flush CPU caches instead of syncing the file.
                 if flags & MAP_SYNC != 0 {
                     return Err(EOPNOTSUPP.into());
                 }
@@ -195,8 +195,8 @@ impl Node {
                     .ok_or(ENODEV)?;
 
                 if let (Place::Disk(inode), true) = (&place, is_shared) {
-                    // Some compilers write code through one mapping, and run it through another. The
-                    // second mapping would lag behind. After this error, they use a single mapping.
+                    // Some JIT compilers write code through one mapping and run it through another,
+                    // which would be stale here. On this error they fall back to a single mapping.
                     require(protection & PROT_EXEC == 0, EPERM)?;
                     return self.map_shared_file(range, address != 0, protection, *inode, offset);
                 }
@@ -223,7 +223,7 @@ impl Node {
         Ok(range.start)
     }
 
-    /// Selects the addresses of a new mapping.
+    /// Chooses the address range for a new mapping.
     pub(super) fn place_mapping(
         &self,
         address: u64,
@@ -315,17 +315,18 @@ impl Node {
 
     pub(super) fn madvise(&mut self, address: u64, length: u64, advice: u32) -> Outcome {
         let range = pages(address, length)?;
-        // The real kernel does not know the first content of these regions, or of a large program.
+        // The host kernel cannot restore the initial contents of these regions, or of a large
+        // executable.
         let is_copy = |region: &Region| region.backing != Backing::Anonymous;
 
         match advice {
-            // After `MADV_FREE`, the real kernel would decide whether the bytes stay.
+            // With `MADV_FREE`, the host kernel would decide whether the contents survive.
             MADV_DONTNEED | MADV_FREE if !self.memory.regions(range.clone()).any(is_copy) => {
                 self.memory.discard(range)?;
                 Ok(0)
             }
             MADV_WIPEONFORK | MADV_REMOVE => Err(EINVAL.into()),
-            // Newer kinds of advice have effects, and programs ask whether the kernel knows them.
+            // Newer advice values have side effects, and programs probe for kernel support.
             _ if advice > MADV_PAGEOUT => Err(EINVAL.into()),
             _ => Ok(0),
         }
@@ -348,7 +349,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Says that all pages are in memory.
+    /// Reports every page as resident.
     pub(super) fn mincore(&mut self, address: u64, length: u64, result: u64) -> Outcome {
         let range = pages(address, length)?;
         let is_mapped = self
@@ -362,7 +363,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Moves the end of the heap if this is possible. Returns the end.
+    /// Moves the program break if possible, and returns the resulting break.
     pub(super) fn brk(&mut self, end: u64) -> u64 {
         let heap = self.process().heap.clone();
         if !(heap.start..MAX_LENGTH).contains(&end) {

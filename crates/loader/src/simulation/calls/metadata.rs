@@ -1,6 +1,6 @@
-//! Reads and changes the properties of files.
+//! Reads and changes file metadata.
 //!
-//! The server owns all files of its disk and may use them whatever their mode says, as root may.
+//! The server owns every file on its disk and, like root, bypasses permission checks.
 
 use super::pipes::{PipeEnd, PipeId};
 use crate::disk::{Change, Disk, HOME, InodeId, PAGE};
@@ -46,7 +46,7 @@ impl Status {
 }
 
 impl Place {
-    /// Returns the number of the inode that the server sees.
+    /// Returns the inode number that the server sees.
     pub(super) fn number(&self) -> u64 {
         match self {
             Place::Disk(inode) => (*inode).into(),
@@ -113,7 +113,8 @@ impl Node {
                 }
             }
             Place::Disk(id) => {
-                // Servers ask whether a folder exists, and do not depend on the time of its change.
+                // Servers check whether a directory exists, but do not depend on its modification
+                // time.
                 if !self.is_folder(place) {
                     self.look_at(*id)?;
                 }
@@ -136,7 +137,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Describes an ext4 file system of 64 GiB that is half full.
+    /// Describes a half-full 64 GiB ext4 file system.
     pub(super) fn statfs(&mut self, buffer: u64) -> Outcome {
         const EXT4: u64 = 0xef53;
         const BLOCKS: u64 = (64 << 30) / PAGE;
@@ -175,8 +176,8 @@ impl Node {
         Ok(0)
     }
 
-    /// Returns the inode of a path or, without a path, of the descriptor. Returns `None` for an
-    /// object without properties, such as a socket.
+    /// Returns the inode for a path or, if there is no path, for the file descriptor. Returns
+    /// `None` for an object without metadata, such as a socket.
     fn changed_inode(
         &mut self,
         fd: i32,
@@ -207,7 +208,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Accepts a new owner without effect, because the node has only one user.
+    /// Accepts and ignores the new owner, because the node has only one user.
     pub(super) fn fchownat(&mut self, fd: i32, path: Option<u64>, flags: u32) -> Outcome {
         self.changed_inode(fd, path, flags).map(|_| 0)
     }
@@ -223,7 +224,7 @@ impl Node {
         self.set_modified(fd, path, times.map(|[_, modified]| modified), flags)
     }
 
-    /// Sets the only time that a file has. Without a time, it is the current time.
+    /// Sets a file's only timestamp, by default to the current time.
     fn set_modified(&mut self, fd: i32, path: u64, time: Option<Timespec>, flags: u32) -> Outcome {
         let inode = self.changed_inode(fd, Some(path).filter(|&path| path != 0), flags)?;
         let time = match time {

@@ -1,4 +1,4 @@
-//! The system calls. Each function has the name and the arguments of the call that it carries out.
+//! System calls. Each function takes its name and arguments from the call that it emulates.
 
 pub(super) mod aio;
 pub(super) mod alarms;
@@ -32,7 +32,7 @@ use super::thread::Call;
 use super::{Node, Stop};
 use crate::protocol::Report;
 
-/// The calls that the kernel repeats after a handler with `SA_RESTART`, as signal(7) lists them.
+/// The calls that the kernel restarts after an `SA_RESTART` handler; see signal(7).
 const RESTARTABLE: [u64; 19] = [
     SYS_OPEN,
     SYS_OPENAT,
@@ -73,7 +73,7 @@ impl Node {
         };
     }
 
-    /// Tries to carry out the call of the current thread. Returns whether the thread can continue.
+    /// Attempts the current thread's system call. Returns whether the thread can continue.
     pub(super) fn attempt_call(&mut self) -> bool {
         let registers = self.thread().registers.general;
         let number = registers.rax;
@@ -115,7 +115,7 @@ impl Node {
         }
     }
 
-    /// Ends a call that would wait, because a signal has arrived.
+    /// Interrupts a blocking call because a signal has arrived.
     fn interrupt_call(&mut self, number: u64) {
         let done = self.thread().call.done;
         if done > 0 {
@@ -127,7 +127,7 @@ impl Node {
         }
     }
 
-    /// Writes the result to the registers. Without a result, the thread makes the call again.
+    /// Writes the result to the registers. `None` restarts the call.
     fn finish_call(&mut self, result: Option<u64>) {
         let thread = self.thread_mut();
         let number = thread.registers.general.rax;
@@ -153,7 +153,7 @@ impl Node {
         }
     }
 
-    /// Adds a line about the finished call to the output, as `strace` would.
+    /// Logs the completed call to the output, as `strace` would.
     fn trace_call(&mut self, number: u64, result: Option<u64>) {
         let thread = self.thread();
         let registers = &thread.registers.general;
@@ -176,7 +176,7 @@ impl Node {
         self.control.print(line.as_bytes());
     }
 
-    /// Answers like a kernel that was built without a feature.
+    /// Responds like a kernel built without the given feature.
     fn refuse_feature(&mut self, name: &str, error: Errno) -> Stop {
         let feature = name.into();
         self.control.report(Report::Lacks { feature });

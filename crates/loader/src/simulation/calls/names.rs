@@ -1,4 +1,4 @@
-//! Lists, creates, renames and removes the entries of folders.
+//! Lists, creates, renames and removes directory entries.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -11,7 +11,7 @@ use crate::simulation::outside::Source;
 use crate::simulation::paths::{Lookup, Place};
 use crate::simulation::{Node, Outcome, require, require_flags};
 
-/// An entry in the list of a folder.
+/// An entry in a directory listing.
 pub(super) struct Listed {
     name: Vec<u8>,
     number: u64,
@@ -19,7 +19,7 @@ pub(super) struct Listed {
 }
 
 impl Node {
-    /// Returns the place of a path in the memory of the server. `flags` are those of `fstatat`.
+    /// Looks up a path read from server memory. `flags` are as for `fstatat`.
     pub(super) fn find_at(&mut self, fd: i32, path: u64, flags: u32) -> Outcome<Place> {
         let mut path = self.memory.string(path)?;
         if path.is_empty() && flags & AT_EMPTY_PATH != 0 {
@@ -31,20 +31,20 @@ impl Node {
         self.find(fd, &path, flags & AT_SYMLINK_NOFOLLOW == 0)
     }
 
-    /// Resolves a path in the memory of the server, except for a link at its end.
+    /// Resolves a path read from server memory, without following a trailing symbolic link.
     fn resolve_at(&mut self, fd: i32, path: u64) -> Outcome<Lookup> {
         let path = self.memory.string(path)?;
         self.resolve(fd, &path, false)
     }
 
-    /// Returns the name for something new.
+    /// Returns the directory entry for a file that is about to be created.
     pub(super) fn new_name(&mut self, lookup: &Lookup, is_folder: bool) -> Outcome<Name> {
         require(lookup.place.is_none(), EEXIST)?;
         require(is_folder || !lookup.has_slash, ENOENT)?;
         self.name_to_change(lookup)
     }
 
-    /// Lists a folder in the order of the names.
+    /// Lists a directory, sorted by name.
     pub(super) fn getdents64(&mut self, fd: i32, buffer: u64, capacity: u64) -> Outcome {
         let id = self.file(fd)?;
         let Object::File(file) = &self.files[id].object else {
@@ -312,7 +312,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Fails if a place is a folder with entries.
+    /// Fails if `place` is a non-empty directory.
     fn require_empty(&self, place: &Place) -> Outcome<()> {
         let Place::Disk(inode) = place else {
             return Ok(());
@@ -325,7 +325,7 @@ impl Node {
         )
     }
 
-    /// Returns whether a place is a folder or one of its ancestors.
+    /// Returns whether `place` is the given directory or one of its ancestors.
     fn contains(&self, place: &Place, mut folder: InodeId) -> bool {
         while *place != Place::Disk(folder) {
             if self.parent(folder) == folder {
@@ -337,7 +337,7 @@ impl Node {
     }
 }
 
-/// Fails if one inode is in memory and the other inode is on the disk.
+/// Fails if one inode is in memory and the other is on disk.
 fn require_same_device(first: InodeId, second: InodeId) -> Outcome<()> {
     require(
         Disk::is_in_memory(first) == Disk::is_in_memory(second),

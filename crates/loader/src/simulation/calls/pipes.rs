@@ -1,4 +1,4 @@
-//! Pipes with and without a name.
+//! Pipes and FIFOs.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -11,14 +11,14 @@ use crate::simulation::{Node, Outcome, Stop, require, require_flags};
 /// The capacity of a pipe, in bytes.
 pub(super) const PIPE_SIZE: usize = 1 << 16;
 
-/// The maximum size of a write that a pipe never splits, in bytes.
+/// `PIPE_BUF`: the largest atomic write to a pipe, in bytes.
 const ATOMIC_WRITE: usize = 4096;
 
-/// The pipes of a node that have an open end.
+/// A node's pipes that have at least one open end.
 #[derive(Default)]
 pub(in crate::simulation) struct Pipes {
     open: BTreeMap<PipeId, Pipe>,
-    /// The number of pipes without a name so far.
+    /// The number of anonymous pipes created so far.
     unnamed: u64,
 }
 
@@ -35,7 +35,7 @@ pub(super) enum PipeId {
     Unnamed(u64),
 }
 
-/// The state that the ends of a pipe share. An end of a named pipe can be in both lists.
+/// The state shared by a pipe's ends. A FIFO end can be in both lists.
 #[derive(Default)]
 struct Pipe {
     bytes: VecDeque<u8>,
@@ -75,7 +75,7 @@ impl Node {
     fn pipe_end(&self, id: FileId) -> PipeEnd {
         match self.files[id].object {
             Object::Pipe(end) => end,
-            _ => panic!("the caller has checked the kind of the file"),
+            _ => panic!("the caller has checked the file type"),
         }
     }
 
@@ -116,7 +116,7 @@ impl Node {
         id
     }
 
-    /// Creates a pipe without a name. Returns its reading end and its writing end.
+    /// Creates an anonymous pipe. Returns its read end and write end.
     pub(in crate::simulation) fn add_pipe(&mut self, flags: u32) -> [FileId; 2] {
         let pipe = self.files.pipes.new_id();
         [O_RDONLY, O_WRONLY].map(|mode| self.add_pipe_end(pipe, mode | flags))
@@ -128,7 +128,7 @@ impl Node {
         self.add_pair(ends, flags, result)
     }
 
-    /// Gives two new files their descriptors, and writes the numbers to `result`.
+    /// Allocates file descriptors for two new files and writes them to `result`.
     pub(super) fn add_pair(&mut self, files: [FileId; 2], flags: u32, result: u64) -> Outcome {
         let [first, second] =
             files.map(|file| self.add_descriptor(file, 0, flags & O_CLOEXEC != 0));
@@ -136,7 +136,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Makes the first attempt of `open` for a named pipe.
+    /// Makes the first attempt to `open` a FIFO.
     pub(super) fn open_named_pipe(&mut self, inode: InodeId, flags: u32) -> Outcome {
         require(flags & O_ACCMODE != O_ACCMODE, EINVAL)?;
         let pipe = PipeId::Named(inode);
@@ -145,13 +145,13 @@ impl Node {
             require(open.is_some_and(|pipe| !pipe.readers.is_empty()), ENXIO)?;
         }
 
-        // The call owns the end, so a signal that ends the call also closes the end.
+        // The call owns this end, so a signal that interrupts the call also closes it.
         let id = self.add_pipe_end(pipe, flags & !O_CLOEXEC);
         self.thread_mut().call.file = Some(id);
         self.await_other_end(id, flags)
     }
 
-    /// Returns a descriptor for a new end of a named pipe, as soon as the other end was opened.
+    /// Returns a file descriptor for a new FIFO end once the other end has been opened.
     pub(super) fn await_other_end(&mut self, id: FileId, flags: u32) -> Outcome {
         if !self.pipe_end(id).was_connected && flags & O_NONBLOCK == 0 {
             return Err(self.wait_for_file(id, None));
@@ -227,12 +227,12 @@ impl Node {
         }
     }
 
-    /// Returns the number of unread bytes of a pipe. `id` may be any end.
+    /// Returns the number of unread bytes in a pipe. `id` may be either end.
     pub(super) fn bytes_in_pipe(&self, id: FileId) -> usize {
         self.pipe(id).bytes.len()
     }
 
-    /// Returns the events of `poll` that an end of a pipe has now.
+    /// Returns the current `poll` events for a pipe end.
     pub(super) fn pipe_events(&self, id: FileId) -> u32 {
         let flag = |is_set: bool, event: u32| if is_set { event } else { 0 };
         let pipe = self.pipe(id);

@@ -1,4 +1,4 @@
-//! Waits for descriptors with `poll` and `select`.
+//! I/O multiplexing with `poll` and `select`.
 
 use alloc::vec;
 use core::mem::offset_of;
@@ -9,25 +9,25 @@ use crate::simulation::linux::*;
 use crate::simulation::open_files::{FileId, MAX_DESCRIPTORS, Object};
 use crate::simulation::{Node, Outcome, require};
 
-/// The events that are reported even if nobody asks for them.
+/// The events that are reported even if not requested.
 pub(super) const ALWAYS_REPORTED: u32 = EPOLLERR | EPOLLHUP;
 
-/// The events that count for the three sets of `select`.
+/// The events that correspond to `select`'s three descriptor sets.
 const SELECTED: [u32; 3] = [EPOLLIN | EPOLLHUP | EPOLLERR, EPOLLOUT | EPOLLERR, EPOLLPRI];
 
-/// The timeout of a call, in one of the forms that calls use.
+/// A timeout argument, in any of the forms that system calls use.
 #[derive(Clone, Copy)]
 pub(super) enum Timeout {
     /// A negative number means no timeout.
     Milliseconds(i32),
-    /// The address of `struct timespec`, or 0.
+    /// A pointer to a `struct timespec`, or null.
     Timespec(u64),
-    /// The address of `struct timeval`, or 0.
+    /// A pointer to a `struct timeval`, or null.
     Timeval(u64),
 }
 
 impl Node {
-    /// Returns the events of `poll` that a file has now.
+    /// Returns a file's current `poll` events.
     pub(in crate::simulation) fn events(&self, id: FileId) -> u32 {
         let mut events = match &self.files[id].object {
             Object::File(_) | Object::Device(_) => EPOLLIN | EPOLLOUT,
@@ -46,7 +46,7 @@ impl Node {
         events
     }
 
-    /// Returns the time at which a timeout ends.
+    /// Converts a timeout to a deadline.
     pub(super) fn end_of(&self, timeout: Timeout) -> Outcome<Option<i64>> {
         let start = self.thread().call.start;
         match timeout {
@@ -56,7 +56,7 @@ impl Node {
             Timeout::Timespec(address) => self.deadline(address),
             Timeout::Timeval(address) => match self.memory.get_optional::<Timeval>(address)? {
                 Some(time) => {
-                    // Linux accepts more than a second of microseconds here.
+                    // Linux accepts a microseconds field that exceeds one second here.
                     let time = Timeval {
                         seconds: time.seconds.saturating_add(time.microseconds / 1_000_000),
                         microseconds: time.microseconds % 1_000_000,
@@ -68,7 +68,7 @@ impl Node {
         }
     }
 
-    /// Returns a wait if a call has found no events and its timeout has not ended.
+    /// Blocks if the call found no events and has not timed out.
     pub(super) fn wait_for_events(&mut self, found: u64, until: Option<i64>) -> Outcome<()> {
         if found > 0 {
             return Ok(());
@@ -77,7 +77,7 @@ impl Node {
             return Err(self.wait_for_change(until));
         }
 
-        // A loop that polls without a timeout must let other threads run.
+        // A loop that polls with a zero timeout must let other threads run.
         if !self.thread().call.has_waited {
             self.yield_thread();
         }

@@ -1,4 +1,4 @@
-//! Creates children, ends processes and waits for them.
+//! Creates, terminates and waits for processes.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -13,13 +13,13 @@ use crate::simulation::thread::Wait;
 use crate::simulation::{Node, Outcome, Stop, require};
 
 impl Node {
-    /// Lists the processes that have not ended, the oldest first.
+    /// Lists the live processes, oldest first.
     pub(in crate::simulation) fn living(&self) -> impl Iterator<Item = (Pid, &Process)> {
         let processes = self.processes.iter().map(|(&pid, process)| (pid, process));
         processes.filter(|(_, process)| process.ending.is_none())
     }
 
-    /// Makes a process the running process.
+    /// Switches to another process.
     pub(in crate::simulation) fn switch_process(&mut self, pid: Pid) {
         if pid != self.running {
             self.running = pid;
@@ -28,7 +28,7 @@ impl Node {
         }
     }
 
-    /// Calls a function while another process is the running process.
+    /// Calls a function in the context of another process.
     pub(in crate::simulation) fn as_process<T>(
         &mut self,
         pid: Pid,
@@ -78,7 +78,8 @@ impl Node {
         free.expect("there is an address space for each process")
     }
 
-    /// Gives the running process an empty address space. A parent in `vfork` then continues.
+    /// Gives the running process an empty address space, which resumes a parent suspended in
+    /// `vfork`.
     pub(in crate::simulation) fn release_memory(&mut self) {
         self.remove_aio_contexts();
 
@@ -102,9 +103,9 @@ impl Node {
         Err(self.end_process(Ending::Exit { code }))
     }
 
-    /// Ends the running process with its threads, and perhaps the whole node.
+    /// Terminates the running process and its threads, and possibly the whole node.
     pub(in crate::simulation) fn end_process(&mut self, ending: Ending) -> Stop {
-        // The parent may ignore the crash of a child, such as a background save.
+        // The parent may ignore a crashed child, such as a background save.
         let is_crash = matches!(
             ending,
             Ending::Signal {
@@ -125,7 +126,7 @@ impl Node {
 
         self.remove_process(ending);
         if is_main && self.is_terminating {
-            // A start script without `exec` dies at once, and leaves the server behind.
+            // A wrapper script that does not `exec` dies immediately and orphans the server.
             self.terminate_where(|process| process.parent == INIT && !process.is_main);
         } else if is_main {
             for process in self.processes.values_mut() {
@@ -136,7 +137,7 @@ impl Node {
         Stop::NoReturn
     }
 
-    /// Removes the running process from the simulation, and tells its parent and its children.
+    /// Removes the running process from the simulation, and notifies its parent and children.
     fn remove_process(&mut self, ending: Ending) {
         let (pid, parent) = (self.running, self.process().parent);
         self.remove_threads(|thread| thread.process == pid);
@@ -162,7 +163,7 @@ impl Node {
         self.switch_process(next);
     }
 
-    /// Makes the children of the running process orphans.
+    /// Orphans the running process's children.
     fn leave_children(&mut self) {
         let pid = self.running;
         self.processes
@@ -181,7 +182,7 @@ impl Node {
         }
     }
 
-    /// Lists the processes that the fault `kill` can select, the oldest first.
+    /// Lists the processes that the `kill` fault can select, oldest first.
     pub(in crate::simulation) fn children(&self) -> impl Iterator<Item = Pid> {
         let children = self.living().filter(|(_, process)| !process.is_main);
         children.map(|(pid, _)| pid)
@@ -198,7 +199,7 @@ impl Node {
         self.remove_process(Ending::Signal { signal: SIGKILL });
     }
 
-    /// Begins a graceful shutdown. The node ends with its last process.
+    /// Begins a graceful shutdown. The node stops when its last process exits.
     pub(in crate::simulation) fn terminate(&mut self) {
         self.is_terminating = true;
         self.terminate_where(|process| process.is_main);
@@ -226,7 +227,7 @@ impl Node {
         let word = match ending {
             Ending::Exit { code } => u32::from(code) << 8,
             Ending::Signal { signal } => signal,
-            Ending::Hang | Ending::Crash => unreachable!("these endings end the whole node"),
+            Ending::Hang | Ending::Crash => unreachable!("these endings stop the whole node"),
         };
         self.answer(status, word)?;
         self.getrusage(usage)?;
@@ -246,7 +247,7 @@ impl Node {
         self.answer(result, info.to_signal_info())
     }
 
-    /// Returns a child that has ended.
+    /// Returns a terminated child.
     fn wait_for_child(
         &mut self,
         wanted: Selection,

@@ -1,10 +1,10 @@
-//! Keeps the files of a node equal to their shared mappings.
+//! Keeps a node's files consistent with their shared mappings.
 //!
-//! A mapped file is a copy of its bytes. The loader *saves* the changes of the mapping to the file
-//! before the file is used, and *loads* each change of the file into the mapping.
+//! A mapping holds a copy of the file's contents. The loader *saves* changes from the mapping to
+//! the file before the file is used, and *loads* every change to the file into the mapping.
 //!
-//! Processes that map the same part of a file usually share one region. If they have separate
-//! regions, the loader also saves the changes at each switch between processes.
+//! Processes that map the same part of a file usually share one region. If their regions are
+//! separate, the loader also saves changes on every process switch.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -16,15 +16,15 @@ use crate::simulation::paths::Place;
 use crate::simulation::{Node, Outcome};
 
 impl Region {
-    /// Returns the offsets in the file that the region shows.
+    /// Returns the range of file offsets that the region maps.
     pub(super) fn file_range(&self) -> Range<u64> {
         self.offset..self.offset + self.length()
     }
 }
 
 impl Node {
-    /// Maps a file, and returns the address. Unless the range is fixed, the process may get the
-    /// region of another process instead.
+    /// Maps a file and returns the address. Unless the range is fixed, this may reuse another
+    /// process's region.
     pub(super) fn map_shared_file(
         &mut self,
         range: Range<u64>,
@@ -51,7 +51,7 @@ impl Node {
         Ok(range.start)
     }
 
-    /// Records that a file gets a further shared region.
+    /// Records an additional shared mapping of a file.
     pub(super) fn note_shared_mapping(&mut self, inode: InodeId, new: &Region) {
         let overlaps =
             |old: &Region| !intersection(&old.file_range(), &new.file_range()).is_empty();
@@ -61,7 +61,7 @@ impl Node {
         self.mapped_files.insert(inode);
     }
 
-    /// Removes the mappings in a range, and keeps the changes of shared files.
+    /// Unmaps a range, preserving changes made through shared file mappings.
     pub(super) fn unmap(&mut self, range: Range<u64>) {
         let is_last_user = |region: &Region| region.is_shared() && region.has_one_user();
         if self.memory.regions(range.clone()).any(is_last_user) {
@@ -70,7 +70,7 @@ impl Node {
         self.memory.unmap(range);
     }
 
-    /// Lists the files that have a shared mapping in a range of addresses.
+    /// Lists the files that have a shared mapping in an address range.
     pub(super) fn shared_files(&self, range: &Range<u64>) -> Vec<InodeId> {
         let mut inodes = Vec::new();
         for region in self.memory.regions(range.clone()) {
@@ -133,7 +133,7 @@ impl Node {
         }
     }
 
-    /// Writes the changes in the shared mappings of a file to the file.
+    /// Writes changes in a file's shared mappings back to the file.
     pub(super) fn save_mappings(&mut self, inode: InodeId) {
         // All changes are collected first, because each change is loaded into all mappings.
         let mut changes = Vec::new();
@@ -151,7 +151,7 @@ impl Node {
         }
     }
 
-    /// Lists the bytes in which a mapping differs from its file, with one range for each page.
+    /// Lists where a mapping differs from its file, as one byte range per page.
     fn changes_in(&self, region: &Region, inode: InodeId) -> Vec<(u64, Vec<u8>)> {
         let content = self.disk.content(inode);
         let end = region.file_range().end.min(content.size());
@@ -177,7 +177,7 @@ impl Node {
         changes
     }
 
-    /// Copies a range of a file to its shared mappings. Bytes after the end of the file are zero.
+    /// Copies part of a file to its shared mappings. Bytes beyond end of file are zero.
     pub(super) fn load_mappings(&mut self, inode: InodeId, range: Range<u64>) {
         for region in self.shared_mappings(inode) {
             let start = range.start.max(region.offset);

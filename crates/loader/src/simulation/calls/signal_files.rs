@@ -1,4 +1,4 @@
-//! The descriptors of `signalfd`, from which a thread reads its pending signals.
+//! `signalfd` file descriptors, from which a thread reads its pending signals.
 
 use alloc::vec::Vec;
 
@@ -53,7 +53,7 @@ impl Node {
         Ok(bytes)
     }
 
-    /// Wakes the threads of a process that may wait for a new signal or for the end of a child.
+    /// Wakes any of a process's threads that may be waiting for a signal or for a child to exit.
     pub(super) fn announce_signal(&mut self, pid: Pid, signal: u32) {
         let process = self.processes.get_mut(&pid).expect("the process exists");
         process.last_change = self.files.next_change();

@@ -1,7 +1,7 @@
 //! Signals. Their handlers, masks and stacks exist only in the simulation.
 //!
-//! A signal arrives when an instruction fails, when a system call returns, or while a thread spins.
-//! A signal that is already pending is not queued a second time.
+//! A signal is delivered when an instruction faults, when a system call returns, or while a thread
+//! spins. A signal that is already pending is not queued again.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -18,7 +18,7 @@ use crate::simulation::{Node, Outcome, Stop, USER, require};
 pub(super) const SIGNALS: u32 = 64;
 pub(super) const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
 
-/// The signals that do not end a process by default. Stopping a process is not simulated.
+/// The signals whose default action does not terminate the process. Stopping is not emulated.
 const HARMLESS: [u32; 8] = [
     SIGCHLD, SIGURG, SIGWINCH, SIGCONT, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU,
 ];
@@ -38,7 +38,7 @@ const fn bit(signal: u32) -> u64 {
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::simulation) struct Info {
     fault: Fault,
-    /// The exit code or the signal of a child.
+    /// A child's exit code or terminating signal.
     status: u32,
 }
 
@@ -50,7 +50,7 @@ impl From<Fault> for Info {
 
 impl Info {
     pub(super) fn sent_by(pid: Pid, signal: u32, code: u32) -> Info {
-        // The ids of the sender share their place with the address of a fault.
+        // The sender's PID and UID share a union with the fault address.
         let address = u64::from(pid) | u64::from(USER) << 32;
         Info::from(Fault {
             signal,
@@ -64,7 +64,7 @@ impl Info {
         let (code, status) = match ending {
             Ending::Exit { code } => (CLD_EXITED, code.into()),
             Ending::Signal { signal } => (CLD_KILLED, signal),
-            Ending::Hang | Ending::Crash => unreachable!("these endings end the whole node"),
+            Ending::Hang | Ending::Crash => unreachable!("these endings stop the whole node"),
         };
         Info {
             status,
@@ -83,7 +83,7 @@ impl Info {
     }
 }
 
-/// Signals that have not arrived yet, by their number.
+/// Pending signals, keyed by signal number.
 type Pending = BTreeMap<u32, Info>;
 
 /// Returns the lowest pending signal in a set.
@@ -94,12 +94,12 @@ fn first_in(pending: &Pending, set: u64) -> Option<u32> {
         .find(|&signal| set & bit(signal) != 0)
 }
 
-/// The part of the state of signals that the threads of a process share.
+/// The signal state shared by all threads in a process.
 #[derive(Clone, Debug, Default)]
 pub(in crate::simulation) struct ProcessSignals {
     actions: BTreeMap<u32, SignalAction>,
     pending: Pending,
-    /// The signal that has arrived last. A core file shows it.
+    /// The most recently delivered signal, for core dumps.
     pub last: Info,
 }
 
@@ -119,7 +119,7 @@ impl ProcessSignals {
         self.action(signal).handler > SIG_IGN
     }
 
-    /// Returns whether the process has said that it will not wait for its children.
+    /// Returns whether the process has opted out of waiting for its children.
     pub(super) fn ignores_children(&self) -> bool {
         let action = self.action(SIGCHLD);
         action.handler == SIG_IGN || action.flags & SA_NOCLDWAIT != 0
@@ -134,21 +134,21 @@ impl ProcessSignals {
     }
 }
 
-/// The state of the signals of one thread.
+/// Per-thread signal state.
 #[derive(Clone, Debug, Default)]
 pub(in crate::simulation) struct ThreadSignals {
     pub blocked: u64,
-    /// The stack of `sigaltstack`, or an empty range.
+    /// The alternate signal stack, or an empty range.
     pub stack: Range<u64>,
-    /// Whether a signal is pending that the thread does not block.
+    /// Whether an unblocked signal is pending.
     pub may_have_signal: bool,
     pending: Pending,
-    /// The mask that returns after a call such as `sigsuspend`.
+    /// The mask to restore after a call such as `sigsuspend`.
     saved_mask: Option<u64>,
 }
 
 impl ThreadSignals {
-    /// Turns a copy of the state of a thread into the state of a new thread or child.
+    /// Adjusts a copy of a thread's signal state for a new thread or child process.
     pub(super) fn inherit(&mut self, is_thread: bool) {
         let stack = if is_thread { 0..0 } else { self.stack.clone() };
         *self = ThreadSignals {
@@ -175,7 +175,7 @@ impl ThreadSignals {
 }
 
 impl Node {
-    /// Drops the ignored signals of a process, and marks the threads that must handle a signal.
+    /// Discards a process's ignored signals, and marks the threads that must handle a signal.
     fn update_signals(&mut self, pid: Pid) {
         let process = &mut self
             .processes
@@ -329,7 +329,7 @@ impl Node {
         Ok(())
     }
 
-    /// Ends the effect of [`Node::use_signal_mask`], unless a handler must run first.
+    /// Undoes [`Node::use_signal_mask`], unless a handler must run first.
     pub(super) fn finish_signal_mask(&mut self) {
         let signals = &mut self.thread_mut().signals;
         if !signals.may_have_signal
@@ -371,7 +371,7 @@ impl Node {
         self.answer(old, before)
     }
 
-    /// Returns the next signal of a set for the current thread.
+    /// Returns the current thread's next pending signal in `set`.
     pub(super) fn next_signal(&self, set: u64) -> Option<u32> {
         first_in(&self.thread().signals.pending, set)
             .or(first_in(&self.process().signals.pending, set))
@@ -385,14 +385,13 @@ impl Node {
         info
     }
 
-    /// Returns whether the handler of the next signal asks for interrupted calls to be repeated.
+    /// Returns whether the next signal's handler was installed with `SA_RESTART`.
     pub(super) fn signal_restarts_calls(&self) -> bool {
         let signal = self.next_signal(!self.thread().signals.blocked);
         signal.is_some_and(|signal| self.process().signals.action(signal).flags & SA_RESTART != 0)
     }
 
-    /// Lets the current thread continue in the handlers of its pending signals. Fails if the
-    /// process ends.
+    /// Delivers the current thread's pending signals. Fails if the process terminates.
     pub(in crate::simulation) fn deliver_signals(&mut self) -> Outcome<()> {
         while let Some(info) = self.take_signal(!self.thread().signals.blocked) {
             self.force_signal(info)?;
@@ -402,8 +401,8 @@ impl Node {
         Ok(())
     }
 
-    /// Lets the current thread continue in the handler of a signal. Without a handler that can run,
-    /// the process ends and the function fails.
+    /// Diverts the current thread into a signal's handler. If no handler can run, terminates the
+    /// process and fails.
     pub(in crate::simulation) fn force_signal(&mut self, info: Info) -> Outcome<()> {
         let signal = info.fault.signal;
         let action = self.process().signals.action(signal);
@@ -498,7 +497,7 @@ impl Node {
     }
 
     fn leave_handler(&mut self) -> Outcome<()> {
-        /// The flags that a handler may change: the results of arithmetic, and the direction.
+        /// The flags that a handler may change: the arithmetic status flags and the direction flag.
         const FLAGS: u64 = 0xcd5;
 
         let memory = &self.memory;

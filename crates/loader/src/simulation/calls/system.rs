@@ -109,7 +109,7 @@ impl Node {
             }
             PR_SET_NAME | PR_SET_DUMPABLE | PR_SET_TIMERSLACK | PR_SET_THP_DISABLE
             | PR_GET_THP_DISABLE | PR_SET_NO_NEW_PRIVS | PR_SET_KEEPCAPS => Ok(0),
-            // An older kernel gives the same answer.
+            // Older kernels return the same error.
             _ => Err(EINVAL.into()),
         }
     }

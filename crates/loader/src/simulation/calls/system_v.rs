@@ -1,6 +1,6 @@
-//! The shared memory and the semaphores of System V, as sysvipc(7) describes them.
+//! System V shared memory and semaphores; see sysvipc(7).
 //!
-//! A segment of shared memory is a file in memory that has no name.
+//! A shared memory segment is an anonymous in-memory file.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -23,14 +23,14 @@ const MAX_OPERATIONS: u64 = 500;
 
 const MAX_VALUE: i32 = 32_767;
 
-/// The segments and the sets of semaphores of a node.
+/// A node's shared memory segments and semaphore sets.
 #[derive(Default)]
 pub(in crate::simulation) struct SystemV {
     segments: Table<Segment>,
     sets: Table<Vec<Semaphore>>,
 }
 
-/// Objects by their id.
+/// IPC objects, keyed by ID.
 struct Table<T> {
     entries: BTreeMap<u32, Entry<T>>,
     last_id: u32,
@@ -52,7 +52,7 @@ struct Segment {
 struct Semaphore {
     value: i32,
     last_process: Pid,
-    /// The amount that is added to the value when a process ends.
+    /// The adjustment to apply when each process terminates.
     undo: BTreeMap<Pid, i32>,
 }
 
@@ -129,7 +129,7 @@ impl Node {
             .add(key, size, flags, Segment { inode, creator }))
     }
 
-    /// Describes a segment. A removed segment exists as long as a process has attached it.
+    /// Describes a segment. A removed segment persists until the last process detaches it.
     fn segment(&mut self, id: u32) -> Outcome<(InodeId, SegmentStatus)> {
         let entry = self.system_v.segments.get(id)?;
         let inode = entry.object.inode;
@@ -218,7 +218,7 @@ impl Node {
             EINVAL
         };
 
-        // Either all operations happen or none, so they change a copy.
+        // The operations are atomic, so apply them to a copy.
         let mut set = self
             .system_v
             .sets
@@ -310,7 +310,7 @@ impl Node {
         Ok(())
     }
 
-    /// Undoes the operations with `SEM_UNDO` of the running process, which ends.
+    /// Reverts the running process's `SEM_UNDO` operations as it terminates.
     pub(super) fn undo_semaphore_operations(&mut self) {
         let sets = self.system_v.sets.entries.values_mut();
         for semaphore in sets.flat_map(|entry| &mut entry.object) {

@@ -1,4 +1,4 @@
-//! Decides which function carries out a system call.
+//! The system call dispatch table.
 
 use super::poll::Timeout;
 use crate::simulation::clock::to_timespec;
@@ -8,10 +8,10 @@ use crate::simulation::probe::SYS_PROBE_RETURNS;
 use crate::simulation::{Node, Outcome, USER};
 
 impl Node {
-    /// Makes one attempt of a system call.
+    /// Makes one attempt at a system call.
     #[rustfmt::skip]
     pub(super) fn dispatch(&mut self, number: u64, [a, b, c, d, e, f]: [u64; 6]) -> Outcome {
-        // Most calls begin with a descriptor.
+        // Most calls take a file descriptor as their first argument.
         let fd = a as i32;
         const HERE: i32 = AT_FDCWD;
 
@@ -27,7 +27,7 @@ impl Node {
             SYS_PWRITEV => self.write(fd, &self.buffers(b, c)?, Some(d)),
             SYS_SENDFILE => self.sendfile(fd, b as i32, c, d),
 
-            // Descriptors
+            // File descriptors
             SYS_CLOSE => self.close(fd),
             SYS_CLOSE_RANGE => self.close_range(a as u32, b as u32, c as u32),
             SYS_DUP => self.duplicate(fd, 0, false),
@@ -56,10 +56,10 @@ impl Node {
             SYS_IO_SUBMIT => self.io_submit(a, b as i64, c),
             SYS_IO_GETEVENTS => self.io_pgetevents(a, [b, c], d, e, 0),
             SYS_IO_PGETEVENTS => self.io_pgetevents(a, [b, c], d, e, f),
-            // Linux cannot cancel a request for a file either.
+            // Linux cannot cancel file I/O requests either.
             SYS_IO_CANCEL => Err(EINVAL.into()),
 
-            // Names
+            // Directory operations
             SYS_GETDENTS64 => self.getdents64(fd, b, c),
             SYS_GETCWD => self.getcwd(a, b),
             SYS_CHDIR => self.chdir(a),
@@ -81,7 +81,7 @@ impl Node {
             SYS_READLINK => self.readlinkat(HERE, a, b, c as i32),
             SYS_READLINKAT => self.readlinkat(fd, b, c, d as i32),
 
-            // Properties of files
+            // File metadata
             SYS_STAT => self.newfstatat(HERE, a, b, 0),
             SYS_LSTAT => self.newfstatat(HERE, a, b, AT_SYMLINK_NOFOLLOW),
             SYS_FSTAT => self.fstat(fd, b),
@@ -124,7 +124,7 @@ impl Node {
             SYS_TIMERFD_SETTIME => self.timerfd_settime(fd, b as u32, c, d),
             SYS_TIMERFD_GETTIME => self.timerfd_gettime(fd, b),
 
-            // Waiting for descriptors
+            // I/O multiplexing
             SYS_POLL => self.ppoll(a, b, Timeout::Milliseconds(c as i32), 0),
             SYS_PPOLL => self.ppoll(a, b, Timeout::Timespec(c), d),
             SYS_SELECT => self.pselect6(fd, [b, c, d], Timeout::Timeval(e), 0),
@@ -197,7 +197,7 @@ impl Node {
             SYS_SETPGID => self.setpgid(a as u32, b as u32),
             SYS_SETSID => self.setsid(),
 
-            // Shared memory and semaphores of System V
+            // System V shared memory and semaphores
             SYS_SHMGET => self.shmget(a as u32, b, c as u32),
             SYS_SHMAT => self.shmat(a as u32, b, c as u32),
             SYS_SHMDT => self.shmdt(a),
@@ -244,15 +244,15 @@ impl Node {
             | SYS_SETUID | SYS_SETGID | SYS_SETREUID | SYS_SETREGID | SYS_SETRESUID | SYS_SETRESGID
             | SYS_CAPSET => Ok(0),
 
-            // After `ENOSYS`, the compiler of Erlang would create a file, and each restart would
-            // begin there. After this error, it uses private memory.
+            // On `ENOSYS`, Erlang's JIT would create a file, and every restart would have to begin
+            // at that point. On this error it uses private memory instead.
             SYS_MEMFD_CREATE if self.memory.string(a)? == b"vmem" => Err(EPERM.into()),
-            // Programs expect that a kernel may lack these calls, and then use older calls.
+            // Programs fall back to older calls when a kernel lacks these.
             SYS_CLONE3 | SYS_STATX | SYS_RSEQ | SYS_OPENAT2 | SYS_PREADV2 | SYS_PWRITEV2
             | SYS_COPY_FILE_RANGE | SYS_MEMFD_CREATE | SYS_PIDFD_OPEN
             | SYS_GET_MEMPOLICY | SYS_SET_MEMPOLICY | SYS_MBIND | SYS_PKEY_ALLOC => Err(ENOSYS.into()),
             SYS_IO_URING_SETUP => Err(self.refuse_feature("io_uring", ENOSYS)),
-            // Go copies the bytes itself after this error.
+            // On this error, Go copies the data itself.
             SYS_SPLICE => Err(EINVAL.into()),
 
             _ => Err(self.unsupported(call_name(number), ENOSYS)),

@@ -1,15 +1,16 @@
-//! Starts and ends threads.
+//! Thread creation and termination.
 
 use crate::protocol::Ending;
 use crate::simulation::linux::*;
 use crate::simulation::thread::{Call, Thread, Wait};
 use crate::simulation::{Node, Outcome, Stop};
 
-/// The maximum number of threads of a node.
+/// The maximum number of threads per node.
 const MAX_THREADS: usize = 4096;
 
 impl Node {
-    /// Carries out `clone`. The new thread inherits all registers: Go passes arguments in them.
+    /// Emulates `clone`. The new thread inherits all registers, because Go passes arguments in
+    /// them.
     pub(super) fn clone_task(
         &mut self,
         flags: u32,
@@ -56,7 +57,7 @@ impl Node {
             thread.process = id;
         }
         if flags & CLONE_CHILD_SETTID != 0 {
-            // The kernel ignores a wrong address, too.
+            // The kernel also ignores an invalid address.
             let _ = self.as_process(thread.process, |node| node.answer(child_id, id));
         }
         self.last_id = id;
@@ -120,7 +121,7 @@ impl Node {
                 Ok(0)
             }
             ARCH_GET_FS => self.answer(address, self.thread().extended.thread_pointer()),
-            ARCH_SET_GS => Err(self.unsupported("the segment gs", EINVAL)),
+            ARCH_SET_GS => Err(self.unsupported("the gs segment", EINVAL)),
             _ => Err(EINVAL.into()),
         }
     }

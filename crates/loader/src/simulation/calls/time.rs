@@ -1,4 +1,4 @@
-//! Reads the clocks, and sleeps.
+//! Clock and sleep calls.
 
 use crate::protocol::SECOND;
 use crate::simulation::clock::to_timespec;
@@ -24,7 +24,7 @@ impl Node {
         Ok(seconds as u64)
     }
 
-    /// Says that the process has used no processor time. Returns hundredths of a second.
+    /// Reports zero CPU time for the process. The return value is in hundredths of a second.
     pub(super) fn times(&mut self, result: u64) -> Outcome {
         self.answer(result, ProcessTimes::default())?;
         Ok((self.read_clock(CLOCK_MONOTONIC) / (SECOND / 100)) as u64)

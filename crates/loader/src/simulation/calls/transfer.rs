@@ -1,4 +1,4 @@
-//! Reads and writes the bytes of any descriptor.
+//! Reads from and writes to any file descriptor.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -66,7 +66,7 @@ impl Node {
         Ok((bytes.len() - rest.len()) as u64)
     }
 
-    /// Reads at an offset, or at the position of the file.
+    /// Reads at the given offset, or else at the current file offset.
     pub(super) fn read(&mut self, fd: i32, buffers: &[Buffer], offset: Option<u64>) -> Outcome {
         require(offset.unwrap_or(0) as i64 >= 0, EINVAL)?;
         let id = self.file_of_call(fd)?;
@@ -89,7 +89,7 @@ impl Node {
         self.scatter(buffers, &bytes)
     }
 
-    /// Writes at an offset, or at the position of the file.
+    /// Writes at the given offset, or else at the current file offset.
     pub(super) fn write(&mut self, fd: i32, buffers: &[Buffer], offset: Option<u64>) -> Outcome {
         require(offset.unwrap_or(0) as i64 >= 0, EINVAL)?;
         let id = self.file_of_call(fd)?;
@@ -104,7 +104,7 @@ impl Node {
         self.write_bytes(id, bytes, offset)
     }
 
-    /// Works like `write`, but sends no empty datagram and reports no error of a socket for it.
+    /// Like `write`, but an empty write neither sends a datagram nor reports a socket error.
     pub(super) fn writev(&mut self, fd: i32, buffers: &[Buffer]) -> Outcome {
         if total_length(buffers) > 0 {
             return self.write(fd, buffers, None);
@@ -162,7 +162,7 @@ impl Node {
             EINVAL,
         )?;
 
-        // The position changes only after the write, because the write may have to wait.
+        // Update the file offset only after the write, which may block.
         let start = offset.unwrap_or(file.position);
         let bytes = self.read_file(source, count.min(MAX_CHUNK), Some(start))?;
         let sent = if bytes.is_empty() {

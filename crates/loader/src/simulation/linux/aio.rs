@@ -1,4 +1,4 @@
-//! The flags and structures of Linux AIO.
+//! Linux AIO flags and structures.
 
 use crate::simulation::machine::plain::structure;
 

@@ -1,4 +1,4 @@
-//! The numbers and names of system calls.
+//! System call numbers and names.
 
 use alloc::format;
 use alloc::string::String;
@@ -237,7 +237,7 @@ pub(crate) const SYS_OPENAT2: u64 = 437;
 pub(crate) const SYS_FACCESSAT2: u64 = 439;
 pub(crate) const SYS_EPOLL_PWAIT2: u64 = 441;
 
-/// The names of the calls from the number 0 on.
+/// System call names, starting at number 0.
 const OLD_NAMES: &str = "\
     read write open close stat fstat lstat poll lseek mmap mprotect munmap brk rt_sigaction \
     rt_sigprocmask rt_sigreturn ioctl pread64 pwrite64 readv writev access pipe select \
@@ -277,7 +277,7 @@ const OLD_NAMES: &str = "\
     seccomp getrandom memfd_create kexec_file_load bpf execveat userfaultfd membarrier mlock2 \
     copy_file_range preadv2 pwritev2 pkey_mprotect pkey_alloc pkey_free statx io_pgetevents rseq";
 
-/// The names of the calls from the number 424 on.
+/// System call names, starting at number 424.
 const NEW_NAMES: &str = "\
     pidfd_send_signal io_uring_setup io_uring_enter io_uring_register open_tree move_mount fsopen \
     fsconfig fsmount fspick pidfd_open clone3 close_range openat2 pidfd_getfd faccessat2 \
@@ -285,7 +285,7 @@ const NEW_NAMES: &str = "\
     landlock_add_rule landlock_restrict_self memfd_secret process_mrelease futex_waitv \
     set_mempolicy_home_node";
 
-/// Returns the name of a call for a message.
+/// Returns a system call's name for use in messages.
 pub(crate) fn call_name(number: u64) -> String {
     let name = match number.checked_sub(424) {
         Some(index) => NEW_NAMES.split(' ').nth(index as usize),
@@ -299,7 +299,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn calls_have_their_names() {
+    fn system_call_numbers_map_to_names() {
         let names = [SYS_READ, SYS_RSEQ, SYS_CLONE3, 400].map(call_name);
         assert_eq!(names, ["read", "rseq", "clone3", "system call 400"]);
     }

@@ -1,4 +1,4 @@
-//! The flags and commands of system calls, with the names and values of the C headers.
+//! System call flags and commands, with the names and values from the C headers.
 
 pub(crate) const AF_UNSPEC: u32 = 0;
 pub(crate) const AF_UNIX: u32 = 1;

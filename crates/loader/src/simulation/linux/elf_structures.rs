@@ -1,4 +1,4 @@
-//! The structures of ELF files with 64 bits, as elf(5) describes them.
+//! ELF64 structures; see elf(5).
 
 use crate::simulation::machine::plain::structure;
 
@@ -41,7 +41,7 @@ structure! {
         address: u64,
         offset: u64,
         size: u64,
-        /// For a table of symbols, the index of the section that has their names.
+        /// For a symbol table, the section index of its string table.
         link: u32,
         info: u32,
         alignment: u64,
@@ -53,7 +53,7 @@ structure! {
         name: u32,
         binding_and_kind: u8,
         visibility: u8,
-        /// The index of the section, or 0 if the file does not define the symbol.
+        /// The section index, or 0 if the symbol is undefined.
         section: u16,
         value: u64,
         size: u64,

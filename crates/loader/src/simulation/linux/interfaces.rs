@@ -1,4 +1,4 @@
-//! The constants of netdevice(7), netlink(7) and rtnetlink(7).
+//! Constants from netdevice(7), netlink(7) and rtnetlink(7).
 
 pub(crate) const AF_NETLINK: u32 = 16;
 pub(crate) const NETLINK_ROUTE: u32 = 0;

@@ -1,4 +1,4 @@
-//! The interface of Linux on x86_64. The loader cannot use the crate `libc`: see `build.rs`.
+//! The Linux x86_64 ABI. The loader cannot use the `libc` crate: see `build.rs`.
 
 mod aio;
 mod calls;
@@ -20,12 +20,12 @@ pub(super) use socket_structures::*;
 pub(super) use structures::*;
 pub(super) use system_v::*;
 
-/// The error of a system call.
+/// A system call error number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Errno(pub u16);
 
 impl Errno {
-    /// Returns the value of rax after a call with this error.
+    /// Returns the value of rax after a call that fails with this error.
     pub(super) fn as_result(self) -> u64 {
         u64::from(self.0).wrapping_neg()
     }
@@ -86,7 +86,7 @@ pub(super) const ECONNREFUSED: Errno = Errno(111);
 pub(super) const EALREADY: Errno = Errno(114);
 pub(super) const EINPROGRESS: Errno = Errno(115);
 
-/// Returns the bytes before the first zero.
+/// Returns the bytes before the first null byte.
 pub(super) fn until_zero(bytes: &[u8]) -> &[u8] {
     &bytes[..bytes
         .iter()
@@ -94,7 +94,7 @@ pub(super) fn until_zero(bytes: &[u8]) -> &[u8] {
         .unwrap_or(bytes.len())]
 }
 
-/// Returns the bytes of a field with a fixed size. Zeros fill the rest.
+/// Zero-pads bytes to fill a fixed-size field.
 pub(super) fn padded<const N: usize>(bytes: &[u8]) -> [u8; N] {
     let mut field = [0; N];
     field[..bytes.len()].copy_from_slice(bytes);

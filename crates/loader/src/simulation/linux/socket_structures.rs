@@ -1,4 +1,4 @@
-//! The structures of system calls for sockets and network interfaces.
+//! System call structures for sockets and network interfaces.
 
 use crate::simulation::machine::plain::structure;
 
@@ -50,7 +50,7 @@ structure! {
 
     /// `struct cmsghdr`.
     struct ControlHeader {
-        /// The size of the header and of its data, in bytes.
+        /// The length in bytes, including this header.
         length: u64,
         level: u32,
         kind: u32,
@@ -71,7 +71,7 @@ structure! {
 
     /// `struct nlmsghdr`.
     struct NetlinkHeader {
-        /// The size of the header and of its data, in bytes.
+        /// The length in bytes, including this header.
         length: u32,
         kind: u16,
         flags: u16,
@@ -81,7 +81,7 @@ structure! {
 
     /// `struct rtattr`.
     struct AttributeHeader {
-        /// The size of the header and of its value, in bytes.
+        /// The length in bytes, including this header.
         length: u16,
         kind: u16,
     }

@@ -1,4 +1,4 @@
-//! The structures of system calls for times, files, signals and the machine.
+//! System call structures for time, files, signals and system information.
 
 use core::mem::offset_of;
 
@@ -29,7 +29,7 @@ structure! {
         first: Timeval,
     }
 
-    /// `struct tms`: the processor time of a process and of its children.
+    /// `struct tms`: the CPU time used by a process and its children.
     struct ProcessTimes {
         user: i64,
         system: i64,
@@ -55,7 +55,7 @@ structure! {
         special_device: u64,
         size: u64,
         block_size: u64,
-        /// The used space, in units of 512 bytes.
+        /// The number of 512-byte blocks allocated.
         sectors: u64,
         accessed: Timespec,
         modified: Timespec,
@@ -83,7 +83,7 @@ structure! {
     struct FolderEntry {
         inode: u64,
         next_position: u64,
-        /// The size of the entry with its whole name, in bytes.
+        /// The entry's size in bytes, including the full name.
         length: u16,
         kind: u8,
         /// The start of the name, which continues after the structure.
@@ -111,11 +111,11 @@ structure! {
     /// `struct epoll_event`.
     struct EpollEvent {
         events: u32,
-        /// A word that is not aligned.
+        /// An unaligned 64-bit word.
         data: [u8; 8],
     }
 
-    /// `struct sigaction` of the kernel, which differs from the structure of glibc.
+    /// The kernel's `struct sigaction`, which differs from glibc's.
     struct SignalAction {
         handler: u64,
         flags: u32,
@@ -138,7 +138,7 @@ structure! {
         error: u32,
         code: u32,
         padding: u32,
-        /// The address of a fault, or the ids of the process and the user that sent the signal.
+        /// The fault address, or the sender's PID and UID.
         address: u64,
         status: u32,
         unused: [u32; 25],
@@ -210,7 +210,7 @@ structure! {
         inheritable: u32,
     }
 
-    /// `struct sock_fprog`: a program of classic BPF.
+    /// `struct sock_fprog`: a classic BPF program.
     struct FilterProgram {
         length: u16,
         padding: [u16; 3],

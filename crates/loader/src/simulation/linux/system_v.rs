@@ -1,4 +1,4 @@
-//! The flags and structures of the shared memory and the semaphores of System V.
+//! Flags and structures for System V shared memory and semaphores.
 
 use crate::simulation::machine::plain::structure;
 

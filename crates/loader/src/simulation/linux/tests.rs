@@ -1,10 +1,10 @@
-//! Compares the structures with those of the crate `libc`.
+//! Checks the structure layouts against the `libc` crate.
 
 use core::mem::offset_of;
 
 use super::*;
 
-/// Checks the size of a structure, and the offsets of its fields.
+/// Checks a structure's size and field offsets.
 macro_rules! assert_layout {
     ($own:ty, $other:ty, { $($field:ident: $other_field:ident),* $(,)? }) => {
         assert_eq!(size_of::<$own>(), size_of::<$other>(), stringify!($own));
@@ -17,7 +17,7 @@ macro_rules! assert_layout {
 }
 
 #[test]
-fn the_structures_of_times_and_files_have_the_layout_of_linux() {
+fn time_and_file_structures_match_libc() {
     assert_layout!(Timespec, libc::timespec, { nanoseconds: tv_nsec });
     assert_layout!(Timeval, libc::timeval, { microseconds: tv_usec });
     assert_layout!(TimerSpec, libc::itimerspec, { first: it_value });
@@ -41,7 +41,7 @@ fn the_structures_of_times_and_files_have_the_layout_of_linux() {
 }
 
 #[test]
-fn the_structures_of_signals_and_of_the_machine_have_the_layout_of_linux() {
+fn signal_and_system_structures_match_libc() {
     assert_layout!(SignalStack, libc::stack_t, { flags: ss_flags, size: ss_size });
     assert_layout!(SignalInfo, libc::siginfo_t, { code: si_code });
     assert_layout!(SignalRecord, libc::signalfd_siginfo, {
@@ -59,7 +59,7 @@ fn the_structures_of_signals_and_of_the_machine_have_the_layout_of_linux() {
 }
 
 #[test]
-fn the_structures_of_sockets_have_the_layout_of_linux() {
+fn socket_structures_match_libc() {
     assert_layout!(Ipv4SocketAddress, libc::sockaddr_in, { address: sin_addr });
     assert_layout!(Ipv6SocketAddress, libc::sockaddr_in6, { address: sin6_addr });
     assert_layout!(NetlinkAddress, libc::sockaddr_nl, { port: nl_pid });
@@ -79,7 +79,7 @@ fn the_structures_of_sockets_have_the_layout_of_linux() {
 }
 
 #[test]
-fn the_structures_of_elf_have_the_layout_of_the_format() {
+fn elf_structures_match_libc() {
     assert_layout!(ElfHeader, libc::Elf64_Ehdr, {
         kind: e_type, machine: e_machine, entry: e_entry, segments_offset: e_phoff,
         sections_offset: e_shoff, segment_count: e_phnum, section_count: e_shnum,
@@ -95,7 +95,7 @@ fn the_structures_of_elf_have_the_layout_of_the_format() {
 }
 
 #[test]
-fn the_structures_of_system_v_have_the_layout_of_linux() {
+fn system_v_structures_match_libc() {
     assert_layout!(Permissions, libc::ipc_perm, { owners: uid, mode: mode });
     assert_layout!(SegmentStatus, libc::shmid_ds, {
         size: shm_segsz, creator: shm_cpid, attached: shm_nattch,

@@ -1,6 +1,6 @@
-//! Saves the loader itself, and finds the pages that a copy of a process has changed.
+//! Checkpoints the loader itself, and finds the pages that a forked process has dirtied.
 //!
-//! The module [`rewind`](crate::simulation::rewind) uses these parts to reset a process.
+//! The [`rewind`](crate::simulation::rewind) module builds on this to reset a process.
 
 use core::arch::naked_asm;
 use core::ops::Range;
@@ -13,16 +13,16 @@ use super::{BACKUP, HEAP, heap};
 use crate::disk::PAGE;
 use crate::simulation::linux::*;
 
-/// The room for the stack of the loader at the start of [`BACKUP`], in bytes.
+/// The space reserved for the loader's stack at the start of [`BACKUP`], in bytes.
 const STACK_ROOM: u64 = 1 << 16;
 
-/// The first address above the stack of the loader.
+/// The first address above the loader's stack.
 pub(super) static STACK_END: AtomicU64 = AtomicU64::new(0);
 
 /// The stack pointer at the checkpoint.
 static SAVED_STACK: AtomicU64 = AtomicU64::new(0);
 
-/// The address of the saved heap. It follows the saved pages of the server.
+/// The address of the saved heap, which follows the server's saved pages.
 static SAVED_HEAP: AtomicU64 = AtomicU64::new(0);
 
 /// The size of the saved heap, in bytes.
@@ -30,14 +30,14 @@ static SAVED_HEAP_SIZE: AtomicU64 = AtomicU64::new(0);
 
 const BACKUP_PAGES: usize = ((BACKUP.end - BACKUP.start) / PAGE) as usize;
 
-/// Whether each page of the heap may differ from the saved heap.
+/// For each heap page, whether it may differ from the saved copy.
 static WRITTEN_HEAP: [AtomicBool; BACKUP_PAGES] = [const { AtomicBool::new(false) }; BACKUP_PAGES];
 
 fn pointer(address: u64) -> *mut u8 {
     ptr::with_exposed_provenance_mut(address as usize)
 }
 
-/// The memory that a rewind does not change. A process has at most one.
+/// A memory area that survives rewinds. A process has at most one.
 #[derive(Debug)]
 pub(crate) struct Backup {
     /// The first unused address.
@@ -83,10 +83,10 @@ impl Backup {
         Ok(self.end - length)
     }
 
-    /// Saves the heap, the stack and the registers of the loader. Fails if they do not fit.
+    /// Saves the loader's heap, stack and registers. Fails if they do not fit.
     ///
-    /// Like `fork`, the function returns more than once: first with false, and with true after
-    /// each call of [`restore_loader`].
+    /// Like `fork`, this function returns more than once: first false, then true after every call
+    /// to [`restore_loader`].
     ///
     /// # Safety
     ///
@@ -103,7 +103,7 @@ impl Backup {
     }
 }
 
-/// Puts the registers that a function must preserve on the stack, and calls [`save_memory`].
+/// Pushes the callee-saved registers and calls [`save_memory`].
 #[unsafe(naked)]
 unsafe extern "C" fn save_registers() -> bool {
     naked_asm!(
@@ -123,10 +123,10 @@ unsafe extern "C" fn save_registers() -> bool {
 ///
 /// # Safety
 ///
-/// `stack` must be the stack pointer of the caller, and [`SAVED_HEAP`] must have room for the heap.
+/// `stack` must be the caller's stack pointer, and [`SAVED_HEAP`] must have room for the heap.
 unsafe extern "C" fn save_memory(stack: u64) {
     let stack_size = STACK_END.load(Relaxed) - stack;
-    assert!(stack_size <= STACK_ROOM, "the stack of the loader is small");
+    assert!(stack_size <= STACK_ROOM, "the loader's stack is too large");
     SAVED_STACK.store(stack, Relaxed);
 
     let (heap, heap_size) = (SAVED_HEAP.load(Relaxed), SAVED_HEAP_SIZE.load(Relaxed));
@@ -135,13 +135,13 @@ unsafe extern "C" fn save_memory(stack: u64) {
         ptr::copy_nonoverlapping(pointer(stack), pointer(BACKUP.start), stack_size as usize);
         ptr::copy_nonoverlapping(pointer(HEAP.start), pointer(heap), heap_size as usize);
 
-        // A wrong pointer of the server must not change later executions.
+        // A stray pointer in the server must not affect later executions.
         let length = BACKUP.end - BACKUP.start;
         call(SYS_MPROTECT, [BACKUP.start, length, PROT_READ.into()]).expect("it is mapped");
     }
 }
 
-/// Lets [`Backup::save_loader`] return again.
+/// Makes [`Backup::save_loader`] return again.
 ///
 /// # Safety
 ///
@@ -172,8 +172,8 @@ pub(crate) unsafe fn restore_loader(page_map: PageMap) -> ! {
     unsafe { restore_stack(stack, BACKUP.start, STACK_END.load(Relaxed) - stack) }
 }
 
-/// Records the pages of the saved heap that the loader has written to since its last `fork`. Most
-/// of a large heap holds the disk, and does not change.
+/// Records which pages of the saved heap the loader has dirtied since its last `fork`. Most of a
+/// large heap holds the disk and does not change.
 pub(crate) fn find_written_heap(page_map: PageMap) {
     let end = HEAP.start + SAVED_HEAP_SIZE.load(Relaxed).next_multiple_of(PAGE);
     let result = page_map.visit(HEAP.start..end, |address, state| {
@@ -181,7 +181,7 @@ pub(crate) fn find_written_heap(page_map: PageMap) {
             WRITTEN_HEAP[((address - HEAP.start) / PAGE) as usize].store(true, Relaxed);
         }
     });
-    result.expect("the kernel has shown the pages of the server");
+    result.expect("pagemap was readable for the server's pages");
 }
 
 /// Copies the saved stack back, and returns from [`save_registers`]. Signals have their own stack.
@@ -199,7 +199,7 @@ unsafe extern "C" fn restore_stack(stack: u64, saved: u64, size: u64) -> ! {
     )
 }
 
-/// The state of a page, as proc_pid_pagemap(5) describes it.
+/// A page's state; see proc_pid_pagemap(5).
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PageState(u64);
 
@@ -209,24 +209,24 @@ impl PageState {
     const SWAPPED: u64 = 1 << 62;
     const PRESENT: u64 = 1 << 63;
 
-    /// Returns whether the page can have other bytes than a new mapping would have.
+    /// Returns whether the page's contents may differ from those of a fresh mapping.
     pub(crate) fn has_content(self) -> bool {
         self.0 & (Self::PRESENT | Self::SWAPPED) != 0 && self.0 & Self::FILE == 0
     }
 
-    /// Returns whether this process may have written to the page since its last `fork`. The first
-    /// write gives the process a page that it shares with no other process.
+    /// Returns whether this process may have written to the page since its last `fork`.
+    /// Copy-on-write makes a page exclusively mapped on the first write.
     pub(crate) fn may_be_written(self) -> bool {
         self.0 & (Self::EXCLUSIVE | Self::SWAPPED) != 0 && self.0 & Self::FILE == 0
     }
 }
 
-/// The file in which the kernel describes the pages of the process that has opened it.
+/// An open `/proc/self/pagemap`, which describes the process that opened it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PageMap(Descriptor);
 
 impl PageMap {
-    /// Opens the file. Fails if it does not exist, or does not show written pages.
+    /// Opens the file. Fails if it does not exist or does not reveal dirty pages.
     pub(crate) fn open() -> Result<PageMap, Errno> {
         let map = PageMap(Descriptor::open(b"/proc/self/pagemap")?);
 
@@ -248,7 +248,7 @@ impl PageMap {
         self.0.close();
     }
 
-    /// Calls a function for the pages of a range. It may leave out pages that were never used.
+    /// Calls a function for each page in a range, possibly skipping pages that were never used.
     pub(crate) fn visit(
         self,
         range: Range<u64>,

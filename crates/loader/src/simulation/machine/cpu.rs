@@ -1,8 +1,8 @@
-//! Runs the code of a server until it needs the loader.
+//! Runs server code until it traps into the loader.
 //!
-//! [`run`] loads the registers of a thread and jumps to the server. The server comes back in two
-//! ways. A patched system call jumps to [`enter`]. All other calls and failed instructions cause a
-//! real signal, whose handler continues in [`leave`]. In both cases, `run` then returns.
+//! [`run`] loads a thread's registers and jumps to the server. Control comes back in one of two
+//! ways: a patched system call jumps to [`enter`], while any other call or faulting instruction
+//! raises a real signal, whose handler continues in [`leave`]. Either way, `run` returns.
 
 use alloc::boxed::Box;
 use core::arch::{asm, naked_asm};
@@ -15,16 +15,16 @@ use super::kernel::{address, call};
 use super::plain::structure;
 use crate::simulation::linux::*;
 
-/// The number of times that [`Trap::Timer`] happens in a second of processor time.
+/// How often [`Trap::Timer`] fires per second of CPU time.
 pub(crate) const TICKS_PER_SECOND: u32 = 100;
 
 /// The size of the state that `xsave` writes for [`VECTOR_PARTS`], in bytes.
 pub(crate) const VECTOR_SIZE: usize = 2688;
 
-/// The registers of x87, SSE, AVX and AVX-512, as a mask for `xsave`.
+/// The `xsave` mask for the x87, SSE, AVX and AVX-512 registers.
 const VECTOR_PARTS: u32 = 0xe7;
 
-// Offsets in the area of `xsave`.
+// Offsets into the `xsave` area.
 const MXCSR: usize = 24;
 const XMM: usize = 160;
 const HEADER: usize = 512;
@@ -35,7 +35,7 @@ const DIRECTION: u64 = 1 << 10;
 const RESUME: u64 = 1 << 16;
 
 structure! {
-    /// The general registers, in the order of `struct sigcontext`.
+    /// The general-purpose registers, in `struct sigcontext` order.
     #[derive(PartialEq, Eq, PartialOrd, Ord)]
     struct General {
         r8: u64,
@@ -58,7 +58,7 @@ structure! {
         flags: u64,
     }
 
-    /// `struct ucontext` of the kernel: the state that a signal has interrupted.
+    /// The kernel's `struct ucontext`: the context interrupted by a signal.
     struct SignalContext {
         flags: u64,
         link: u64,
@@ -78,7 +78,7 @@ structure! {
     }
 }
 
-/// The registers that the code of the loader changes. They are saved whenever the server stops.
+/// The registers that loader code clobbers. They are saved whenever the server stops.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(C)]
 pub(crate) struct Registers {
@@ -86,17 +86,17 @@ pub(crate) struct Registers {
     xmm: [u128; 16],
 }
 
-/// The other registers of a thread. They stay in the processor until another thread runs.
+/// A thread's remaining registers. They stay in the CPU until another thread runs.
 #[derive(Clone)]
 #[repr(C, align(64))]
 pub(crate) struct Extended {
     vectors: [u8; VECTOR_SIZE],
-    /// The base of the segment `fs`, which leads to the thread-local variables.
+    /// The `fs` segment base, which points to thread-local storage.
     thread_pointer: u64,
 }
 
 impl Extended {
-    /// Returns the registers with which a program starts.
+    /// Returns a program's initial registers.
     pub(crate) fn new() -> Box<Extended> {
         let mut extended = Box::new(Extended {
             vectors: [0; VECTOR_SIZE],
@@ -111,7 +111,7 @@ impl Extended {
     }
 
     pub(crate) fn set_thread_pointer(&mut self, address: u64) {
-        // The processor accepts only addresses of user space.
+        // The CPU accepts only user-space addresses.
         self.thread_pointer = address & ((1 << 47) - 1);
     }
 
@@ -130,8 +130,8 @@ impl Extended {
     }
 
     pub(crate) fn load(&self) {
-        // SAFETY: the header of the area is valid. The loader uses neither thread-local variables
-        // nor floating-point numbers.
+        // SAFETY: the area's header is valid. The loader uses neither thread-local storage nor
+        // floating point.
         unsafe {
             asm!(
                 "xrstor64 [{}]",
@@ -169,22 +169,22 @@ impl Extended {
     }
 }
 
-/// The reason why the server has stopped.
+/// Why the server stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trap {
-    /// A patched system call. The register r11 has the value that the patch has set.
+    /// A patched system call. r11 holds the value set by the patch.
     PatchedCall,
-    /// The instruction `syscall`.
+    /// A `syscall` instruction.
     Call,
-    /// The server has used some processor time.
+    /// The CPU timer fired.
     Timer,
-    /// The server has executed the one instruction that the caller has asked for.
+    /// The requested single step has completed.
     Step,
-    /// An instruction has failed.
+    /// An instruction faulted.
     Fault(Fault),
 }
 
-/// The details of a failed instruction, as the kernel reports them.
+/// Fault details, as reported by the kernel.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fault {
     pub signal: u32,
@@ -194,32 +194,32 @@ pub(crate) struct Fault {
     pub trap_number: u64,
 }
 
-/// The state that `run` shares with the ways back from the server.
+/// The state that `run` shares with the return paths from the server.
 #[repr(C)]
 struct Frame {
     registers: Registers,
-    /// The signal that has stopped the server. Its number is 0 after a patched call.
+    /// The signal that stopped the server. Its number is 0 after a patched call.
     fault: Fault,
 }
 
 /// The address of the current [`Frame`].
 static FRAME: AtomicU64 = AtomicU64::new(0);
 
-/// The stack pointer of the loader while the server runs.
+/// The loader's stack pointer while the server runs.
 static STACK: AtomicU64 = AtomicU64::new(0);
 
-/// The stack pointer of the server, until `enter` has stored it in the frame.
+/// The server's stack pointer, until `enter` has stored it in the frame.
 static SERVER_STACK: AtomicU64 = AtomicU64::new(0);
 
-/// The number of signals of the timer.
+/// The number of timer signals received.
 static TICKS: AtomicU32 = AtomicU32::new(0);
 
-/// Returns the processor time since [`take_ticks`], in units of [`TICKS_PER_SECOND`].
+/// Returns the CPU time since [`take_ticks`], in ticks (see [`TICKS_PER_SECOND`]).
 pub(crate) fn ticks() -> u32 {
     TICKS.load(Relaxed)
 }
 
-/// Returns the result of [`ticks`], and starts to count again.
+/// Returns [`ticks`] and resets the count.
 pub(crate) fn take_ticks() -> u32 {
     TICKS.swap(0, Relaxed)
 }
@@ -231,12 +231,12 @@ pub(crate) fn entry_address() -> u64 {
 
 /// Runs the server with these registers. With `single_step`, it executes one instruction.
 ///
-/// A server that writes to the memory of the loader can break the loader. The filter does not
-/// depend on the loader, so the server stays confined.
+/// A server can break the loader by writing to the loader's memory. It remains confined even then,
+/// because the seccomp filter does not rely on the loader.
 ///
 /// # Safety
 ///
-/// The server changes its memory, so no borrow of this memory may exist.
+/// The server modifies its memory, so none of that memory may be borrowed.
 pub(crate) unsafe fn run(registers: &mut Registers, single_step: bool) -> Trap {
     let mut frame = Frame {
         registers: *registers,
@@ -249,7 +249,8 @@ pub(crate) unsafe fn run(registers: &mut Registers, single_step: bool) -> Trap {
     }
 
     FRAME.store(address(&raw mut frame), Relaxed);
-    // SAFETY: the server uses only its own memory, and `leave` restores the registers of Rust.
+    // SAFETY: the server uses only its own memory, and `leave` restores the registers that Rust
+    // relies on.
     unsafe { resume(&raw mut frame) };
     *registers = frame.registers;
     registers.general.flags &= !(SINGLE_STEP | RESUME);
@@ -278,7 +279,7 @@ unsafe extern "C" fn resume(frame: *mut Frame) {
         ".irp name, r8, r9, r10, r11, r12, r13, r14, r15, rdi, rsi, rbp, rbx, rdx, rax, rcx",
         "    pop \\name",
         ".endr",
-        // The frame still has rsp, rip and the flags. After a system call, rcx is equal to rip.
+        // The frame still holds rsp, rip and the flags. After a system call, rcx equals rip.
         "cmp rcx, [rsp + 8]",
         "jne 2f",
         "test qword ptr [rsp + 16], {single_step}",
@@ -287,7 +288,7 @@ unsafe extern "C" fn resume(frame: *mut Frame) {
         "popfq",
         "mov rsp, [rsp - 24]",
         "jmp rcx",
-        // Only `iretq` sets all three registers at once. It needs the segments, too.
+        // Only `iretq` sets all three registers at once. It also needs the segment selectors.
         "2: push 0x2b",
         "push [rsp + 8]",
         "push [rsp + 32]",
@@ -300,9 +301,9 @@ unsafe extern "C" fn resume(frame: *mut Frame) {
     )
 }
 
-/// Works like the instruction `syscall`, with the address of the next instruction in rcx.
+/// Stands in for the `syscall` instruction, with the return address in rcx.
 ///
-/// The function does not use the stack of the server, because stacks of goroutines are tiny.
+/// This function avoids the server's stack, because goroutine stacks are tiny.
 #[unsafe(naked)]
 unsafe extern "C" fn enter() {
     naked_asm!(
@@ -323,7 +324,7 @@ unsafe extern "C" fn enter() {
     )
 }
 
-/// Returns from [`resume`]. The general registers of the server are already in the frame.
+/// Returns from [`resume`]. The server's general-purpose registers are already in the frame.
 #[unsafe(naked)]
 unsafe extern "C" fn leave() {
     naked_asm!(
@@ -347,17 +348,17 @@ unsafe extern "C" fn leave() {
 ///
 /// # Safety
 ///
-/// Only the kernel may call this function. If the context is outside of the loader, [`run`] must be
+/// Only the kernel may call this function. If the context is outside the loader, [`run`] must be
 /// active.
 unsafe extern "C" fn handle_signal(signal: u32, info: &SignalInfo, context: &mut SignalContext) {
     let is_step = signal == SIGTRAP && info.code == TRAP_TRACE;
     if signal == SIGPROF {
         TICKS.fetch_add(1, Relaxed);
     } else {
-        // Real signals must not look like failures of the server.
+        // External signals must not be mistaken for server failures.
         assert!(
             info.code as i32 > 0,
-            "another process has sent the signal {signal}"
+            "received signal {signal} from another process"
         );
     }
 
@@ -375,7 +376,7 @@ unsafe extern "C" fn handle_signal(signal: u32, info: &SignalInfo, context: &mut
     }
 
     let frame = core::ptr::with_exposed_provenance_mut::<Frame>(FRAME.load(Relaxed) as usize);
-    // SAFETY: the server runs, so the function `run` waits with this frame.
+    // SAFETY: the server is running, so `run` is suspended and its frame is live.
     let frame = unsafe { &mut *frame };
     frame.registers.general = context.general;
     frame.fault = Fault {
@@ -395,7 +396,7 @@ unsafe extern "C" fn return_from_signal() {
     naked_asm!("mov eax, {}", "syscall", const SYS_RT_SIGRETURN)
 }
 
-/// Installs the handlers of the loader. The handlers of the server exist only in the simulation.
+/// Installs the loader's signal handlers. The server's handlers exist only in the simulation.
 pub(crate) fn prepare() {
     const STACK_SIZE: usize = 1 << 16;
     static mut SIGNAL_STACK: [u8; STACK_SIZE] = [0; STACK_SIZE];
@@ -428,7 +429,7 @@ pub(crate) fn prepare() {
     start_timer();
 }
 
-/// Starts the timer behind [`Trap::Timer`]. A copy of a process does not inherit the timer.
+/// Starts the timer behind [`Trap::Timer`]. It is not inherited across `fork`.
 pub(super) fn start_timer() {
     let interval = Timeval {
         seconds: 0,

@@ -1,8 +1,8 @@
-//! The seccomp filter and the other limits of the process.
+//! The seccomp filter and other process restrictions.
 //!
-//! The filter turns each system call of the server into the signal SIGSYS, which leads to the
-//! loader. It also limits the loader to calls that change nothing outside of the process. So a
-//! server gains nothing if it jumps into the code of the loader.
+//! The filter turns every system call that the server makes into a SIGSYS, which the loader
+//! handles. It also restricts the loader to calls that have no effect outside the process, so a
+//! server gains nothing by jumping into loader code.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -18,7 +18,7 @@ const ARCHITECTURE: u32 = 4;
 const INSTRUCTION: u32 = 8;
 const ARGUMENTS: u32 = 16;
 
-/// The calls of the loader. Each call has the values that some of its arguments must have.
+/// The loader's system call allowlist, with any required argument values.
 const ALLOWED: &[(u64, &[(u32, u32)])] = &[
     (SYS_WRITE, &[(0, REPORTS as u32)]),
     (SYS_RECVMSG, &[(0, COMMANDS as u32)]),
@@ -45,7 +45,7 @@ const ALLOWED: &[(u64, &[(u32, u32)])] = &[
     (SYS_EXIT_GROUP, &[]),
 ];
 
-/// `struct sock_filter`: an instruction of classic BPF.
+/// `struct sock_filter`: a classic BPF instruction.
 #[derive(Clone, Copy)]
 #[repr(C)]
 struct Instruction {
@@ -68,7 +68,8 @@ fn jump(code: u32, value: u32, skip_if_true: u8, skip_if_false: u8) -> Instructi
     }
 }
 
-/// Appends instructions that give `answer` if the words at some offsets have the given values.
+/// Appends instructions that return `answer` if the words at the given offsets have the given
+/// values.
 fn add_rule(program: &mut Vec<Instruction>, conditions: &[(u32, u32)], answer: u32) {
     for (index, &(offset, value)) in conditions.iter().enumerate() {
         let rest = 2 * (conditions.len() - index) - 1;
@@ -83,11 +84,11 @@ fn build_filter() -> Vec<Instruction> {
     let refuse = statement(BPF_RET, SECCOMP_RET_ERRNO | u32::from(ENOSYS.0));
 
     let mut program = vec![
-        // The calls of 32-bit programs have other numbers, so all of them fail.
+        // 32-bit system calls are numbered differently, so reject them all.
         load(ARCHITECTURE),
         jump(BPF_JMP | BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0),
         refuse,
-        // A call from outside of the loader becomes a signal.
+        // A call from outside the loader raises a signal.
         load(INSTRUCTION + 4),
         jump(BPF_JMP | BPF_JEQ, 0, 0, 3),
         load(INSTRUCTION),
@@ -108,7 +109,7 @@ fn build_filter() -> Vec<Instruction> {
     program
 }
 
-/// Confines this process and its future copies. Panics if the kernel refuses a part.
+/// Confines this process and its future copies. Panics if the kernel rejects any step.
 pub(crate) fn confine() {
     kernel::follow_parent();
 
@@ -122,19 +123,19 @@ pub(crate) fn confine() {
     // SAFETY: the kernel only reads its arguments. The loader owns no descriptor yet.
     unsafe {
         call(SYS_CLOSE_RANGE, [3, u32::MAX.into()]).expect(
-            "the kernel refuses the system call `close_range`. Allow it in the container's seccomp \
+            "the kernel rejected a call to `close_range`. Allow it in the container's seccomp \
              profile, or use `--security-opt seccomp=unconfined`",
         );
 
-        // Otherwise `top` would show the number of the descriptor from which the loader started.
+        // Otherwise `top` would show the file descriptor number that the loader was executed from.
         let name = address(c"modelfuzz-node".as_ptr());
         call(SYS_PRCTL, [PR_SET_NAME.into(), name]).expect("the name is valid");
 
-        // A rewind would miss a written page that the kernel has merged with an equal page. The
-        // call fails if the kernel cannot merge all pages of a process.
+        // A rewind would miss a dirty page that KSM has merged with an identical one. The call
+        // fails on kernels without process-wide merging.
         let _ = call(SYS_PRCTL, [PR_SET_MEMORY_MERGE.into(), 0]);
 
-        // The calls fail if the user has set a lower limit, which then stays.
+        // These calls fail if the user has set a lower limit, which stays in effect.
         let _ = call(
             SYS_SETRLIMIT,
             [RLIMIT_CORE.into(), address(&Limit::fixed(0))],
@@ -145,7 +146,7 @@ pub(crate) fn confine() {
         );
 
         call(SYS_PRCTL, [PR_SET_TSC.into(), PR_TSC_SIGSEGV.into()])
-            .expect("the kernel refuses to trap the instruction `rdtsc`");
+            .expect("the kernel refused to trap the `rdtsc` instruction");
 
         let mode = SECCOMP_SET_MODE_FILTER.into();
         let flags = SECCOMP_FILTER_FLAG_SPEC_ALLOW.into();

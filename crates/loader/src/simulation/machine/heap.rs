@@ -1,6 +1,6 @@
-//! The heap of the loader, which holds the whole state of a node.
+//! The loader's heap, which holds a node's entire state.
 //!
-//! The heap is private memory, so a copy of the process is a copy of the node.
+//! The heap is private memory, so forking the process copies the node.
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::ptr;
@@ -18,7 +18,8 @@ const MAX_ALIGNMENT: usize = 64;
 struct Header {
     /// The first address that was never allocated.
     end: usize,
-    /// The first free block of 2^index bytes, or 0. Each free block starts with the next address.
+    /// The head of the free list for blocks of 2^index bytes, or 0. Each free block starts with a
+    /// pointer to the next.
     free: [usize; 64],
 }
 
@@ -26,7 +27,7 @@ fn header() -> *mut Header {
     ptr::with_exposed_provenance_mut(HEAP.start as usize)
 }
 
-/// An allocator with blocks whose sizes are powers of two.
+/// An allocator with power-of-two size classes.
 pub(super) struct Heap;
 
 fn size_class(layout: Layout) -> usize {
@@ -76,14 +77,14 @@ pub(super) fn create() {
     let flags = (MAP_PRIVATE | MAP_FIXED_NOREPLACE | MAP_ANONYMOUS | MAP_NORESERVE).into();
     // SAFETY: the call replaces no memory.
     unsafe { call(SYS_MMAP, [HEAP.start, SIZE, protection, flags, u64::MAX, 0]) }
-        .expect("the kernel refuses to reserve 2 GiB of addresses");
+        .expect("the kernel refused to reserve 2 GiB of address space");
     forbid_huge_pages(HEAP.start, SIZE);
 
     // SAFETY: the memory is new, and zero is valid for the other fields.
     unsafe { (*header()).end = HEAP.start as usize + size_of::<Header>() };
 }
 
-/// Returns the number of bytes at the start of the heap that were ever allocated.
+/// Returns the heap's high-water mark, in bytes.
 pub(crate) fn used() -> u64 {
     // SAFETY: the header always exists.
     unsafe { (*header()).end as u64 - HEAP.start }

@@ -1,4 +1,4 @@
-//! Real system calls. The filter refuses all calls that are not in this folder.
+//! Real system calls. The filter rejects any call that is not used in this directory.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -8,17 +8,17 @@ use super::plain::{Plain, structure};
 use crate::protocol::HOST_REFUSES;
 use crate::simulation::linux::*;
 
-/// The descriptor of the socket on which commands arrive.
+/// The socket on which commands arrive.
 pub(super) const COMMANDS: u64 = 0;
 
-/// The descriptor of the socket to which the loader writes its reports.
+/// The socket to which the loader writes its reports.
 pub(super) const REPORTS: u64 = 1;
 
-/// The flags with which the loader opens real files. With these flags, `open` changes nothing.
+/// The flags for opening host files, chosen so that `open` has no side effects.
 pub(super) const OPEN_FLAGS: u32 = O_RDONLY | O_NONBLOCK | O_NOCTTY;
 
-/// Makes a system call. Stops the node if the host has run out of a resource, because the server would
-/// get the blame for what it does after such an error.
+/// Makes a system call. Stops the node if the host has run out of a resource, because the server
+/// would otherwise be blamed for whatever it does after the error.
 ///
 /// # Safety
 ///
@@ -36,7 +36,7 @@ pub(super) unsafe fn call<const N: usize>(number: u64, given: [u64; N]) -> Resul
 /// Answers all commands with `Report::HostRefuses`. The process stays alive, so that the controller
 /// can see which limit it has reached.
 fn report_refusal(number: u64, error: Errno, size: u64) -> ! {
-    // The heap may be missing, so this function encodes the frame itself.
+    // The heap may be unavailable, so encode the frame by hand.
     let parts: [&[u8]; 4] = [
         &[HOST_REFUSES],
         &number.to_le_bytes(),
@@ -88,13 +88,13 @@ pub(super) unsafe fn try_call<const N: usize>(number: u64, given: [u64; N]) -> R
     }
 }
 
-/// Returns the address of a value for a system call.
+/// Converts a pointer to a system call argument.
 pub(super) fn address<T: ?Sized>(value: *const T) -> u64 {
     value.cast::<u8>().expose_provenance() as u64
 }
 
-/// Keeps huge pages out of a mapping. A rewind would restore all bytes of a huge page. The kernel can
-/// also replace its cleared parts by a shared page, which does not look written.
+/// Disables huge pages for a mapping. A rewind would have to restore a huge page in full, and the
+/// kernel can replace its zeroed parts with a shared page that does not appear dirty.
 pub(super) fn forbid_huge_pages(start: u64, length: u64) {
     // SAFETY: the advice changes no bytes. It fails if the kernel has no huge pages.
     let _ = unsafe { call(SYS_MADVISE, [start, length, MADV_NOHUGEPAGE.into()]) };
@@ -107,14 +107,14 @@ pub(crate) fn exit() -> ! {
     }
 }
 
-/// Ends this process when its parent ends.
+/// Arranges for this process to be killed when its parent dies.
 pub(super) fn follow_parent() {
     // SAFETY: the call takes no pointers.
     unsafe { call(SYS_PRCTL, [PR_SET_PDEATHSIG.into(), SIGKILL.into()]) }
         .expect("the kernel supports PR_SET_PDEATHSIG");
 }
 
-/// Copies this process. Returns the real id of the copy, and `None` in the copy.
+/// Forks this process. Returns the copy's host PID in the original, and `None` in the copy.
 ///
 /// The copy has the same parent as this process.
 pub(crate) fn fork() -> Option<i32> {
@@ -123,12 +123,12 @@ pub(crate) fn fork() -> Option<i32> {
 
     // SAFETY: the process has one thread, and all its memory is private.
     let pid = unsafe { call(SYS_CLONE, [(CLONE_PARENT | SIGCHLD).into()]) }
-        .expect("the kernel copies the process");
+        .expect("failed to fork the process");
     if pid != 0 {
         return Some(pid as i32);
     }
 
-    // If the parent has ended before this point, the kernel sends no signal.
+    // If the parent has already died, the kernel sends no signal.
     follow_parent();
     // SAFETY: the call takes no pointers.
     if unsafe { call(SYS_GETPPID, []) } != parent {
@@ -139,7 +139,7 @@ pub(crate) fn fork() -> Option<i32> {
     None
 }
 
-/// Sends bytes to the controller. Ends the process if the controller is gone.
+/// Sends bytes to the controller. Exits if the controller is gone.
 pub(crate) fn send(mut bytes: &[u8]) {
     while !bytes.is_empty() {
         // SAFETY: the kernel reads only the slice.
@@ -151,7 +151,7 @@ pub(crate) fn send(mut bytes: &[u8]) {
 }
 
 structure! {
-    /// The control data with which the controller passes two sockets.
+    /// The ancillary data in which the controller passes two sockets.
     struct PassedSockets {
         header: ControlHeader,
         commands: u32,
@@ -159,8 +159,8 @@ structure! {
     }
 }
 
-/// Receives bytes from the controller. Returns their number, and the sockets that came with them.
-/// Ends the process if the controller is gone.
+/// Receives from the controller. Returns the byte count and any passed sockets. Exits if the
+/// controller is gone.
 pub(crate) fn receive(buffer: &mut [u8]) -> (usize, Option<Sockets>) {
     let part = Buffer::new(address(&raw mut *buffer), buffer.len() as u64);
     let mut control = PassedSockets::default();
@@ -175,7 +175,7 @@ pub(crate) fn receive(buffer: &mut [u8]) -> (usize, Option<Sockets>) {
     // SAFETY: the kernel writes only to the buffer, the control data and the message.
     match unsafe { try_call(SYS_RECVMSG, [COMMANDS, address(&raw mut message)]) } {
         Ok(0) | Err(_) => exit(),
-        // The kernel drops the sockets for which the process has no descriptors left.
+        // The kernel discards passed sockets if the process has run out of file descriptors.
         Ok(_) if message.flags & MSG_CTRUNC != 0 => report_refusal(SYS_RECVMSG, EMFILE, 0),
         Ok(count) => {
             let sockets = Sockets {
@@ -213,16 +213,16 @@ impl Sockets {
     }
 }
 
-/// A real descriptor. It stays open until [`Descriptor::close`], because a checkpoint has a
-/// copy of the value.
+/// A host file descriptor. It must be closed explicitly with [`Descriptor::close`], because a
+/// checkpoint holds a copy of the value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Descriptor(pub(super) u64);
 
 impl Descriptor {
-    /// Opens a real file or folder for reading.
+    /// Opens a host file or directory for reading.
     pub(crate) fn open(path: &[u8]) -> Result<Descriptor, Errno> {
         let path = [path, b"\0"].concat();
-        // SAFETY: the path ends with a zero.
+        // SAFETY: the path is null-terminated.
         unsafe { call(SYS_OPEN, [address(path.as_slice()), OPEN_FLAGS.into()]) }.map(Descriptor)
     }
 
@@ -244,7 +244,7 @@ impl Descriptor {
         Ok(bytes)
     }
 
-    /// Returns the names in a folder, in any order.
+    /// Returns the names in a directory, in unspecified order.
     pub(crate) fn list(self) -> Result<Vec<Vec<u8>>, Errno> {
         let mut names = Vec::new();
         let mut buffer = vec![0_u8; 8192];
@@ -267,14 +267,14 @@ impl Descriptor {
     }
 }
 
-/// The properties of a real file.
+/// A host file's metadata.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Status {
-    /// The numbers of the device and the inode.
+    /// The device and inode numbers.
     pub identity: (u64, u64),
     pub mode: u32,
     pub size: u64,
-    /// The time of the last change, in seconds since 1970.
+    /// The modification time, in seconds since the Unix epoch.
     pub modified: i64,
 }
 
@@ -282,7 +282,7 @@ pub(crate) fn status(path: &[u8], follows_link: bool) -> Result<Status, Errno> {
     let path = [path, b"\0"].concat();
     let number = if follows_link { SYS_STAT } else { SYS_LSTAT };
     let mut stat = Stat::default();
-    // SAFETY: the path ends with a zero, and the kernel writes only to the structure.
+    // SAFETY: the path is null-terminated, and the kernel writes only to the structure.
     unsafe { call(number, [address(path.as_slice()), address(&raw mut stat)]) }?;
 
     Ok(Status {
@@ -301,7 +301,7 @@ pub(crate) fn read_link(path: &[u8]) -> Result<Vec<u8>, Errno> {
         address(&raw mut target),
         target.len() as u64,
     ];
-    // SAFETY: the path ends with a zero, and the kernel writes only to the array.
+    // SAFETY: the path is null-terminated, and the kernel writes only to the array.
     let length = unsafe { call(SYS_READLINK, arguments) }?;
     Ok(target[..length as usize].to_vec())
 }

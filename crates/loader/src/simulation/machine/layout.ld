@@ -4,8 +4,8 @@ ENTRY(_start)
 SECTIONS
 {
     . = 0x60000000;
-    /* The code fills its last page. The linker may put further sections right behind the code, and
-       their rights would replace the rights of a shared page. */
+    /* Pad the code to a page boundary. The linker may place other sections directly after it, and
+       their permissions would override those of a shared page. */
     .text : { *(.text .text.*) . = ALIGN(4096); }
     .rodata : { *(.rodata .rodata.*) *(.gcc_except_table .gcc_except_table.*) }
     .eh_frame_hdr : { *(.eh_frame_hdr) }

@@ -1,6 +1,6 @@
-//! The real processor, memory and kernel.
+//! The host CPU, memory and kernel.
 //!
-//! Other modules contain unsafe code only to call the unsafe functions of these modules.
+//! Other modules use `unsafe` only to call the unsafe functions defined here.
 
 #![allow(unsafe_code)]
 
@@ -17,7 +17,7 @@ mod runtime;
 
 use core::ops::Range;
 
-/// The addresses of the loader's code and static variables. `layout.ld` has the same start.
+/// The address range for the loader's code and static data. The start must match `layout.ld`.
 pub(super) const LOADER: Range<u64> = 0x6000_0000..0x6100_0000;
 
 /// The addresses of the loader's heap.
@@ -26,11 +26,11 @@ pub(super) const HEAP: Range<u64> = 0x5020_0000_0000..0x5020_8000_0000;
 /// The addresses at which a process saves its [checkpoint].
 pub(super) const BACKUP: Range<u64> = 0x5021_0000_0000..0x5021_1000_0000;
 
-/// The addresses of the [preloaded](preload) parts of files.
+/// The address range for [preloaded](preload) file parts.
 pub(super) const PRELOADED: Range<u64> = 0x5022_0000_0000..0x5022_8000_0000;
 
-/// The addresses of the regions that have made room for another process of the node.
+/// The address range for regions moved aside to make room for another of the node's processes.
 pub(super) const PARKING: Range<u64> = 0x5040_0000_0000..0x5140_0000_0000;
 
-/// The first address that the kernel may use for the stack of the loader.
+/// The lowest address that the kernel may use for the loader's stack.
 pub(super) const KERNEL_AREA: u64 = 0x6800_0000_0000;

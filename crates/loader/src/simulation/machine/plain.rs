@@ -1,23 +1,23 @@
-//! Types that the loader can copy from and to the memory of a server.
+//! Plain data types that the loader can copy to and from server memory.
 
 use core::slice;
 
-/// A type without padding, for which all bytes are valid.
+/// A type that has no padding and for which every bit pattern is valid.
 ///
 /// # Safety
 ///
-/// The type must have these properties. The macro [`structure`] checks them.
+/// The type must have these properties, which the [`structure`] macro checks.
 pub(crate) unsafe trait Plain: Copy {
     /// Returns the value whose bytes are all zero.
     fn zeroed() -> Self {
-        // SAFETY: all bytes are valid for the type.
+        // SAFETY: every bit pattern is valid for the type.
         unsafe { core::mem::zeroed() }
     }
 
     /// Reads a value from the start of a slice. Returns `None` if the slice is too short.
     fn read_from(bytes: &[u8]) -> Option<Self> {
         let bytes = bytes.get(..size_of::<Self>())?;
-        // SAFETY: the slice has the size of the type, and all bytes are valid for the type.
+        // SAFETY: the slice is the size of the type, and every bit pattern is valid.
         Some(unsafe { bytes.as_ptr().cast::<Self>().read_unaligned() })
     }
 
@@ -47,9 +47,9 @@ pub(crate) const fn field_size<T: Plain>() -> usize {
     size_of::<T>()
 }
 
-/// Defines [`Plain`] structures with the layout of C. The default of each field is zero.
+/// Defines [`Plain`] structures with C layout. Every field defaults to zero.
 ///
-/// The macro does not compile if a structure has padding, so each gap needs a field.
+/// Implicit padding is a compile error, so every gap needs an explicit field.
 macro_rules! structure {
     ($(
         $(#[$attribute:meta])*

@@ -1,9 +1,9 @@
 //! Keeps the large read-only parts of programs in huge pages that all nodes share.
 //!
-//! The kernel usually maps a file with small pages. The code of a large server then needs more
-//! pages than the processor can remember, and each copy of the process maps them again. A private
-//! copy in huge pages would fill the caches once for each node. So one process reads these parts
-//! before it loads a server, and all nodes start as copies of this process.
+//! The kernel usually maps files with small pages. A large server's code then spans more pages than
+//! the TLB can hold, and every fork has to map them again. Private huge-page copies would occupy
+//! the CPU caches once per node. Instead, one process reads these parts before loading a server,
+//! and all nodes are forked from it.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -16,13 +16,13 @@ use crate::simulation::linux::*;
 /// The size of a huge page, in bytes.
 const HUGE_PAGE: u64 = 2 << 20;
 
-/// The addresses for one part, in bytes.
+/// The address space reserved for one part, in bytes.
 const SLOT: u64 = 64 * HUGE_PAGE;
 
-/// The parts of files that this process or its original has read.
+/// The file parts that this process or its original has read.
 #[derive(Debug, Default)]
 pub(crate) struct Preloaded {
-    /// Each part has its pages until a mapping takes them.
+    /// Each part owns its pages until a mapping takes them.
     parts: Vec<(FilePart, Option<Pages>)>,
 }
 
@@ -31,8 +31,8 @@ pub(crate) struct Preloaded {
 pub(crate) struct Pages(Range<u64>);
 
 impl Preloaded {
-    /// Returns the part for a mapping, if huge pages pay for it. Both ends of a part have small
-    /// pages, so the part must be large.
+    /// Returns the part to preload for a mapping, if huge pages are worthwhile. Both ends of a part
+    /// use small pages, so it must be large.
     pub(crate) fn part_for(
         path: &[u8],
         offset: u64,
@@ -71,7 +71,7 @@ impl Preloaded {
         self.parts.push((part, pages.ok()));
     }
 
-    /// Removes the pages of a part.
+    /// Takes ownership of a part's pages.
     pub(crate) fn take(&mut self, part: &FilePart) -> Option<Pages> {
         let (_, pages) = self.parts.iter_mut().find(|(known, _)| known == part)?;
         pages.take()
@@ -99,7 +99,7 @@ impl Pages {
     ///
     /// # Safety
     ///
-    /// The loader must have nothing in the range.
+    /// The range must not contain loader memory.
     pub(super) unsafe fn move_to(self, range: &Range<u64>) -> Result<(), Errno> {
         let length = self.0.end - self.0.start;
         assert!(length == range.end - range.start, "the part fits the range");

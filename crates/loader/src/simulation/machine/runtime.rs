@@ -1,4 +1,4 @@
-//! The parts of a program that the standard library and the C library usually provide.
+//! Runtime support that the standard library and the C library would normally provide.
 
 use core::fmt::{self, Write};
 use core::sync::atomic::Ordering::Relaxed;
@@ -9,8 +9,8 @@ use crate::protocol::BROKEN;
 #[cfg_attr(program, global_allocator)]
 static HEAP: heap::Heap = heap::Heap;
 
-// The memory functions use no AVX instruction, because the upper halves of the vector registers
-// still belong to the server while the loader runs.
+// The memory functions avoid AVX, because the upper halves of the vector registers still belong to
+// the server while the loader runs.
 #[cfg(program)]
 core::arch::global_asm!(
     ".globl _start, memcpy, memmove, memset, memcmp, bcmp",
@@ -18,7 +18,7 @@ core::arch::global_asm!(
     "_start:",
     "    mov rdi, rsp",
     "    call {start}",
-    // The library `alloc` was compiled for unwinding, which never happens here.
+    // The `alloc` crate was compiled for unwinding, which never happens here.
     "rust_eh_personality:",
     "_Unwind_Resume:",
     "    ud2",
@@ -41,7 +41,7 @@ core::arch::global_asm!(
     "    jmp 3b",
     "memcpy:",
     "    mov rax, rdi",
-    // `rep` needs a long time to begin. The last 16 bytes are read first, for `memmove`.
+    // `rep` has a high startup cost. The last 16 bytes are read first, for `memmove`.
     "    lea rcx, [rdx - 16]",
     "    cmp rcx, 512",
     "    ja 6f",
@@ -98,7 +98,7 @@ unsafe extern "C" fn start(stack_end: u64) -> ! {
     crate::simulation::main()
 }
 
-/// A text on the stack. Bytes that do not fit are dropped.
+/// A stack-allocated string buffer that truncates on overflow.
 struct Text {
     bytes: [u8; 1024],
     length: usize,
@@ -113,10 +113,10 @@ impl Write for Text {
     }
 }
 
-/// Tells the controller that the loader has failed, so that nobody blames the server.
+/// Tells the controller that the loader has failed, so that the server is not blamed.
 #[cfg_attr(program, panic_handler)]
 fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
-    // The heap may be missing or full, so this function encodes `Report::Broken` itself.
+    // The heap may be unavailable or full, so encode `Report::Broken` by hand.
     let mut text = Text {
         bytes: [0; 1024],
         length: 0,

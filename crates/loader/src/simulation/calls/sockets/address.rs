@@ -1,4 +1,4 @@
-//! The addresses of sockets.
+//! Socket addresses.
 
 use alloc::vec::Vec;
 use core::mem::offset_of;
@@ -18,21 +18,21 @@ pub(super) const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 /// The size of `struct sockaddr_storage`, in bytes.
 const MAX_SIZE: u32 = 128;
 
-/// The address of a socket.
+/// A socket address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Address {
-    /// An IPv4 address is always stored as such, also for a socket of the family `AF_INET6`.
+    /// An IPv4 address is always stored as IPv4, even for an `AF_INET6` socket.
     Internet(SocketAddr),
-    /// A path with the inode of the bound socket, or an abstract name that starts with a zero.
+    /// A pathname with the bound socket's inode, or an abstract name that starts with a null byte.
     Unix {
         name: Vec<u8>,
         inode: Option<InodeId>,
     },
-    /// The kernel has the port 0.
+    /// Port 0 is the kernel.
     Netlink { port: u32 },
 }
 
-/// Returns the address of a socket that is not bound.
+/// Returns the address of an unbound socket.
 pub(super) fn unspecified(family: u32) -> SocketAddr {
     let address = if family == AF_INET {
         Ipv4Addr::UNSPECIFIED.into()
@@ -42,7 +42,7 @@ pub(super) fn unspecified(family: u32) -> SocketAddr {
     SocketAddr::new(address, 0)
 }
 
-/// Returns `struct sockaddr` for a socket of a family.
+/// Encodes a `struct sockaddr` for the given address family.
 pub(super) fn encode(family: u32, address: Option<&Address>) -> Vec<u8> {
     match address {
         None if family == AF_UNIX => (family as u16).as_bytes().to_vec(),
@@ -50,7 +50,7 @@ pub(super) fn encode(family: u32, address: Option<&Address>) -> Vec<u8> {
         None => encode_internet(family, unspecified(family)),
         Some(Address::Unix { name, inode }) => {
             let mut bytes = [(family as u16).as_bytes(), name].concat();
-            // A path ends with a zero, and an abstract name does not.
+            // A pathname is null-terminated, but an abstract name is not.
             bytes.extend(inode.map(|_| 0));
             bytes
         }
@@ -91,7 +91,7 @@ fn encode_internet(family: u32, address: SocketAddr) -> Vec<u8> {
     address.as_bytes().to_vec()
 }
 
-/// Reads the address of a family of the Internet. Returns `None` if the bytes are too short.
+/// Decodes an IPv4 or IPv6 socket address. Returns `None` if `bytes` is too short.
 fn decode_internet(family: u32, bytes: &[u8]) -> Option<SocketAddr> {
     if family == AF_INET {
         let address = Ipv4SocketAddress::read_from(bytes)?;
@@ -119,7 +119,7 @@ impl Node {
 
         let own_family = self.socket_ref(id).family;
         if own_family == AF_NETLINK {
-            // The kernel is the only peer, and it selects the port of each socket.
+            // The kernel is the only peer, and it assigns every socket's port.
             require(family == AF_NETLINK, EINVAL)?;
             return Ok(Address::Netlink { port: 0 });
         }
@@ -174,12 +174,12 @@ impl Node {
         self.write_address(socket.family, socket.remote.clone().as_ref(), buffer, size)
     }
 
-    /// Returns whether a socket of this node can have an address.
+    /// Returns whether an address is local to this node.
     pub(super) fn is_own(&self, address: IpAddr) -> bool {
         address.is_loopback() && node_of(address).is_none_or(|node| node == self.index)
     }
 
-    /// Returns whether a socket of another node can have an address.
+    /// Returns whether an address may belong to another node.
     pub(super) fn may_be_remote(&self, address: IpAddr) -> bool {
         node_of(address) != Some(self.index) && self.hosts.len() > 1
     }
@@ -213,7 +213,7 @@ impl Node {
         Ok((from, to))
     }
 
-    /// Works like [`Node::route`], and reports a destination outside of the simulation.
+    /// Like [`Node::route`], but reports a destination outside the simulation.
     pub(super) fn route_packet(
         &mut self,
         id: FileId,
@@ -227,7 +227,7 @@ impl Node {
 
     fn leaves_cluster(&mut self, to: SocketAddr) -> Stop {
         self.unsupported(
-            alloc::format!("an address outside of the cluster: {}", to.ip()),
+            alloc::format!("an address outside the cluster: {}", to.ip()),
             ENETUNREACH,
         )
     }
@@ -263,7 +263,7 @@ impl Node {
         Ok(())
     }
 
-    /// Returns the Unix socket to which a path or an abstract name leads.
+    /// Looks up the Unix socket bound to a pathname or abstract name.
     pub(super) fn find_unix_socket(&mut self, name: &[u8]) -> Outcome<FileId> {
         let mut inode = None;
         if name[0] != 0 {
@@ -276,7 +276,7 @@ impl Node {
     }
 
     fn find_named(&self, wanted_name: &[u8], wanted: Option<InodeId>) -> Option<FileId> {
-        // An accepted connection has the address of its listener, but is not bound.
+        // An accepted connection shares its listener's address but is not bound.
         self.find_socket(|socket| match &socket.local {
             Some(Address::Unix { name, inode }) if socket.is_bound => {
                 *inode == wanted && (wanted.is_some() || name == wanted_name)

@@ -1,8 +1,8 @@
-//! The limits of the buffers of sockets.
+//! Socket buffer limits.
 //!
-//! A stream passes its bytes on at once, but they count for its send buffer until the other end
-//! acknowledges them. TCP acknowledges the bytes that fit into its receive buffer. A Unix stream
-//! acknowledges the bytes that the server has read.
+//! A stream socket forwards data immediately, but the data counts against its send buffer until the
+//! peer acknowledges it. TCP acknowledges whatever fits in the receive buffer, whereas a Unix
+//! stream socket acknowledges what the server has read.
 
 use alloc::vec::Vec;
 
@@ -13,24 +13,24 @@ use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::{FileId, Object};
 
-/// The size of a buffer that the server has not changed, in bytes.
+/// The default buffer size, in bytes.
 const DEFAULT_SIZE: usize = 1 << 18;
 
-/// The size to which Linux lets the send buffer of TCP grow, in bytes. It is also the largest value
-/// of `SO_SNDBUF` and `SO_RCVBUF`.
+/// The size, in bytes, to which Linux lets a TCP send buffer grow. Also the maximum for `SO_SNDBUF`
+/// and `SO_RCVBUF`.
 const MAX_SIZE: u32 = 4 << 20;
 
-/// The minimum size of a send buffer, in bytes. A receive buffer has at least half of this size.
+/// The minimum send buffer size, in bytes. The minimum for a receive buffer is half of this.
 const MIN_SIZE: u32 = 4608;
 
-/// The space that a datagram needs in addition to its content, in bytes. Linux needs a bit more.
+/// The per-datagram overhead, in bytes. Linux's is slightly higher.
 const DATAGRAM_OVERHEAD: usize = 512;
 
-/// The minimum number of bytes that a node acknowledges to another node. So small messages rarely
-/// cause a report. The sender gets this much additional space.
+/// Acknowledgements between nodes are batched to at least this many bytes, so that small messages
+/// rarely trigger a report. The sender is given this much extra space.
 const BATCH: usize = 32 << 10;
 
-/// The numbers of bytes of a stream that wait for an acknowledgement.
+/// A stream's unacknowledged byte counts.
 #[derive(Default)]
 pub(super) struct Unacknowledged {
     pub sent: usize,
@@ -47,7 +47,7 @@ impl Socket {
         size.map_or(DEFAULT_SIZE, |size| size as usize)
     }
 
-    /// Returns the used part and the size of the send buffer of a stream, in bytes.
+    /// Returns the usage and capacity of a stream's send buffer, in bytes.
     fn send_buffer(&self) -> (usize, usize) {
         let grows = self.family != AF_UNIX && !self.options.contains_key(&(SOL_SOCKET, SO_SNDBUF));
         let size = if grows {
@@ -70,7 +70,7 @@ impl Socket {
         size.saturating_sub(used)
     }
 
-    /// Returns the space that the unread datagrams need, in bytes.
+    /// Returns the space occupied by unread datagrams, in bytes.
     pub(super) fn queue_size(&self) -> usize {
         self.unread_bytes() + self.datagrams.len() * DATAGRAM_OVERHEAD
     }
@@ -95,13 +95,13 @@ impl Node {
         }
     }
 
-    /// Returns whether a Unix socket must wait before it sends a datagram to a receiver.
+    /// Returns whether sending a datagram to `receiver` would block a Unix socket.
     pub(super) fn is_queue_full(&self, sender: FileId, receiver: FileId) -> bool {
         self.socket_ref(receiver).queue_size() >= self.socket_ref(sender).buffer_size(SO_SNDBUF)
     }
 
-    /// Notifies the Unix sockets that may wait for the queue of a receiver. The caller then removes
-    /// a datagram, or closes the receiver.
+    /// Notifies the Unix sockets that may be blocked on a receiver's queue. The caller is about to
+    /// dequeue a datagram or close the receiver.
     pub(super) fn notify_senders(&mut self, receiver: FileId) {
         let queue = self.socket_ref(receiver);
         if queue.family != AF_UNIX || queue.queue_size() < MIN_SIZE as usize {
@@ -123,7 +123,7 @@ impl Node {
         }
     }
 
-    /// Applies a change that may fill or empty the send buffer of a socket.
+    /// Applies a change that may fill or drain a socket's send buffer.
     pub(super) fn change_send_buffer(&mut self, id: FileId, change: impl FnOnce(&mut Socket)) {
         let was_nearly_full = self.is_nearly_full(id);
         change(self.socket_mut(id));
@@ -137,7 +137,7 @@ impl Node {
         }
     }
 
-    /// Carries out `setsockopt` for the size of a buffer. Linux doubles the value.
+    /// Emulates `setsockopt` for a buffer size. Linux doubles the value.
     pub(super) fn set_buffer_size(&mut self, id: FileId, option: u32, value: u32) {
         let is_forced = matches!(option, SO_SNDBUFFORCE | SO_RCVBUFFORCE);
         let most = if is_forced { u32::MAX / 4 } else { MAX_SIZE };
@@ -153,8 +153,8 @@ impl Node {
         self.acknowledge(id, 0);
     }
 
-    /// Acknowledges the bytes for which a stream has space. A read with `MSG_WAITALL` leaves its
-    /// bytes in the socket while it waits, so it passes their number as `awaited`.
+    /// Acknowledges as many bytes as the stream has room for. A blocked `MSG_WAITALL` read leaves
+    /// its bytes in the socket, so it passes their count as `awaited`.
     pub(super) fn acknowledge(&mut self, id: FileId, awaited: usize) {
         let socket = self.socket_mut(id);
         let is_tcp = socket.protocol() == IPPROTO_TCP;
@@ -193,7 +193,7 @@ impl Node {
         }
     }
 
-    /// Carries out [`Command::Acknowledged`](crate::protocol::Command::Acknowledged).
+    /// Handles [`Command::Acknowledged`](crate::protocol::Command::Acknowledged).
     pub(in crate::simulation) fn receive_acknowledgement(
         &mut self,
         connection: Connection,

@@ -30,7 +30,7 @@ impl Node {
                 other.is_write_closed |= ends_reads;
                 self.files.notify(peer, BOTH);
             }
-            // Even this error wakes the threads that wait for a datagram.
+            // Threads waiting for a datagram are woken despite this error.
             _ => require(
                 socket.state == State::Connected || socket.family == AF_UNIX,
                 ENOTCONN,
@@ -60,7 +60,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Sends the end of a TCP stream.
+    /// Sends a FIN.
     fn end_output(&mut self, id: FileId) {
         let socket = self.socket_mut(id);
         socket.is_write_closed = true;
@@ -75,7 +75,7 @@ impl Node {
         }
     }
 
-    /// Receives the end of a TCP stream.
+    /// Receives a FIN.
     fn end_input(&mut self, id: FileId) {
         let socket = self.socket_mut(id);
         if socket.has_received_end {
@@ -89,7 +89,7 @@ impl Node {
         self.files.notify(id, BOTH);
     }
 
-    /// Handles the end of the bytes from another node, which may have closed the whole connection.
+    /// Handles end of stream from another node, which may have closed the connection entirely.
     pub(in crate::simulation) fn receive_end(&mut self, connection: Connection, is_closed: bool) {
         let Some(id) = self.socket_for(connection) else {
             return;
@@ -103,7 +103,7 @@ impl Node {
         }
     }
 
-    /// Handles the closing of the other end of a stream.
+    /// Handles the peer closing a stream.
     fn lose_peer(&mut self, id: FileId) {
         self.change_send_buffer(id, |socket| socket.peer = Peer::None);
 
@@ -112,19 +112,19 @@ impl Node {
             (socket.is_read_closed, socket.is_write_closed) = (true, true);
             self.files.notify(id, BOTH);
         } else {
-            // TCP learns only from the answer to its next write that the other end is closed.
+            // TCP discovers that the peer has closed only from the response to its next write.
             self.end_input(id);
         }
     }
 
-    /// Ends a connection to another node with an error.
+    /// Fails a connection to another node.
     pub(in crate::simulation) fn fail_connection(&mut self, connection: Connection, error: Errno) {
         if let Some(id) = self.network.connections.remove(&connection) {
             self.fail(id, error);
         }
     }
 
-    /// Ends a connection with an error.
+    /// Terminates a connection with an error.
     pub(super) fn fail(&mut self, id: FileId, error: Errno) {
         let socket = self.socket_mut(id);
         socket.peer = Peer::None;
@@ -135,7 +135,7 @@ impl Node {
         if socket.family != AF_UNIX {
             socket.state = State::Ended;
         }
-        // After the end of the stream, a reset matters only to writes.
+        // After end of stream, a reset affects only writes.
         socket.error = Some(if socket.has_received_end && error != ETIMEDOUT {
             EPIPE
         } else {
@@ -197,7 +197,7 @@ impl Node {
         }
     }
 
-    /// Removes a socket for datagrams from all Unix sockets that are connected to it.
+    /// Disconnects all Unix sockets that are connected to a datagram socket.
     fn disconnect_senders(&mut self, id: FileId) {
         while let Some(sender) = self.find_socket(|socket| socket.peer == Peer::Local(id)) {
             self.socket_mut(sender).peer = Peer::None;

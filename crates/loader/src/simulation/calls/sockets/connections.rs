@@ -135,7 +135,7 @@ impl Node {
     }
 
     fn connect_internet(&mut self, id: FileId, to: SocketAddr) -> Outcome<()> {
-        // No node can listen on the port 0, so a starting server need not pause.
+        // No node can listen on port 0, so a starting server need not pause.
         require(to.port() != 0, ECONNREFUSED)?;
         self.require_resumed()?;
         let (from, to) = self.route_packet(id, to)?;
@@ -193,7 +193,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Adds a new connection to the queue of a listener. Returns its socket.
+    /// Adds a connection to a listener's accept queue and returns its socket.
     fn enqueue(&mut self, listener: FileId, local: Option<Address>) -> FileId {
         let parent = self.socket_ref(listener);
         let mut socket = Socket::new(parent.family, parent.kind);
@@ -213,7 +213,7 @@ impl Node {
         id
     }
 
-    /// Connects two sockets of this node.
+    /// Connects two sockets on this node.
     pub(super) fn join_sockets(&mut self, one: FileId, other: FileId) {
         for (id, peer) in [(one, other), (other, one)] {
             let remote = self.socket_ref(peer).local.clone();
@@ -230,7 +230,7 @@ impl Node {
         self.network.connections.insert(connection, id);
     }
 
-    /// Creates a stream whose other end is the controller.
+    /// Creates a stream whose peer is the controller.
     pub(in crate::simulation) fn add_stream(&mut self, connection: Connection) -> FileId {
         let mut socket = Socket::new(AF_UNIX, SOCK_STREAM);
         socket.state = State::Connected;
@@ -240,7 +240,7 @@ impl Node {
         id
     }
 
-    /// Carries out [`Command::Accept`](crate::protocol::Command::Accept).
+    /// Handles [`Command::Accept`](crate::protocol::Command::Accept).
     pub(in crate::simulation) fn accept_connection(
         &mut self,
         connection: Connection,
@@ -258,7 +258,7 @@ impl Node {
         self.report_timeouts(id, TcpTimeouts::DEFAULT);
     }
 
-    /// Returns the socket of a connection, unless the server has closed it in the meantime.
+    /// Returns a connection's socket, unless the server has since closed it.
     pub(super) fn socket_for(&self, connection: Connection) -> Option<FileId> {
         self.network.connections.get(&connection).copied()
     }
@@ -281,7 +281,7 @@ impl Node {
         }
     }
 
-    /// Gives bytes to a stream.
+    /// Delivers data to a stream socket.
     pub(super) fn add_input(&mut self, id: FileId, bytes: &[u8]) {
         let socket = self.socket_mut(id);
         if socket.is_read_closed && socket.is_write_closed {
@@ -296,13 +296,13 @@ impl Node {
         self.files.notify(id, EPOLLIN);
     }
 
-    /// Returns whether a call for a socket may wait. `flags` are those of `recv`.
+    /// Returns whether a socket call may block. `flags` are as for `recv`.
     pub(super) fn can_wait(&self, id: FileId, flags: u32) -> bool {
         self.files[id].flags & O_NONBLOCK == 0 && flags & MSG_DONTWAIT == 0
     }
 
-    /// Returns a wait for a socket, or `EAGAIN`. `flags` are those of `send` or `recv`, and
-    /// `option` names the timeout.
+    /// Blocks on a socket, or fails with `EAGAIN`. `flags` are as for `send` or `recv`, and
+    /// `option` selects the timeout.
     pub(super) fn wait_for_socket(&mut self, id: FileId, flags: u32, option: u32) -> Stop {
         if flags & MSG_DONTWAIT != 0 {
             return EAGAIN.into();

@@ -1,5 +1,5 @@
-//! Describes the only network interface of a node: `lo` with 127.0.0.1, the address of the node,
-//! and ::1. Go and glibc ask with a netlink socket, and Java asks with `ioctl`.
+//! Describes a node's only network interface: `lo`, with 127.0.0.1, the node's own address and ::1.
+//! Go and glibc query it through netlink, and Java through `ioctl`.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -103,7 +103,7 @@ impl Node {
         }
     }
 
-    /// Answers a request to the kernel. All lists are empty, except for links and addresses.
+    /// Answers a netlink request. All dumps are empty except those of links and addresses.
     pub(super) fn answer_netlink(&mut self, id: FileId, request: &[u8]) -> Outcome<()> {
         let NetlinkHeader {
             kind,
@@ -113,8 +113,8 @@ impl Node {
         } = NetlinkHeader::read_from(request).ok_or(EINVAL)?;
         let family = request.get(HEADER_SIZE).map_or(AF_UNSPEC, |&f| f.into());
 
-        // This is the answer of a kernel without the modules for diagnostics. Programs such as
-        // `ss` then read `/proc/net` without a warning.
+        // Respond like a kernel without the sock_diag modules, so that tools such as `ss` silently
+        // fall back to `/proc/net`.
         if self.socket_ref(id).netlink_protocol == NETLINK_SOCK_DIAG {
             let error = (ENOENT.as_result() as u32).to_le_bytes();
             let message = (NLMSG_ERROR, [&error, &request[..HEADER_SIZE]].concat());
@@ -122,9 +122,9 @@ impl Node {
             return Ok(());
         }
 
-        // The lowest two bits of the kind say whether the request adds, removes, gets or sets.
+        // The low two bits of the message type distinguish NEW, DEL, GET and SET.
         if flags & NLM_F_DUMP == 0 || kind % 4 != RTM_GETLINK % 4 {
-            return Err(self.unsupported("a netlink request that asks for no list", EOPNOTSUPP));
+            return Err(self.unsupported("a netlink request other than a dump", EOPNOTSUPP));
         }
 
         let mut messages = Vec::new();
@@ -144,7 +144,7 @@ impl Node {
         Ok(())
     }
 
-    /// Gives messages to a netlink socket. Each message has a kind and a body.
+    /// Delivers messages, each a type and a payload, to a netlink socket.
     fn send_from_kernel(
         &mut self,
         id: FileId,
@@ -170,7 +170,7 @@ impl Node {
         self.files.notify(id, EPOLLIN);
     }
 
-    /// Carries out an `ioctl` of netdevice(7).
+    /// Emulates a netdevice(7) `ioctl`.
     pub(in crate::simulation::calls) fn ask_interface(
         &mut self,
         command: u32,
@@ -203,7 +203,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Fills `struct ifconf`. Without a buffer, the caller only asks for the size.
+    /// Fills in a `struct ifconf`. A null buffer queries the required size.
     fn list_addresses(&mut self, request: u64) -> Outcome {
         let mut list = Vec::new();
         for address in [LOOPBACK, address_of(self.index)] {

@@ -12,10 +12,10 @@ use crate::simulation::linux::*;
 use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, Stop, require};
 
-/// The maximum size of a datagram of UDP, in bytes.
+/// The maximum UDP payload, in bytes.
 const MAX_DATAGRAM: usize = 65_507;
 
-/// The part of the send buffer that a datagram of a Unix socket cannot use, in bytes.
+/// The number of send buffer bytes that a Unix datagram cannot use.
 const RESERVED_BYTES: usize = 32;
 
 // The offsets of the fields that calls write.
@@ -26,12 +26,12 @@ const MESSAGE_LENGTH: u64 = offset_of!(MessageWithLength, length) as u64;
 
 /// The result of a read.
 struct Received {
-    /// The bytes. A datagram is complete, even if it is longer than the buffers.
+    /// The data. A datagram is not truncated here, even if it exceeds the buffers.
     bytes: Vec<u8>,
     from: Option<Address>,
 }
 
-/// The number of bytes that a client program can write before it waits again.
+/// The number of bytes that a client program can write before it next blocks.
 const MAX_ANSWERED: usize = 2 * MAX_REPLY_BYTES;
 
 impl Node {
@@ -48,7 +48,7 @@ impl Node {
         self.send_buffers(id, buffers, flags, to, Vec::new())
     }
 
-    /// Reads the address of a call that sends, unless the socket ignores this address.
+    /// Reads a send call's destination address, unless the socket ignores it.
     fn destination(&self, id: FileId, address: u64, length: u32) -> Outcome<Option<Address>> {
         let socket = self.socket_ref(id);
         Ok(match socket.state {
@@ -60,7 +60,7 @@ impl Node {
         })
     }
 
-    /// Sends the content of buffers, and passes files with the first bytes.
+    /// Sends the buffers, attaching any passed files to the first bytes.
     fn send_buffers(
         &mut self,
         id: FileId,
@@ -84,7 +84,7 @@ impl Node {
         Ok(length)
     }
 
-    /// Sends the content of buffers in parts that fit into the send buffer.
+    /// Sends the buffers in chunks that fit in the send buffer.
     fn send_stream(
         &mut self,
         id: FileId,
@@ -94,13 +94,13 @@ impl Node {
     ) -> Outcome {
         let mut done = take(&mut self.thread_mut().call.done);
         loop {
-            // After a part of the bytes, the next call gets the error.
+            // After a partial write, the error is left for the next call.
             let socket = self.socket_ref(id);
             if done > 0 && socket.is_write_closed {
                 return Ok(done);
             }
 
-            // An empty part would succeed in spite of a full buffer.
+            // An empty chunk would succeed even if the buffer were full.
             let length = socket.free_space().max(1) as u64;
             let bytes = self.gather(&part_of(buffers, done, length))?;
             self.mix_bytes(&bytes);
@@ -131,7 +131,7 @@ impl Node {
         let header: Message = self.memory.get(message)?;
         let id = self.socket_of(fd)?;
 
-        // For the Internet, control data only selects details such as the interface.
+        // On Internet sockets, ancillary data only selects details such as the interface.
         let mut files = Vec::new();
         if self.socket_ref(id).family == AF_UNIX && self.thread().call.done == 0 {
             files = self.files_to_pass(id, header.control, header.control_length)?;
@@ -142,7 +142,7 @@ impl Node {
         self.send_buffers(id, &buffers, flags, to, files)
     }
 
-    /// Sends the bytes that fit into the send buffer. Waits only if no byte fits.
+    /// Sends as much as fits in the send buffer. Blocks only if nothing fits.
     pub(in crate::simulation::calls) fn send(&mut self, id: FileId, bytes: Vec<u8>) -> Outcome {
         self.send_to(id, bytes, 0, None)
     }
@@ -185,14 +185,14 @@ impl Node {
             return Err(self.wait_for_socket(id, flags, SO_SNDTIMEO));
         }
 
-        // The controller does not acknowledge the output of a client program.
+        // The controller does not acknowledge a client program's output.
         let (peer, length) = (socket.peer, bytes.len() as u64);
         if peer != Peer::Remote(STANDARD_OUTPUT) {
             self.change_send_buffer(id, |socket| socket.unacknowledged.sent += bytes.len());
         }
 
         match peer {
-            // The controller has enough lines to see the error, and more would fill the memory.
+            // The controller has enough output to detect the error, and more would exhaust memory.
             Peer::Remote(STANDARD_OUTPUT) if self.control.answered > MAX_ANSWERED => {}
             Peer::Remote(connection @ STANDARD_OUTPUT) => {
                 self.control.answered += bytes.len();
@@ -203,7 +203,7 @@ impl Node {
                 self.socket_mut(peer).last_sender = self.running;
                 self.add_input(peer, &bytes);
             }
-            // The write succeeds, and the other end answers with a reset.
+            // The write succeeds, and the peer responds with a reset.
             Peer::None => self.fail(id, EPIPE),
         }
         Ok(length)
@@ -247,7 +247,7 @@ impl Node {
             (Some(Address::Netlink { .. }), ..) => unreachable!("only netlink has this address"),
             (None, _, Peer::Local(peer)) => peer,
             (None, ..) => {
-                // The other socket is closed. Linux ends the connection when it notices this.
+                // The peer is closed. Linux disconnects the socket when it notices.
                 (socket.state, socket.remote) = (State::New, None);
                 socket.datagrams.clear();
                 return Err(ECONNREFUSED.into());
@@ -295,7 +295,7 @@ impl Node {
         Ok(())
     }
 
-    /// Gives a datagram to the socket that receives it, if there is one and if it has space.
+    /// Delivers a datagram to the matching socket, if there is one and it has room.
     pub(in crate::simulation) fn receive_datagram(
         &mut self,
         from: SocketAddr,
@@ -319,7 +319,7 @@ impl Node {
         })
     }
 
-    /// Takes at most `length` bytes or one datagram from a socket. `flags` are those of `recv`.
+    /// Takes up to `length` bytes, or one datagram, from a socket. `flags` are as for `recv`.
     fn receive(&mut self, id: FileId, length: u64, flags: u32) -> Outcome<Received> {
         require(flags & MSG_OOB == 0, EINVAL)?;
         require(flags & MSG_ERRQUEUE == 0, EAGAIN)?;
@@ -376,7 +376,7 @@ impl Node {
             self.acknowledge(id, wanted as usize);
             return Err(self.wait_for_socket(id, flags, SO_RCVTIMEO));
         }
-        // The end of the stream came before a reset with `EPIPE`, so only writes see that error.
+        // A reset with `EPIPE` arrived after end of stream, so only writes see the error.
         if socket.bytes.is_empty()
             && let Some(error) = socket.error.take_if(|error| *error != EPIPE)
         {
@@ -393,7 +393,7 @@ impl Node {
         Ok(Received { bytes, from })
     }
 
-    /// Carries out `recvfrom`, and `read` for a socket.
+    /// Emulates `recvfrom`, and `read` on a socket.
     pub(in crate::simulation::calls) fn recvfrom(
         &mut self,
         fd: i32,
@@ -410,7 +410,7 @@ impl Node {
         Ok(length)
     }
 
-    /// Returns the result of `recvfrom`, and whether the datagram was longer than the buffers.
+    /// Returns the result of `recvfrom`, and whether the datagram was truncated.
     fn receive_into(
         &mut self,
         id: FileId,
@@ -464,8 +464,8 @@ impl Node {
         Ok(length)
     }
 
-    /// Carries out `sendmmsg` or `recvmmsg`. `transfer` gets the address of a message and more
-    /// flags. Only the first message may wait.
+    /// Emulates `sendmmsg` or `recvmmsg`, calling `transfer` with each message's address and extra
+    /// flags. Only the first message may block.
     pub(in crate::simulation::calls) fn for_each_message(
         &mut self,
         list: u64,

@@ -1,6 +1,6 @@
-//! Sockets for TCP and UDP on the loopback interface, and Unix sockets.
+//! TCP and UDP sockets on the loopback interface, and Unix domain sockets.
 //!
-//! The loader itself connects two sockets of the same node. All other connections and datagrams go
+//! The loader connects sockets on the same node directly. All other connections and datagrams go
 //! through the controller.
 
 mod address;
@@ -28,22 +28,22 @@ use crate::simulation::open_files::{FileId, Object};
 use crate::simulation::process::Pid;
 use crate::simulation::{Node, Outcome, require, require_flags};
 
-/// The first port that the kernel selects itself.
+/// The first ephemeral port.
 const FIRST_FREE_PORT: u16 = 32_768;
 
-/// The number of these ports for each node. An answer to 127.0.0.1 finds its node by the port.
+/// The number of ephemeral ports per node. A reply to 127.0.0.1 is routed to its node by port.
 const PORTS_PER_NODE: u16 = 1500;
 
-/// The events that a change of the state of a socket can cause.
+/// The events that a socket state change can trigger.
 const BOTH: u32 = EPOLLIN | EPOLLOUT;
 
-/// The state of the network that the sockets of a node share.
+/// The network state shared by a node's sockets.
 pub(in crate::simulation) struct Network {
     pub next_connection: Connection,
-    /// The sockets of the connections to other nodes.
+    /// The sockets connected to other nodes.
     connections: BTreeMap<Connection, FileId>,
     first_port: u16,
-    /// The number of ports that the kernel has selected so far.
+    /// The number of ephemeral ports assigned so far.
     selected_ports: u16,
 }
 
@@ -73,26 +73,26 @@ pub(in crate::simulation) struct Socket {
     is_bound: bool,
     remote: Option<Address>,
     peer: Peer,
-    /// The process that has created the other end. A listener has its own process here.
+    /// The process that created the peer socket. For a listener, its own process.
     peer_process: Pid,
-    /// The process that has last sent something to this Unix socket.
+    /// The process that last sent to this Unix socket.
     last_sender: Pid,
     /// The bytes that a stream has received.
     bytes: VecDeque<u8>,
     passed: PassedFiles,
     unacknowledged: Unacknowledged,
-    /// The datagrams or the messages of `SOCK_SEQPACKET` that have arrived, with their senders.
+    /// Received datagrams or `SOCK_SEQPACKET` messages, with their senders.
     datagrams: VecDeque<(Option<Address>, Vec<u8>)>,
-    /// Whether a read returns the end of the stream instead of waiting.
+    /// Whether a read returns end of file instead of blocking.
     is_read_closed: bool,
-    /// Whether the other end has said that it sends no more bytes.
+    /// Whether the peer has shut down its sending side.
     has_received_end: bool,
     is_write_closed: bool,
     /// The error that the next call returns.
     error: Option<Errno>,
-    /// The port that the controller knows.
+    /// The port that has been reported to the controller.
     announced: Option<Port>,
-    /// The values of options, by level and name.
+    /// Socket option values, keyed by level and name.
     options: BTreeMap<(u32, u32), Vec<u8>>,
 }
 
@@ -100,7 +100,7 @@ pub(in crate::simulation) struct Socket {
 enum State {
     #[default]
     New,
-    /// The socket has these connections that nobody has accepted yet.
+    /// The socket is listening, with this accept queue.
     Listening(VecDeque<FileId>),
     Connecting,
     Connected,
@@ -111,7 +111,7 @@ enum State {
 /// The other end of a connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Peer {
-    /// There is no other end, or it is closed.
+    /// There is no peer, or it has closed.
     #[default]
     None,
     Local(FileId),
@@ -157,7 +157,7 @@ impl Socket {
         })
     }
 
-    /// Returns the events of `poll` that the socket has if its send buffer is empty.
+    /// Returns the socket's `poll` events, assuming an empty send buffer.
     fn events(&self) -> u32 {
         let mut events = match &self.state {
             State::Listening(queue) if !queue.is_empty() => EPOLLIN,
@@ -199,7 +199,7 @@ fn overlap(one: Port, other: Port) -> bool {
         || other.receives(one.is_udp, one.address)
 }
 
-/// Checks the arguments of a new socket. Returns its kind without the flags.
+/// Validates the arguments for a new socket. Returns its type without the flags.
 fn check_kind(family: u32, kind_and_flags: u32) -> Outcome<u32> {
     let kind = kind_and_flags & 0xf;
     require_flags(kind_and_flags - kind, O_CLOEXEC | O_NONBLOCK)?;
@@ -217,18 +217,18 @@ impl Node {
     fn socket_ref(&self, id: FileId) -> &Socket {
         match &self.files[id].object {
             Object::Socket(socket) => socket,
-            _ => panic!("the caller has checked the kind of the file"),
+            _ => panic!("the caller has checked the file type"),
         }
     }
 
     fn socket_mut(&mut self, id: FileId) -> &mut Socket {
         match &mut self.files[id].object {
             Object::Socket(socket) => socket,
-            _ => panic!("the caller has checked the kind of the file"),
+            _ => panic!("the caller has checked the file type"),
         }
     }
 
-    /// Returns the events of `poll` that a socket has now.
+    /// Returns a socket's current `poll` events.
     pub(super) fn socket_events(&self, id: FileId) -> u32 {
         let events = self.socket_ref(id).events();
         if self.is_nearly_full(id) {
@@ -238,7 +238,7 @@ impl Node {
         }
     }
 
-    /// Returns the file of a descriptor that must be a socket.
+    /// Resolves a file descriptor that must refer to a socket.
     fn socket_of(&self, fd: i32) -> Outcome<FileId> {
         let id = self.file_of_call(fd)?;
         require(matches!(self.files[id].object, Object::Socket(_)), ENOTSOCK)?;
@@ -252,7 +252,7 @@ impl Node {
         })
     }
 
-    /// Returns the socket of this node that receives connections or datagrams for an address.
+    /// Returns the local socket that receives connections or datagrams for an address.
     fn receiver(&self, is_udp: bool, to: SocketAddr) -> Option<FileId> {
         self.find_socket(|socket| {
             socket
@@ -305,7 +305,7 @@ impl Node {
         Ok(0)
     }
 
-    /// Binds an Internet socket. The port 0 selects a free port.
+    /// Binds an Internet socket. Port 0 selects an ephemeral port.
     fn bind_port(&mut self, id: FileId, mut address: SocketAddr) -> Outcome<()> {
         require(
             address.ip().is_unspecified() || self.is_own(address.ip()),
@@ -339,7 +339,7 @@ impl Node {
         Ok(())
     }
 
-    /// Binds an Internet socket to a free port, unless it is already bound.
+    /// Binds an Internet socket to an ephemeral port, unless it is already bound.
     fn bind_if_necessary(&mut self, id: FileId) -> Outcome<SocketAddr> {
         if self.socket_ref(id).local.is_none() {
             self.bind_port(id, address::unspecified(self.socket_ref(id).family))?;
@@ -364,10 +364,7 @@ impl Node {
                 return Ok(port);
             }
         }
-        Err(self.unsupported(
-            "more than 1500 sockets with ports that the kernel selects",
-            EADDRINUSE,
-        ))
+        Err(self.unsupported("more than 1500 sockets with ephemeral ports", EADDRINUSE))
     }
 
     /// Tells the controller that a socket receives connections or datagrams.

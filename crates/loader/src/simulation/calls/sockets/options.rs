@@ -1,4 +1,4 @@
-//! The options of sockets. The loader stores all of them, but only a few have an effect.
+//! Socket options. The loader stores them all, but only a few have any effect.
 
 use alloc::vec;
 
@@ -10,7 +10,7 @@ use crate::simulation::machine::plain::Plain;
 use crate::simulation::open_files::FileId;
 use crate::simulation::{Node, Outcome, require};
 
-/// The maximum size of the value of an option, in bytes.
+/// The maximum size of an option value, in bytes.
 const MAX_VALUE: u32 = 256;
 
 impl Socket {
@@ -29,7 +29,7 @@ impl Socket {
         }
     }
 
-    /// Returns whether the socket has unread data, or `SO_LINGER` with a time of zero.
+    /// Returns whether the socket has unread data or a zero `SO_LINGER` timeout.
     pub(super) fn resets_on_close(&self) -> bool {
         if self.has_input() {
             return true;
@@ -64,7 +64,7 @@ impl Socket {
     }
 }
 
-/// Fails if Linux would refuse the value of a TCP option.
+/// Fails if Linux would reject this TCP option value.
 fn check_tcp_option(name: u32, value: &[u8]) -> Outcome<()> {
     let range = match name {
         TCP_KEEPIDLE | TCP_KEEPINTVL => 1..=32_767,
@@ -79,8 +79,8 @@ fn check_tcp_option(name: u32, value: &[u8]) -> Outcome<()> {
 }
 
 impl Node {
-    /// Reports the timeouts of a connection if they differ from the `known` ones. The controller
-    /// runs TCP's timers, because only it knows which packets arrive.
+    /// Reports a connection's timeouts if they differ from the `known` ones. The controller runs
+    /// the TCP timers, because only it knows which packets arrive.
     pub(super) fn report_timeouts(&mut self, id: FileId, known: TcpTimeouts) {
         let socket = self.socket_ref(id);
         let timeouts = socket.tcp_timeouts();

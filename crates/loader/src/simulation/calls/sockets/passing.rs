@@ -1,4 +1,4 @@
-//! Passes descriptors and credentials through a Unix socket, with control messages.
+//! Passes file descriptors and credentials over a Unix socket as ancillary data.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -13,17 +13,17 @@ use crate::simulation::{Node, Outcome, USER, require};
 
 const HEADER_SIZE: u64 = size_of::<ControlHeader>() as u64;
 
-/// The files that are on their way to a socket.
+/// The files in flight to a socket.
 #[derive(Default)]
 pub(super) struct PassedFiles {
     /// The number of bytes that the socket has returned so far. `SOCK_SEQPACKET` counts messages.
     pub position: u64,
-    /// The files of each message, with the positions of its bytes in the stream.
+    /// Each message's byte range in the stream, with its attached files.
     messages: VecDeque<(Range<u64>, Vec<FileId>)>,
 }
 
 impl PassedFiles {
-    /// Shortens a read, so that it ends with the next message that has files.
+    /// Shortens a read so that it stops after the next message that carries files.
     pub(super) fn limit(&self, length: u64) -> u64 {
         let mut ranges = self.messages.iter().map(|(range, _)| range);
         match ranges.find(|range| range.start >= self.position) {
@@ -43,8 +43,8 @@ pub(super) fn credentials(pid: Pid) -> Vec<u8> {
     credentials.as_bytes().to_vec()
 }
 
-/// Appends a control message to data that may have at most `capacity` bytes. Returns whether the
-/// whole message fits.
+/// Appends a control message to a buffer limited to `capacity` bytes. Returns whether it fits
+/// completely.
 fn add_control_message(data: &mut Vec<u8>, capacity: u64, kind: u32, value: &[u8]) -> bool {
     let space = capacity - data.len() as u64;
     let size = HEADER_SIZE + value.len() as u64;
@@ -62,7 +62,7 @@ fn add_control_message(data: &mut Vec<u8>, capacity: u64, kind: u32, value: &[u8
 }
 
 impl Node {
-    /// Returns the files in the control data of a message that a Unix socket sends.
+    /// Returns the files in the ancillary data of an outgoing Unix socket message.
     pub(super) fn files_to_pass(
         &mut self,
         id: FileId,
@@ -116,7 +116,7 @@ impl Node {
         socket.passed.messages.push_back((end - length..end, files));
     }
 
-    /// Removes the files of the messages that begin before a position of the stream.
+    /// Takes the files attached to messages that start before the given stream position.
     fn take_passed_files(&mut self, id: FileId, position: u64) -> Vec<FileId> {
         let messages = &mut self.socket_mut(id).passed.messages;
         let count = messages.partition_point(|(range, _)| range.start < position);
@@ -126,15 +126,15 @@ impl Node {
             .collect()
     }
 
-    /// Closes the files of the messages that begin before a position of the stream.
+    /// Closes the files attached to messages that start before the given stream position.
     pub(super) fn drop_passed_files(&mut self, id: FileId, position: u64) {
         for file in self.take_passed_files(id, position) {
             self.release_file(file);
         }
     }
 
-    /// Writes the control data for the bytes that a socket has just returned, and opens their
-    /// files. Returns the size of the data, and whether a part did not fit.
+    /// Writes the ancillary data for the bytes just received, and allocates descriptors for any
+    /// passed files. Returns the data's size and whether it was truncated.
     pub(super) fn receive_control(
         &mut self,
         id: FileId,

@@ -1,4 +1,4 @@
-//! The tables of sockets in `/proc/net`, which programs such as `ss` and `lsof` read.
+//! The socket tables in `/proc/net`, read by tools such as `ss` and `lsof`.
 
 use alloc::format;
 use alloc::string::String;
@@ -11,7 +11,7 @@ use crate::simulation::linux::*;
 use crate::simulation::open_files::Object;
 use crate::simulation::{Node, USER};
 
-/// Returns the first line of the table for a family.
+/// Returns the table header for an address family.
 fn header(family: u32) -> String {
     let addresses = match family {
         AF_UNIX => return "Num       RefCount Protocol Flags    Type St Inode Path\n".into(),
@@ -21,7 +21,7 @@ fn header(family: u32) -> String {
     format!("  sl  {addresses} st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n")
 }
 
-/// Returns a text such as `0100007F:0050` for 127.0.0.1:80.
+/// Formats an address: 127.0.0.1:80 becomes `0100007F:0050`.
 fn show_address(family: u32, address: Option<&Address>) -> String {
     let address = match address {
         Some(&Address::Internet(address)) => address,
@@ -40,7 +40,7 @@ fn show_address(family: u32, address: Option<&Address>) -> String {
     format!("{text}:{:04X}", address.port())
 }
 
-/// Returns the line for a socket of TCP or UDP, unless Linux does not list the socket.
+/// Returns the row for a TCP or UDP socket, or `None` if Linux would not list it.
 fn internet_line(socket: &Socket, index: usize, inode: u64) -> Option<String> {
     let state = match socket.state {
         State::New if socket.is_datagram() && socket.local.is_some() => TCP_CLOSE,

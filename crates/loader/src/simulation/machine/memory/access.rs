@@ -1,4 +1,4 @@
-//! Reads and writes the memory of a server. A wrong pointer gives `EFAULT` instead of a crash.
+//! Reads and writes server memory. An invalid pointer yields `EFAULT` instead of a crash.
 
 use alloc::vec::Vec;
 use core::{ptr, slice};
@@ -10,8 +10,8 @@ use crate::simulation::linux::*;
 use crate::simulation::machine::plain::Plain;
 
 impl Memory {
-    /// Checks that one of the `users` has mapped some bytes. Unless `rights` is empty, the bytes must
-    /// have one of these rights. Returns whether a part of the bytes is guarded.
+    /// Checks that one of `users` has the bytes mapped and, unless `rights` is empty, with one of
+    /// those permissions. Returns whether any of the bytes are guarded.
     pub(super) fn check(
         &self,
         users: Users,
@@ -35,7 +35,7 @@ impl Memory {
         Ok(is_guarded)
     }
 
-    /// Returns bytes of the current address space.
+    /// Borrows bytes from the current address space.
     pub(crate) fn bytes(&self, address: u64, length: u64) -> Result<&[u8], Errno> {
         self.bytes_of(self.current.bit(), address, length)
     }
@@ -62,7 +62,7 @@ impl Memory {
         Ok(())
     }
 
-    /// Returns writable bytes of the current address space.
+    /// Mutably borrows bytes from the current address space.
     pub(crate) fn bytes_mut(&mut self, address: u64, length: u64) -> Result<&mut [u8], Errno> {
         if length == 0 {
             return Ok(&mut []);
@@ -111,7 +111,7 @@ impl Memory {
         unsafe { ptr::copy_nonoverlapping(bytes.as_ptr(), pointer(address), bytes.len()) };
 
         for region in self.all_regions(pages.clone()) {
-            // SAFETY: the pages get the protection of their region.
+            // SAFETY: this restores the region's protection.
             unsafe {
                 protect(
                     &intersection(&region.range, &pages),
@@ -138,11 +138,11 @@ impl Memory {
         let pages = address..address + length;
         assert!(pages.end <= region.range.end, "the pages are in one region");
 
-        // SAFETY: the pages have a region, and nobody can borrow pages without rights.
+        // SAFETY: the pages belong to a region, and inaccessible pages cannot be borrowed.
         unsafe { protect(&pages, PROT_READ) }?;
         // SAFETY: the pages are readable now.
         let result = function(unsafe { slice::from_raw_parts(pointer(address), length as usize) });
-        // SAFETY: the pages get the protection of their region, and the borrow has ended.
+        // SAFETY: this restores the region's protection, and the borrow has ended.
         unsafe { protect(&pages, region.protection) }
             .expect("the pages had this protection before");
         Ok(result)
@@ -166,7 +166,7 @@ impl Memory {
         }
     }
 
-    /// Reads a C string without its final zero.
+    /// Reads a C string, excluding the terminating null byte.
     pub(crate) fn string(&self, mut address: u64) -> Result<Vec<u8>, Errno> {
         let mut text = Vec::new();
         loop {

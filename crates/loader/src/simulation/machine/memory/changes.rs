@@ -1,7 +1,7 @@
-//! Records what has happened to the mappings since a checkpoint, so that a rewind can undo it.
+//! Records mapping changes since a checkpoint, so that a rewind can undo them.
 //!
-//! The record is separate from the regions. So a process with a checkpoint has the same regions as
-//! a process without a checkpoint, and both behave in the same way.
+//! The record is kept apart from the regions, so a process has the same regions, and behaves the
+//! same way, with or without a checkpoint.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -9,21 +9,21 @@ use core::ops::Range;
 
 use super::Memory;
 
-/// The changes of memory other than writes to writable pages.
+/// Memory changes other than writes to writable pages.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Changes {
-    /// The parts by their first real address. All other memory is new or changed.
+    /// The kept parts, keyed by real start address. All other memory is new or changed.
     kept: BTreeMap<u64, Kept>,
-    /// The origin and the old bytes of each change of a read-only real file, oldest first.
+    /// The origin and old bytes of every patch to a read-only host file mapping, oldest first.
     pub patches: Vec<(u64, Vec<u8>)>,
 }
 
-/// Pages that still have the mapping of the checkpoint, although they may have moved.
+/// Pages that are still mapped as at the checkpoint, although they may have moved.
 #[derive(Clone, Debug)]
 pub(crate) struct Kept {
     /// The real addresses.
     pub range: Range<u64>,
-    /// The first real address at the checkpoint.
+    /// The real start address at the checkpoint.
     pub origin: u64,
     pub is_writable: bool,
 }
@@ -36,11 +36,11 @@ impl Kept {
 }
 
 impl Changes {
-    /// Begins a record at the current mappings.
+    /// Starts recording from the current mappings.
     pub(crate) fn since(memory: &Memory) -> Changes {
         let mut changes = Changes::default();
         for region in memory.regions.values() {
-            // The search for written pages needs a system call for each part.
+            // The dirty page scan costs one system call per part.
             if let Some(last) = changes.kept.values_mut().next_back()
                 && last.range.end == region.range.start
                 && last.is_writable == region.is_writable()
@@ -58,12 +58,12 @@ impl Changes {
         changes
     }
 
-    /// Lists the kept parts, the lowest first.
+    /// Lists the kept parts in address order.
     pub(crate) fn kept(&self) -> impl Iterator<Item = &Kept> {
         self.kept.values()
     }
 
-    /// Records that the mapping or the content of a range has changed.
+    /// Records that a range's mapping or contents have changed.
     pub(super) fn add(&mut self, range: &Range<u64>) {
         self.take(range);
     }

@@ -1,7 +1,8 @@
-//! The memory of all processes of a node.
+//! The memory of all processes on a node.
 //!
-//! The loader selects all addresses itself, so they are equal on all machines. This file has the
-//! list of regions. Most functions see only the regions of the current [address space](spaces).
+//! The loader chooses every address itself, so the layout is identical on all machines. This module
+//! maintains the region list. Most functions see only the regions in the current [address
+//! space](spaces).
 
 mod access;
 mod changes;
@@ -30,42 +31,44 @@ pub(crate) const TOP: u64 = 0x5010_0000_0000;
 /// The lowest address that Linux lets a process map.
 const BOTTOM: u64 = 0x1_0000;
 
-/// The addresses at which AddressSanitizer keeps one byte for each eight bytes of a program.
+/// AddressSanitizer's shadow memory: one byte for every eight bytes of program memory.
 const SANITIZER_SHADOW: Range<u64> = 0x0200_8fff_7000..0x1000_7fff_8000;
 
-/// The origin of the bytes in a [`Region`].
+/// What backs a [`Region`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Backing {
     Anonymous,
-    /// Memory that a process shares with its children. Each call of `mmap` gets another number.
+    /// Memory that a process shares with its children. Every `mmap` call is assigned a unique
+    /// number.
     SharedAnonymous {
         number: u64,
     },
     /// The code to which [patched](crate::simulation::patch) system calls jump.
     Stubs,
-    /// A real file, with the path that the server knows.
+    /// A host file, with its path as the server sees it.
     Real {
         path: Rc<[u8]>,
     },
-    /// A copy of a file of the node. The loader keeps a shared copy equal to the file.
+    /// A copy of one of the node's files. The loader keeps shared mappings consistent with the
+    /// file.
     Disk {
         inode: InodeId,
         is_shared: bool,
     },
 }
 
-/// Pages with the same properties.
+/// A contiguous range of pages with the same attributes.
 #[derive(Clone, Debug)]
 pub(crate) struct Region {
     /// The real addresses.
     pub range: Range<u64>,
     pub protection: u32,
     pub backing: Backing,
-    /// The position of the first byte in the file.
+    /// The file offset of the first byte.
     pub offset: u64,
     /// The address at which the users see the region. A parked region is somewhere else.
     pub home: u64,
-    /// The address spaces that have the region.
+    /// The address spaces that map the region.
     pub users: Users,
     /// Whether the real pages are read-only, although the server may write to them.
     pub is_guarded: bool,
@@ -85,7 +88,7 @@ impl Region {
         }
     }
 
-    /// Returns the part of the region that has these real addresses.
+    /// Returns the part of the region at these real addresses.
     pub(crate) fn part(&self, range: Range<u64>) -> Region {
         let distance = range.start - self.range.start;
         Region {
@@ -104,7 +107,7 @@ impl Region {
         self.home..self.home + self.length()
     }
 
-    /// Returns whether the users of the region see each other's writes.
+    /// Returns whether the region's users see each other's writes.
     pub(crate) fn is_shared(&self) -> bool {
         matches!(
             self.backing,
@@ -133,15 +136,15 @@ impl Region {
     }
 }
 
-/// The mappings of the real process.
+/// The host process's mappings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Memory {
-    /// The regions by their first real address.
+    /// The regions, keyed by real start address.
     regions: BTreeMap<u64, Region>,
     /// The address space whose regions are all at home.
     current: Space,
     pub changes: Changes,
-    /// The ranges that were inaccessible and had only zeros at the checkpoint.
+    /// The ranges that were inaccessible and all zero at the checkpoint.
     pub reserved: Vec<Range<u64>>,
 }
 
@@ -164,13 +167,13 @@ fn is_allowed(range: &Range<u64>) -> bool {
         && !overlap(range, &PARKING)
 }
 
-/// Returns whether a region may have these real addresses.
+/// Returns whether a region may occupy these real addresses.
 fn may_have_region(range: &Range<u64>) -> bool {
     is_allowed(range) || (PARKING.start <= range.start && range.end <= PARKING.end)
 }
 
 impl Memory {
-    /// Lists the regions of all address spaces that overlap a real range, the lowest first.
+    /// Lists the regions in any address space that overlap a real range, in address order.
     pub(crate) fn all_regions(&self, range: Range<u64>) -> impl Iterator<Item = &Region> {
         let first = self
             .any_region(range.start)
@@ -185,7 +188,7 @@ impl Memory {
         region.range.contains(&address).then_some(region)
     }
 
-    /// Lists the regions that overlap a range, the lowest first.
+    /// Lists the regions that overlap a range, in address order.
     pub(crate) fn regions(&self, range: Range<u64>) -> impl Iterator<Item = &Region> {
         self.all_regions(range)
             .filter(|region| region.is_in(self.current))
@@ -234,7 +237,7 @@ impl Memory {
         Some(end.checked_sub(length)?..end)
     }
 
-    /// Maps a region and replaces the old regions there. Without a file, the bytes are zero.
+    /// Maps a region, replacing any that it overlaps. Without a file, it is zero-filled.
     pub(crate) fn map(&mut self, region: Region, file: Option<Descriptor>) -> Result<(), Errno> {
         if !is_allowed(&region.range) {
             return Err(ENOMEM);
@@ -262,8 +265,8 @@ impl Memory {
         // neighbours that forbid them.
         let mut flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE | MAP_STACK;
 
-        // The shadow has terabytes, but its used part is smaller than the other memory of the
-        // server. The kernel does not count a stack for the limit of writable memory.
+        // The shadow spans terabytes, but the part in use is smaller than the rest of the server's
+        // memory. The kernel does not count stacks towards the writable memory limit.
         if region.range == SANITIZER_SHADOW {
             flags |= MAP_GROWSDOWN;
         }
@@ -284,7 +287,7 @@ impl Memory {
             && self.is_reserved(&region.range)
             && self.changes.is_in_place(&region.range)
         {
-            // A rewind may have left pages of zeros here, which save page faults.
+            // A rewind may have left zeroed pages here, and reusing them avoids page faults.
             // SAFETY: the range is allowed, and its new region follows.
             unsafe { protect(&region.range, region.real_protection()) }?;
         } else {
@@ -301,7 +304,7 @@ impl Memory {
         Ok(())
     }
 
-    /// Works like [`Memory::map`], but the region gets these pages.
+    /// Like [`Memory::map`], but backs the region with the given pages.
     pub(crate) fn map_pages(&mut self, region: Region, pages: Pages) -> Result<(), Errno> {
         self.map(region.clone(), None)?;
         // SAFETY: the range belongs to the server now.
@@ -322,7 +325,7 @@ impl Memory {
         }
     }
 
-    /// Lists the mapped parts of a range. Neighbouring regions are one part.
+    /// Lists the mapped parts of a range, merging adjacent regions.
     pub(crate) fn own_ranges(&self, range: &Range<u64>) -> Vec<Range<u64>> {
         let mut parts: Vec<Range<u64>> = Vec::new();
         for region in self.regions(range.clone()) {
@@ -350,7 +353,7 @@ impl Memory {
         Ok(())
     }
 
-    /// Returns the pages of a range to their first content.
+    /// Resets the pages in a range to their initial contents.
     pub(crate) fn discard(&mut self, range: Range<u64>) -> Result<(), Errno> {
         self.begin_change(&range)?;
 
@@ -360,7 +363,7 @@ impl Memory {
         Ok(())
     }
 
-    /// Prepares and records a change of mapped pages. Fails if a page is not mapped.
+    /// Prepares and records a change to mapped pages. Fails if any page is unmapped.
     fn begin_change(&mut self, range: &Range<u64>) -> Result<(), Errno> {
         let length = range.end - range.start;
         self.check(self.current.bit(), range.start, length, PROT_NONE)
@@ -371,7 +374,7 @@ impl Memory {
         Ok(())
     }
 
-    /// Removes a real range from the list of regions, and returns the removed parts.
+    /// Removes a real range from the region list and returns the removed parts.
     fn take(&mut self, range: Range<u64>) -> Vec<Region> {
         self.split(range.start);
         self.split(range.end);
@@ -383,7 +386,7 @@ impl Memory {
         taken
     }
 
-    /// Makes an address the border between two regions.
+    /// Splits a region at the given address.
     fn split(&mut self, address: u64) {
         if let Some((_, region)) = self.regions.range_mut(..address).next_back()
             && address < region.range.end
@@ -395,7 +398,8 @@ impl Memory {
     }
 
     fn insert(&mut self, region: Region) {
-        // Allocators grow their memory in many small steps, which must not fill the list.
+        // Allocators grow their memory in many small steps, so merge regions to keep the list
+        // short.
         if let Some((_, lower)) = self.regions.range_mut(..region.range.start).next_back()
             && lower.range.end == region.range.start
             && lower.home_range().end == region.home
@@ -411,7 +415,7 @@ impl Memory {
     }
 }
 
-/// Returns whether a page has only zeros.
+/// Returns whether a page is all zeros.
 pub(crate) fn is_zero(page: &[u8]) -> bool {
     page.as_chunks().0.iter().all(|word| *word == [0; 16])
 }
@@ -424,8 +428,8 @@ fn pointer(address: u64) -> *mut u8 {
 ///
 /// # Safety
 ///
-/// The pages must belong to the server. The caller must record the new protection in the regions,
-/// or restore the old protection. A borrow of the pages must keep its rights.
+/// The pages must belong to the server. The caller must either record the new protection in the
+/// regions or restore the old one. Borrowed pages must keep the permissions that the borrow needs.
 unsafe fn protect(range: &Range<u64>, protection: u32) -> Result<(), Errno> {
     // SAFETY: the caller is responsible for the pages.
     unsafe {
@@ -439,8 +443,8 @@ unsafe fn protect(range: &Range<u64>, protection: u32) -> Result<(), Errno> {
 
 /// Calls `mmap` or `mprotect`, whose arguments begin with an address, a length and a protection.
 ///
-/// The server sees `ENOMEM` only for a request that no host would grant to a node. Such a request is
-/// its own mistake, for example with a length from a corrupt file.
+/// The server sees `ENOMEM` only for a request that no host would grant a node. Such a request is
+/// the server's own fault, for example a length read from a corrupt file.
 ///
 /// # Safety
 ///

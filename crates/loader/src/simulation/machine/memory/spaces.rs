@@ -1,4 +1,4 @@
-//! Gives each process of a node its own address space, although all of them are one real process.
+//! Gives each of a node's processes its own address space within a single host process.
 //!
 //! ```text
 //!                    code     heap           shared memory    parking
@@ -7,13 +7,13 @@
 //! B runs             A, B     B              A, B             the heap of A
 //! ```
 //!
-//! Each region has a set of users. `fork` adds a user, and *guards* the writable private regions:
-//! their real pages become read-only. The first write then gives the other users a copy. Two regions
-//! now have the same *home*, so one of them is *parked* at another real address. Before a process
-//! runs, its parked regions return home. `mremap` moves their pages without a copy.
+//! Each region has a set of users. `fork` adds a user and *guards* the writable private regions by
+//! making their real pages read-only. On the first write, the other users receive a copy. Two
+//! regions now have the same *home*, so one is *parked* at another real address. Before a process
+//! runs, its parked regions are brought home with `mremap`, which moves pages without copying them.
 //!
-//! New mappings get addresses that are free in all processes. So different programs rarely have
-//! regions with the same home.
+//! New mappings are placed at addresses that are free in all processes, so regions from different
+//! programs rarely share a home.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -26,25 +26,25 @@ use crate::simulation::machine::PARKING;
 use crate::simulation::machine::checkpoint::PageMap;
 use crate::simulation::machine::kernel::call;
 
-/// The maximum size of the copy after one write, in bytes. With smaller copies, each switch between
-/// processes would move more regions.
+/// The most that one write can cause to be copied, in bytes. With smaller copies, every process
+/// switch would move more regions.
 const COPY_SIZE: u64 = 512 << 10;
 
 /// The size up to which reading a whole region is faster than a system call, in bytes.
 const SMALL: u64 = 32 << 10;
 
-/// The maximum size of a region that is parked as a whole if only a part is in the way, in bytes.
+/// The largest region that is parked whole when only part of it is in the way, in bytes.
 const MAX_WHOLE: u64 = 1 << 30;
 
 /// The first address for parked regions. A rewind needs the addresses below it.
 const FIRST_PARKED: u64 = PARKING.start.midpoint(PARKING.end);
 
-/// A set of address spaces, with one bit for each.
+/// A bit set of address spaces.
 pub(super) type Users = u128;
 
 pub(crate) const MAX_SPACES: u8 = Users::BITS as u8;
 
-/// The number of an address space.
+/// An address space index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Space(pub u8);
 
@@ -65,7 +65,7 @@ impl Region {
 }
 
 impl Memory {
-    /// Makes an address space the current address space.
+    /// Switches to another address space.
     pub(crate) fn switch_to(&mut self, space: Space) {
         if self.current != space {
             self.current = space;
@@ -73,7 +73,7 @@ impl Memory {
         }
     }
 
-    /// Turns an empty address space into a copy of the current address space.
+    /// Turns an empty address space into a copy of the current one.
     pub(crate) fn fork(&mut self, child: Space) {
         let mut writable = Vec::new();
         for region in self.regions.values_mut() {
@@ -90,7 +90,7 @@ impl Memory {
         }
     }
 
-    /// Adds a shared region of other address spaces to the current address space.
+    /// Adds a shared region from other address spaces to the current one.
     pub(crate) fn join(&mut self, region: &Region) {
         assert!(region.is_shared() && self.is_free(&region.home_range()));
 
@@ -99,7 +99,7 @@ impl Memory {
         self.bring_home();
     }
 
-    /// Prepares a write that has failed at an address. Returns false if no guard was the reason.
+    /// Handles a write fault at `address`. Returns false if it was not caused by a guard.
     pub(crate) fn allow_write(&mut self, address: u64) -> bool {
         let is_guarded = self.region(address).is_some_and(|region| region.is_guarded);
         if is_guarded {
@@ -123,7 +123,7 @@ impl Memory {
         }
     }
 
-    /// Gives the other users of a region a parked copy.
+    /// Makes a parked copy of a region for its other users.
     fn copy_for_others(&mut self, region: &Region) {
         let range = self.find_parking(region.length());
         let mut copy = Region {
@@ -140,7 +140,7 @@ impl Memory {
             0,
         );
         self.replace(writable, None)
-            .expect("the kernel has memory for a child process");
+            .expect("failed to allocate a child process's memory");
 
         let offsets = used_pages(region);
         let fill = |bytes: &[u8]| {
@@ -164,7 +164,7 @@ impl Memory {
         self.isolate(&region.range).users = self.current.bit();
     }
 
-    /// Adds or removes the guard of the writable regions in a range.
+    /// Guards or unguards the writable regions in a range.
     pub(crate) fn set_guard(&mut self, range: &Range<u64>, is_guarded: bool) {
         for part in self.parts(range, |region| region.is_guarded != is_guarded) {
             let region = self.isolate(&part);
@@ -174,7 +174,7 @@ impl Memory {
         }
     }
 
-    /// Removes the current address space from the regions in a range that have further users.
+    /// Detaches the current address space from those regions in a range that have other users.
     pub(super) fn leave_to_others(&mut self, range: &Range<u64>) {
         let own = self.current;
         for part in self.parts(range, |region| region.is_in(own) && !region.has_one_user()) {
@@ -195,7 +195,7 @@ impl Memory {
         }
     }
 
-    /// Moves the parked regions of the current address space to their home.
+    /// Moves the current address space's parked regions back home.
     fn bring_home(&mut self) {
         let parked: Vec<Region> = self.regions(PARKING).cloned().collect();
         for region in parked {
@@ -206,8 +206,8 @@ impl Memory {
         }
     }
 
-    /// Exchanges the bytes and the users of a small parked region with those of the region at its
-    /// home. Returns false if the regions differ in anything else.
+    /// Swaps the contents and users of a small parked region with those of the region occupying its
+    /// home. Returns false if the regions differ in any other way.
     fn exchange_bytes(&mut self, parked: &Region) -> bool {
         let Some(other) = self.regions.get_mut(&parked.home) else {
             return false;
@@ -235,11 +235,11 @@ impl Memory {
     fn find_parking(&self, length: u64) -> Range<u64> {
         self.find_gap(length, PARKING.end)
             .filter(|range| range.start >= FIRST_PARKED)
-            .expect("two programs of a node map the same terabytes, as sanitizers do")
+            .expect("two programs on a node map the same multi-terabyte range, as sanitizers do")
     }
 
-    /// Makes all regions one address space, in which each region is at its real address. No process
-    /// can run afterwards.
+    /// Merges all regions into one address space, each at its real address. No process can run
+    /// afterwards.
     pub(crate) fn merge_spaces(&mut self) {
         self.current = Space::default();
         for region in self.regions.values_mut() {
@@ -247,9 +247,9 @@ impl Memory {
         }
     }
 
-    /// Returns the kept parts to the real addresses that they had at the checkpoint.
+    /// Moves the kept parts back to their real addresses at the checkpoint.
     pub(crate) fn undo_moves(&mut self, changes: &Changes) {
-        // A part may be at the origin of another part, so all parts leave first.
+        // One part may occupy another's origin, so move them all out of the way first.
         let mut moves = Vec::new();
         let mut free = PARKING.start;
         for part in changes.kept() {
@@ -292,7 +292,7 @@ impl Memory {
         parts.filter(|part| !part.is_empty()).collect()
     }
 
-    /// Turns a part of a region into a region of its own.
+    /// Splits off part of a region as a separate region.
     fn isolate(&mut self, part: &Range<u64>) -> &mut Region {
         self.split(part.start);
         self.split(part.end);
@@ -302,9 +302,9 @@ impl Memory {
     }
 }
 
-/// Lists the offsets of the pages of a region that may have other bytes than zeros.
+/// Lists the offsets of a region's pages that may be non-zero.
 fn used_pages(region: &Region) -> Vec<u64> {
-    // Most of a stack is unused, and each look at an unused page costs a page fault.
+    // Most of a stack is unused, and reading an unused page costs a page fault.
     if region.length() > 4 * SMALL
         && !region.is_real_file()
         && let Ok(page_map) = PageMap::open()
@@ -328,13 +328,13 @@ fn used_pages(region: &Region) -> Vec<u64> {
 ///
 /// # Safety
 ///
-/// The loader must have nothing in both ranges, and no borrow of them may exist.
+/// Neither range may contain loader memory or be borrowed.
 unsafe fn move_pages(from: u64, to: u64, length: u64) {
     let flags = (MREMAP_MAYMOVE | MREMAP_FIXED).into();
     // SAFETY: the caller is responsible for the ranges.
     let result = unsafe { call(SYS_MREMAP, [from, length, length, flags, to]) };
 
-    // Before Linux 6.17, one call moves only pages that the kernel counts as one mapping.
+    // Before Linux 6.17, `mremap` can move only one kernel mapping per call.
     if result == Err(EFAULT) && length > PAGE {
         let half = length / 2 / PAGE * PAGE;
         // SAFETY: the halves are parts of the ranges.
@@ -343,6 +343,6 @@ unsafe fn move_pages(from: u64, to: u64, length: u64) {
             move_pages(from + half, to + half, length - half);
         }
     } else {
-        result.expect("the kernel moves the memory of a process");
+        result.expect("failed to move a process's memory");
     }
 }
