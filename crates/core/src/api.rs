@@ -14,7 +14,8 @@ const DEFAULT_CONFIG: &str = "INIT Init\n";
 /// Describes how modelfuzz checks the calls of clients.
 ///
 /// ```
-/// use modelfuzz_core::{Api, ApiSpec};
+/// # use modelfuzz_core as modelfuzz;
+/// use modelfuzz::{Api, ApiSpec};
 ///
 /// let mut api = Api::new(ApiSpec::shipped("KeyValue"));
 /// api.actions.insert("stale_get".to_owned(), "Get".to_owned());
@@ -34,6 +35,7 @@ pub struct Api {
     pub linearizable: BTreeSet<String>,
     /// Whether the calls are checked only if `--oracles` names `linearizability`. This saves time
     /// if the spec of the protocol already rejects all wrong results.
+    #[doc(hidden)]
     pub is_on_request: bool,
 }
 
@@ -59,6 +61,7 @@ impl Api {
     }
 
     /// Returns whether an execution with these oracles checks the calls.
+    #[doc(hidden)]
     pub fn is_checked(&self, oracles: Selection) -> bool {
         if self.is_on_request {
             oracles.has(OracleKind::Linearizability)
@@ -118,6 +121,7 @@ impl ApiSpec {
 
 /// The orders in which calls may take effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Consistency {
     /// A call takes effect after all calls that returned before it began.
     #[default]

@@ -49,14 +49,18 @@ pub struct TargetOption {
     pub help: &'static str,
     /// Whether a schedule may set the option. If not, the user must pass the option again to replay
     /// the schedule.
+    #[doc(hidden)]
     pub schedule_may_set: bool,
     /// Whether the value is a list with commas. The user can then repeat the option.
+    #[doc(hidden)]
     pub is_list: bool,
     /// Whether the option changes only the failures that a run reports, and no execution. Schedules
     /// do not record such an option, and `replay` does not have it.
+    #[doc(hidden)]
     pub is_filter: bool,
     /// Whether the option can make the checks accept more executions. Only the command line, or a
     /// schedule that the user names, may set such an option.
+    #[doc(hidden)]
     pub weakens_checks: bool,
     /// The values from which a schedule chooses. The list is empty unless the option varies.
     pub values: &'static [&'static str],

@@ -10,7 +10,8 @@ use std::path::PathBuf;
 /// An adapter can turn any message into this error, with `into` or `?`:
 ///
 /// ```
-/// use modelfuzz_core::TargetError;
+/// # use modelfuzz_core as modelfuzz;
+/// use modelfuzz::TargetError;
 ///
 /// fn parse_port(text: &str) -> Result<u16, TargetError> {
 ///     if text.is_empty() {
@@ -135,7 +136,8 @@ impl From<&str> for TargetError {
 /// Errors with the same first line count as the same bug, so put values on later lines:
 ///
 /// ```
-/// use modelfuzz_core::CheckError;
+/// # use modelfuzz_core as modelfuzz;
+/// use modelfuzz::CheckError;
 ///
 /// fn check(commit: u64, last: u64) -> Result<(), CheckError> {
 ///     if commit > last {

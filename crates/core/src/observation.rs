@@ -6,9 +6,13 @@ use crate::trace::{Event, Fields, OBSERVATION, Text, Value};
 /// Translates an event into observations and appends them to the list. Most events give none.
 ///
 /// ```
-/// use modelfuzz_core::node::NodeId;
-/// use modelfuzz_core::observation::Observation;
-/// use modelfuzz_core::trace::{Event, Fields, Value};
+/// # mod modelfuzz {
+/// #     pub use modelfuzz_core::node::NodeId;
+/// #     pub use modelfuzz_core::observation;
+/// #     pub use modelfuzz_core::trace::{Event, Fields, Value};
+/// # }
+/// use modelfuzz::observation::Observation;
+/// use modelfuzz::{Event, Fields, NodeId, Value};
 ///
 /// fn observe(event: &Event, observations: &mut Vec<Observation>) {
 ///     let fields = Fields(&event.fields);
@@ -40,6 +44,7 @@ pub struct Entry {
 
 /// Something that a system did, in terms that the oracles understand. Log indices start at 1.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Observation {
     /// A node stores an entry in its log.
     Stored {

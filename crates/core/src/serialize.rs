@@ -21,8 +21,11 @@ impl Value {
     /// Converts any value that implements `serde::Serialize`.
     ///
     /// ```
-    /// use modelfuzz_core::node::NodeId;
-    /// use modelfuzz_core::trace::Value;
+    /// # mod modelfuzz {
+    /// #     pub use modelfuzz_core::node::NodeId;
+    /// #     pub use modelfuzz_core::trace::Value;
+    /// # }
+    /// use modelfuzz::{NodeId, Value};
     ///
     /// #[derive(serde::Serialize)]
     /// enum Message {
@@ -64,8 +67,11 @@ impl Event {
     /// name of the event.
     ///
     /// ```
-    /// use modelfuzz_core::node::NodeId;
-    /// use modelfuzz_core::trace::Event;
+    /// # mod modelfuzz {
+    /// #     pub use modelfuzz_core::node::NodeId;
+    /// #     pub use modelfuzz_core::trace::Event;
+    /// # }
+    /// use modelfuzz::{Event, NodeId};
     ///
     /// #[derive(serde::Serialize)]
     /// enum StoreEvent {
@@ -103,13 +109,14 @@ impl Event {
 /// Lets a collection become a TLA+ set instead of a sequence.
 ///
 /// ```
+/// # use modelfuzz_core::{self as modelfuzz, trace::Event};
 /// #[derive(serde::Serialize)]
 /// struct Elected {
-///     #[serde(serialize_with = "modelfuzz_core::as_set")]
+///     #[serde(serialize_with = "modelfuzz::as_set")]
 ///     terms: Vec<u64>,
 /// }
 ///
-/// let event = modelfuzz_core::trace::Event::from_serde(&Elected { terms: vec![2, 1] });
+/// let event = Event::from_serde(&Elected { terms: vec![2, 1] });
 /// assert_eq!(event.to_string(), "Elected(terms = {1, 2})");
 /// ```
 ///

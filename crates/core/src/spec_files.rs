@@ -25,7 +25,8 @@ impl SpecFiles {
     /// `root` is the file name of the root module.
     ///
     /// ```
-    /// use modelfuzz_core::SpecFiles;
+    /// # use modelfuzz_core as modelfuzz;
+    /// use modelfuzz::SpecFiles;
     ///
     /// let module = ("Clock.tla", "---- MODULE Clock ----\nVARIABLE hour\n====");
     /// let files = SpecFiles::new([module], "Clock.tla", ("Clock.cfg", "INIT Init\nNEXT Next"));
@@ -109,7 +110,8 @@ impl SpecFiles {
     /// Adapts a set of nodes in the configuration to a cluster of `nodes` nodes.
     ///
     /// ```
-    /// use modelfuzz_core::SpecFiles;
+    /// # use modelfuzz_core as modelfuzz;
+    /// use modelfuzz::SpecFiles;
     ///
     /// let config = ("Fuzz.cfg", "CONSTANT Node = {n1, n2, n3}");
     /// let spec = SpecFiles::new([], "Lock.tla", config).with_nodes("Node", 5)?;

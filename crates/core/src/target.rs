@@ -9,7 +9,7 @@ use crate::{Description, Profile, SpecFiles, TargetError};
 /// The default of [`Options::choices`].
 const DEFAULT_CHOICES: usize = 240;
 
-/// The options of an execution.
+/// The options of an execution. Any release may add fields, so start from [`Options::default`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
     /// The number of nodes.
@@ -17,22 +17,29 @@ pub struct Options {
     /// The maximum number of choices to execute. The rest of a longer schedule is ignored.
     pub choices: usize,
     /// Whether to check executions against the spec.
+    #[doc(hidden)]
     pub model: bool,
     /// The oracles that check executions.
+    #[doc(hidden)]
     pub oracles: Selection,
     /// The maximum number of model states that may match a trace. The model reports a failure if
     /// more states match.
+    #[doc(hidden)]
     pub frontier: usize,
     /// The operator of the root module to use as the view, instead of the view in the
     /// configuration.
+    #[doc(hidden)]
     pub view: Option<String>,
     /// Whether views that differ only in the names of nodes count as equal.
+    #[doc(hidden)]
     pub symmetry: bool,
     /// Whether to evaluate the spec with both evaluators and compare the results.
+    #[doc(hidden)]
     pub compare_evaluators: bool,
     /// The name of the injected bug to enable. Only tests set it.
     pub injected_bug: Option<String>,
     /// The value of each [`TargetOption`](crate::TargetOption), by name.
+    #[doc(hidden)]
     pub extra: BTreeMap<String, String>,
 }
 
@@ -64,12 +71,12 @@ impl Options {
         self.extra_or(name, "") == Options::ANY
     }
 
-    /// Returns the value of an option in [`Options::extra`], or `default` if the option is not set.
+    /// Returns the value of a [`TargetOption`](crate::TargetOption), or `default` if it is not set.
     pub fn extra_or<'a>(&'a self, name: &str, default: &'a str) -> &'a str {
         self.extra.get(name).map_or(default, String::as_str)
     }
 
-    /// Returns whether an option in [`Options::extra`] has the value `on`.
+    /// Returns whether a [`TargetOption`](crate::TargetOption) has the value `on`.
     ///
     /// # Errors
     ///

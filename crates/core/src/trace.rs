@@ -24,8 +24,11 @@ pub type Trace = Vec<Event>;
 /// appear only in reports.
 ///
 /// ```
-/// use modelfuzz_core::node::NodeId;
-/// use modelfuzz_core::trace::{Event, Value};
+/// # mod modelfuzz {
+/// #     pub use modelfuzz_core::node::NodeId;
+/// #     pub use modelfuzz_core::trace::{Event, Value};
+/// # }
+/// use modelfuzz::{Event, NodeId, Value};
 ///
 /// let event = Event::new("Timeout")
 ///     .with("i", NodeId(0))
@@ -41,6 +44,7 @@ pub struct Event {
     pub fields: Vec<(Text, Value)>,
     /// Whether the node reported the event when its disk was synced. Such an event completes an
     /// earlier choice. Only reports show this, so equal events may differ in it.
+    #[doc(hidden)]
     pub after_sync: bool,
 }
 
@@ -103,7 +107,10 @@ pub type Text = Cow<'static, str>;
 /// Values print in TLA+ notation:
 ///
 /// ```
-/// use modelfuzz_core::trace::Value;
+/// # mod modelfuzz {
+/// #     pub use modelfuzz_core::trace::Value;
+/// # }
+/// use modelfuzz::Value;
 ///
 /// let entry = Value::record([("term", Value::Int(3)), ("value", Value::constant("Nil"))]);
 /// assert_eq!(Value::Seq(vec![entry]).to_string(), "<<[term |-> 3, value |-> Nil]>>");

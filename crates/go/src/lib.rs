@@ -9,11 +9,14 @@
 //! Pass it to `Simulation::foreign` of the crate `modelfuzz`.
 //!
 //! ```no_run
+//! # mod modelfuzz { pub use modelfuzz_go as go; }
 //! use std::path::Path;
+//!
+//! use modelfuzz::go::Program;
 //!
 //! let wasm = std::fs::read("node.wasm")?;
 //! // SAFETY: only this program writes compiled programs to the folder.
-//! let program = unsafe { modelfuzz_go::Program::load(&wasm, Path::new("target")) }?;
+//! let program = unsafe { Program::load(&wasm, Path::new("target")) }?;
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 

@@ -76,6 +76,23 @@
 //! | `go` | adds the module `go`, which runs Go programs as nodes |
 //! | `tokio` | adds the module `tokio`, whose nodes are async functions; needs Linux with glibc |
 //! | `tracing` | adds `Simulation::events_from_tracing` |
+//!
+//! # libc interposition
+//!
+//! On Linux with glibc, this crate defines its own `clock_gettime`, `getrandom`, `syscall`, `socket`
+//! and `pthread_attr_setstacksize` in every binary that links it, and the `tokio` feature adds more
+//! socket functions. They forward to libc unless the calling thread is running a simulated node, so
+//! your other tests are unaffected.
+//!
+//! There is no switch to disable this, because reproducible failures depend on it. Use modelfuzz as a
+//! dev-dependency, and keep any other simulator that defines these symbols in a separate test binary.
+//!
+//! # Stability
+//!
+//! Everything documented here and in `modelfuzz-assert` follows semantic versioning. The other
+//! `modelfuzz-*` libraries are internal, as are items marked `#[doc(hidden)]`, and may change in any
+//! release. In particular, do not override the hidden members of [`Node`], which exist for our own
+//! tokio, C and Go nodes.
 
 #[cfg(all(feature = "tokio", not(all(target_os = "linux", target_env = "gnu"))))]
 compile_error!("the feature `tokio` of modelfuzz needs Linux with glibc");
@@ -99,14 +116,15 @@ mod traced;
 #[cfg(feature = "libfuzzer")]
 pub use macros::execute;
 pub use modelfuzz_assert::{assert_always, assert_sometimes, assert_unreachable};
-pub use modelfuzz_core::cluster::foreign::Library;
+pub use modelfuzz_core::cluster::foreign::{ForeignCode, Library, LibraryError};
 pub use modelfuzz_core::cluster::{
     Boot, Cluster, Context, Disk, Durable, Links, Node, Timer, Verdict,
 };
-pub use modelfuzz_core::node::NodeId;
+pub use modelfuzz_core::node::{NodeId, ParseNodeError};
 pub use modelfuzz_core::operation::{
     AdapterError, Argument, Domain, FIRST_READ, Operation, Request,
 };
+pub use modelfuzz_core::schedule::text::TextError;
 pub use modelfuzz_core::schedule::{ChoiceKind, Schedule, Unsynced};
 pub use modelfuzz_core::trace::{Event, Fields, Text, Value};
 pub use modelfuzz_core::{
@@ -114,6 +132,7 @@ pub use modelfuzz_core::{
     injected_bugs, linked_library, observation,
 };
 #[cfg(feature = "go")]
+#[doc(inline)]
 pub use modelfuzz_go as go;
 pub use simulation::Simulation;
 pub use test::{Summary, Test, TestError, test};

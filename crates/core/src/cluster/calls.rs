@@ -54,6 +54,7 @@ impl<N: Node> Cluster<N> {
     /// Lets clients call operations. They must be the result of
     /// [`Profile::operations`](crate::Profile::operations).
     #[must_use]
+    #[doc(hidden)]
     pub fn with_operations(mut self, operations: Operations) -> Cluster<N> {
         self.workload = Workload::new(operations);
         self

@@ -122,6 +122,7 @@ impl<N: Node> Context<'_, N> {
 impl<N: Node> Cluster<N> {
     /// Lets schedules cause these faults.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_faults(mut self, faults: Faults) -> Cluster<N> {
         self.faults = faults;
         self

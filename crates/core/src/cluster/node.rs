@@ -50,7 +50,10 @@ impl<T: Clone> Durable for Vec<T> {
 /// A simulated disk. A crash may lose all writes since the last sync.
 ///
 /// ```
-/// use modelfuzz_core::cluster::{Disk, Durable};
+/// # mod modelfuzz {
+/// #     pub use modelfuzz_core::cluster::{Disk, Durable};
+/// # }
+/// use modelfuzz::{Disk, Durable};
 ///
 /// #[derive(Default)]
 /// struct Term(u64);
@@ -246,6 +249,7 @@ pub enum Boot {
 
 /// The promises of a network. In each network, a message can take any time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Links {
     /// Messages can be lost, duplicated and reordered, as with UDP.
     Unordered,

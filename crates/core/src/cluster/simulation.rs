@@ -88,6 +88,7 @@ impl<N: Node> Cluster<N> {
     /// # Errors
     ///
     /// Fails if `nodes` is not within [`NODES`].
+    #[doc(hidden)]
     pub fn new(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
         let mut cluster = Cluster::stopped(nodes, options)?;
         cluster.start_all(&mut Trace::new());
@@ -99,6 +100,7 @@ impl<N: Node> Cluster<N> {
     /// # Errors
     ///
     /// Fails if `nodes` is not within [`NODES`].
+    #[doc(hidden)]
     pub fn stopped(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
         check_nodes(nodes, NODES)?;
 
@@ -118,6 +120,7 @@ impl<N: Node> Cluster<N> {
 
     /// Sets the conditions that the cluster must fulfil.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_checks(self, checks: Checks<N>) -> Cluster<N> {
         Cluster { checks, ..self }
     }
@@ -379,6 +382,7 @@ impl<N: Node> Cluster<N> {
     }
 }
 
+#[doc(hidden)]
 impl<N: Node> System for Cluster<N> {
     fn nodes(&self) -> u8 {
         self.size()

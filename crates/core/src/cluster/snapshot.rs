@@ -37,6 +37,7 @@ pub struct Snapshot<N: Restorable> {
     movements: Option<Vec<Movement>>,
 }
 
+#[doc(hidden)]
 impl<N: Restorable> Cluster<N> {
     /// Returns the state of the nodes, their disks and the network.
     pub fn save(&mut self) -> Snapshot<N> {

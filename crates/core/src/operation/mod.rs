@@ -44,6 +44,7 @@ const MAX_ALTERNATIVES: usize = 256;
 
 /// The values that an argument can have.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Domain {
     /// One of these values.
     OneOf(Vec<Value>),
@@ -97,6 +98,7 @@ impl Domain {
     }
 
     /// Returns whether the range has the neighbours of results.
+    #[doc(hidden)]
     pub fn has_neighbours(&self) -> bool {
         matches!(self, Domain::Result { has_neighbours, .. } if *has_neighbours)
     }
@@ -104,6 +106,7 @@ impl Domain {
 
 /// A request that clients can send, such as `put` or `failover`.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Operation {
     /// The name in schedules and events.
     pub name: Text,
@@ -166,6 +169,7 @@ impl Operation {
 
     /// Lists the arguments that a schedule chooses, in the order of [`Call::arguments`]. These are
     /// all arguments except the fresh ones.
+    #[doc(hidden)]
     pub fn chosen_arguments(&self) -> impl Iterator<Item = &(Text, Domain)> {
         self.arguments
             .iter()
@@ -173,11 +177,13 @@ impl Operation {
     }
 
     /// Returns whether calls of the operation belong to a [`SESSION`].
+    #[doc(hidden)]
     pub fn has_session(&self) -> bool {
         self.arguments.iter().any(|(name, _)| name == SESSION)
     }
 
     /// Returns whether the operation has a fresh argument, as most writes do.
+    #[doc(hidden)]
     pub fn has_fresh_argument(&self) -> bool {
         self.arguments
             .iter()
@@ -185,6 +191,7 @@ impl Operation {
     }
 
     /// Returns whether a call is possible only after another call has succeeded.
+    #[doc(hidden)]
     pub fn needs_result(&self) -> bool {
         self.arguments
             .iter()

@@ -8,7 +8,10 @@ use crate::trace::{Event, Fields, Text, Value};
 /// A call with the values of its arguments.
 ///
 /// ```
-/// use modelfuzz_core::operation::{AdapterError, Request};
+/// # mod modelfuzz {
+/// #     pub use modelfuzz_core::operation::{AdapterError, Request};
+/// # }
+/// use modelfuzz::{AdapterError, Request};
 ///
 /// fn to_command(request: &Request) -> Result<String, AdapterError> {
 ///     let key: String = request.argument("key")?;

@@ -283,6 +283,7 @@ impl Choice {
 
 /// The kind of a [`Choice`], without its operands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
 pub enum ChoiceKind {
     /// [`Choice::Deliver`]
     Deliver,
@@ -311,6 +312,7 @@ pub enum ChoiceKind {
     /// [`Choice::Call`]
     Call,
     /// [`Choice::Fault`], with the position of the fault in the table of the target.
+    #[doc(hidden)]
     Fault(u8),
     /// [`Choice::Configure`]
     Configure,
@@ -318,6 +320,7 @@ pub enum ChoiceKind {
 
 impl ChoiceKind {
     /// The kinds that schedulers draw for all targets, in the order of their codes in the byte format.
+    #[doc(hidden)]
     pub const COMMON: [ChoiceKind; 13] = [
         ChoiceKind::Deliver,
         ChoiceKind::Reorder,

@@ -26,15 +26,17 @@ pub use rng::Rng;
 /// The choices of one execution, in order. This is the input of the fuzzer.
 ///
 /// ```
-/// use modelfuzz_core::schedule::{Choice, NodeRef, Schedule};
+/// # mod modelfuzz {
+/// #     pub use modelfuzz_core::schedule::Schedule;
+/// # }
+/// use modelfuzz::Schedule;
 ///
 /// let schedule: Schedule = "timeout n1\ndeliver n1->n2 3".parse()?;
-/// assert_eq!(schedule.0[0], Choice::Timeout { node: NodeRef(0) });
 /// assert_eq!(Schedule::from_bytes(&schedule.to_bytes(), usize::MAX), schedule);
 /// # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
 /// ```
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
-pub struct Schedule(pub Vec<Choice>);
+pub struct Schedule(#[doc(hidden)] pub Vec<Choice>);
 
 impl Schedule {
     /// Decodes a schedule with [`Arbitrary`], and keeps at most `max_choices` choices. Every byte

@@ -173,6 +173,7 @@ impl From<FaultTable> for TextFormat {
 
 /// The error for a text that is not a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct TextError {
     /// The line, starting at 1.
     pub line: usize,

@@ -168,6 +168,7 @@ impl CallCheck {
         let oracle = match explanation.consistency {
             Consistency::Linearizable => OracleKind::Linearizability.name(),
             Consistency::Sequential => SEQUENTIAL,
+            other => unreachable!("the checker does not implement {other:?}"),
         };
         self.explanation = Some(explanation);
         Failure::new(Signature { oracle, detail }, event.to_string(), reason)

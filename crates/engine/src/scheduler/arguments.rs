@@ -85,6 +85,7 @@ impl Arguments {
             Domain::Node => rng.below(nodes.into()) as u8,
             Domain::Result { operations, .. } => self.draw_result(operations, rng),
             Domain::Fresh => unreachable!("a schedule does not choose fresh values"),
+            other => unreachable!("the scheduler cannot draw from {other:?}"),
         }
     }
 

@@ -237,7 +237,7 @@ impl<N> Simulation<N> {
     /// Names the operations that must succeed in the stable phase, in the order of their calls. With
     /// an empty list, the phase makes no calls.
     ///
-    /// The default is the first operation with a [fresh](crate::Range::Fresh) argument, and then the
+    /// The default is the first operation with a [fresh](crate::Domain::Fresh) argument, and then the
     /// operation `get` or `read`.
     pub fn stable_calls(mut self, operations: &[&str]) -> Self {
         self.liveness.calls = Some(operations.iter().map(ToString::to_string).collect());

@@ -130,6 +130,7 @@ impl TestError {
     }
 }
 
+#[doc(hidden)]
 impl From<SetUpError> for TestError {
     fn from(error: SetUpError) -> TestError {
         TestError::setup(error)

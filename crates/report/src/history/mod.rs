@@ -239,6 +239,7 @@ fn add_time_lines(explanation: &Explanation, html: &mut String) {
     let rule = match explanation.consistency {
         Consistency::Linearizable => "Each call must take effect between the ends of its line.",
         Consistency::Sequential => "The calls of each client must take effect in their order.",
+        other => unreachable!("the report cannot explain {other:?}"),
     };
     push_line!(
         html,

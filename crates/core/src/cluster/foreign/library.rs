@@ -24,8 +24,10 @@ pub struct Library {
 
 /// The error for a library that cannot be used.
 #[derive(Debug)]
+#[non_exhaustive]
 pub enum LibraryError {
     /// The operating system cannot load the library.
+    #[doc(hidden)]
     Load(libloading::Error),
     /// The library does not export a function that the header requires.
     Missing(PathBuf, &'static str),
@@ -34,6 +36,7 @@ pub enum LibraryError {
     /// `mf_schema` returned `NULL`.
     NoSchema,
     /// The schema has an invalid line.
+    #[doc(hidden)]
     Schema(SchemaError),
     /// The schema has an invalid declaration of an operation or of the API spec.
     Declaration(TargetError),
@@ -91,6 +94,7 @@ impl Library {
     /// # Errors
     ///
     /// Fails if the library uses an unknown version of the header, or if its schema is invalid.
+    #[doc(hidden)]
     pub unsafe fn linked(functions: Functions) -> Result<Library, LibraryError> {
         // SAFETY: the caller guarantees it. The function has no arguments.
         check_version(unsafe { (functions.mf_abi)() })?;

@@ -35,11 +35,15 @@ use instance::{Instance, Plan};
 use node::{LibraryNode, SharedInstance};
 
 /// The code of nodes in another language than Rust: a [`Library`] or a Go program.
+///
+/// Only modelfuzz implements this trait.
 pub trait ForeignCode {
     /// The way in which the nodes run.
+    #[doc(hidden)]
     const RUNTIME: Runtime;
 
     /// The kinds of choice that have no effect on any such nodes.
+    #[doc(hidden)]
     const UNUSED: &[ChoiceKind];
 
     /// Returns the operations and the API spec that the code declares.
@@ -47,6 +51,7 @@ pub trait ForeignCode {
     /// # Errors
     ///
     /// Returns a message for the user if the code fails or its declaration is invalid.
+    #[doc(hidden)]
     fn declaration(&self) -> Result<Declaration, TargetError>;
 
     /// Starts a cluster that has the declared operations.
@@ -54,6 +59,7 @@ pub trait ForeignCode {
     /// # Errors
     ///
     /// Returns a message for the user if the nodes do not start with these options.
+    #[doc(hidden)]
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
 }
 
