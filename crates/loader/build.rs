@@ -34,7 +34,7 @@ fn main() {
         .arg(out.join("loader"));
 
     // The program is always optimised, which turns these checks off. Tests need them.
-    if env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
+    if env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
         rustc.arg("-Coverflow-checks=on");
     }
 

@@ -99,7 +99,7 @@ fn manifests() -> BTreeMap<String, DocumentMut> {
 /// The crates cannot be a workspace themselves, because cargo may count them as members of the
 /// user's workspace.
 fn make_standalone(manifest: &mut DocumentMut, workspace: &Item) -> Vec<String> {
-    for key in ["lib", "bench", "test", "lints"] {
+    for key in ["lib", "bench", "example", "test", "lints"] {
         manifest.remove(key);
     }
 
@@ -207,6 +207,8 @@ mod tests {
             far.workspace = true
             [dev-dependencies]
             missing.workspace = true
+            [[example]]
+            name = "missing"
         "#
         .parse()
         .unwrap();
@@ -216,6 +218,7 @@ mod tests {
 
         let manifest = manifest.to_string();
         assert!(!manifest.contains("workspace"), "{manifest}");
+        assert!(!manifest.contains("missing"), "{manifest}");
         for part in [
             r#"version = "1.2.3""#,
             r#"path = "../../crates/near", features = ["a", "b"], optional = true }"#,

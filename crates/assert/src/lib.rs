@@ -79,3 +79,7 @@ macro_rules! evaluate {
         }
     };
 }
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -1,0 +1,89 @@
+//! Finds a linearizability violation in a register with asynchronous replication, using the
+//! built-in `Register` spec.
+//!
+//! `cargo run -p modelfuzz --example stale_read` fails on purpose. It prints the minimised schedule
+//! and saves it in `target/stale_read`.
+
+use modelfuzz::{
+    AdapterError, ApiSpec, Boot, Context, Node, NodeId, Operation, Request, Simulation, Value,
+};
+
+const PRIMARY: NodeId = NodeId(0);
+
+#[derive(Clone, Copy, PartialEq)]
+enum ReadFrom {
+    Primary,
+    AnyReplica,
+}
+
+struct Replica {
+    id: NodeId,
+    read_from: ReadFrom,
+}
+
+impl Node for Replica {
+    type Message = u64;
+    type Durable = Option<u64>;
+    type Options = ReadFrom;
+
+    fn start(id: NodeId, _: u8, &read_from: &ReadFrom, _: Boot, _: &mut Context<'_, Self>) -> Self {
+        Replica { id, read_from }
+    }
+
+    fn accepts_call(&self, operation: &str) -> bool {
+        self.id == PRIMARY || (operation == "read" && self.read_from == ReadFrom::AnyReplica)
+    }
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        match request.name() {
+            "read" => cx.succeed(request.number(), *cx.disk.contents()),
+            "write" => {
+                let value = request.argument("value")?;
+                cx.disk.write(value);
+                cx.disk.sync();
+
+                // The primary acknowledges the write without waiting for its backups.
+                for backup in cx.peers() {
+                    cx.send(backup, value);
+                }
+                cx.succeed(request.number(), ());
+            }
+            _ => return Err(request.unhandled()),
+        }
+        Ok(())
+    }
+
+    fn receive(&mut self, _: NodeId, value: u64, cx: &mut Context<'_, Self>) {
+        cx.disk.write(value);
+    }
+
+    fn describe(value: &u64) -> Value {
+        Value::from_serde(value)
+    }
+}
+
+fn simulation(read_from: ReadFrom) -> Simulation<Replica> {
+    Simulation::with_options("stale_read", read_from)
+        .operation(Operation::write())
+        .operation(Operation::read())
+        .api(ApiSpec::shipped("Register"))
+        .max_choices(40)
+}
+
+fn main() {
+    modelfuzz::test(&simulation(ReadFrom::Primary)).run();
+    modelfuzz::test(&simulation(ReadFrom::AnyReplica))
+        .failures("target/stale_read")
+        .run();
+}
+
+#[test]
+fn reads_from_the_primary_are_linearizable() {
+    let simulation = simulation(ReadFrom::Primary);
+    modelfuzz::test(&simulation).runs(100).run();
+}
+
+#[test]
+fn reads_from_a_backup_can_be_stale() {
+    modelfuzz::test(&simulation(ReadFrom::AnyReplica)).expect_failure("linearizability");
+}
