@@ -388,7 +388,7 @@ fn a_short_test_passes() {
 fn environment_variables_replace_the_settings() {
     let output = |variable: &str, value: &str| {
         let output = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "a_short_test_passes", "--nocapture"])
+            .args(["--exact", "test_runner::a_short_test_passes", "--nocapture"])
             .env(variable, value)
             .output()
             .unwrap();

@@ -7,7 +7,7 @@ use omnipaxos_target::simulation;
 fn a_lost_ballot_replaces_a_chosen_entry() {
     check_bug(
         &simulation(),
-        include_str!("../../../../benches/hard_bugs/schedules/round_needs_entries.txt"),
+        include_str!("../../../../../benches/hard_bugs/schedules/round_needs_entries.txt"),
         &[],
         &["inject=round_needs_entries", "harm-only=on"],
         "invariant: Agreement",

@@ -28,7 +28,7 @@ fn next_index_not_above_match() {
 /// etcd issue 20418, which the crate has, too. Only clients that repeat reads are affected.
 #[test]
 fn an_old_heartbeat_response_confirms_a_read() {
-    let schedule = include_str!("../../../../benches/known_bugs/schedules/B4.txt");
+    let schedule = include_str!("../../../../../benches/known_bugs/schedules/B4.txt");
     assert_eq!(
         signature(schedule, &["retry-reads=on"]).as_deref(),
         Some("invariant: ReadsAreFresh")

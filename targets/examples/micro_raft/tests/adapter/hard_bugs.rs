@@ -7,7 +7,7 @@ use modelfuzz_testkit::check_bug;
 fn a_former_leader_answers_an_old_read() {
     check_bug(
         &simulation(),
-        include_str!("../../../../benches/hard_bugs/schedules/reads_kept.txt"),
+        include_str!("../../../../../benches/hard_bugs/schedules/reads_kept.txt"),
         &[],
         &["inject=reads_kept", "harm-only=on"],
         "conformance: ReadDone needs applied[i] >= read.floor",
@@ -18,7 +18,7 @@ fn a_former_leader_answers_an_old_read() {
 fn an_old_quorum_loses_a_committed_entry() {
     check_bug(
         &simulation(),
-        include_str!("../../../../benches/hard_bugs/schedules/quorum_cached.txt"),
+        include_str!("../../../../../benches/hard_bugs/schedules/quorum_cached.txt"),
         &["nodes=5"],
         &["inject=quorum_cached", "harm-only=on"],
         "invariant: LeaderCompleteness",
@@ -29,7 +29,7 @@ fn an_old_quorum_loses_a_committed_entry() {
 fn a_reply_of_an_earlier_term_loses_a_committed_entry() {
     check_bug(
         &simulation(),
-        include_str!("../../../../benches/hard_bugs/schedules/earlier_reply.txt"),
+        include_str!("../../../../../benches/hard_bugs/schedules/earlier_reply.txt"),
         &[],
         &["inject=earlier_reply", "harm-only=on"],
         "invariant: LeaderCompleteness",

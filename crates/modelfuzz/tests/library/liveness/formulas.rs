@@ -5,7 +5,7 @@ use modelfuzz::{
     Value,
 };
 
-use crate::{cause, failure, setup_error};
+use super::{cause, failure, setup_error};
 
 /// The values of a node: first those of the prefix, and then those of the cycle, for ever.
 #[derive(Clone, Copy)]

@@ -7,7 +7,7 @@ use two_phase_commit_target::simulation;
 fn a_cleared_log_loses_a_commit() {
     check_bug(
         &simulation(),
-        include_str!("../../../../benches/hard_bugs/schedules/end_clears_log.txt"),
+        include_str!("../../../../../benches/hard_bugs/schedules/end_clears_log.txt"),
         &["nodes=7"],
         &["inject=end_clears_log", "harm-only=on"],
         "invariant: Agreement",
@@ -18,7 +18,7 @@ fn a_cleared_log_loses_a_commit() {
 fn a_duplicate_acknowledgement_loses_a_commit() {
     check_bug(
         &simulation(),
-        include_str!("../../../../benches/hard_bugs/schedules/ack_for_oldest.txt"),
+        include_str!("../../../../../benches/hard_bugs/schedules/ack_for_oldest.txt"),
         &["nodes=7"],
         &["inject=ack_for_oldest", "harm-only=on"],
         "invariant: Agreement",

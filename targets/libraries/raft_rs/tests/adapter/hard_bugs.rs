@@ -7,7 +7,7 @@ use raft_rs_target::simulation;
 fn lost_votes_elect_two_leaders() {
     check_bug(
         &simulation(),
-        include_str!("../../../../benches/hard_bugs/schedules/lone_vote_not_persisted.txt"),
+        include_str!("../../../../../benches/hard_bugs/schedules/lone_vote_not_persisted.txt"),
         &["nodes=5", "ignore-bug=next_index_not_above_match"],
         &["inject=lone_vote_not_persisted", "harm-only=on"],
         "invariant: ElectionSafety",
@@ -18,7 +18,7 @@ fn lost_votes_elect_two_leaders() {
 fn conflicting_entries_return_after_a_restart() {
     check_bug(
         &simulation(),
-        include_str!("../../../../benches/hard_bugs/schedules/restore_keeps_tail.txt"),
+        include_str!("../../../../../benches/hard_bugs/schedules/restore_keeps_tail.txt"),
         &[
             "nodes=7",
             "snapshots=on",

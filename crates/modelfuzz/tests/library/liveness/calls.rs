@@ -6,7 +6,7 @@ use modelfuzz::{
     AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, SpecFiles, Value,
 };
 
-use crate::{cause, failure, setup_error};
+use super::{cause, failure, setup_error};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Quirk {

@@ -5,7 +5,7 @@ use modelfuzz::{
     Value,
 };
 
-use crate::cause;
+use super::cause;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Watches {

@@ -1,0 +1,16 @@
+//! Tests the library through its public API.
+//!
+//! Tests that use `assert_sometimes!` have their own binaries, because every simulation in a binary
+//! reports all of that binary's assertions.
+
+mod connections;
+mod determinism;
+mod liveness;
+mod lock;
+mod operations;
+mod options;
+mod resources;
+mod situations;
+mod store;
+mod test_runner;
+mod timers;
