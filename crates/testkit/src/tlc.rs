@@ -25,7 +25,7 @@ pub fn jar() -> Option<PathBuf> {
 /// Creates a command that runs TLC with one worker. The caller adds the spec.
 ///
 /// `work` is a temporary folder for this run. `library` is a folder with additional modules.
-/// `brief` makes short runs faster, because it disables Java's optimising compiler.
+/// `brief` tunes the JVM for small specs, whose run time is mostly start-up.
 pub fn command(jar: &Path, work: &Path, library: Option<&Path>, brief: bool) -> Command {
     let mut command = Command::new("java");
     if let Some(library) = library {
@@ -36,7 +36,14 @@ pub fn command(jar: &Path, work: &Path, library: Option<&Path>, brief: bool) -> 
     // share this folder.
     command.arg(format!("-Djava.io.tmpdir={}", work.display()));
     if brief {
-        command.arg("-XX:TieredStopAtLevel=1");
+        command.args([
+            "-XX:+IgnoreUnrecognizedVMOptions",
+            "-XX:+UnlockDiagnosticVMOptions",
+            "-XX:-BytecodeVerificationRemote",
+            "-XX:CompileThresholdScaling=10",
+            "-XX:TieredStopAtLevel=1",
+            "-Xmx256m",
+        ]);
     }
 
     command.args(["-XX:+UseSerialGC", "-cp"]).arg(jar);

@@ -1,6 +1,7 @@
 //! Tests the table of faults with the search, the stable phase and the minimiser. A model in Rust stands
 //! in for the servers.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use modelfuzz_core::cluster::{Applied, Status, System, Time};
@@ -24,7 +25,9 @@ const NODES: u8 = 3;
 const KEEP: u8 = 0;
 
 fn table() -> FaultTable {
-    modelfuzz_server::Server.description().faults
+    // The model consults the table for every choice, and a description is slow to build.
+    static TABLE: OnceLock<FaultTable> = OnceLock::new();
+    *TABLE.get_or_init(|| modelfuzz_server::Server.description().faults)
 }
 
 fn word(choice: Choice) -> &'static str {
