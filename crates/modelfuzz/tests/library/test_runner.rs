@@ -253,7 +253,10 @@ fn the_nodes_of_the_user_win_over_the_nodes_of_the_spec() {
 #[test]
 fn a_panic_of_the_system_is_minimised() {
     let text = error(&simulation(Bug::Asserts)).to_string();
-    assert!(text.contains("failure: crash: panic at test.rs:"), "{text}");
+    assert!(
+        text.contains("failure: crash: panic at test_runner.rs:"),
+        "{text}"
+    );
     assert!(text.contains("a duplicate"), "{text}");
 
     // The steps end with the message that caused the panic.
