@@ -15,7 +15,7 @@ jobs:
         # .ci/test_steps.py checks that these jobs cover all steps of .ci/run.
         include:
           - name: lint
-            command: .ci/run setup lint rustdoc scripts package
+            command: .ci/run setup lint rustdoc scripts package book
           - name: tests
             command: .ci/run setup tests
           - name: documents
