@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-PUBLIC = {"modelfuzz", "modelfuzz-assert", "modelfuzz-program"}
+PUBLIC = {"modelfuzz", "modelfuzz-assert", "modelfuzz-cli"}
 
 
 def packages(root=ROOT):
@@ -47,7 +47,7 @@ def test_one_line_sets_the_address_of_every_crate(tmp_path):
 
 
 def test_the_dist_profile_optimises_everything_in_the_binary():
-    command = ["cargo", "build", "--profile=dist", "--package=modelfuzz-program", "--locked"]
+    command = ["cargo", "build", "--profile=dist", "--package=modelfuzz-cli", "--locked"]
     command += ["--unit-graph", "-Zunstable-options"]
     environment = dict(os.environ, RUSTC_BOOTSTRAP="1")
     graph = json.loads(subprocess.check_output(command, cwd=ROOT, env=environment))

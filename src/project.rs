@@ -360,7 +360,7 @@ mod tests {
     /// Cargo compiles a package again if its features differ, and all packages that depend on it.
     #[test]
     fn the_first_run_reuses_the_build_of_the_program() {
-        let mut program = features(&["--package=modelfuzz-program"]);
+        let mut program = features(&["--package=modelfuzz-cli"]);
         let mut target = features(&[
             "--manifest-path=fuzz/Cargo.toml",
             "--no-default-features",

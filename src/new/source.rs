@@ -170,7 +170,7 @@ mod tests {
             let version = env!("CARGO_PKG_VERSION");
             let list = format!(
                 "[v1]\n'other 1.0.0 (git+https://example.com/other#1)' = ['other']\n\
-                 'modelfuzz-program {version} ({source})' = ['modelfuzz']"
+                 'modelfuzz-cli {version} ({source})' = ['modelfuzz']"
             );
             fs::write(root.path().join(".crates.toml"), list).unwrap();
             installed_from(&root.path().join(folder).join("modelfuzz"))

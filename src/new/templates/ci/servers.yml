@@ -21,7 +21,7 @@ jobs:
       - name: Install the servers
         run: echo "Replace this command by the commands that build or install your servers."
       - name: Install modelfuzz
-        run: cargo install --locked @source@ modelfuzz-program
+        run: cargo install --locked @source@ modelfuzz-cli
       - uses: actions/cache/restore@v4
         with:
           path: modelfuzz-corpus
