@@ -70,6 +70,6 @@ def test_only_empty_test_harnesses_are_disabled():
     targets = [target for package in packages() for target in package["targets"]]
     for library in (target for target in targets if target["kind"] == ["lib"]):
         for file in Path(library["src_path"]).parent.rglob("*.rs"):
-            source = file.read_text()
+            source = re.sub(r"```text.*?```", "", file.read_text(), flags=re.S)
             assert library["test"] or "test]" not in source, file
             assert library["doctest"] or "```" not in source, file
