@@ -34,7 +34,7 @@ fn main() {
         .arg(out.join("loader"));
 
     // The loader is always optimised, which disables these checks, but tests need them.
-    if env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
+    if env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
         rustc.arg("-Coverflow-checks=on");
     }
 

@@ -9,11 +9,14 @@
 //! it to `Simulation::foreign` in the `modelfuzz` crate.
 //!
 //! ```no_run
+//! # mod modelfuzz { pub use modelfuzz_go as go; }
 //! use std::path::Path;
+//!
+//! use modelfuzz::go::Program;
 //!
 //! let wasm = std::fs::read("node.wasm")?;
 //! // SAFETY: only this program writes compiled programs to the folder.
-//! let program = unsafe { modelfuzz_go::Program::load(&wasm, Path::new("target")) }?;
+//! let program = unsafe { Program::load(&wasm, Path::new("target")) }?;
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 

@@ -335,6 +335,7 @@ impl Choice {
 
 /// The kind of a [`Choice`], without its operands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
 pub enum ChoiceKind {
     /// [`Choice::Deliver`]
     Deliver,
@@ -359,6 +360,7 @@ pub enum ChoiceKind {
     /// [`Choice::Call`]
     Call,
     /// [`Choice::Fault`], with the position of the fault in the table of the target.
+    #[doc(hidden)]
     Fault(u8),
     /// [`Choice::Configure`]
     Configure,
@@ -366,6 +368,7 @@ pub enum ChoiceKind {
 
 impl ChoiceKind {
     /// The kinds that schedulers draw for all targets.
+    #[doc(hidden)]
     pub const COMMON: [ChoiceKind; 11] = [
         ChoiceKind::Deliver,
         ChoiceKind::Reorder,
