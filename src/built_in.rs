@@ -5,8 +5,9 @@
 //! selects the target, and the program then behaves exactly like the binary of this target.
 
 use std::env;
-use std::process::{Command, ExitCode};
+use std::process::Command;
 
+use modelfuzz_core::Target;
 use modelfuzz_runner::CommandError;
 
 /// The names of the built-in targets, including those that this build leaves out.
@@ -15,36 +16,32 @@ pub const NAMES: [&str; 2] = ["server", "shared_library"];
 /// The environment variable that turns this program into the binary of a built-in target.
 const VARIABLE: &str = "MODELFUZZ_BUILT_IN_TARGET";
 
-/// The `main` function of a target.
-type Main = fn() -> ExitCode;
-
 #[cfg(all(feature = "built-in-targets", target_os = "linux"))]
 modelfuzz_libfuzzer::define_callbacks!();
 
-/// Returns the `main` function of a target, if this build contains the target.
-fn main_of(name: &str) -> Option<Main> {
+/// Returns a built-in target, if this build contains it.
+pub fn target(name: &str) -> Option<&'static dyn Target> {
     match name {
         #[cfg(feature = "built-in-targets")]
         #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
-        "server" => Some(|| modelfuzz_libfuzzer::run(&modelfuzz_server::Server)),
+        "server" => Some(&modelfuzz_server::Server),
 
         #[cfg(feature = "built-in-targets")]
         #[cfg(target_os = "linux")]
-        "shared_library" => {
-            Some(|| modelfuzz_libfuzzer::run(&modelfuzz_shared_library::SharedLibrary))
-        }
+        "shared_library" => Some(&modelfuzz_shared_library::SharedLibrary),
 
         _ => None,
     }
 }
 
-/// Returns the `main` function of the target that a parent process has selected.
+/// Runs the target that a parent process has selected, if there is one.
+#[cfg(all(feature = "built-in-targets", target_os = "linux"))]
 #[expect(
     clippy::disallowed_methods,
     reason = "the choice must reach the child processes of libFuzzer"
 )]
-pub fn selected() -> Option<Main> {
-    main_of(&env::var(VARIABLE).ok()?)
+pub fn run_selected() -> Option<std::process::ExitCode> {
+    target(&env::var(VARIABLE).ok()?).map(modelfuzz_libfuzzer::run)
 }
 
 /// Returns a command that starts this program as the binary of a built-in target.
@@ -53,7 +50,7 @@ pub fn selected() -> Option<Main> {
 ///
 /// Returns an error if this build leaves out the target.
 pub fn command(name: &str) -> Result<Command, CommandError> {
-    if main_of(name).is_none() {
+    if target(name).is_none() {
         return Err(left_out(name));
     }
 

@@ -38,16 +38,25 @@ impl FuzzProject {
         self.root.join(MANIFEST)
     }
 
-    /// Returns whether the package has a binary with this name. This needs no cargo.
+    /// Returns whether the package has its own version of a built-in target. This needs no cargo.
     ///
     /// # Errors
     ///
     /// Returns an error if the manifest cannot be read.
-    pub fn has_binary(&self, name: &str) -> Result<bool, CommandError> {
+    pub fn replaces_built_in(&self, name: &str) -> Result<bool, CommandError> {
         let path = self.manifest();
         let unreadable = |error: &dyn Display| CommandError::unreadable(&path, error);
         let text = fs::read_to_string(&path).map_err(|error| unreadable(&error))?;
         let manifest: DocumentMut = text.parse().map_err(|error| unreadable(&error))?;
+
+        // modelfuzz's own checkout has these binaries only for cargo-fuzz, tests and benchmarks.
+        let keys = ["package", "metadata", "modelfuzz", "prefer-built-in"];
+        let setting = keys
+            .iter()
+            .try_fold(manifest.as_item(), |item, key| item.get(key));
+        if setting.and_then(Item::as_bool) == Some(true) {
+            return Ok(false);
+        }
 
         let has_name = |table: &Item| table.get("name").and_then(Item::as_str) == Some(name);
         let is_listed = (0..)
@@ -60,6 +69,16 @@ impl FuzzProject {
             || has_source(&format!("bin/{name}.rs"))
             || has_source(&format!("bin/{name}/main.rs"))
             || has_source("main.rs") && manifest.get("package").is_some_and(has_name))
+    }
+
+    /// Returns the binary that an earlier [`FuzzProject::build`] left behind, if any.
+    pub fn last_build(&self, name: &str) -> Option<PathBuf> {
+        let manifest = self.manifest();
+        find_binary(&read_package(&manifest).ok()?, name).ok()?;
+
+        let metadata = read_metadata(&manifest).ok()?;
+        let directory = Path::new(metadata["target_directory"].as_str()?);
+        Some(directory.join("release").join(name)).filter(|path| path.is_file())
     }
 
     /// Builds the binary of a target, optimised and without instrumentation, and returns its path.
@@ -162,6 +181,10 @@ fn no_cargo(error: &io::Error) -> CommandError {
 ///
 /// The crate `cargo_metadata` would add several seconds to each build of this program.
 pub fn read_packages(manifest: &Path) -> Result<Vec<Value>, CommandError> {
+    Ok(list(&read_metadata(manifest)?["packages"]).to_vec())
+}
+
+fn read_metadata(manifest: &Path) -> Result<Value, CommandError> {
     let output = Command::new("cargo")
         .args(["metadata", "--format-version=1", "--no-deps"])
         .arg("--manifest-path")
@@ -176,10 +199,9 @@ pub fn read_packages(manifest: &Path) -> Result<Vec<Value>, CommandError> {
         )));
     }
 
-    let metadata: Value = serde_json::from_slice(&output.stdout).map_err(|error| {
+    serde_json::from_slice(&output.stdout).map_err(|error| {
         CommandError::usage(format!("`cargo metadata` printed invalid JSON: {error}"))
-    })?;
-    Ok(list(&metadata["packages"]).to_vec())
+    })
 }
 
 /// Asks cargo for the package that a manifest defines.
@@ -279,6 +301,11 @@ mod tests {
             ),
             ("bin = [{ name = 'server' }]", "a.rs", true),
             ("", "bin/server.rs", true),
+            (
+                "package.metadata.modelfuzz.prefer-built-in = true",
+                "bin/server.rs",
+                false,
+            ),
             ("", "bin/server/main.rs", true),
             ("package.name = 'server'", "main.rs", true),
             ("package.name = 'server'", "lib.rs", false),
@@ -293,7 +320,7 @@ mod tests {
             fs::write(&source, "").unwrap();
             fs::write(project.manifest(), manifest).unwrap();
 
-            let found = project.has_binary("server").unwrap();
+            let found = project.replaces_built_in("server").unwrap();
             assert_eq!(found, expected, "{manifest} {source:?}");
         }
     }

@@ -121,7 +121,7 @@ fn check_modules(spec: &Path, libraries: &[PathBuf]) -> Result<(), CommandError>
         sources,
         diagnostics,
     };
-    Err(CommandError::Usage(error.render()))
+    Err(error.into())
 }
 
 /// Creates the inputs of a spec from the values of `--env` and `--allow-read`.
@@ -151,7 +151,7 @@ pub fn inputs(env: &[String], allow_read: &[PathBuf]) -> Result<Inputs, CommandE
     Ok(inputs)
 }
 
-/// Fails if a value of `--library` is not a folder.
+/// Fails if a value of `--module-path` is not a folder.
 pub fn check_libraries(libraries: &[PathBuf]) -> Result<(), CommandError> {
     for library in libraries {
         if !library.is_dir() {

@@ -58,6 +58,10 @@ impl Home {
         fs::write(path, text).unwrap();
     }
 
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.current.join(name)).unwrap()
+    }
+
     /// Writes a cargo-fuzz package with one binary.
     fn write_project(&self, name: &str, source: &str) {
         let manifest = format!(
@@ -109,6 +113,75 @@ fn assert_contains(text: &str, part: &str) {
     assert!(text.contains(part), "`{part}` is not in:\n{text}");
 }
 
+/// Returns the rest of the only line that starts with a label.
+#[track_caller]
+fn labelled<'a>(text: &'a str, label: &str) -> &'a str {
+    let lines = Vec::from_iter(
+        text.lines()
+            .filter_map(|line| line.trim().strip_prefix(label)),
+    );
+    assert_eq!(lines.len(), 1, "{text}");
+    lines[0]
+}
+
+#[test]
+fn interrupting_the_minimiser_keeps_the_failure_and_its_exit_code() {
+    let home = Home::with_register();
+    let mut run = home.command(&format!(
+        "run shared_library {REGISTER} --seed=1 --runs=100000"
+    ));
+    let mut child = run.stderr(Stdio::piped()).spawn().unwrap();
+
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains("Ctrl-C to skip")));
+    let kill = format!("kill -INT {}", child.id());
+    output(Command::new("sh").args(["-c", &kill]), 0);
+
+    let last = lines.last().unwrap().unwrap();
+    assert_eq!(child.wait().unwrap().code(), Some(77));
+    home.run(labelled(&last, "replay: modelfuzz "), 1);
+}
+
+#[test]
+fn help_lists_all_options_and_compiles_nothing() {
+    let home = Home::new();
+    let help = home.run("help run", 0);
+    assert_eq!(help, home.run("run --help", 0));
+    for option in ["--runs", "--oracles", "--library"] {
+        assert_contains(&help, option);
+    }
+
+    let help = home.run("replay shared_library -h", 0);
+    assert_contains(&help, "modelfuzz replay shared_library [OPTIONS] <FILE>");
+    assert_contains(&home.run("replay --nodes=3", 2), "expected a target name");
+
+    home.write_project("helpful", "fn main() { print!(\"my own help\") }");
+    let run = |line| output(home.command(line).env_remove("CARGO_TARGET_DIR"), 0);
+    assert_contains(&run("run helpful --help"), "has not been built");
+    assert!(!home.current.join("fuzz/target").exists());
+
+    run("run helpful");
+    home.write("fuzz/main.rs", "this does not compile");
+    assert_contains(&run("run helpful --help"), "my own help");
+}
+
+#[test]
+fn colour_follows_the_environment() {
+    let home = Home::new();
+    home.write("M.tla", "---- MODULE M ----\nA == )\n====");
+
+    for (line, code, coloured) in [
+        ("check M.tla", 2, "^\x1b[0m"),
+        ("run shared_library", 2, "error:\x1b[0m"),
+        ("run shared_library --help", 0, "Usage:\x1b[0m"),
+    ] {
+        let mut command = home.command(line);
+        assert!(!output(command.env_clear(), code).contains('\x1b'));
+        assert_contains(&output(command.env("CLICOLOR_FORCE", "1"), code), coloured);
+        assert!(!output(command.env("NO_COLOR", "1"), code).contains('\x1b'));
+    }
+}
+
 #[test]
 fn a_shared_library_is_fuzzed_without_a_project() {
     let home = Home::with_register();
@@ -117,10 +190,27 @@ fn a_shared_library_is_fuzzed_without_a_project() {
         home.run(&line, code)
     };
 
-    let found = run("run", "-seed=1 -runs=100000", 77);
+    let found = run("run", "--seed=1 --runs=100000", 77);
     assert_contains(&found, "failure: conformance");
+    assert!(!found.contains("counters"), "{found}");
 
+    // The run ends with a report and one command, which replays a shorter schedule.
     let failure = home.failure();
+    let short = format!("{failure}.short.txt");
+    assert_contains(&home.read(labelled(&found, "report: ")), "<svg");
+    assert_contains(&home.read(&short), "# modelfuzz schedule");
+
+    let replay = labelled(&found, "replay: modelfuzz ");
+    assert_contains(replay, &short);
+    assert_contains(&home.run(replay, 1), labelled(&found, "failure: "));
+
+    let length = |path: &str| run("replay", &format!("{path} --format=schedule"), 0).len();
+    assert!(length(&short) < length(&failure));
+
+    // libFuzzer neither reads nor writes text.
+    assert_contains(&run("run", &short, 2), "use `modelfuzz replay`");
+    run("run", "--runs=1 -exact_artifact_path=bug.txt", 2);
+
     run("minimize", &failure, 0);
     let replayed = run("replay", &format!("{failure}.min"), 1);
     assert_contains(&replayed, "failure: conformance");
@@ -137,6 +227,7 @@ fn child_processes_of_a_built_in_target_run_the_same_target() {
     for flags in ["--jobs=2", "-fork=1"] {
         let found = run("run", &format!("{flags} -seed=1 -runs=100000"), 77);
         assert_contains(&found, "failure: conformance");
+        assert_eq!(found.contains("report: "), flags == "--jobs=2", "{found}");
     }
 
     // A child process minimises the failure.
@@ -149,6 +240,7 @@ fn child_processes_of_a_built_in_target_run_the_same_target() {
         77,
     );
     assert_contains(&found, ".min ");
+    assert_contains(&found, ".min.html");
 
     let groups = run("minimize", "corpus", 1);
     assert_contains(&groups, "conformance");
@@ -196,7 +288,7 @@ fn the_examples_of_servers_are_complete() {
     ] {
         let home = Home::with_example(name);
         if let Some(model) = model {
-            home.run(&format!("check {model} --limit=10"), 5);
+            home.run(&format!("check {model} --max-states=10"), 5);
         }
 
         // modelfuzz reads all other files before it fails to start the program. Variants take their
@@ -307,7 +399,7 @@ fn a_command_becomes_a_cluster_file() {
     let home = Home::new();
     assert_contains(&home.run("new mine -- false", 2), "exited with code 1");
 
-    assert_contains(&home.run("new mine --server -- sleep 1d", 0), "no TCP port");
+    assert_contains(&home.run("new mine -- sleep 1d", 0), "no TCP port");
     home.run("run server --cluster=mine.toml -runs=2", 0);
 
     assert_contains(
@@ -325,7 +417,7 @@ fn an_interrupted_run_waits_for_slow_servers_and_prints_its_totals() {
     let mut run = home.command("run server --cluster=c.toml -max_total_time=60");
     let mut child = run.stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
-    assert!(lines.any(|line| line.unwrap().contains("a feature is")));
+    assert!(lines.any(|line| line.unwrap().contains(" executions (")));
 
     // The servers stand still for two seconds after the signal. Some of them may have ended.
     let script = "servers=$(grep -ls \"^PPid:.$0$\" /proc/[0-9]*/status | cut -d/ -f3)

@@ -26,10 +26,10 @@ fn the_option_library_can_be_repeated() {
         &["validate", "Top.tla", log],
         &["map", "Top.tla", log],
     ] {
-        let both = run(&[command, &["--library=a", "--library=b"]].concat());
+        let both = run(&[command, &["--module-path=a", "--module-path=b"]].concat());
         assert_eq!(both.status.code(), Some(0), "{both:?}");
 
-        let one = run(&[command, &["--library=a"]].concat());
+        let one = run(&[command, &["--module-path=a"]].concat());
         let message = String::from_utf8_lossy(&one.stderr);
         assert!(message.contains("there is no module `B`"), "{one:?}");
     }

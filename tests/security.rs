@@ -110,7 +110,10 @@ fn a_spec_reads_only_files_that_the_command_line_allows() {
 
     for reader in READERS {
         for path in [".secret", absolute.to_str().unwrap(), "/proc/self/environ"] {
-            let run = home.print(&reader.replace("PATH", path), "--library=. --env=A=.secret");
+            let run = home.print(
+                &reader.replace("PATH", path),
+                "--module-path=. --env=A=.secret",
+            );
             run.assert(2, "--allow-read=PATH");
         }
 
@@ -303,7 +306,7 @@ fn damaged_specs_do_not_crash_the_program() {
     for (name, bytes) in files {
         fs::write(home.path(name), bytes).unwrap();
     }
-    home.run("check Mutex.tla --ignore=deadlock")
+    home.run("check Mutex.tla --skip-check=deadlock")
         .assert(0, "no error found");
 
     for (name, bytes) in files {
@@ -315,7 +318,7 @@ fn damaged_specs_do_not_crash_the_program() {
 
             for damaged in [truncated, shortened, invalid_utf8] {
                 fs::write(home.path(name), damaged).unwrap();
-                let run = home.run("check Mutex.tla --limit=100");
+                let run = home.run("check Mutex.tla --max-states=100");
                 assert!(
                     matches!(run.code, Some(0..=2 | 5)),
                     "{name}, {offset}: {run:?}"
@@ -348,5 +351,6 @@ fn a_proposed_option_is_not_cut_between_its_quotes() {
     home.write("log", &format!(r#"{{"event": "{}"}}"#, "'".repeat(200)));
     home.write_spec("Init == x = 0\nNext == x' = x");
 
-    home.run("validate M.tla log").assert(2, "--ignore='EVENT'");
+    home.run("validate M.tla log")
+        .assert(2, "--skip-event='EVENT'");
 }

@@ -14,7 +14,7 @@ fn specs_have_the_counts_of_tlc() {
         ("UnchangedParts", "ok", 4),
     ] {
         let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
-            .args(["check", "--ignore=deadlock", "--format=json"])
+            .args(["check", "--skip-check=deadlock", "--format=json"])
             .arg(format!("tests/tla/specs/{name}.tla"))
             .output()
             .unwrap();

@@ -127,14 +127,14 @@ def command(model: Model, models: Path, jar: Path | None, work: Path) -> list[st
             check=False,
         )
 
-    line = [f"{folder / model.spec}.tla", f"--library={models}", "--jobs=1"]
+    line = [f"{folder / model.spec}.tla", f"--module-path={models}", "--jobs=1"]
     line.append(f"--allow-read={models}")
     if "-config" in model.arguments:
         config = folder / model.arguments[model.arguments.index("-config") + 1]
         line.append(f"--config={config if config.suffix else config.with_suffix('.cfg')}")
     if "-continue" in model.arguments:
         line.append("--keep-going")
-    return line if model.deadlock else [*line, "--ignore=deadlock"]
+    return line if model.deadlock else [*line, "--skip-check=deadlock"]
 
 
 def difference(model: Model, line: list[str], args: argparse.Namespace) -> str | None:

@@ -65,7 +65,7 @@ def observe(program: str, cluster: Path, runs: int, **settings) -> list[str]:
     """Runs the schedules, and returns the text of each execution."""
     command = [program, "check-target", "--print-observations", f"--cluster={cluster.name}"]
     output = project.run(
-        [*command, f"--runs={runs}", "--choices=60"], cwd=cluster.parent, **settings
+        [*command, f"--runs={runs}", "--max-choices=60"], cwd=cluster.parent, **settings
     )
 
     executions = output.split(HEADER)[1:]

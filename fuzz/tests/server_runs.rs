@@ -228,7 +228,7 @@ fn with_spec(definition: &str, keys: &str) -> Cluster {
 #[test]
 fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
     // A reply needs a heartbeat, and no time passes in these schedules.
-    let run = "-runs=30 -seed=1 --choices=1 --oracles=conformance";
+    let run = "-runs=30 -seed=1 --max-choices=1 --oracles=conformance";
     let parts = ["no reply (", "unknown: no call succeeded in 30 executions"];
     Cluster::new("").run(run, UNKNOWN, &parts);
 }

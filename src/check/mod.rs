@@ -14,13 +14,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_report::print_message;
-use modelfuzz_runner::{CommandError, Console, Exit, creatable, positive};
+use modelfuzz_runner::{
+    Activity, CommandError, Console, Exit, Stream, creatable, positive, print_message,
+};
 use modelfuzz_tla::checker::{
     CheckLimits, CheckResult, Limit, Progress, Simulation, Verdict, Workers, check_with,
     liveness_error, simulate, visit_steps,
 };
-use modelfuzz_tla::{Spec, itf};
+use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::{LoadError, Spec, itf};
 
 use crate::Ended;
 use crate::spec_source::{SpecSource, inputs};
@@ -34,44 +36,46 @@ const SIMULATED_DEPTH: usize = 100;
 /// Arguments of `check`.
 #[derive(Args, Clone, Debug)]
 pub struct CheckArgs {
-    /// File of the root module, in TLA+ or Quint
+    /// Root module of the spec, in TLA+ or Quint
     #[arg(value_name = "SPEC.tla")]
     spec: PathBuf,
-    /// Configuration [default: SPEC.cfg]
+    /// TLC configuration [default: SPEC.cfg]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Folder with further modules; can be repeated
-    #[arg(long, value_name = "FOLDER")]
-    library: Vec<PathBuf>,
-    /// Set an environment variable that the spec reads
+    /// Additional directory to search for TLA+ modules (repeatable)
+    #[arg(long, value_name = "DIR")]
+    module_path: Vec<PathBuf>,
+    /// Set an environment variable for the spec to read (repeatable)
     #[arg(long, value_name = "NAME=VALUE")]
     env: Vec<String>,
-    /// Allow the spec to read this file, or the files in this folder
+    /// Allow the spec to read this file or directory (repeatable)
     #[arg(long, value_name = "PATH")]
     allow_read: Vec<PathBuf>,
-    /// Number of threads [default: one for each core]
+    /// Number of parallel workers [default: one per core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
-    /// Leave out a kind of check
+    /// Skip these checks (comma-separated, repeatable)
     #[arg(long, value_enum, value_name = "CHECK", value_delimiter = ',')]
-    ignore: Vec<Ignored>,
-    /// Continue after a violation, and report one counterexample for each violated condition
+    skip_check: Vec<Skipped>,
+    /// Continue after a violation, and report one counterexample per violated property
     #[arg(long)]
     keep_going: bool,
-    /// Check this number of random behaviours instead of all states
+    /// Simulate this many random behaviours instead of exploring every state
     #[arg(long, value_name = "N", value_parser = positive)]
-    #[arg(conflicts_with_all = ["keep_going", "limit"])]
+    #[arg(conflicts_with_all = ["keep_going", "max_states"])]
     runs: Option<u64>,
-    /// Seed of the random behaviours
+    /// Random seed
     #[arg(long, value_name = "N", default_value_t = 0, requires = "runs")]
     seed: u64,
-    /// Stop after this number of distinct states
+    /// Stop after this many distinct states
     #[arg(long, value_name = "N", value_parser = positive)]
-    limit: Option<u64>,
-    /// Maximum number of states on a path [default: 100 with --runs]
+    max_states: Option<u64>,
+    #[arg(help = format!(
+        "Maximum number of states in a behaviour [default with --runs: {SIMULATED_DEPTH}]"
+    ))]
     #[arg(long, value_name = "N", value_parser = positive)]
     depth: Option<u64>,
-    /// Stop after this number of seconds
+    /// Stop searching after this many seconds
     #[arg(long, value_name = "N", value_parser = positive)]
     seconds: Option<u64>,
     /// Stop when the process uses this much memory, in MiB
@@ -80,13 +84,13 @@ pub struct CheckArgs {
     /// Output format
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
-    /// Write the output to this new file, and print only the result as text
+    /// Write the output to this new file; the text result is still printed
     #[arg(long, value_name = "FILE", required_if_eq_any = [("format", "itf"), ("format", "dot")])]
     out: Option<PathBuf>,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
-enum Ignored {
+enum Skipped {
     /// Do not report states without a successor
     Deadlock,
     /// Check only the safety parts of properties
@@ -99,9 +103,9 @@ enum Format {
     Text,
     /// One JSON object
     Json,
-    /// The counterexample in the Informal Trace Format; needs --out
+    /// The counterexample in the Informal Trace Format; requires --out
     Itf,
-    /// The graph of all states for Graphviz; needs --out
+    /// The state graph for Graphviz; requires --out
     Dot,
 }
 
@@ -119,7 +123,7 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
     }
     if args.memory.is_some() && monitor::resident().is_none() {
         return Err(CommandError::usage(
-            "'--memory' needs the folder /proc of Linux; remove the option, or use '--limit'",
+            "'--memory' requires Linux's /proc; remove the option, or use '--max-states'",
         ));
     }
 
@@ -128,13 +132,15 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
     let _watchdog = Watchdog::start(time, memory);
     let monitor = Arc::new(Monitor::new(time, memory));
 
-    let source = SpecSource::new(&args.spec, args.config.as_deref(), &args.library)?;
+    let loading = Activity::start("loading the spec");
+    let source = SpecSource::new(&args.spec, args.config.as_deref(), &args.module_path)?;
     let inputs = inputs(&args.env, &args.allow_read)?;
     let load = || source.load_with_inputs(inputs.clone());
-    let spec = load().map_err(|error| CommandError::Usage(error.render()))?;
+    let spec = load()?;
+    drop(loading);
 
     spec.check_behaviour()
-        .map_err(|error| CommandError::Usage(error.render(spec.sources())))?;
+        .map_err(|error| spec_error(&spec, error))?;
     source.warn(console)?;
     warn(&spec, console)?;
     check_liveness(args, &spec, console)?;
@@ -208,6 +214,13 @@ fn search(
     simulate(spec, simulation, limits, workers, &watch)
 }
 
+fn spec_error(spec: &Spec, diagnostic: Diagnostic) -> CommandError {
+    CommandError::from(LoadError {
+        sources: spec.sources().clone(),
+        diagnostics: vec![diagnostic],
+    })
+}
+
 fn count_or(option: Option<u64>, default: usize) -> usize {
     match option {
         Some(count) => usize::try_from(count).unwrap_or(usize::MAX),
@@ -220,10 +233,10 @@ fn limits(args: &CheckArgs, spec: &Spec) -> CheckLimits {
     let configured = spec.config().check_deadlock.map(|(check, _)| check);
 
     CheckLimits {
-        states: count_or(args.limit, defaults.states),
+        states: count_or(args.max_states, defaults.states),
         depth: count_or(args.depth, defaults.depth),
-        deadlock: !args.ignore.contains(&Ignored::Deadlock) && configured.unwrap_or(true),
-        liveness: !args.ignore.contains(&Ignored::Liveness),
+        deadlock: !args.skip_check.contains(&Skipped::Deadlock) && configured.unwrap_or(true),
+        liveness: !args.skip_check.contains(&Skipped::Liveness),
         all_violations: args.keep_going,
         ..defaults
     }
@@ -232,10 +245,8 @@ fn limits(args: &CheckArgs, spec: &Spec) -> CheckLimits {
 /// Prints the warnings about the configuration.
 fn warn(spec: &Spec, console: &mut Console<'_>) -> io::Result<()> {
     for warning in spec.warnings() {
-        let warning = warning
-            .render(spec.sources())
-            .replacen("error: ", "warning: ", 1);
-        writeln!(console.err, "{}", warning.trim_end())?;
+        let warning = warning.describe_styled(spec.sources(), Stream::Stderr.has_colour());
+        writeln!(console.err, "warning: {}", warning.trim_end())?;
     }
     Ok(())
 }
@@ -250,7 +261,7 @@ fn check_liveness(
         return Ok(());
     }
 
-    if args.ignore.contains(&Ignored::Liveness) || args.runs.is_some() {
+    if args.skip_check.contains(&Skipped::Liveness) || args.runs.is_some() {
         for part in &spec.properties().liveness {
             writeln!(
                 console.err,
@@ -263,9 +274,9 @@ fn check_liveness(
 
     if let Some(error) = liveness_error(spec) {
         let error = error.note(
-            "help: `--ignore=liveness` checks invariants and the parts []P and [][A]_v of properties",
+            "help: `--skip-check=liveness` checks invariants and the parts []P and [][A]_v of properties",
         );
-        return Err(CommandError::Usage(error.render(spec.sources())));
+        return Err(spec_error(spec, error));
     }
 
     let mut constraints = spec.constraints().iter().chain(spec.action_constraints());
@@ -326,6 +337,7 @@ fn write_dot(
     limits: CheckLimits,
     workers: &Workers<'_>,
 ) -> Result<(), CommandError> {
+    let _activity = Activity::start("writing the state graph");
     let write_error = |error| unwritable(file, &error);
     let mut out = io::BufWriter::new(File::create_new(file).map_err(write_error)?);
 
@@ -340,7 +352,7 @@ fn write_dot(
 
     dot::end(&mut out).map_err(write_error)?;
     out.flush().map_err(write_error)?;
-    visited.map_err(|error| CommandError::Usage(error.to_diagnostic().render(spec.sources())))
+    visited.map_err(|error| spec_error(spec, error.to_diagnostic()))
 }
 
 /// Writes the counterexample, if there is one.

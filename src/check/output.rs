@@ -313,9 +313,9 @@ impl Report<'_> {
         let (span, _) = spec.expression_place(id);
 
         Diagnostic::new(span, format!("assumption {} is false", index + 1))
-            .render(spec.sources())
+            .describe(spec.sources())
             .trim_end()
-            .replacen("error: ", "", 1)
+            .to_owned()
     }
 
     fn limit(&self, limit: Limit) -> String {

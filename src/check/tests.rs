@@ -78,7 +78,7 @@ fn counting(folder: &TempDir, config: &str) -> String {
 fn a_correct_spec_has_counts_coverage_and_a_probability() {
     let temp = tempdir().unwrap();
     let (out, err, code) = run_line(&format!(
-        "{} --ignore=deadlock --jobs=2",
+        "{} --skip-check=deadlock --jobs=2",
         counting(&temp, "")
     ));
 
@@ -108,7 +108,7 @@ fn the_configuration_and_an_option_disable_the_deadlock_check() {
     let configured = counting(&temp, "CHECK_DEADLOCK FALSE");
     assert_eq!(run_line(&configured).2, ExitCode::SUCCESS);
 
-    let option = format!("{} --ignore=deadlock", counting(&temp, ""));
+    let option = format!("{} --skip-check=deadlock", counting(&temp, ""));
     assert_eq!(run_line(&option).2, ExitCode::SUCCESS);
 }
 
@@ -198,7 +198,7 @@ fn a_counterexample_to_liveness_ends_in_a_loop() {
     );
     assert_eq!(code, Exit::Failure.into());
 
-    let (out, err, code) = run_line(&format!("{spec} --ignore=liveness"));
+    let (out, err, code) = run_line(&format!("{spec} --skip-check=liveness"));
     assert_eq!(err, "skipped: the liveness formula in the property Live\n");
     assert!(
         out.starts_with("no error found") && code == ExitCode::SUCCESS,
@@ -476,7 +476,7 @@ fn errors_name_the_place_or_the_argument() {
         "{err}"
     );
 
-    let (_, err, _) = run_line(&format!("{} --ignore=deadlok", counting(&temp, "")));
+    let (_, err, _) = run_line(&format!("{} --skip-check=deadlok", counting(&temp, "")));
     assert!(err.contains("a similar value exists: 'deadlock'"), "{err}");
 }
 
@@ -578,13 +578,13 @@ fn modules_are_found_in_the_library() {
     );
 
     let (out, err, _) = run_line(&format!(
-        "{} --library={}",
+        "{} --module-path={}",
         root.display(),
         library.display()
     ));
     assert!(out.contains(" distinct states"), "{out}{err}");
 
-    let (_, err, code) = run_line(&format!("{} --library=nowhere", root.display()));
+    let (_, err, code) = run_line(&format!("{} --module-path=nowhere", root.display()));
     assert!(
         err.contains("no such folder: nowhere") && code == Exit::Usage.into(),
         "{err}"

@@ -6,8 +6,7 @@
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 
-use modelfuzz_report::print_message;
-use modelfuzz_runner::Exit;
+use modelfuzz_runner::{Exit, print_message};
 
 use super::monitor::resident;
 

@@ -9,18 +9,14 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use modelfuzz_map::{Case, MapError, Proposal, Settings, SpecFiles, is_name, propose};
 use modelfuzz_report::{create, printable, shell_command};
-use modelfuzz_runner::{CommandError, Console, Exit, creatable, folder};
+use modelfuzz_runner::{Activity, CommandError, Console, Exit, creatable, folder};
 use modelfuzz_tla::shorten;
 use modelfuzz_validate::{Log, LogReport, Order, Verdict};
 
 use crate::Ended;
 use crate::check::unwritable;
 use crate::spec_source::default_config;
-use crate::validate::invalid_spec;
 use crate::validate::logs::{LogArgs, check_paths, open};
-
-/// The unit of `--limit`, in steps of the evaluator.
-const WORK_UNIT: u64 = 100_000_000;
 
 /// The maximum number of ties that the report shows for one event. The module has all of them.
 const MAX_TIES: usize = 3;
@@ -28,10 +24,10 @@ const MAX_TIES: usize = 3;
 /// Arguments of `map`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "\
-Exit codes: 0 each event has an action and the validator accepts all logs, 1 some lines are not \
-explained, 2 wrong arguments or input.")]
+Exit codes: 0 every event is mapped and all logs validate, 1 some lines remain
+unexplained, 2 invalid arguments or input.")]
 pub struct MapArgs {
-    /// File of the root module of the spec, in TLA+ or Quint
+    /// Root module of the spec, in TLA+ or Quint
     #[arg(value_name = "SPEC.tla")]
     spec: PathBuf,
     #[command(flatten)]
@@ -39,14 +35,14 @@ pub struct MapArgs {
     /// Write the module to this new file instead of standard output
     #[arg(long, value_name = "FILE.tla")]
     out: Option<PathBuf>,
-    /// Limit of the search, in units of 100 million steps of the evaluator
+    /// Stop searching after roughly this many expression evaluations
     #[arg(
         long,
         value_name = "N",
-        default_value_t = Settings::default().max_work / WORK_UNIT,
-        value_parser = clap::value_parser!(u64).range(1..=1_000_000)
+        default_value_t = Settings::default().max_work,
+        value_parser = clap::value_parser!(u64).range(1..=u64::MAX / 2)
     )]
-    limit: u64,
+    max_evaluations: u64,
 }
 
 /// The name and the text of a log. The command reads each log twice, but standard input can be read
@@ -68,13 +64,14 @@ pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
     let format = input.format()?;
     let runs = read_runs(input)?;
 
+    let _activity = Activity::start("searching for a mapping");
     let settings = Settings {
         unlogged: input.unlogged.into(),
-        max_work: args.limit * WORK_UNIT,
+        max_work: args.max_evaluations,
     };
     let logs = runs.iter().map(|run| logs_of(run)).collect();
     let proposal = propose(&files, &format, logs, settings).map_err(|error| match error {
-        MapError::Spec(error) => invalid_spec(error),
+        MapError::Spec(error) => CommandError::from(error),
         other => CommandError::usage(other.to_string()),
     })?;
 
@@ -197,11 +194,11 @@ fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
     }
 
     if !proposal.has_all_actions() {
-        text += "help: if an event is no step of the spec, skip it with --ignore=EVENT\n";
+        text += "help: if an event is no step of the spec, skip it with --skip-event=EVENT\n";
     }
     let is_rejected = reports.iter().any(|one| one.verdict != Verdict::Accepted);
     if proposal.reached_limit && (is_rejected || !proposal.has_all_actions()) {
-        text += "note: the search reached its limit; a higher --limit may find a better mapping\n";
+        text += "note: the search reached its limit; a higher --max-evaluations may find a better mapping\n";
     }
     text
 }
@@ -256,16 +253,21 @@ fn validate_command(args: &MapArgs, out: &Path) -> String {
     // `validate` finds modules beside the new module, beside the configuration, and in a library.
     let spec_folder = folder(&args.spec);
     if !folders.contains(&spec_folder) {
-        options.push(format!("--library={}", spec_folder.display()));
+        options.push(format!("--module-path={}", spec_folder.display()));
     }
-    for library in &input.library {
-        options.push(format!("--library={}", library.display()));
+    for library in &input.module_path {
+        options.push(format!("--module-path={}", library.display()));
     }
 
     if let Some(path) = &input.log_format {
         options.push(format!("--log-format={}", path.display()));
     }
-    options.extend(input.ignore.iter().map(|event| format!("--ignore={event}")));
+    options.extend(
+        input
+            .skip_event
+            .iter()
+            .map(|event| format!("--skip-event={event}")),
+    );
     if input.order.is_some() {
         options.push("--order=time".to_owned());
     }

@@ -62,7 +62,7 @@ fn an_event_without_an_action_is_a_failure_unless_it_is_ignored() {
     assert_eq!(code, Exit::Failure.into(), "{text}");
     assert!(text.contains("ping (20 lines): not explained\n"), "{text}");
 
-    let (_, text, code) = map(&log, "--ignore=ping");
+    let (_, text, code) = map(&log, "--skip-event=ping");
     assert_eq!(code, ExitCode::SUCCESS, "{text}");
 }
 
@@ -79,7 +79,7 @@ fn a_line_that_no_action_explains_is_named() {
 fn wrong_input_is_an_error() {
     let cases = [
         ("", "", "the log is empty"),
-        (GOT, "--ignore=*", "all lines are ignored"),
+        (GOT, "--skip-event=*", "all lines are ignored"),
         (GOT, "--order=causal", "use --order=time"),
         (GOT, "--out=DIR/my-map.tla", "the name of a new module"),
         (GOT, "--out=DIR/Lock.tla", "the name of a new module"),

@@ -12,18 +12,15 @@ use crate::Ended;
 pub struct NewCommand {
     #[command(flatten)]
     target: Option<NewArgs>,
-    /// Copy an example into a new folder instead
+    /// Copy a ready-made example into a new directory
     #[arg(long, value_name = "EXAMPLE", value_enum, exclusive = true)]
     example: Option<Example>,
-    /// Write GitHub workflows that fuzz the targets of this project instead
+    /// Write GitHub Actions workflows that fuzz this project's targets
     #[arg(long, exclusive = true)]
     ci: bool,
-    /// Command of a server. Runs it once, and writes the cluster file NAME.toml instead
+    /// Server command line; modelfuzz runs it once and drafts the cluster file NAME.toml
     #[arg(last = true, requires = "name", conflicts_with_all = ["spec", "system", "modelfuzz"])]
     command: Vec<String>,
-    /// Create a cluster file. A command implies this option
-    #[arg(long, hide = true, requires = "command")]
-    server: bool,
 }
 
 impl NewCommand {

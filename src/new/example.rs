@@ -12,15 +12,15 @@ use crate::Ended;
 #[derive(ValueEnum, Clone, Copy, Debug)]
 #[value(rename_all = "snake_case")]
 pub enum Example {
-    /// Redis Sentinel with a spec of its failover
+    /// Redis Sentinel with a failover spec
     Sentinel,
     /// Redis with two replicas, without a spec
     Redis,
-    /// Redis Cluster with failovers, migrations and a spec of its API
+    /// Redis Cluster with failovers, slot migrations and an API spec
     RedisCluster,
-    /// RedisRaft with a spec of Raft
+    /// RedisRaft with a Raft spec
     RedisraftServer,
-    /// etcd with transactions, leases and watches, through HTTP
+    /// etcd with transactions, leases and watches over HTTP
     Etcd,
     /// A replicated register in C, as a shared library
     CRegister,

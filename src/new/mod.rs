@@ -39,7 +39,7 @@ mod write;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use modelfuzz_runner::{CommandError, Console, Exit};
+use modelfuzz_runner::{Activity, CommandError, Console, Exit};
 
 use crate::Ended;
 use crate::project::current_folder;
@@ -54,24 +54,24 @@ use target_files::{System, TargetFiles, provide_library};
 /// Arguments of `new`.
 #[derive(Args, Clone, Debug)]
 pub struct NewArgs {
-    /// Name of the target, such as `lock_service`
+    /// Target name, such as `lock_service`
     #[arg(value_parser = parse_name)]
     name: String,
-    /// Spec of the system, in TLA+ or Quint. For an existing target, adds or updates its spec
+    /// TLA+ or Quint spec; for an existing target, adds or updates its spec
     #[arg(long, value_name = "FILE.tla")]
     spec: Option<PathBuf>,
-    /// Configuration for TLC [default: FILE.cfg, if it exists]
+    /// TLC configuration [default: FILE.cfg, if it exists]
     #[arg(long, value_name = "FILE.cfg", requires = "spec")]
     config: Option<PathBuf>,
-    /// Folder with further modules of the spec. Can be repeated
-    #[arg(long, value_name = "FOLDER", requires = "spec")]
-    library: Vec<PathBuf>,
-    /// Language of the system [default: rust]
+    /// Additional directory to search for TLA+ modules (repeatable)
+    #[arg(long, value_name = "DIR", requires = "spec")]
+    module_path: Vec<PathBuf>,
+    /// Language the system is written in; new targets use Rust unless this is given
     #[arg(long, value_enum)]
     system: Option<System>,
-    /// Source of the crate `modelfuzz`: URL#REVISION, a version, a folder or `archive`
+    /// Where to get the `modelfuzz` crate: URL#REVISION, a version, a directory or `archive`
     ///
-    /// The default is the git remote of this program, or else `archive`.
+    /// Defaults to the git remote that this CLI was built from, or `archive` if there is none.
     #[arg(long, value_name = "SOURCE")]
     modelfuzz: Option<String>,
 }
@@ -82,6 +82,7 @@ fn parse_name(name: &str) -> Result<String, String> {
 
 /// Runs the command.
 pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
+    let _activity = Activity::start("creating the target");
     run_in(&current_folder()?, args, console)
 }
 
@@ -109,7 +110,7 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
         Some(spec) => Some(Outline::from_files(
             spec,
             args.config.as_deref(),
-            &args.library,
+            &args.module_path,
         )?),
         None => None,
     };

@@ -154,7 +154,7 @@ impl Outline {
                 sources,
                 diagnostics,
             };
-            error.render()
+            error.to_string()
         };
         let mut loaded = load_modules(loader, root)
             .map_err(|(sources, diagnostics)| render(sources, diagnostics))?;
@@ -178,7 +178,7 @@ impl Outline {
         let spec = draft.load().map_err(|error| {
             // An error in the user's own configuration has a better place than one in the draft.
             let own = config.and_then(|config| config_error(&files, config));
-            own.unwrap_or(error).render()
+            own.unwrap_or(error).to_string()
         })?;
         if spec.next().is_none() || spec.init().is_none() || spec.variables().is_empty() {
             return Err(no_behaviour(&spec, root));
@@ -190,7 +190,7 @@ impl Outline {
         });
 
         let nodes = Nodes::adopt(&mut draft, &spec, &declarations);
-        let spec = draft.load().map_err(|error| error.render())?;
+        let spec = draft.load().map_err(|error| error.to_string())?;
         let mut outline = Outline::of(&draft, &spec, &nodes, guessed);
         if outline.actions.is_empty() {
             return Err(no_action(&outline, root));
@@ -238,8 +238,7 @@ impl Outline {
         let model = Model::load(&files, &[], &Options::default()).map_err(|error| {
             let module = mapping::module_name(self);
             format!(
-                "{}note: a target could not load {module}.tla and Fuzz.cfg, so nothing was written",
-                error.render()
+                "{error}note: a target could not load {module}.tla and Fuzz.cfg, so nothing was written"
             )
         })?;
 
@@ -303,7 +302,7 @@ fn check_initial_states(spec: &Spec, root: &str) -> Result<Option<String>, Strin
     });
 
     if let Err(error) = result {
-        let error = error.to_diagnostic().render(spec.sources());
+        let error = error.to_diagnostic().describe(spec.sources());
         return Err(format!("{error}{help}"));
     }
     if count == 0 {
@@ -406,5 +405,5 @@ fn read_config(name: &str, text: &str, sources: &mut SourceMap) -> Result<Config
         text = embedded_config(&text, &module)
             .ok_or_else(|| format!("`{name}` contains no configuration"))?;
     }
-    parse_config(file, &text).map_err(|diagnostic| diagnostic.render(sources))
+    parse_config(file, &text).map_err(|diagnostic| diagnostic.describe(sources))
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use modelfuzz_runner::{CommandError, Console, Exit};
+use modelfuzz_runner::{Activity, CommandError, Console, Exit};
 use modelfuzz_server::Draft;
 
 use super::{changes, paths, write};
@@ -18,6 +18,7 @@ pub fn run(name: &str, command: &[String], console: &mut Console<'_>) -> Ended {
         return Err(changes::already_exists(Path::new(&name)));
     }
 
+    let _activity = Activity::start("probing the server");
     let draft = Draft::new(command, &folder, &name).map_err(CommandError::usage)?;
     write::create(&path, &draft.text, &mut Vec::new())?;
 

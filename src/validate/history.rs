@@ -1,15 +1,12 @@
 //! `modelfuzz validate --history`: checks the calls of clients against an API spec.
 
 use std::path::Path;
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
-use std::time::Duration;
 
 use clap::Args;
 use modelfuzz_core::{Api, ApiSpec, Consistency};
 use modelfuzz_engine::history::shipped;
 use modelfuzz_report::printable;
-use modelfuzz_runner::{CommandError, Console, Progress};
+use modelfuzz_runner::{Activity, CommandError, Console};
 use modelfuzz_validate::{HistorySettings, HistoryValidator, Log, LogReport};
 
 use super::logs::{check_paths, open};
@@ -17,17 +14,11 @@ use super::output::Results;
 use super::{Checker, ValidateArgs, check_each};
 use crate::Ended;
 
-/// The time before the first progress line, and between updates in a terminal.
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
-
-/// The longest time between two progress lines in other output.
-const MAX_PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
-
 /// Arguments of `validate` for histories.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "Histories")]
 pub struct HistoryArgs {
-    /// Read histories of clients, and check that they are linearizable (default) or sequential
+    /// Treat the inputs as client histories; check `linearizable` (default) or `sequential`
     #[arg(
         long,
         value_name = "CONSISTENCY",
@@ -35,17 +26,17 @@ pub struct HistoryArgs {
         require_equals = true,
         default_missing_value = "linearizable",
         conflicts_with_all = [
-            "library", "log_format", "order", "unlogged", "max_matching_states", "env", "allow_read"
+            "module_path", "log_format", "order", "unlogged", "max_matching_states", "env", "allow_read"
         ]
     )]
     history: Option<Consistency>,
-    /// Operation that is linearizable although the consistency is sequential
+    /// With --history=sequential, still require this operation to be linearizable
     #[arg(long, value_name = "OPERATION", requires = "history")]
     linearizable: Vec<String>,
-    /// Check an operation with an action that has another name
+    /// Map an operation to a spec action with a different name (repeatable)
     #[arg(long, value_name = "OPERATION=ACTION", requires = "history", value_parser = parse_action)]
     action: Vec<(String, String)>,
-    /// Read each value of a Jepsen history as a pair of a key and a value
+    /// Read Jepsen values as key-value pairs, as written by `jepsen.independent`
     #[arg(long, requires = "history")]
     independent: bool,
 }
@@ -80,8 +71,8 @@ pub(super) fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 
     let settings = HistorySettings {
         is_independent: options.independent,
-        ignored: args.input.ignore.clone(),
-        search_limit: args.limit,
+        ignored: args.input.skip_event.clone(),
+        search_limit: args.max_steps,
     };
     let new_checker = || -> Result<Checker<'_>, CommandError> {
         let mut validator = HistoryValidator::new(&api, settings.clone())
@@ -119,26 +110,11 @@ fn check_with_progress(validator: &mut HistoryValidator, log: Log<'_>) -> LogRep
     let work = validator.work();
     let earlier_work = work.get();
 
-    thread::scope(|scope| {
-        // Dropping the sender ends the thread, even after a panic.
-        let (_sender, receiver) = mpsc::channel::<()>();
-
-        scope.spawn(move || {
-            let mut progress = Progress::new();
-            let mut interval = PROGRESS_INTERVAL;
-            while receiver.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
-                let steps = work.get() - earlier_work;
-                progress.update(&format!(
-                    "{name}: still checking, {steps} search steps so far"
-                ));
-
-                if !progress.is_terminal() {
-                    interval = MAX_PROGRESS_INTERVAL.min(2 * interval);
-                }
-            }
-        });
-        validator.check(log)
-    })
+    let _activity = Activity::counting(move |_| {
+        let steps = work.get() - earlier_work;
+        format!("{name}: still checking, {steps} search steps so far")
+    });
+    validator.check(log)
 }
 
 /// Returns the spec in a file, or the shipped spec with this name.

@@ -10,7 +10,7 @@ use modelfuzz_validate::{LogReport, check_itf};
 use super::logs::{check_paths, open};
 use super::output::Results;
 use super::trace_spec::check_options;
-use super::{Checker, ValidateArgs, check_each, invalid_spec, note_properties};
+use super::{Checker, ValidateArgs, check_each, note_properties};
 use crate::Ended;
 use crate::spec_source::SpecSource;
 
@@ -37,14 +37,14 @@ pub(super) fn run(args: &ValidateArgs, source: &SpecSource, console: &mut Consol
     check_options(args, "a trace in ITF has states instead of events")?;
     check_paths(&args.input.logs)?;
 
-    let spec = source.load().map_err(invalid_spec)?;
+    let spec = source.load()?;
     note_properties(&spec, console)?;
 
     // Threads cannot share a spec, so each thread loads its own.
     let new_checker = || -> Result<Checker<'_>, CommandError> {
-        let spec = source.load().map_err(invalid_spec)?;
+        let spec = source.load()?;
         Ok(Box::new(move |path| {
-            Ok(check_itf(&spec, open(path)?, args.limit))
+            Ok(check_itf(&spec, open(path)?, args.max_steps))
         }))
     };
     let mut results = Results::new(args);

@@ -9,38 +9,37 @@ use modelfuzz_runner::CommandError;
 use modelfuzz_tla::Spec;
 use modelfuzz_validate::{Log, LogFormat, Order, Settings, Validator};
 
-use super::invalid_spec;
 use crate::spec_source::SpecSource;
 
 /// Arguments that `validate` and `map` share.
 #[derive(Args, Clone, Debug)]
 pub struct LogArgs {
-    /// Logs to check, or `-` for standard input
+    /// Input files, or `-` for standard input
     #[arg(value_name = "LOG")]
     pub logs: Vec<PathBuf>,
-    /// Configuration [default: SPEC.cfg]
+    /// TLC configuration [default: SPEC.cfg]
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// Folder with further modules; can be repeated
-    #[arg(long, value_name = "FOLDER")]
-    pub library: Vec<PathBuf>,
-    /// Description of the log: its syntax, and names that differ from the spec
+    /// Additional directory to search for TLA+ modules (repeatable)
+    #[arg(long, value_name = "DIR")]
+    pub module_path: Vec<PathBuf>,
+    /// File that describes the log's syntax and maps its names to the spec's
     #[arg(long, value_name = "FILE.toml")]
     pub log_format: Option<PathBuf>,
-    /// Skip events with this name; `*` stands for any text
+    /// Skip input events or operations with this name; `*` is a wildcard (repeatable)
     #[arg(long, value_name = "EVENT")]
-    pub ignore: Vec<String>,
-    /// Merge the logs of several nodes in this order [default: each log is a run of its own]
+    pub skip_event: Vec<String>,
+    /// Merge per-node logs in this order instead of treating each log as a separate run
     #[arg(long, value_enum)]
     pub order: Option<MergeOrder>,
-    /// Allow this number of steps without a line before each line
+    /// Allow up to this many unlogged spec steps before each log line
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = value_parser!(u16).range(..=100))]
     pub unlogged: u16,
-    /// Continue depth first if more states of the spec match the log
+    /// Maximum number of candidate spec states to track at once; beyond it, search depth-first
     #[arg(
         long,
         value_name = "N",
-        default_value_t = 10_000,
+        default_value_t = Settings::default().max_matching_states,
         hide_short_help = true
     )]
     pub max_matching_states: usize,
@@ -48,7 +47,7 @@ pub struct LogArgs {
 
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MergeOrder {
-    /// By the time of each line
+    /// By timestamp
     Time,
     /// Any order in which messages are sent before they are received
     Causal,
@@ -57,7 +56,7 @@ pub enum MergeOrder {
 impl LogArgs {
     /// Finds the files of a spec.
     pub fn source(&self, spec: &Path) -> Result<SpecSource, CommandError> {
-        SpecSource::new(spec, self.config.as_deref(), &self.library)
+        SpecSource::new(spec, self.config.as_deref(), &self.module_path)
     }
 
     /// Reads the description of the logs.
@@ -72,7 +71,7 @@ impl LogArgs {
             }
         };
 
-        for event in &self.ignore {
+        for event in &self.skip_event {
             format.ignore(event);
         }
         Ok(format)
@@ -99,7 +98,7 @@ impl LogArgs {
             max_matching_states: self.max_matching_states,
             search_limit: limit.unwrap_or(Settings::default().search_limit),
         };
-        Validator::new(spec, format, settings).map_err(invalid_spec)
+        Validator::new(spec, format, settings).map_err(CommandError::from)
     }
 }
 

@@ -17,7 +17,7 @@ use std::thread;
 use clap::{Args, ValueEnum, value_parser};
 use modelfuzz_engine::history::shipped;
 use modelfuzz_report::create;
-use modelfuzz_runner::{CommandError, Console, Progress, creatable};
+use modelfuzz_runner::{Activity, CommandError, Console, creatable};
 use modelfuzz_tla::{LoadError, Spec, load_modules};
 use modelfuzz_validate::{LogReport, Validator};
 
@@ -36,35 +36,44 @@ pub struct ValidateArgs {
     spec: PathBuf,
     #[command(flatten)]
     input: LogArgs,
-    /// Set an environment variable that a trace spec reads
+    /// Set an environment variable for a trace spec to read (repeatable)
     #[arg(long, value_name = "NAME=VALUE")]
     env: Vec<String>,
-    /// Allow a trace spec to read this file, or the files in this folder, besides the log
+    /// Allow a trace spec to read this file or directory as well as the log (repeatable)
     #[arg(long, value_name = "PATH")]
     allow_read: Vec<PathBuf>,
-    /// Give the verdict "unknown" after this number of steps of a depth-first search
-    #[arg(long, value_name = "N")]
-    limit: Option<u64>,
-    /// Form of the result
+    #[arg(long, value_name = "N", help = max_steps_help())]
+    max_steps: Option<u64>,
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
     /// Write to this new file instead of standard output
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Number of logs to check at the same time [default: one for each core]
+    /// Number of parallel workers, each checking one log at a time [default: one per core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
     #[command(flatten)]
     history: HistoryArgs,
 }
 
+fn max_steps_help() -> String {
+    format!(
+        "Give up with the verdict \"unknown\" after this many search steps\n\
+         [default: {} for logs, {} for ITF traces, {} for histories]",
+        modelfuzz_validate::Settings::default().search_limit,
+        modelfuzz_validate::DEFAULT_ITF_LIMIT,
+        modelfuzz_engine::history::DEFAULT_LIMIT
+    )
+}
+
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
 enum Format {
-    /// Text for a terminal
+    /// Human-readable text
     Text,
     /// One JSON object
     Json,
-    /// A page that explains a violation
+    /// An HTML report that explains the violation
     Html,
 }
 
@@ -102,11 +111,9 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 
     check_paths(&args.input.logs)?;
     let log_format = args.input.format()?;
-    let mut validator = args.input.validator(
-        source.load().map_err(invalid_spec)?,
-        &log_format,
-        args.limit,
-    )?;
+    let mut validator = args
+        .input
+        .validator(source.load()?, &log_format, args.max_steps)?;
     note_properties(validator.spec(), console)?;
 
     let mut results = Results::new(args);
@@ -115,11 +122,9 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     } else {
         // Threads cannot share a spec, so each thread loads its own.
         let new_checker = || -> Result<Checker<'_>, CommandError> {
-            let mut validator = args.input.validator(
-                source.load().map_err(invalid_spec)?,
-                &log_format,
-                args.limit,
-            )?;
+            let mut validator =
+                args.input
+                    .validator(source.load()?, &log_format, args.max_steps)?;
             Ok(Box::new(move |path| {
                 Ok(validator.check(vec![open(path)?], None, &mut |_| ()))
             }))
@@ -144,10 +149,6 @@ fn note_properties(spec: &Spec, console: &mut Console<'_>) -> Result<(), Command
     Ok(())
 }
 
-pub fn invalid_spec(error: LoadError) -> CommandError {
-    CommandError::Usage(error.render())
-}
-
 /// Checks one log, or several logs that are merged.
 fn check_single(args: &ValidateArgs, validator: &mut Validator) -> Result<LogReport, CommandError> {
     let mut logs = Vec::new();
@@ -155,14 +156,10 @@ fn check_single(args: &ValidateArgs, validator: &mut Validator) -> Result<LogRep
         logs.push(open(path)?);
     }
 
-    let mut progress = Progress::new();
-    let report = validator.check(logs, args.input.order(), &mut |events| {
-        if progress.is_terminal() {
-            progress.count(events, || format!("{events} events, no violation"));
-        }
-    });
-    progress.clear();
-    Ok(report)
+    let activity = Activity::counting(|events| format!("validating: {events} events so far"));
+    Ok(validator.check(logs, args.input.order(), &mut |events| {
+        activity.set_count(events)
+    }))
 }
 
 /// Checks one log. Each thread has its own checker.
@@ -181,6 +178,11 @@ fn check_each<'c>(
         .map_or(cores, usize::from)
         .min(args.input.logs.len());
     let next = AtomicUsize::new(0);
+
+    // History checks report their own, more detailed progress.
+    let total = args.input.logs.len();
+    let describe = move |done| format!("validating: {done} of {total} files");
+    let activity = (!args.history.is_on()).then(|| Activity::counting(describe));
 
     // Each worker takes the next log until none is left.
     let work = |sender: &mpsc::Sender<_>| -> Result<(), CommandError> {
@@ -218,6 +220,9 @@ fn check_each<'c>(
                 add(report?)?;
                 added += 1;
             }
+            if let Some(activity) = &activity {
+                activity.set_count((added + waiting.len()) as u64);
+            }
         }
 
         for worker in workers {
@@ -252,7 +257,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 fn own_text(source: &SpecSource) -> Result<String, CommandError> {
     let loaded =
         load_modules(&*source.loader, &source.root).map_err(|(sources, diagnostics)| {
-            invalid_spec(LoadError {
+            CommandError::from(LoadError {
                 sources,
                 diagnostics,
             })

@@ -110,10 +110,10 @@ fn wrong_input_is_reported() {
         (
             "LOG0",
             "error: 0.log:1: the spec has no action `Lock`\n\
-             help: skip this event with --ignore='Lock'",
+             help: skip this event with --skip-event='Lock'",
         ),
         (
-            "LOG0 --ignore=Lock",
+            "LOG0 --skip-event=Lock",
             "error: 0.log: all lines are ignored\nhelp: ",
         ),
         (
@@ -232,7 +232,7 @@ fn each_verdict_for_a_history_has_its_own_exit_code() {
         ),
         ("LOG0 --action=write=Read", "rejected", Exit::Failure),
         (
-            "LOG0 --limit=1",
+            "LOG0 --max-steps=1",
             "0.log: unknown: the search",
             Exit::Unknown,
         ),

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Mutex;
 
-use modelfuzz_report::print_message;
-use modelfuzz_runner::{CommandError, Console, regular};
+use modelfuzz_runner::{CommandError, Console, print_message, regular};
 use modelfuzz_validate::{LogReport, check_log};
 
 use super::output::Results;
-use super::{ValidateArgs, check_each, invalid_spec, words};
+use super::{ValidateArgs, check_each, words};
 use crate::Ended;
 use crate::spec_source::{SpecSource, inputs};
 
@@ -37,7 +36,7 @@ pub(super) fn run(
             .clone()
             .with_path(log.to_owned())
             .with_variable(&log_variable, &log.to_string_lossy());
-        let spec = source.load_with_inputs(inputs).map_err(invalid_spec)?;
+        let spec = source.load_with_inputs(inputs)?;
 
         actions
             .lock()
@@ -68,7 +67,7 @@ pub(super) fn run(
 pub(super) fn check_options(args: &ValidateArgs, reason: &str) -> Result<(), CommandError> {
     let options = [
         ("--log-format", args.input.log_format.is_some()),
-        ("--ignore", !args.input.ignore.is_empty()),
+        ("--skip-event", !args.input.skip_event.is_empty()),
         ("--order", args.input.order.is_some()),
         ("--unlogged", args.input.unlogged > 0),
     ];

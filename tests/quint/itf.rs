@@ -47,7 +47,7 @@ fn each_state_must_be_a_step_and_satisfy_the_invariants() {
 
 #[test]
 fn a_limit_gives_the_verdict_unknown() {
-    with_counts(&[0, 5]).expect("validate M.tla t.itf.json --limit=1", 5, &["unknown"]);
+    with_counts(&[0, 5]).expect("validate M.tla t.itf.json --max-steps=1", 5, &["unknown"]);
 }
 
 #[test]

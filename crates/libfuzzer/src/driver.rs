@@ -16,18 +16,18 @@ use modelfuzz_engine::failure::{CRASH, Failure};
 use modelfuzz_engine::features::{COUNTERS, Feature};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
-use modelfuzz_report::{ExecutionLog, ReproFile, print_message};
+use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::fuzz::artifacts::Folders;
 use modelfuzz_runner::fuzz::flags::CommandLine;
-use modelfuzz_runner::fuzz::keep_going::{self, Causes};
+use modelfuzz_runner::fuzz::keep_going::{self, FailureGroups};
 use modelfuzz_runner::fuzz::status::Status;
 use modelfuzz_runner::fuzz::{jobs, shutdown, verdict};
 use modelfuzz_runner::log::Log;
-use modelfuzz_runner::{CommandError, Exit, dictionary};
+use modelfuzz_runner::{Activity, CommandError, Exit, dictionary, print_message};
 use modelfuzz_tla::hash::{Set, stable128};
 
-use crate::cause::OriginalCause;
 use crate::engine::{self, Input};
+use crate::signature::OriginalSignature;
 use crate::{input_recorder, panic_handlers, report, signals, timeout_watchdog};
 
 /// The time between two checks that the folders can still be written to.
@@ -53,16 +53,16 @@ pub(crate) struct Driver {
     runner: Runner<'static>,
     search: Search,
     choices: usize,
-    /// The only cause that counts, if libFuzzer minimises an input.
-    original_cause: Option<OriginalCause>,
+    /// The only signature that counts, if libFuzzer minimises an input.
+    original_signature: Option<OriginalSignature>,
     log: Option<Log>,
     /// The log, if this process is a job. The parent process reads the files beside the log.
     job_log: Option<PathBuf>,
     /// Whether the verdict is "unknown" if the run has checked too little.
     needs_verdict: bool,
     status: Status,
-    /// The causes of failures, or `None` if the first failure ends the run.
-    causes: Option<Causes>,
+    /// The failure signatures, or `None` if the first failure ends the run.
+    groups: Option<FailureGroups>,
     /// The text file of a failure, without choices.
     file: ReproFile,
     /// The hashes of the inputs that libFuzzer has read from files.
@@ -92,6 +92,9 @@ impl Driver {
         log: Option<Log>,
     ) -> Result<Driver, CommandError> {
         let settings = &line.settings;
+        let _activity = line
+            .follows_up
+            .then(|| Activity::start("starting the system"));
         let mut runner = Runner::new(target, &settings.options)?;
         shutdown::set_timeout_for(target.description().runtime);
 
@@ -113,12 +116,12 @@ impl Driver {
             search,
             runner,
             choices: settings.options.choices,
-            original_cause: OriginalCause::find(),
+            original_signature: OriginalSignature::find(),
             log,
             job_log: line.job_folder.as_ref().and(line.log.clone()),
             needs_verdict: line.needs_verdict,
-            status: Status::new(line.is_quiet()),
-            causes: Causes::new(target, line, &file),
+            status: Status::new(!line.is_quiet()),
+            groups: FailureGroups::new(target, line, &file),
             file,
             loaded: Set::default(),
             runs_named_files: !line.artifacts.files().is_empty(),
@@ -156,10 +159,10 @@ impl Driver {
         false
     }
 
-    /// Returns whether the first failure ends the run, whatever its cause is.
+    /// Returns whether the first failure ends the run, whatever its signature is.
     pub(crate) fn stops_at_each_failure(&self) -> bool {
         let ignored = self.search.totals().ignored();
-        self.causes.is_none() && self.original_cause.is_none() && ignored.entries().is_empty()
+        self.groups.is_none() && self.original_signature.is_none() && ignored.entries().is_empty()
     }
 
     /// Returns the text file of a failure, without choices.
@@ -183,10 +186,11 @@ impl Driver {
         }
 
         if let Some(failure) = self.execute(input, plan)? {
-            let original = self.original_cause.as_ref();
-            let is_other_cause = original.is_some_and(|original| !original.is(&failure.signature));
+            let original = self.original_signature.as_ref();
+            let is_other_signature =
+                original.is_some_and(|original| !original.is(&failure.signature));
 
-            if !is_other_cause && !self.search.count_if_ignored(&failure) {
+            if !is_other_signature && !self.search.count_if_ignored(&failure) {
                 self.fail(failure, input)?;
             }
             return Ok(REJECT);
@@ -234,10 +238,10 @@ impl Driver {
         }
 
         let schedule = Schedule::from_bytes(input.bytes(), self.choices);
-        if let Some(causes) = &mut self.causes
-            && causes.contains(&failure.signature)
+        if let Some(groups) = &mut self.groups
+            && groups.contains(&failure.signature)
         {
-            return causes.add_further(&failure, &schedule);
+            return groups.add_further(&failure, &schedule);
         }
         if input.bytes().is_empty() && self.has_never_worked(&failure) {
             self.stop_without_verdict(&failure);
@@ -253,7 +257,7 @@ impl Driver {
             print_message(warning);
         }
 
-        let Some(causes) = &mut self.causes else {
+        let Some(groups) = &mut self.groups else {
             self.report_end();
             report::fail(&failure, input.bytes(), &log)
         };
@@ -261,7 +265,7 @@ impl Driver {
         repeated?;
         let needs_no_choice = failure.choice.is_none() || schedule.0.is_empty();
         let file = self.file.clone().with_schedule(schedule);
-        causes
+        groups
             .add_first(&failure, &file.with_execution(&log, Some(&failure)))
             .inspect_err(|_| print_message(format_args!("\n{failure}")))?;
 
@@ -294,13 +298,13 @@ impl Driver {
 
     /// Ends a run with `--keep-going` after a failure that needs no choice.
     fn stop_early(&mut self) -> ! {
-        self.finish_causes();
+        self.finish_groups();
         self.report_end();
         print_message(format_args!(
             "modelfuzz: warning: the run stops, because the system fails without any choice\n"
         ));
 
-        // A job has sent the failure to its parent process, and has no list of causes.
+        // A job has sent the failure to its parent process, and has no list of signatures.
         let code = keep_going::print_summary(false).unwrap_or(0);
         input_recorder::discard();
         signals::exit(code)
@@ -314,21 +318,21 @@ impl Driver {
         panic_handlers::exit_without_failure(error.exit())
     }
 
-    /// Prints the new causes of failures, and minimises the schedules whose turn it is.
-    fn report_causes(&mut self) {
+    /// Prints the new failure signatures, and minimises the schedules whose turn it is.
+    fn report_groups(&mut self) {
         let searched = self.search.statistics().executions;
-        if let Some(causes) = &mut self.causes
-            && let Err(error) = causes.report(searched, || self.status.clear())
+        if let Some(groups) = &mut self.groups
+            && let Err(error) = groups.report(searched, || self.status.clear())
         {
             self.stop(&error);
         }
     }
 
-    /// Completes the list of causes at the end of the run.
-    fn finish_causes(&mut self) {
-        self.report_causes();
-        if let Some(causes) = &mut self.causes
-            && let Err(error) = causes.finish()
+    /// Completes the list of signatures at the end of the run.
+    fn finish_groups(&mut self) {
+        self.report_groups();
+        if let Some(groups) = &mut self.groups
+            && let Err(error) = groups.finish()
         {
             self.stop(&error);
         }
@@ -340,7 +344,7 @@ impl Driver {
         if let Some(log) = &mut self.log {
             log.tick(statistics);
         }
-        let failures = self.causes.as_ref().map_or(0, Causes::count);
+        let failures = self.groups.as_ref().map_or(0, FailureGroups::count);
         self.status.update(statistics, failures);
 
         let time = self.start.elapsed();
@@ -444,7 +448,7 @@ fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<Strin
 
 /// Does the work that must not count towards libFuzzer's timeout.
 pub(crate) fn between_executions() {
-    driver().borrow_mut().report_causes();
+    driver().borrow_mut().report_groups();
 }
 
 /// Plans the next input, with at most `limit` choices. libFuzzer selected `input` from its corpus.
@@ -485,7 +489,7 @@ pub(crate) extern "C" fn finish() {
     if let Some(driver) = DRIVER.get()
         && let Ok(mut driver) = driver.try_borrow_mut()
     {
-        driver.finish_causes();
+        driver.finish_groups();
         driver.warn_if_nothing_is_new();
         driver.status.clear();
         unknown = driver.report_missing();

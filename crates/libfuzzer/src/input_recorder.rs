@@ -17,9 +17,9 @@ use std::ptr;
 use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use modelfuzz_report::print_message;
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
 use modelfuzz_runner::fuzz::recorded_input::{HEAD, RecorderFile, create_file, is_kept, remove};
+use modelfuzz_runner::print_message;
 
 /// The current input, or `None` between executions.
 static INPUT: Mutex<Option<Vec<u8>>> = Mutex::new(None);

@@ -19,7 +19,6 @@ compile_error!("the binaries of fuzz targets need Linux; on other systems, use `
 
 #[doc(hidden)]
 pub mod callbacks;
-mod cause;
 mod driver;
 mod engine;
 mod exit_hook;
@@ -30,6 +29,7 @@ mod panic_handlers;
 mod report;
 mod run;
 mod signals;
+mod signature;
 mod timeout_watchdog;
 
 pub use ordinary::execute;

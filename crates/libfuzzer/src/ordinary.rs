@@ -9,10 +9,9 @@ use modelfuzz_engine::failure::Failure;
 use modelfuzz_engine::features::{COUNTERS, CoverageSource};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::Search;
-use modelfuzz_report::print_message;
-use modelfuzz_runner::Exit;
+use modelfuzz_runner::{Exit, print_message};
 
-use crate::cause::{self, OriginalCause};
+use crate::signature::{self, OriginalSignature};
 use crate::{panic_handlers, signals, timeout_watchdog};
 
 thread_local! {
@@ -39,9 +38,7 @@ pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -
     });
 
     if let Err(error) = result {
-        let message = error.to_string();
-        let message = message.trim_start_matches("error: ");
-        print_message(format_args!("error: {message}\n"));
+        print_message(format_args!("error: {error}\n"));
         signals::exit(Exit::Usage as i32);
     }
 }
@@ -50,7 +47,7 @@ struct Checker {
     runner: Runner<'static>,
     /// The search only computes features. It plans no schedule.
     search: Search,
-    original_cause: Option<OriginalCause>,
+    original_signature: Option<OriginalSignature>,
 }
 
 impl Checker {
@@ -63,7 +60,7 @@ impl Checker {
 
         let mut runner = Runner::new(target, &target.defaults())?;
 
-        // The hook of `libfuzzer-sys` would abort without the cause.
+        // The hook of `libfuzzer-sys` would abort without the signature.
         panic_handlers::continue_after_panic();
         timeout_watchdog::install();
 
@@ -74,7 +71,7 @@ impl Checker {
         Ok(Checker {
             runner,
             search,
-            original_cause: OriginalCause::find(),
+            original_signature: OriginalSignature::find(),
         })
     }
 
@@ -90,9 +87,9 @@ impl Checker {
             return Ok(());
         };
 
-        let original = self.original_cause.as_ref();
-        let is_other_cause = original.is_some_and(|original| !original.is(&failure.signature));
-        if is_other_cause || search.count_if_ignored(&failure) {
+        let original = self.original_signature.as_ref();
+        let is_other_signature = original.is_some_and(|original| !original.is(&failure.signature));
+        if is_other_signature || search.count_if_ignored(&failure) {
             return Ok(());
         }
 
@@ -112,7 +109,7 @@ impl Checker {
 
         failure.choice = failure.choice.and(applied.0.len().checked_sub(1));
         print_message(format_args!("{text}\n{failure}"));
-        print_message(cause::lines(&failure.signature));
+        print_message(signature::lines(&failure.signature));
         Ok(())
     }
 }

@@ -10,12 +10,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{CRASH, Failure};
-use modelfuzz_report::{ExecutionLog, ReproFile, print_message};
+use modelfuzz_report::{ExecutionLog, ReproFile};
 use modelfuzz_runner::fuzz::artifacts::Artifacts;
 use modelfuzz_runner::fuzz::flags::CommandLine;
-use modelfuzz_runner::{KnownBugs, next_commands, write_text_beside};
+use modelfuzz_runner::fuzz::{follow_up, shutdown};
+use modelfuzz_runner::{KnownBugs, next_commands, print_message, write_text_beside};
 
-use crate::{cause, input_recorder, signals};
+use crate::{input_recorder, signals, signature};
 
 static CONTEXT: OnceLock<Context> = OnceLock::new();
 
@@ -34,6 +35,7 @@ struct Context {
     artifacts: Artifacts,
     /// Whether the report leaves out the lines for other tools.
     is_quiet: bool,
+    follows_up: bool,
     prints_final_stats: bool,
     exit_code: i32,
 }
@@ -48,6 +50,7 @@ pub(crate) fn install(target: &dyn Target, line: &CommandLine, file: ReproFile) 
         known_bugs: KnownBugs::of(target, &line.settings.options),
         artifacts: line.artifacts.clone(),
         is_quiet: line.is_quiet(),
+        follows_up: line.follows_up,
         prints_final_stats: line.number::<i32>("print_final_stats").unwrap_or(0) != 0,
         exit_code: line.failure_code(),
     });
@@ -70,7 +73,12 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
     };
     input_recorder::discard();
 
-    let report = text(failure, context.target, &context.options, &path);
+    let follows_up = context.follows_up && !shutdown::is_requested();
+    let report = if follows_up {
+        failure.to_string()
+    } else {
+        text(failure, context.target, &context.options, &path)
+    };
     print_message(format_args!("\n{report}"));
 
     let schedule = Schedule::from_bytes(input, context.choices);
@@ -94,6 +102,13 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
     }
 
     print_lines_for_tools(context, failure, &path);
+    if follows_up {
+        let error = follow_up::exec(&path, &context.options, context.exit_code);
+        print_message(format_args!(
+            "modelfuzz: warning: could not minimise: {error}\n"
+        ));
+        print_message(next_commands(context.target, &path, &context.options));
+    }
     signals::exit(context.exit_code)
 }
 
@@ -106,7 +121,7 @@ fn print_lines_for_tools(context: &Context, failure: &Failure, path: &str) {
                 "artifact_prefix='{prefix}'; Test unit written to {path}\n"
             ));
         }
-        print_message(cause::lines(&failure.signature));
+        print_message(signature::lines(&failure.signature));
     }
 
     if context.prints_final_stats {

@@ -1,7 +1,6 @@
 //! The `main` function of every fuzz target.
 
 use std::ffi::{CString, OsString};
-use std::io::{stderr, stdout};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
@@ -9,13 +8,14 @@ use std::time::UNIX_EPOCH;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::{Owner, ScopedTarget, Target};
-use modelfuzz_report::{ReproFile, join_options, print_message, split_options};
+use modelfuzz_report::{ReproFile, join_options, split_options};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
-use modelfuzz_runner::fuzz::keep_going::Causes;
-use modelfuzz_runner::fuzz::{jobs, recorded_input, shutdown};
+use modelfuzz_runner::fuzz::keep_going::FailureGroups;
+use modelfuzz_runner::fuzz::{follow_up, jobs, recorded_input, shutdown};
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
-    CommandError, Console, Settings, folder, is_test_panic_requested, not_there, test_panic,
+    CommandError, Console, Settings, Stream, folder, is_test_panic_requested, not_there,
+    print_message, test_panic,
 };
 
 use crate::driver::{self, Driver};
@@ -30,11 +30,12 @@ use crate::{engine, exit_hook, fmt, input_recorder, report, signals};
 pub fn run(target: &'static dyn Target) -> ExitCode {
     let _scope = Owner::Modelfuzz.enter();
     panic_handlers::continue_after_panic();
+    modelfuzz_runner::detect_colour();
 
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let mut console = Console {
-        out: &mut stdout(),
-        err: &mut stderr(),
+        out: &mut Stream::Stdout,
+        err: &mut Stream::Stderr,
     };
 
     // Exit handlers still use the target.
@@ -56,6 +57,9 @@ fn dispatch(
     follow_parent()?;
 
     if let Some(first) = arguments.get(1).and_then(|first| first.to_str()) {
+        if first == follow_up::ARGUMENT {
+            return follow_up::run(target, &to_utf8(&arguments[2..])?);
+        }
         if modelfuzz_runner::is_command(first) {
             return run_command(target, &arguments[1..], console);
         }
@@ -64,10 +68,7 @@ fn dispatch(
 
     let mut line = match CommandLine::parse(target, arguments, &inherited_options()?)? {
         Parsed::Run(line) => line,
-        Parsed::Help(help) => {
-            write!(console.out, "{help}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Help(help) => return Ok(console.print_help(&help)?.into()),
     };
     if let Some(missing) = &line.missing {
         return Err(not_there(missing));
@@ -127,7 +128,7 @@ fn choose_seed(line: &mut CommandLine) {
 
     let time = UNIX_EPOCH.elapsed().unwrap_or_default();
     let flag = format!("-seed={}", time.subsec_nanos() + std::process::id());
-    print_message(format_args!("modelfuzz: running with {flag}\n"));
+    print_message(format_args!("modelfuzz: running with -{flag}\n"));
     line.arguments
         .push(CString::new(flag).expect("the flag has no zero byte"));
 }
@@ -156,6 +157,11 @@ fn run_jobs(
         }
     }
 
+    // Each job varies this flag, which overrides `--seed`.
+    if let Some(seed) = line.number::<u32>("seed") {
+        job_arguments.push(format!("-seed={seed}").into());
+    }
+
     let file = describe_run(target, &line.settings);
     shutdown::defer();
     jobs::run(
@@ -165,9 +171,10 @@ fn run_jobs(
             count: line.jobs,
             prefix: line.artifacts.prefix(),
             needs_verdict: line.needs_verdict,
+            is_verbose: !line.is_quiet(),
         },
         &file,
-        Causes::new(target, line, &file),
+        FailureGroups::new(target, line, &file),
         console,
     )
 }
@@ -194,12 +201,7 @@ fn follow_parent() -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Runs the command that the first argument names.
-fn run_command(
-    target: &dyn Target,
-    arguments: &[OsString],
-    console: &mut Console<'_>,
-) -> Result<ExitCode, CommandError> {
+fn to_utf8(arguments: &[OsString]) -> Result<Vec<String>, CommandError> {
     let mut words = Vec::new();
     for argument in arguments {
         let Some(word) = argument.to_str() else {
@@ -209,6 +211,16 @@ fn run_command(
         };
         words.push(word.to_owned());
     }
+    Ok(words)
+}
+
+/// Runs the command that the first argument names.
+fn run_command(
+    target: &dyn Target,
+    arguments: &[OsString],
+    console: &mut Console<'_>,
+) -> Result<ExitCode, CommandError> {
+    let words = to_utf8(arguments)?;
 
     // The parent process of `verdict` reports how it ends.
     if words[0] != "verdict" {

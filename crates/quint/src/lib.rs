@@ -29,9 +29,7 @@ pub struct Error(String);
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The caller prints this prefix, but the messages of compilers already have it.
-        let message = self.0.strip_prefix("error: ").unwrap_or(&self.0);
-        f.write_str(message.trim_end())
+        f.write_str(self.0.trim_end())
     }
 }
 

@@ -97,7 +97,7 @@ impl Sources {
                 end: range.end as u32,
             });
         }
-        Error(format!("{}help: {help}", error.render(&sources)))
+        Error(format!("{}help: {help}", error.describe(&sources)))
     }
 
     /// Removes the marks from a module, and appends the Quint files with the marked places.

@@ -91,7 +91,7 @@ impl QuintSpec {
 
         let mut map = SourceMap::default();
         let id = map.add(&config_path, config_text.clone());
-        let config = parse_config(id, &config_text).map_err(|error| Error(error.render(&map)))?;
+        let config = parse_config(id, &config_text).map_err(|error| Error(error.describe(&map)))?;
 
         let compiled = compile(file)?;
         let scopes = main_module(&compiled, file, &config_path, &config)?;

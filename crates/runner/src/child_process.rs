@@ -10,9 +10,9 @@ use std::ops::Range;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use modelfuzz_core::Target;
 use modelfuzz_core::cluster::Applied;
 use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_engine::minimize::FailedRun;
@@ -29,8 +29,8 @@ const PREFIX: &str = "modelfuzz verdict: ";
 
 /// The first message. Other programs, such as tests, do not print it.
 const GREETING: &str = "ready";
-/// The message that announces an error, so that the parent does not take the exit for a crash.
-const NO_VERDICT: &str = "error";
+/// Precedes an error as a JSON string, so that the parent does not take the exit for a crash.
+const NO_VERDICT: &str = "error ";
 const BEGIN: &str = "begin";
 const APPLIED: &str = "did ";
 const SKIPPED: &str = "skipped";
@@ -52,6 +52,17 @@ const LONG_TIMEOUT_SECONDS: u64 = 1200;
 
 /// The number of new bytes that [`has_message`] reads at once.
 const BLOCK_SIZE: usize = 1 << 16;
+
+/// Returns the default `--timeout`, in seconds.
+pub(crate) fn default_timeout(runtime: Runtime) -> u64 {
+    if runtime.detects_hangs() {
+        LONG_TIMEOUT_SECONDS
+    } else if runtime.is_slow() {
+        SLOW_TIMEOUT_SECONDS
+    } else {
+        TIMEOUT_SECONDS
+    }
+}
 
 /// Encodes schedules for the child process. Each one begins with its number of bytes (32 bits,
 /// little-endian).
@@ -91,16 +102,26 @@ pub(super) fn run_verdict(
         CommandError::Internal(format!("could not read standard input: {error}"))
     })?;
 
+    let outcome = send_verdicts(target, &settings, &decode(&encoded), console);
+    if let Err(error) = &outcome {
+        let message = serde_json::Value::String(error.to_string());
+        send(console, &format!("{NO_VERDICT}{message}"))?;
+    }
+    outcome
+}
+
+fn send_verdicts(
+    target: &dyn Target,
+    settings: &Settings,
+    schedules: &[Schedule],
+    console: &mut Console<'_>,
+) -> Outcome {
     let mut runner = Runner::new(target, &settings.options)?;
-    for schedule in decode(&encoded) {
+    for schedule in schedules {
         send(console, BEGIN)?;
-        match runner.run(&schedule, &mut ChoicePrinter(console)) {
-            Ok(Some(failure)) => send(console, &format!("{FAILURE}{}", failure.signature))?,
-            Ok(None) => send(console, NO_FAILURE)?,
-            Err(error) => {
-                send(console, NO_VERDICT)?;
-                return Err(error.into());
-            }
+        match runner.run(schedule, &mut ChoicePrinter(console))? {
+            Some(failure) => send(console, &format!("{FAILURE}{}", failure.signature))?,
+            None => send(console, NO_FAILURE)?,
         }
     }
     Ok(Exit::Success)
@@ -209,14 +230,7 @@ impl ChildRunner {
         settings: &Settings,
         seconds: Option<u64>,
     ) -> ChildRunner {
-        let runtime = target.description().runtime;
-        let default = if runtime.detects_hangs() {
-            LONG_TIMEOUT_SECONDS
-        } else if runtime.is_slow() {
-            SLOW_TIMEOUT_SECONDS
-        } else {
-            TIMEOUT_SECONDS
-        };
+        let default = default_timeout(target.description().runtime);
         ChildRunner {
             options: settings.replay_args(target),
             timeout: Duration::from_secs(seconds.unwrap_or(default)),
@@ -233,6 +247,11 @@ impl ChildRunner {
         &self,
         schedules: &[Schedule],
     ) -> Result<Option<Vec<ChildOutcome>>, CommandError> {
+        // A unit test binary would read `verdict` as a filter, and run the matching tests again.
+        if cfg!(test) {
+            return Ok(None);
+        }
+
         let mut outcomes = Vec::new();
 
         // After a crash, a new process continues with the next schedule.
@@ -249,7 +268,7 @@ impl ChildRunner {
             };
 
             // The child could not set up the system. That is no failure of a schedule.
-            if reports.is_empty() || messages(&child.out).any(|message| message == NO_VERDICT) {
+            if reports.is_empty() || child.sent_error().is_some() {
                 return Err(child.start_error());
             }
 
@@ -280,7 +299,16 @@ impl ChildRunner {
         // With pipes, the child would block when a pipe is full.
         let (out_writer, out) = output_file()?;
         let err = tempfile::tempfile()?;
-        let mut child = Command::new(std::env::current_exe()?)
+        let mut command = Command::new(std::env::current_exe()?);
+
+        // A fuzz run may kill `minimize`, and a hung child must not outlive it.
+        #[cfg(target_os = "linux")]
+        command.env(
+            crate::fuzz::jobs::PARENT_VARIABLE,
+            std::process::id().to_string(),
+        );
+
+        let mut child = command
             .arg(COMMAND)
             .args(&self.options)
             .stdin(Stdio::piped())
@@ -386,7 +414,7 @@ fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutc
     done.extend(schedule.0.get(choices));
     let signature = Signature {
         oracle: CRASH,
-        detail: child.cause(),
+        detail: child.ending(),
     };
     ChildOutcome {
         failure: Some(FailedRun { signature, done }),
@@ -395,21 +423,28 @@ fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutc
 }
 
 impl EndedChild {
+    fn sent_error(&self) -> Option<String> {
+        let json = messages(&self.out).find_map(|message| message.strip_prefix(NO_VERDICT))?;
+        serde_json::from_str(json).ok()
+    }
+
     /// Returns the error of a process that could not run a schedule.
     fn start_error(&self) -> CommandError {
-        let message = self.err.trim_end().trim_start_matches("error: ");
+        let message = self
+            .sent_error()
+            .unwrap_or_else(|| self.err.trim_end().to_owned());
         if message.is_empty() {
             return internal(format!(
                 "it ended before the first execution: {}",
-                self.cause()
+                self.ending()
             ));
         }
         CommandError::usage(message)
     }
 
-    /// Describes how the process ended. The text is the same for the same cause, because it becomes
+    /// Describes how the process ended. The text must be stable, because it becomes
     /// the signature of a failure.
-    fn cause(&self) -> String {
+    fn ending(&self) -> String {
         let Some(status) = self.status else {
             return "no end within the time for one execution".to_owned();
         };
@@ -523,7 +558,7 @@ mod tests {
         );
 
         let child = EndedChild {
-            err: "error: toy has 3 or 4 nodes\n".to_owned(),
+            out: format!("{PREFIX}{NO_VERDICT}\"toy has 3 or 4 nodes\"\n"),
             ..child
         };
         assert_eq!(child.start_error().to_string(), "toy has 3 or 4 nodes");

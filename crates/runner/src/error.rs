@@ -5,9 +5,10 @@ use std::io;
 use std::path::Path;
 use std::process::ExitCode;
 
+use clap::error::{ContextKind, ErrorKind};
 use modelfuzz_engine::execution::SetUpError;
 use modelfuzz_report::printable;
-use modelfuzz_tla::shorten;
+use modelfuzz_tla::{LoadError, shorten};
 
 /// The exit code of a command.
 ///
@@ -46,6 +47,10 @@ pub enum CommandError {
     /// The arguments or an input file are wrong. The message says what was given, what is allowed
     /// and what to do.
     Usage(String),
+    /// clap rejected the command line.
+    Arguments(clap::Error),
+    /// A spec or its configuration is invalid.
+    Spec(Box<LoadError>),
     /// An internal error, or an error of something that modelfuzz needs.
     Internal(String),
     /// The reader of the output has gone, as in `modelfuzz ... | head`.
@@ -74,7 +79,9 @@ impl CommandError {
     /// Returns the exit code of the command.
     pub fn exit(&self) -> Exit {
         match self {
-            CommandError::Usage(_) => Exit::Usage,
+            CommandError::Usage(_) | CommandError::Arguments(_) | CommandError::Spec(_) => {
+                Exit::Usage
+            }
             CommandError::Internal(_) => Exit::Internal,
             CommandError::Unread => Exit::OutputClosed,
         }
@@ -85,9 +92,10 @@ impl fmt::Display for CommandError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             CommandError::Usage(message) | CommandError::Internal(message) => {
-                // Messages quote the files that they are about.
-                f.write_str(&printable(&shorten(message.trim_end())))
+                f.write_str(&sanitize(message))
             }
+            CommandError::Arguments(error) => f.write_str(&sanitize(&summarize(error))),
+            CommandError::Spec(error) => f.write_str(error.to_string().trim_end()),
             CommandError::Unread => f.write_str("the output was closed"),
         }
     }
@@ -95,9 +103,45 @@ impl fmt::Display for CommandError {
 
 impl std::error::Error for CommandError {}
 
+/// Makes a message safe to print, since it may quote an untrusted file.
+pub(crate) fn sanitize(message: &str) -> String {
+    printable(&shorten(message.trim_end()))
+}
+
+/// Describes a clap error in one line. Options from a file have no use for clap's usage text.
+fn summarize(error: &clap::Error) -> String {
+    let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
+    let argument = context(ContextKind::InvalidArg);
+    let value = context(ContextKind::InvalidValue);
+
+    match (error.kind(), std::error::Error::source(error)) {
+        (_, Some(reason)) => format!("invalid value '{value}' for '{argument}': {reason}"),
+        (ErrorKind::UnknownArgument, _) => format!("unexpected argument '{argument}' found"),
+        (ErrorKind::InvalidValue, _) if value.is_empty() => {
+            format!("a value is required for '{argument}' but none was supplied")
+        }
+        (kind, _) => format!("'{argument}': {kind}"),
+    }
+}
+
+impl From<clap::Error> for CommandError {
+    fn from(error: clap::Error) -> CommandError {
+        CommandError::Arguments(error)
+    }
+}
+
+impl From<LoadError> for CommandError {
+    fn from(error: LoadError) -> CommandError {
+        CommandError::Spec(Box::new(error))
+    }
+}
+
 impl From<SetUpError> for CommandError {
     fn from(error: SetUpError) -> CommandError {
-        CommandError::usage(error.to_string())
+        match error {
+            SetUpError::Spec(error) => error.into(),
+            other => CommandError::usage(other.to_string()),
+        }
     }
 }
 

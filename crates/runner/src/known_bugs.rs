@@ -12,7 +12,7 @@
 //! ```
 //!
 //! A known bug only adds a note to a failure. It changes no exit code, because a new bug can have
-//! the same cause.
+//! the same signature.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -36,7 +36,7 @@ pub struct KnownBugs {
 #[derive(Clone, Debug)]
 struct KnownBug {
     name: String,
-    cause: String,
+    signature: String,
     note: Option<String>,
     faults_and_operations: BTreeSet<String>,
 }
@@ -69,21 +69,21 @@ impl KnownBugs {
         }
     }
 
-    /// Returns whether a known bug has this cause, and has only the faults and operations in `names`.
-    pub fn explain(&self, cause: &str, names: &BTreeSet<String>) -> bool {
-        self.with_cause(cause)
+    /// Returns whether a known bug has this signature, and has only the faults and operations in `names`.
+    pub fn explain(&self, signature: &str, names: &BTreeSet<String>) -> bool {
+        self.with_signature(signature)
             .any(|bug| bug.faults_and_operations.is_subset(names))
     }
 
     /// Returns the lines that compare a failure with the known bugs. `names` has the faults and
     /// operations of the failure. The list is empty if the target has no known bugs.
-    pub fn notes(&self, cause: &str, names: &BTreeSet<String>) -> Vec<String> {
+    pub fn notes(&self, signature: &str, names: &BTreeSet<String>) -> Vec<String> {
         let (mut equal, mut similar) = (Vec::new(), Vec::new());
-        for bug in self.with_cause(cause) {
+        for bug in self.with_signature(signature) {
             let missing = bug.faults_and_operations.difference(names);
             let missing = Vec::from_iter(missing.map(String::as_str)).join(", ");
 
-            let mut line = format!("the known bug {} has the same cause", bug.name);
+            let mut line = format!("the known bug {} has the same signature", bug.name);
             if !missing.is_empty() {
                 line += &format!(", but its schedule also has {missing}");
             }
@@ -102,15 +102,17 @@ impl KnownBugs {
         if !equal.is_empty() {
             equal
         } else if similar.is_empty() && !self.bugs.is_empty() {
-            vec!["note: no known bug has this cause".to_owned()]
+            vec!["note: no known bug has this signature".to_owned()]
         } else {
             similar
         }
     }
 
-    fn with_cause(&self, cause: &str) -> impl Iterator<Item = &KnownBug> {
-        // A file has no spaces at the end of its cause.
-        self.bugs.iter().filter(|bug| bug.cause == cause.trim())
+    fn with_signature(&self, signature: &str) -> impl Iterator<Item = &KnownBug> {
+        // A file has no spaces at the end of its signature.
+        self.bugs
+            .iter()
+            .filter(|bug| bug.signature == signature.trim())
     }
 }
 
@@ -124,7 +126,7 @@ impl KnownBug {
 
         Some(KnownBug {
             name: path.file_stem()?.to_string_lossy().into_owned(),
-            cause: file.failure?,
+            signature: file.failure?,
             note: file.note,
             faults_and_operations: text_format.faults_and_operations(&file.schedule.0),
         })
@@ -156,14 +158,14 @@ mod tests {
         KnownBugs::read(&canary_target::simulation(), &profile)
     }
 
-    fn notes(known: &KnownBugs, cause: &str, schedule: &str) -> String {
+    fn notes(known: &KnownBugs, signature: &str, schedule: &str) -> String {
         let schedule: Schedule = schedule.parse().unwrap();
         let names = TextFormat::default().faults_and_operations(&schedule.0);
-        known.notes(cause, &names).join("\n")
+        known.notes(signature, &names).join("\n")
     }
 
     #[test]
-    fn faults_and_operations_tell_bugs_with_one_cause_apart() {
+    fn faults_and_operations_tell_bugs_with_one_signature_apart() {
         let known = read(&[
             (
                 "unsynced.txt",
@@ -174,26 +176,26 @@ mod tests {
 
         assert_eq!(
             notes(&known, "check: lost", "crash n2 keep\nread n1\nwrite n3 2"),
-            "note: the known bug unsynced has the same cause: No sync."
+            "note: the known bug unsynced has the same signature: No sync."
         );
         assert_eq!(
             notes(&known, "check: lost", "write n1 1\nrestart n1"),
-            "note: the known bug split has the same cause, but its schedule also has partition\n\
-             note: the known bug unsynced has the same cause, but its schedule also has crash: \
+            "note: the known bug split has the same signature, but its schedule also has partition\n\
+             note: the known bug unsynced has the same signature, but its schedule also has crash: \
              No sync."
         );
     }
 
     #[test]
-    fn only_the_whole_cause_is_known() {
+    fn only_the_whole_signature_is_known() {
         let known = read(&[("lost.txt", "# finding check: lost")]);
 
-        for cause in ["check: lost write", "check: los"] {
+        for signature in ["check: lost write", "check: los"] {
             assert_eq!(
-                notes(&known, cause, ""),
-                "note: no known bug has this cause"
+                notes(&known, signature, ""),
+                "note: no known bug has this signature"
             );
-            assert!(!known.explain(cause, &BTreeSet::new()));
+            assert!(!known.explain(signature, &BTreeSet::new()));
         }
         assert!(known.explain("check: lost", &BTreeSet::new()));
     }

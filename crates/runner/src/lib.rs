@@ -42,15 +42,18 @@ mod error;
 mod files;
 #[cfg(target_os = "linux")]
 pub mod fuzz;
+pub mod help;
 mod known_bugs;
 pub mod log;
 mod merge;
 mod minimize;
 mod options;
+mod progress;
 mod random;
 mod replay;
 mod schedule_files;
 mod settings;
+mod terminal;
 #[cfg(test)]
 mod toy;
 
@@ -61,14 +64,16 @@ use modelfuzz_report::shell_command;
 
 pub use arguments::*;
 pub use bug::{exit_on_panic, is_test_panic_requested, test_panic};
-pub use console::{Console, Progress};
+pub use console::Console;
 pub use error::{CommandError, Exit, Outcome};
 pub use files::{creatable, folder, is_descriptor, name, not_there, regular, writable};
 pub use known_bugs::KnownBugs;
 pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
 pub use options::{add_own_options, parse_options, with_own_options};
+pub use progress::{Activity, Progress};
 pub use schedule_files::{write_schedule, write_text_beside};
 pub use settings::Settings;
+pub use terminal::{Stream, detect_colour, print_message};
 
 /// Runs the command that the arguments (without the name of the program) start with. Returns `None`
 /// if the first argument names no command.
@@ -114,19 +119,15 @@ fn parse_and_execute(
         .name(target.name())
         .version(env!("CARGO_PKG_VERSION"))
         .no_binary_name(true)
-        .mut_subcommands(|command| with_own_options(target, command));
+        .mut_subcommands(|command| help::for_target(command, target));
     let matches = match parser.try_get_matches_from(arguments) {
         Ok(matches) => matches,
         // clap returns the help and the version as errors.
-        Err(help) if !help.use_stderr() => {
-            write!(console.out, "{help}")?;
-            return Ok(Exit::Success);
-        }
-        Err(error) => return Err(CommandError::usage(error.to_string())),
+        Err(help) if !help.use_stderr() => return console.print_help(&help.render()),
+        Err(error) => return Err(error.into()),
     };
 
-    let mut command = TargetCommand::from_arg_matches(&matches)
-        .map_err(|error| CommandError::usage(error.to_string()))?;
+    let mut command = TargetCommand::from_arg_matches(&matches)?;
     let (_, matches) = matches.subcommand().expect("a command was parsed");
     add_own_options(target, matches, command.execution_mut());
 

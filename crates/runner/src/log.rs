@@ -9,10 +9,9 @@ use std::time::{Duration, Instant};
 
 use cpu_time::ProcessTime;
 use modelfuzz_engine::search::Statistics;
-use modelfuzz_report::print_message;
 use serde::{Deserialize, Serialize};
 
-use crate::CommandError;
+use crate::{CommandError, print_message};
 
 /// The longest time between two samples, unless one execution takes longer.
 const MAX_INTERVAL: Duration = Duration::from_secs(2);

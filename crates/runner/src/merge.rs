@@ -14,7 +14,7 @@ use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::Map;
 
 use crate::schedule_files::{create_folder, files_in, read_schedule, write_schedule};
-use crate::{CommandError, Console, Exit, MergeArgs, Outcome, Progress, Runner, Settings};
+use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, Runner, Settings};
 
 /// Copies schedules with new features to a corpus. Schedules that fail are reported and left out.
 pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'_>) -> Outcome {
@@ -27,7 +27,10 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
     }
 
     let sources = source_files(args)?;
+    let starting = Activity::start("starting the system");
     let mut runner = Runner::new(target, &settings.options)?;
+    drop(starting);
+
     let folder = create_folder(&args.into)?;
     let present = files_in(&args.into)?;
 
@@ -39,10 +42,9 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
     let mut candidates = Vec::new();
     let mut exit = Exit::Success;
 
-    let mut progress = Progress::new();
-    let total = present.len() + sources.len();
+    let activity = Activity::for_schedules("merging", present.len() + sources.len());
     for (index, path) in present.iter().chain(&sources).enumerate() {
-        progress.count(index as u64, || format!("{index} of {total} schedules"));
+        activity.set_count(index as u64);
 
         let schedule = read_schedule(target, path, &settings.options, console)?;
         if let Some(choice) = search.disabled_choice(&schedule) {
@@ -81,9 +83,11 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
             candidates.push(Candidate { schedule, features });
         }
     }
-    drop(progress);
+    drop(activity);
 
-    let limit = args.limit.map_or(usize::MAX, |limit| limit as usize);
+    let limit = args
+        .max_schedules
+        .map_or(usize::MAX, |limit| limit as usize);
     let selected = select(&candidates, &mut covered, limit);
     for schedule in &selected {
         write_schedule(&folder.join(file_name(&schedule.to_bytes())), schedule)?;

@@ -1,5 +1,5 @@
 //! `minimize`: makes the schedule of a failure smaller. For a folder, it groups the failures by
-//! cause and minimises one of each group.
+//! signature and minimises one of each group.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,9 +15,13 @@ use super::Runner;
 use super::child_process::{ChildOutcome, ChildRunner};
 use super::schedule_files::{self as files, Input};
 use crate::{
-    CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile, is_descriptor,
+    Activity, CommandError, Console, Exit, MinimizeArgs, MinimizeLimits, Outcome, ReproFile,
+    is_descriptor,
 };
 use crate::{KnownBugs, Settings};
+
+pub(crate) const INCOMPLETE_NOTE: &str =
+    "note: stopped at the --runs or --seconds limit; minimise the result again to continue";
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
@@ -33,6 +37,8 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     let path = &input.path;
     let out = output_path(args)?;
     files::check_schedule_path(out.as_ref())?;
+
+    let activity = Activity::start("reproducing the failure");
 
     // The first execution shows whether this process would survive the schedule.
     let child = ChildRunner::new(target, &input.settings, args.limits.timeout);
@@ -54,6 +60,8 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         runner: input.runner(target, console)?,
         child,
     };
+    drop(activity);
+
     let Some((minimized, time)) = minimizer.minimize(&input.schedule, in_child)? else {
         return Err(CommandError::usage(format!(
             "{path} does not fail with these options; pass the options with which the failure was \
@@ -73,15 +81,17 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
         input.notes(Some(&minimized.signature), &minimized.schedule)
     )?;
     if !minimized.complete {
-        writeln!(
-            console.err,
-            "note: the limit of executions was reached; minimise the result again, or raise --runs"
-        )?;
+        writeln!(console.err, "{INCOMPLETE_NOTE}")?;
     }
 
-    files::write_schedule(out.as_ref(), &minimized.schedule)?;
-    let file = minimizer.repro_file(&minimized, in_child)?;
-    files::write_text_beside(out.as_ref(), &file)?;
+    if files::has_text_name(&out) {
+        let file = minimizer.repro_file(&minimized, in_child)?;
+        files::write_repro_file(out.as_ref(), &file)?;
+    } else {
+        files::write_schedule(out.as_ref(), &minimized.schedule)?;
+        let file = minimizer.repro_file(&minimized, in_child)?;
+        files::write_text_beside(out.as_ref(), &file)?;
+    }
 
     writeln!(
         console.out,
@@ -98,14 +108,19 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
     Ok(Exit::Success)
 }
 
-/// Returns the number of executions in the standard output of this command.
+/// Finds the line `minimised from 60 to 5 choices in ...` in this command's output.
+#[cfg(target_os = "linux")]
+pub(crate) fn printed_summary(output: &str) -> Option<&str> {
+    // The system may have printed other lines before.
+    output
+        .lines()
+        .rfind(|line| line.starts_with("minimised from "))
+}
+
+/// Finds the number of executions in this command's output.
 #[cfg(target_os = "linux")]
 pub(crate) fn printed_executions(output: &str) -> Option<u64> {
-    // The system may have printed other lines before.
-    let mut lines = output.lines();
-    let line = lines.rfind(|line| line.starts_with("minimised from "))?;
-
-    let (_, rest) = line.split_once(" choices in ")?;
+    let (_, rest) = printed_summary(output)?.split_once(" choices in ")?;
     rest.split_once(' ')?.0.parse().ok()
 }
 
@@ -116,7 +131,10 @@ fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
         None if is_descriptor(input) => Err(CommandError::usage(format!(
             "{input} is not a regular file; name a file for the result with --out"
         ))),
-        None => Ok(format!("{input}.min")),
+        None => match input.strip_suffix(".txt") {
+            Some(stem) => Ok(format!("{stem}.min.txt")),
+            None => Ok(format!("{input}.min")),
+        },
     }
 }
 
@@ -131,6 +149,7 @@ fn minimize_folder(target: &dyn Target, args: &MinimizeArgs, console: &mut Conso
         schedules.push(schedule);
     }
 
+    let activity = Activity::start("grouping the schedules by signature");
     let mut minimizer = Minimizer {
         target,
         settings: &settings,
@@ -139,6 +158,7 @@ fn minimize_folder(target: &dyn Target, args: &MinimizeArgs, console: &mut Conso
         child: ChildRunner::new(target, &settings, args.limits.timeout),
     };
     let outcomes = minimizer.run_all(&schedules)?;
+    drop(activity);
 
     let mut groups: BTreeMap<Signature, Vec<FailingFile>> = BTreeMap::new();
     let mut passed = 0;
@@ -174,7 +194,7 @@ fn minimize_folder(target: &dyn Target, args: &MinimizeArgs, console: &mut Conso
     }
     writeln!(
         console.out,
-        "{} causes; {passed} files do not fail with these options",
+        "{} signatures; {passed} files do not fail with these options",
         groups.len()
     )?;
 
@@ -233,9 +253,21 @@ impl Minimizer<'_> {
         let mut search = Search {
             minimizer: self,
             in_child,
+            start,
+            executions: 0,
+            is_out_of_time: false,
+            activity: Activity::counting(move |done| {
+                format!("minimising: {done} of at most {max_executions} executions")
+            }),
         };
 
-        let minimized = minimize::minimize(&mut search, schedule, faults, max_executions)?;
+        let mut minimized = minimize::minimize(&mut search, schedule, faults, max_executions)?;
+        if let Some(minimized) = &mut minimized
+            && search.is_out_of_time
+        {
+            minimized.complete = false;
+            minimized.executions = search.executions;
+        }
         Ok(minimized.map(|minimized| (minimized, start.elapsed())))
     }
 
@@ -321,13 +353,38 @@ impl Minimizer<'_> {
 struct Search<'a, 'b> {
     minimizer: &'a mut Minimizer<'b>,
     in_child: bool,
+    start: Instant,
+    executions: u64,
+    is_out_of_time: bool,
+    activity: Activity,
+}
+
+impl Search<'_, '_> {
+    /// Counts an execution, or returns false once time is up. All remaining candidates are then
+    /// rejected without running, which leaves the minimiser with its best schedule so far.
+    fn begin_execution(&mut self) -> bool {
+        // The first execution establishes that the schedule fails at all.
+        if let Some(seconds) = self.minimizer.limits.seconds
+            && self.executions > 0
+            && self.start.elapsed().as_secs() >= seconds
+        {
+            self.is_out_of_time = true;
+            return false;
+        }
+
+        self.activity.set_count(self.executions);
+        self.executions += 1;
+        true
+    }
 }
 
 impl minimize::Runner for Search<'_, '_> {
     type Error = CommandError;
 
     fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
-        if self.in_child {
+        if !self.begin_execution() {
+            Ok(None)
+        } else if self.in_child {
             self.minimizer.child.failed_run(schedule)
         } else {
             Ok(self.minimizer.runner.failed_run(schedule)?)
@@ -337,6 +394,8 @@ impl minimize::Runner for Search<'_, '_> {
     fn run_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
         if self.in_child {
             self.run(schedule)
+        } else if !self.begin_execution() {
+            Ok(None)
         } else {
             Ok(self.minimizer.runner.failed_choices(schedule)?)
         }

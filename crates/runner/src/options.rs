@@ -6,24 +6,28 @@ use modelfuzz_report::quoted_or;
 
 use crate::{CommandError, ExecutionArgs, SearchArgs};
 
-/// Adds the options that only this target knows to a command, and lists its injected bugs in the
-/// help.
+/// Adds a target's own options to a subcommand, and lists its injectable bugs in the help.
 pub fn with_own_options(target: &dyn Target, mut command: Command) -> Command {
     let description = target.description();
-    // These commands show each failure.
+    let heading = format!("Options for the `{}` target", target.name());
+
+    // These subcommands show every failure.
     let has_filters = !matches!(command.get_name(), "replay" | "coverage");
     for option in &description.options {
         if has_filters || !option.is_filter {
-            command = command.arg(own_option(option));
+            command = command.arg(own_option(option).help_heading(&heading));
         }
     }
 
     if description.injected_bugs.is_empty() {
         return command;
     }
-    let mut help = "Bugs that --inject can add:\n".to_owned();
+    let mut help = "Bugs available to --inject:\n".to_owned();
     for (name, effect) in description.injected_bugs {
         help += &format!("  {name}: {effect}\n");
+    }
+    if let Some(footer) = command.get_after_help() {
+        help += &format!("\n{footer}");
     }
     command.after_long_help(help)
 }
@@ -31,8 +35,11 @@ pub fn with_own_options(target: &dyn Target, mut command: Command) -> Command {
 fn own_option(declared: &TargetOption) -> Arg {
     let default = declared.default;
     let mut help = declared.help.to_owned();
+    if let Some(initial) = help.get_mut(..1) {
+        initial.make_ascii_uppercase();
+    }
     if declared.is_list {
-        help += "; can be repeated";
+        help += " (repeatable)";
     }
     if !declared.values.is_empty() {
         help += &format!(
@@ -44,10 +51,7 @@ fn own_option(declared: &TargetOption) -> Arg {
         help += &format!(" [default: {default}]");
     }
 
-    let option = Arg::new(declared.name)
-        .long(declared.name)
-        .help(help)
-        .help_heading("Target");
+    let option = Arg::new(declared.name).long(declared.name).help(help);
     match default {
         // `--pre-vote` is short for `--pre-vote=on`.
         "on" | "off" => option
@@ -87,11 +91,9 @@ pub fn parse_options(target: &dyn Target, options: &[String]) -> Result<SearchAr
         .no_binary_name(true)
         .disable_help_flag(true);
     let command = with_own_options(target, SearchArgs::augment_args(command));
-    let matches = command
-        .try_get_matches_from(options)
-        .map_err(without_usage)?;
+    let matches = command.try_get_matches_from(options)?;
 
-    let mut args = SearchArgs::from_arg_matches(&matches).map_err(without_usage)?;
+    let mut args = SearchArgs::from_arg_matches(&matches)?;
     add_own_options(target, &matches, &mut args.execution);
     Ok(args)
 }
@@ -133,14 +135,4 @@ pub(crate) fn add_recorded_options(
     }
 
     Ok(command_line.to_search_args().or(recorded))
-}
-
-/// Keeps the first line of an error. The other lines describe a command that does not exist.
-fn without_usage(error: clap::Error) -> CommandError {
-    let message = error.to_string();
-    let first_line = message
-        .lines()
-        .next()
-        .expect("errors of clap have a message");
-    CommandError::usage(first_line.trim_start_matches("error: "))
 }

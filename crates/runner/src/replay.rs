@@ -7,7 +7,9 @@ use modelfuzz_tla::shorten;
 
 use super::schedule_files::{self as files, Input};
 use super::{Runner, dictionary, dump};
-use crate::{CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat};
+use crate::{
+    Activity, CommandError, Console, ExecutionLog, Exit, Outcome, ReplayArgs, ReplayFormat,
+};
 use modelfuzz_report::{
     Explanation, Recording, Subject, TRACE_MODULE, html, itf, printable, quoted, text,
     text_with_output, trace_spec,
@@ -16,6 +18,7 @@ use modelfuzz_report::{
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<'_>) -> Outcome {
     let input = Input::read(target, &args.file, &args.execution, console)?;
+    let _activity = Activity::start("replaying");
 
     if args.at.is_some() && args.format != ReplayFormat::Dump {
         return Err(CommandError::usage("'--at' needs '--format=dump'"));
@@ -208,8 +211,8 @@ fn print_steps(
     let mut text = format(&explanation) + &notes(input, &failure);
 
     // The details of a hang can differ, because real time decides where the system stops.
-    let cause = |failure: &Failure| (failure.signature.clone(), failure.choice);
-    if first != second || failure.as_ref().map(cause) != second_failure.as_ref().map(cause) {
+    let identity = |failure: &Failure| (failure.signature.clone(), failure.choice);
+    if first != second || failure.as_ref().map(identity) != second_failure.as_ref().map(identity) {
         text += &format!("\n{}", first.difference(&second));
         return Ok((text, Exit::Differs));
     }

@@ -279,7 +279,7 @@ fn text_beside(path: &str, bytes: &[u8], format: &TextFormat) -> Option<ReproFil
     let recorded = read_repro_file(&text_path(Path::new(path)), format)?;
     let choices = Schedule::from_bytes(bytes, usize::MAX).0;
 
-    // The text lacks the choices beyond the limit of `--choices`. But an empty schedule is a prefix
+    // The text lacks the choices beyond the limit of `--max-choices`. But an empty schedule is a prefix
     // of every input, so it matches only an empty input.
     let prefix = &recorded.schedule.0;
     if choices.starts_with(prefix) && prefix.is_empty() == choices.is_empty() {
@@ -343,7 +343,7 @@ fn to_schedule(
     if ignored > 0 {
         writeln!(
             console.err,
-            "note: {path}: only the first {choices} choices are run; --choices={} runs all",
+            "note: {path}: only the first {choices} choices are run; --max-choices={} runs all",
             choices + ignored
         )?;
     }
@@ -352,7 +352,7 @@ fn to_schedule(
     Ok(schedule)
 }
 
-fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
+pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
     let failed = |error| CommandError::unreadable(Path::new(path), error);
     // A descriptor is often a pipe, which the user passes on purpose.
     if !files::is_descriptor(path) {
@@ -397,8 +397,15 @@ pub(crate) fn files_in(folder: &str) -> Result<Vec<String>, CommandError> {
     Ok(files)
 }
 
-/// Returns whether a file is the text beside an input of libFuzzer.
+/// Returns whether a file is an HTML report, or the text form of a binary schedule beside it.
 fn is_description(file: &Path) -> bool {
+    if file
+        .extension()
+        .is_some_and(|extension| extension == "html")
+    {
+        return true;
+    }
+
     let input = file.with_extension("");
     input.is_file() && text_path(&input) == file
 }
@@ -483,27 +490,35 @@ pub(crate) fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, 
 /// Returns an error if the file cannot be written or has other contents.
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let path = text_path(path);
-    if read_repro_file(&path, &file.text_format)
-        .is_some_and(|existing| existing.schedule == file.schedule)
-    {
-        return Ok(path);
-    }
-
     if cfg!(fuzzing) {
         let folder = files::folder(&path);
         fs::create_dir_all(&folder).map_err(|error| CommandError::unwritable(&folder, error))?;
     }
 
-    modelfuzz_report::create(&path, file.text().as_bytes()).map_err(|error| {
-        match error.kind() {
-            ErrorKind::AlreadyExists => CommandError::usage(format!(
-                "the file {} already exists and contains another schedule; move or delete it",
-                path.display()
-            )),
-            _ => CommandError::unwritable(&path, &error),
-        }
-    })?;
+    write_repro_file(&path, file)?;
     Ok(path)
+}
+
+/// Returns whether a file name promises text.
+pub(crate) fn has_text_name(path: &str) -> bool {
+    path.to_ascii_lowercase().ends_with(".txt")
+}
+
+/// Writes a schedule as text. An existing file with the same schedule is left untouched.
+pub(crate) fn write_repro_file(path: &Path, file: &ReproFile) -> Result<(), CommandError> {
+    if read_repro_file(path, &file.text_format)
+        .is_some_and(|existing| existing.schedule == file.schedule)
+    {
+        return Ok(());
+    }
+
+    modelfuzz_report::create(path, file.text().as_bytes()).map_err(|error| match error.kind() {
+        ErrorKind::AlreadyExists => CommandError::usage(format!(
+            "the file {} already exists and contains another schedule; move or delete it",
+            path.display()
+        )),
+        _ => CommandError::unwritable(path, &error),
+    })
 }
 
 /// Writes the bytes of a schedule to a new file. An existing file with the same bytes is not an

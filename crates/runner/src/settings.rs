@@ -121,7 +121,7 @@ impl Settings {
         let options = &self.options;
         let mut args = vec![
             format!("--nodes={}", options.nodes),
-            format!("--choices={}", options.choices),
+            format!("--max-choices={}", options.choices),
             format!("--oracles={}", options.oracles),
             format!("--max-matching-states={}", options.frontier),
             format!("--coverage={}", self.coverage),
@@ -234,7 +234,7 @@ mod tests {
 
     #[test]
     fn settings_survive_a_round_trip_through_arguments() {
-        let line = "--choices=40 --coverage=none --inject=bad \
+        let line = "--coverage=none --inject=bad --max-choices=40 \
                     --max-matching-states=7 --no-model --nodes=5 --oracles=none --speed=fast \
                     --symmetry --view=V";
 
@@ -258,8 +258,8 @@ mod tests {
                 "invalid value '0' for '--nodes <N>': 0 is not in 1..=255",
             ),
             (
-                "--choices=lots",
-                "invalid value 'lots' for '--choices <N>': expected a number from 1 to 1048576",
+                "--max-choices=lots",
+                "invalid value 'lots' for '--max-choices <N>': expected a number from 1 to 1048576",
             ),
             (
                 "--coverage=modle",

@@ -188,7 +188,7 @@ fn event_reader(file: &ClusterFile) -> Result<Option<EventReader>, String> {
     };
 
     let mut spec = Spec::load(&Memory::new(spec.files), &spec.root, &spec.config)
-        .map_err(|error| error.render())?;
+        .map_err(|error| error.to_string())?;
 
     let definitions = spec.definitions();
     for plan in &file.plans.status {

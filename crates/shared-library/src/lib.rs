@@ -38,14 +38,11 @@ pub struct SharedLibrary;
 const LIBRARY: TargetOption = TargetOption::new(
     "library",
     "",
-    "the shared library that contains the system, such as ./libprotocol.so",
+    "shared library to test, such as ./libprotocol.so",
 );
 
-const SPEC: TargetOption = TargetOption::new(
-    "spec",
-    "",
-    "the root module of the spec, such as Protocol.tla",
-);
+const SPEC: TargetOption =
+    TargetOption::new("spec", "", "root module of the spec, such as Protocol.tla");
 
 const OPTIONS: [TargetOption; 6] = [
     LIBRARY,
@@ -53,25 +50,25 @@ const OPTIONS: [TargetOption; 6] = [
     TargetOption::new(
         "config",
         "",
-        "the configuration of the spec [default: the file of the spec with the extension .cfg]",
+        "TLC configuration, if it is not the .cfg file beside the spec",
     ),
     // Only the library knows what this option means, so the option may name code, too.
     TargetOption::new(
         "options",
         "",
-        "options for the library: key=value, separated by commas",
+        "comma-separated key=value pairs to pass to the library",
     )
     .list(),
     TargetOption::new(
         "library-seed",
         "0",
-        "the seed for random numbers that the library draws",
+        "seed for the library's own random numbers",
     )
     .allow_in_schedules(),
     TargetOption::new(
         "unused",
         "",
-        "kinds of choice that have no effect on the system, such as tick,read",
+        "choice kinds that the library ignores, such as tick,timeout",
     )
     .list()
     .allow_in_schedules(),

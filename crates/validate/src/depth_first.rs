@@ -209,7 +209,7 @@ impl Search<'_, '_> {
             log: record.log.to_string(),
             line: Some(record.line),
             message: format!("the search visited {limit} states and did not get past this line"),
-            help: "raise --limit, log more values of the state, or use a smaller number for \
+            help: "raise --max-steps, log more values of the state, or use a smaller number for \
                    --unlogged"
                 .to_owned(),
         })

@@ -38,7 +38,7 @@ pub(crate) struct Interpreter {
     observables: Vec<Observable>,
     /// Whether events need no action. Such an event has all fields that can become arguments.
     pub keeps_fields: bool,
-    /// Whether the user can skip events with the option `--ignore`.
+    /// Whether the user can skip events with the option `--skip-event`.
     pub has_ignore_option: bool,
 }
 
@@ -280,7 +280,7 @@ impl Interpreter {
         }
 
         let help = format!(
-            "skip this event with --ignore='{quoted}', or give it the name of an action in a \
+            "skip this event with --skip-event='{quoted}', or give it the name of an action in a \
              description (--log-format=FILE): events.{name:?} = \"ACTION\""
         );
         LineError::new(message, help)

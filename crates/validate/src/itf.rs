@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 use crate::{AcceptedLine, InputError, Log, LogReport, Rejection, Verdict};
 
 /// The default for the number of states of the spec that are compared with one state of a trace.
-const DEFAULT_LIMIT: u64 = 10_000_000;
+pub const DEFAULT_ITF_LIMIT: u64 = 10_000_000;
 
 const FORMAT_HELP: &str = "write the trace with `quint run --out-itf`, and use the same spec here";
 
@@ -24,7 +24,7 @@ pub fn check_itf(spec: &Spec, log: Log<'_>, limit: Option<u64>) -> LogReport {
     let mut checker = Checker {
         spec,
         evaluator: Evaluator::new(spec),
-        limit: limit.unwrap_or(DEFAULT_LIMIT),
+        limit: limit.unwrap_or(DEFAULT_ITF_LIMIT),
         state: None,
         accepted: Vec::new(),
         report: LogReport::new(log.name.clone()),
@@ -109,7 +109,7 @@ impl Checker<'_> {
 
         if count > limit {
             let message = format!("the spec allows more than {limit} states here");
-            let help = "raise --limit, or let the spec choose from smaller sets";
+            let help = "raise --max-steps, or let the spec choose from smaller sets";
             return Err(Verdict::Unknown(self.error(&message, help)));
         }
         Ok(nearest)
@@ -202,8 +202,8 @@ impl Checker<'_> {
     }
 
     fn failed(&self, error: &EvalError) -> Verdict {
-        let message = error.to_diagnostic().render(self.spec.sources());
-        let message = message.trim_start_matches("error: ").trim_end();
+        let message = error.to_diagnostic().describe(self.spec.sources());
+        let message = message.trim_end();
         let help =
             "correct the spec; to check a trace, modelfuzz must list the values of each choice";
         Verdict::Invalid(self.error(message, help))

@@ -60,7 +60,7 @@ mod values;
 pub use event_reader::EventReader;
 pub use format::{FormatError, LogFormat};
 pub use history::{HistorySettings, HistoryValidator};
-pub use itf::check_itf;
+pub use itf::{DEFAULT_ITF_LIMIT, check_itf};
 pub use json::{from_json, quote_inexact_numbers};
 pub use line_reader::{LineReader, LogLine};
 pub use lines::{InputError, LineError};

@@ -205,8 +205,8 @@ impl Trace<'_> {
                 return self.invalid("the log is empty", help);
             }
             Stopped::Error { error, .. } => {
-                let message = error.to_diagnostic().render(self.spec.sources());
-                let message = message.trim_end().trim_start_matches("error: ");
+                let message = error.to_diagnostic().describe(self.spec.sources());
+                let message = message.trim_end();
                 return self.invalid(message, "correct the trace spec, or the value in the log");
             }
             Stopped::Assumption { index } => {

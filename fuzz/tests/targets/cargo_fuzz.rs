@@ -66,7 +66,7 @@ fn the_text_file_of_an_input_cannot_name_code() {
 #[ignore = "slow"]
 fn libfuzzer_keeps_the_cause_while_it_minimises() {
     let folder = Folder::new();
-    let options = "--inject=two-bugs --choices=60 -seed=1";
+    let options = "--inject=two-bugs --max-choices=60 -seed=1";
     folder.canary(&format!("{options} --keep-going -runs=2000"), CRASH);
 
     let minimized = folder.minimized(".");

@@ -15,7 +15,10 @@ fn errors_name_the_argument() {
             "--inject=segfalt",
             "no such bug; a bug with a similar name exists: 'segfault'",
         ),
-        ("--choices", "a value is required for '--choices <N>'"),
+        (
+            "--max-choices",
+            "a value is required for '--max-choices <N>'",
+        ),
         (
             "repaly file",
             "no such file, folder or command: repaly; a command with a similar name exists: \
@@ -97,7 +100,7 @@ fn maps_and_clocks_are_deterministic_also_in_another_process() {
 fn check_target_finds_a_restart_that_loses_writes() {
     let folder = Folder::new();
     let output = folder.micro_raft(
-        "check-target --inject=term_not_persisted --runs=40 --choices=100",
+        "check-target --inject=term_not_persisted --runs=40 --max-choices=100",
         FAILURE,
     );
 

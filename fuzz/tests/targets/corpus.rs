@@ -10,7 +10,7 @@ use crate::runner::{FAILING_SCHEDULE, FAILURE, Folder, SUCCESS, USAGE, bytes};
 /// Runs `micro_raft` with short schedules and returns the number of features.
 #[track_caller]
 fn features(folder: &Folder, arguments: &str) -> usize {
-    let output = folder.micro_raft(&format!("--choices=20 {arguments}"), SUCCESS);
+    let output = folder.micro_raft(&format!("--max-choices=20 {arguments}"), SUCCESS);
     output.statistics().features
 }
 
@@ -25,7 +25,7 @@ fn a_new_process_has_the_features_of_the_last_run() {
     let loaded = features(&folder, "-runs=0 corpus");
     assert!(loaded >= first, "{loaded} of {first}");
 
-    let report = folder.micro_raft("coverage --choices=20 --format=json corpus", SUCCESS);
+    let report = folder.micro_raft("coverage --max-choices=20 --format=json corpus", SUCCESS);
     let report: serde_json::Value = serde_json::from_str(&report.stdout).unwrap();
     assert_eq!(report["features"], loaded);
 
@@ -62,15 +62,18 @@ fn merge_keeps_all_features_in_fewer_schedules() {
     features(&folder, "-runs=100 -seed=1 corpus");
     let all = features(&folder, "-runs=0 corpus");
 
-    folder.micro_raft("merge --choices=20 --limit=3 pruned corpus", SUCCESS);
+    folder.micro_raft(
+        "merge --max-choices=20 --max-schedules=3 pruned corpus",
+        SUCCESS,
+    );
     assert_eq!(folder.files("pruned").len(), 3);
 
-    folder.micro_raft("merge --choices=20 pruned corpus", SUCCESS);
+    folder.micro_raft("merge --max-choices=20 pruned corpus", SUCCESS);
     assert_eq!(features(&folder, "-runs=0 pruned"), all);
     assert!(folder.files("pruned").len() < folder.files("corpus").len());
 
     folder
-        .micro_raft("merge --choices=20 pruned corpus", SUCCESS)
+        .micro_raft("merge --max-choices=20 pruned corpus", SUCCESS)
         .prints("added 0 of");
     folder
         .micro_raft("merge corpus ./corpus", USAGE)
@@ -107,7 +110,10 @@ fn the_merges_of_libfuzzer_keep_nearly_all_features() {
 
     for mode in ["merge", "set_cover_merge"] {
         folder.create(mode);
-        folder.micro_raft(&format!("--choices=20 -{mode}=1 {mode} corpus"), SUCCESS);
+        folder.micro_raft(
+            &format!("--max-choices=20 -{mode}=1 {mode} corpus"),
+            SUCCESS,
+        );
 
         // libFuzzer sees only one of two features that share a counter in an execution.
         let kept = features(&folder, &format!("-runs=0 {mode}"));
@@ -121,7 +127,7 @@ fn forked_processes_add_features_to_the_corpus() {
     folder.create("corpus");
     let before = features(&folder, "-runs=4 -seed=1 corpus");
 
-    folder.micro_raft("--choices=20 -fork=1 -runs=1 corpus", SUCCESS);
+    folder.micro_raft("--max-choices=20 -fork=1 -runs=1 corpus", SUCCESS);
     assert!(features(&folder, "-runs=0 corpus") > before);
 }
 
@@ -163,7 +169,7 @@ fn a_run_that_only_loads_its_corpus_says_so() {
 
     for (runs, must_warn) in [(20, false), (3, true), (0, false)] {
         let output = folder.micro_raft(
-            &format!("--choices=60 -runs={runs} -seed=1 corpus"),
+            &format!("--max-choices=60 -runs={runs} -seed=1 corpus"),
             SUCCESS,
         );
         assert_eq!(output.stderr.contains("tried no new schedule"), must_warn);

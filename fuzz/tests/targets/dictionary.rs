@@ -8,7 +8,7 @@ use crate::runner::{CRASH, Folder, SUCCESS, USAGE, repository};
 fn an_entry_leads_to_a_bug_that_the_same_run_misses() {
     let folder = Folder::new();
     let options = "--inject=ack_for_oldest --harm-only=on --nodes=7";
-    let run = format!("--project=. -seed=1 -runs=200 {options}");
+    let run = format!("--project=. -seed=1 -runs=200 -exact_artifact_path=failure {options}");
     folder.run("two_phase_commit", &run, SUCCESS);
 
     // The entry lacks the last choice of the failure, which the search must find.

@@ -168,7 +168,7 @@ fn check_folder(bug: &str, signature: &str) {
     let output = folder.canary(&format!("minimize found --out=out {options}"), FAILURE);
     output.prints(signature);
     output.prints("2 files, such as found/file; minimised to 6 choices:");
-    output.prints("1 causes; 2 files do not fail");
+    output.prints("1 signatures; 2 files do not fail");
     assert_eq!(folder.files("out").len(), 2, "{:?}", folder.files("out"));
 
     // The text files of schedules are not counted.

@@ -9,7 +9,7 @@ fn coverage_can_be_selected() {
         folder.create("corpus");
 
         let output = folder.micro_raft(
-            &format!("-runs=50 --choices=20 -seed=1 {options} corpus"),
+            &format!("-runs=50 --max-choices=20 -seed=1 {options} corpus"),
             SUCCESS,
         );
         assert!(
@@ -24,7 +24,7 @@ fn coverage_can_be_selected() {
         let (statistics, kept) = run(&format!("--coverage={coverage}"));
         assert!(kept > 2, "{coverage}: {kept} inputs");
         assert!((kept..=50).contains(&statistics.checked), "{statistics:?}");
-        assert!((1..=statistics.features).contains(&statistics.counters));
+        assert!((1..=statistics.features).contains(&statistics.counters.unwrap()));
 
         assert!(!features.contains(&statistics.features), "{coverage}");
         features.push(statistics.features);
@@ -57,7 +57,7 @@ fn the_printed_seed_repeats_a_run() {
     let seed = output
         .stderr
         .split_whitespace()
-        .find(|word| word.starts_with("-seed="))
+        .find(|word| word.starts_with("--seed="))
         .unwrap();
     second.canary(&format!("--project=. -runs=20 {seed}"), SUCCESS);
 
@@ -72,7 +72,7 @@ fn symmetry_merges_states() {
     let folder = Folder::new();
     let states = |option: &str| {
         let output = folder.micro_raft(
-            &format!("coverage --runs=300 --choices=60 {option}"),
+            &format!("coverage --runs=300 --max-choices=60 {option}"),
             SUCCESS,
         );
         let (_, row) = output.stdout.split_once("| spec states | ").unwrap();
@@ -159,7 +159,7 @@ fn the_users_flags_win_over_default_flags() {
     };
 
     assert_eq!(limit(""), 1920, "eight bytes for each of 240 choices");
-    assert_eq!(limit("--choices=20"), 160);
+    assert_eq!(limit("--max-choices=20"), 160);
     assert_eq!(limit("-max_len=10"), 10);
 }
 
@@ -274,7 +274,7 @@ fn a_corpus_may_have_fifty_thousand_files() {
     let before: Vec<Vec<u8>> = files.iter().map(read).collect();
     assert!(
         folder
-            .canary("corpus -runs=60000 -seed=1 --choices=60", SUCCESS)
+            .canary("corpus -runs=60000 -seed=1 --max-choices=60", SUCCESS)
             .statistics()
             .executions
             >= 50_000
@@ -288,7 +288,7 @@ fn a_corpus_may_have_fifty_thousand_files() {
     folder.canary("coverage corpus", SUCCESS).prints("states");
     folder
         .canary("minimize corpus --runs=1", SUCCESS)
-        .prints("0 causes;");
+        .prints("0 signatures;");
     assert!(
         files.iter().map(read).eq(before),
         "a file of the corpus has changed"

@@ -344,7 +344,10 @@ fn an_interrupted_run_lists_the_failures_after_which_it_kept_going() {
         let status = child.wait();
         let printed = corpus.folder.text("printed");
         assert_eq!(status.code(), Some(CRASH), "{printed}");
-        assert!(printed.contains("the run found 1 cause"), "{printed}");
+        assert!(
+            printed.contains("the run found 1 failure signature"),
+            "{printed}"
+        );
         assert!(!printed.contains("this list lacks"), "{printed}");
         assert!(corpus.recorder_files().is_empty());
     }

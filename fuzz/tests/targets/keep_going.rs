@@ -4,62 +4,62 @@ use modelfuzz_runner::fuzz::recorded_input::input_name;
 
 use crate::runner::{CRASH, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, bytes};
 
-const BASE: &str = "--keep-going --choices=60 -seed=1 -verbosity=0";
+const BASE: &str = "--keep-going --max-choices=60 -seed=1 -verbosity=0";
 
-/// A cause in the list at the end of a run.
+/// A signature in the list at the end of a run.
 #[derive(Debug)]
-struct Cause {
+struct FailureGroup {
     text: String,
     failures: u64,
     /// The arguments of `replay` for each stored schedule.
     replays: Vec<String>,
 }
 
-fn listed_causes(output: &Output) -> Vec<Cause> {
-    let (_, summary) = output.stderr.split_once(" of failures:\n").unwrap();
+fn listed_signatures(output: &Output) -> Vec<FailureGroup> {
+    let (_, summary) = output.stderr.split_once(" failure signature").unwrap();
 
-    let mut causes: Vec<Cause> = Vec::new();
-    for line in summary.lines() {
+    let mut signatures: Vec<FailureGroup> = Vec::new();
+    for line in summary.lines().skip(1) {
         if let Some((_, arguments)) = line.split_once("replay: modelfuzz replay canary ") {
-            let cause = causes.last_mut().unwrap();
-            cause.replays.push(arguments.to_owned());
+            let signature = signatures.last_mut().unwrap();
+            signature.replays.push(arguments.to_owned());
         } else if !line.starts_with("    ") {
             let (times, text) = line.trim().split_once(": ").unwrap();
-            causes.push(Cause {
+            signatures.push(FailureGroup {
                 text: text.to_owned(),
                 failures: times.split_once(' ').unwrap().0.parse().unwrap(),
                 replays: Vec::new(),
             });
         }
     }
-    causes
+    signatures
 }
 
-/// Checks that a run has printed each cause once, and that each listed schedule has its cause. The
-/// first schedule of a cause must be minimised.
+/// Checks that a run has printed each signature once, and that each listed schedule has its signature. The
+/// first schedule of a signature must be minimised.
 #[track_caller]
-fn check_causes(folder: &Folder, output: &Output, count: usize) {
+fn check_signatures(folder: &Folder, output: &Output, count: usize) {
     let printed = output.stderr.matches("failure: ").count();
     assert_eq!(printed, count, "{output:#?}");
 
-    let causes = listed_causes(output);
-    assert_eq!(causes.len(), count, "{output:#?}");
+    let signatures = listed_signatures(output);
+    assert_eq!(signatures.len(), count, "{output:#?}");
 
-    for cause in causes {
-        for arguments in &cause.replays {
+    for signature in signatures {
+        for arguments in &signature.replays {
             let replayed = folder.canary(&format!("replay {arguments}"), FAILURE);
-            assert_eq!(replayed.failure(), cause.text);
+            assert_eq!(replayed.failure(), signature.text);
         }
 
-        // With two bugs, many smaller schedules have the other cause. So the size varies.
-        let (file, _) = cause.replays[0].split_once(' ').unwrap();
+        // With two bugs, many smaller schedules have the other signature. So the size varies.
+        let (file, _) = signature.replays[0].split_once(' ').unwrap();
         let (original, _) = file.split_once('.').unwrap();
         assert!(folder.size(file) < folder.size(original), "{file}");
     }
 }
 
 #[test]
-fn each_cause_gets_a_minimised_schedule() {
+fn each_signature_gets_a_minimised_schedule() {
     for jobs in [1, 2] {
         let folder = Folder::new();
         folder.create("corpus");
@@ -68,7 +68,7 @@ fn each_cause_gets_a_minimised_schedule() {
             &format!("{BASE} --inject=two-bugs -runs=2000 --jobs={jobs} corpus"),
             CRASH,
         );
-        check_causes(&folder, &output, 2);
+        check_signatures(&folder, &output, 2);
         assert!(output.statistics().executions > 1500 * jobs, "{output:#?}");
 
         // No failing input has entered the corpus.
@@ -99,11 +99,11 @@ fn a_run_counts_failures_and_keeps_schedules_with_other_faults() {
         let options = format!("{BASE} --inject=panic -runs=0 --jobs={jobs} corpus");
         let output = folder.canary(&options, CRASH);
 
-        let [cause] = &listed_causes(&output)[..] else {
+        let [signature] = &listed_signatures(&output)[..] else {
             panic!("{output:#?}");
         };
-        assert_eq!(cause.failures, 3 * jobs, "{output:#?}");
-        assert_eq!(cause.replays.len(), 2, "{output:#?}");
+        assert_eq!(signature.failures, 3 * jobs, "{output:#?}");
+        assert_eq!(signature.replays.len(), 2, "{output:#?}");
         output.reports("duplicate");
         output.reports("partition");
     }
@@ -119,13 +119,13 @@ fn a_stored_failure_names_a_known_bug_but_hides_nothing() {
     folder.create("findings");
 
     let with_note = stored.replace("# finding", "# note A restart panics.\n# finding");
-    let other_cause = stored.replace("an injected panic", "another panic");
+    let other_signature = stored.replace("an injected panic", "another panic");
     for (file, note) in [
         (
             with_note,
-            "the known bug restart has the same cause: A restart panics.",
+            "the known bug restart has the same signature: A restart panics.",
         ),
-        (other_cause, "no known bug has this cause"),
+        (other_signature, "no known bug has this signature"),
     ] {
         folder.write("findings/restart.txt", file);
 
@@ -150,7 +150,7 @@ fn a_run_continues_after_all_kinds_of_panics() {
             &format!("{BASE} --inject={bug} -runs=20 -reload=0 corpus"),
             CRASH,
         );
-        check_causes(&folder, &output, 1);
+        check_signatures(&folder, &output, 1);
         assert_eq!(output.statistics().executions, 20);
     }
 }
@@ -164,7 +164,7 @@ fn a_time_limit_ends_the_run_with_the_code_of_a_failure() {
     let flags = "-max_total_time=1 -error_exitcode=9";
     folder
         .canary(&format!("{BASE} --inject=panic {flags} corpus"), 9)
-        .reports("the run found 1 cause");
+        .reports("the run found 1 failure signature");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, repo
 use crate::shared_library::{CONFIG, SPEC, compile, library};
 
 /// The options for the store of the guide, if its copies answer reads.
-const STALE: &str = "--options=reads=any --choices=60";
+const STALE: &str = "--options=reads=any --max-choices=60";
 
 /// Creates a folder with the store of the guide.
 fn store() -> Folder {
@@ -93,7 +93,7 @@ fn random_schedules_find_the_bug_and_no_false_failure() {
     let folder = store();
     run(
         &folder,
-        &format!("{RANDOM} -runs=100 --choices=60"),
+        &format!("{RANDOM} -runs=100 --max-choices=60"),
         SUCCESS,
     );
 
@@ -154,7 +154,7 @@ fn minimize_removes_calls_without_changing_the_others() {
 #[test]
 fn a_crash_is_minimised_in_child_processes_and_by_libfuzzer() {
     let folder = library("DROP_ABORTS");
-    run(&folder, "-runs=5000 -seed=1 --choices=20", CRASH);
+    run(&folder, "-runs=5000 -seed=1 --max-choices=20", CRASH);
     let file = folder.schedule(".", "crash-");
 
     let output = run(&folder, &format!("minimize {file}"), SUCCESS);
@@ -201,7 +201,7 @@ fn a_corpus_with_calls_is_merged_and_loaded_again() {
     let folder = store();
     folder.create("corpus");
     folder.create("by_libfuzzer");
-    let run = |arguments: &str| run(&folder, &format!("{arguments} --choices=60"), SUCCESS);
+    let run = |arguments: &str| run(&folder, &format!("{arguments} --max-choices=60"), SUCCESS);
     run("corpus -runs=200 -seed=1");
 
     run("merge merged corpus");
@@ -262,12 +262,12 @@ fn check_target_and_coverage_count_calls() {
 #[test]
 fn the_stable_phase_calls_operations() {
     let folder = store();
-    let command = &format!("{RANDOM} -runs=20 --choices=60 --oracles=liveness");
+    let command = &format!("{RANDOM} -runs=20 --max-choices=60 --oracles=liveness");
     run(&folder, command, SUCCESS);
 
     // The system is not blamed if a schedule has used all numbers of calls.
     folder.write("long", "call n1 get key=0\n".repeat(300));
-    run(&folder, "replay long --choices=300", SUCCESS);
+    run(&folder, "replay long --max-choices=300", SUCCESS);
 
     change_store(
         &folder,

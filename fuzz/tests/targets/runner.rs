@@ -263,7 +263,7 @@ impl Output {
             executions: numbers[0],
             checked: numbers[1],
             features: numbers[2],
-            counters: numbers[3],
+            counters: line.contains("counters").then(|| numbers[3]),
         }
     }
 }
@@ -275,8 +275,8 @@ pub struct Statistics {
     /// The number of executions that the spec checked.
     pub checked: usize,
     pub features: usize,
-    /// The number of libFuzzer counters in use.
-    pub counters: usize,
+    /// The number of libFuzzer counters in use, which only verbose runs print.
+    pub counters: Option<usize>,
 }
 
 /// Converts a schedule from text to bytes.

@@ -290,7 +290,7 @@ fn damaged_schedules_and_corpora_cause_no_panic() {
     folder.create("corpus");
     let original = report(
         "target canary\n\
-         # options --nodes=3 --choices=40\n\
+         # options --nodes=3 --max-choices=40\n\
          #> Add(i = n1)\n\
          #= 0\n\
          deliver n1->n2 2\n\

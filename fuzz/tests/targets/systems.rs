@@ -30,10 +30,10 @@ fn check_with_choices(target: &str, options: &str, choices: usize) {
     let folder = Folder::new();
 
     for arguments in [
-        &format!("-runs=500 --choices={choices}"),
-        "-runs=100 --nodes=4 --choices=120",
-        "-runs=100 --nodes=5 --choices=120",
-        &format!("-runs=20 --choices={choices} --compare-evaluators"),
+        &format!("-runs=500 --max-choices={choices}"),
+        "-runs=100 --nodes=4 --max-choices=120",
+        "-runs=100 --nodes=5 --max-choices=120",
+        &format!("-runs=20 --max-choices={choices} --compare-evaluators"),
     ] {
         folder.run(target, &format!("{RANDOM} {arguments} {options}"), SUCCESS);
     }
@@ -46,7 +46,7 @@ fn check_with_choices(target: &str, options: &str, choices: usize) {
     let statistics = folder
         .run(
             target,
-            &format!("-runs=1000 -seed=1 --choices=60 {options}"),
+            &format!("-runs=1000 -seed=1 --max-choices=60 {options}"),
             SUCCESS,
         )
         .statistics();
@@ -97,7 +97,7 @@ fn check_injected_bugs(
     assert!(!target.description().injected_bugs.is_empty());
 
     for (bug, _) in target.description().injected_bugs {
-        let options = format!("--oracles=conformance,liveness --choices=240 {options}");
+        let options = format!("--oracles=conformance,liveness --max-choices=240 {options}");
         assert_eq!(oracle(target.name(), bug, &options), expected(bug), "{bug}");
     }
 }
@@ -168,7 +168,7 @@ fn micro_raft_bugs_are_found_and_minimised() {
     let folder = Folder::new();
     let mut sizes = Vec::new();
     for (bug, _) in micro_raft_target::simulation().description().injected_bugs {
-        let options = "-runs=4000 --choices=60 --oracles=conformance,liveness";
+        let options = "-runs=4000 --max-choices=60 --oracles=conformance,liveness";
         let arguments = format!("{RANDOM} {options} --inject={bug} -artifact_prefix={bug}/");
         folder.create(bug);
         let output = Output::of(&mut folder.command("micro_raft", &arguments));

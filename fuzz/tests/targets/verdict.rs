@@ -37,7 +37,7 @@ fn commands_that_do_not_search_have_no_such_verdict() {
         "-runs=0 corpus",
         "corpus/1",
         "-merge=1 merged corpus",
-        "-fork=1 -runs=20 --choices=20 corpus",
+        "-fork=1 -runs=20 --max-choices=20 corpus",
     ] {
         let output = run(&folder, arguments, SUCCESS);
         assert!(!output.stderr.contains("unknown:"), "{output:#?}");
@@ -73,7 +73,7 @@ fn a_library_in_c_has_assertions() {
 
     let output = run(&folder, "-runs=300 -seed=1 --keep-going", CRASH);
     for part in [
-        "the run found 2 causes",
+        "the run found 2 failure signatures",
         "failure: assertion: the list is short",
         "failure: assertion: a drop of the second position",
         "modelfuzz: assertions that never held: \"the length is negative\"\n",

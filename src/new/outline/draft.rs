@@ -60,7 +60,7 @@ impl Draft<'_> {
 
         let spec = match self.load() {
             Ok(spec) => spec,
-            Err(error) => return Some(obstacle(0, error.render())),
+            Err(error) => return Some(obstacle(0, error.to_string())),
         };
         let sources = spec.sources();
         let mut evaluator = Evaluator::new(&spec);
@@ -79,7 +79,7 @@ impl Draft<'_> {
 
             return Some(Obstacle {
                 assumption: Some(sources.text(place).to_owned()),
-                ..obstacle(progress, error.render(sources))
+                ..obstacle(progress, error.describe(sources))
             });
         }
 
@@ -89,11 +89,11 @@ impl Draft<'_> {
             false
         });
         match result {
-            Err(error) => Some(obstacle(progress, error.to_diagnostic().render(sources))),
+            Err(error) => Some(obstacle(progress, error.to_diagnostic().describe(sources))),
             Ok(_) if !has_state => Some(obstacle(progress, NO_INITIAL_STATE.to_owned())),
             Ok(_) => None,
         }
     }
 }
 
-const NO_INITIAL_STATE: &str = "error: no state satisfies the initial predicate\n";
+const NO_INITIAL_STATE: &str = "no state satisfies the initial predicate\n";

@@ -200,10 +200,10 @@ fn modules_can_come_from_several_libraries() {
             ("a/A.tla", "---- MODULE A ----\nZero == 0\n===="),
             ("b/B.tla", "---- MODULE B ----\nOne == 1\n===="),
         ]);
-        let line = "top --spec=@/Top.tla --library=@/a";
+        let line = "top --spec=@/Top.tla --module-path=@/a";
         assert!(project.run(line).unwrap_err().contains("B.tla"));
 
-        project.run(&format!("{line} --library=@/b")).unwrap();
+        project.run(&format!("{line} --module-path=@/b")).unwrap();
         let module = project.read("tests/top/spec/mod.rs");
         for path in ["\"../../../a/A.tla\"", "\"../../../b/B.tla\""] {
             assert!(module.contains(path), "{module}");
@@ -277,7 +277,10 @@ fn invalid_arguments_are_errors() {
             "could not read no.cfg",
         ),
         ("lock --modelfuzz=file:///m", "expected URL#REVISION"),
-        ("lock --spec=@/Lock.tla --library=no", "no such folder: no"),
+        (
+            "lock --spec=@/Lock.tla --module-path=no",
+            "no such folder: no",
+        ),
         (
             "lock --modelfuzz=no",
             "invalid value 'no' for '--modelfuzz'",

@@ -41,7 +41,7 @@ impl fmt::Display for SetUpError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             SetUpError::Options(message) => f.write_str(message),
-            SetUpError::Spec(error) => f.write_str(&error.render()),
+            SetUpError::Spec(error) => write!(f, "{error}"),
         }
     }
 }

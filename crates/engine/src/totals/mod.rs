@@ -191,7 +191,7 @@ impl Totals {
         if self.undecided > 0 {
             warnings.push(format!(
                 "{} of {} histories got the verdict \"unknown\", because the search for an order \
-                 reached its limit; fewer --choices give shorter histories",
+                 reached its limit; fewer --max-choices give shorter histories",
                 self.undecided, self.reached.executions
             ));
         }
@@ -199,7 +199,7 @@ impl Totals {
         if self.unfinished > 0 {
             warnings.push(format!(
                 "{} of {} executions did not finish their stable phase, because an execution has at \
-                 most 255 calls; use fewer --choices",
+                 most 255 calls; use fewer --max-choices",
                 self.unfinished, self.reached.executions
             ));
         }

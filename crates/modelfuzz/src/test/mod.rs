@@ -142,8 +142,6 @@ impl fmt::Display for TestError {
             TestError::Failure { explanation, .. } => f.write_str(explanation),
             TestError::Unknown(explanation) => f.write_str(explanation),
             TestError::Setup(message) => {
-                // Errors of specs already have the prefix.
-                let message = message.trim_start_matches("error: ");
                 write!(f, "modelfuzz could not test the system\nerror: {message}")
             }
         }

@@ -100,7 +100,7 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
     // The file of a fuzz run records its options. These three do not change the system.
     for option in &file.options {
         let name = option.split('=').next().expect("a text has a first part");
-        if !["--nodes", "--choices", "--coverage"].contains(&name) {
+        if !["--nodes", "--max-choices", "--coverage"].contains(&name) {
             return Err(format!(
                 "a test cannot apply the option `{}`\n\
                  help: make the option a default of the target, and remove it from the file",

@@ -22,7 +22,7 @@ pub(super) struct Vocabulary {
 impl Vocabulary {
     pub fn load(files: SpecFiles) -> Result<Vocabulary, TargetError> {
         let spec = Spec::load(&Memory::new(files.files), &files.root, &files.config)
-            .map_err(|error| error.render())?;
+            .map_err(|error| error.to_string())?;
 
         let mut first_parameters = BTreeMap::new();
         for definition in spec.definitions() {

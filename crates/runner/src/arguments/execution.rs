@@ -12,31 +12,31 @@ pub const MAX_CHOICES: usize = 1 << 20;
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 #[command(next_help_heading = "Execution")]
 pub struct ExecutionArgs {
-    /// Number of nodes [default: 3]
+    /// Number of nodes in the cluster
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..))]
     pub nodes: Option<u8>,
 
-    /// Maximum number of choices in an execution [default: 240, for servers 60]
-    #[arg(long, value_name = "N", value_parser = number(1, MAX_CHOICES))]
+    /// Maximum number of choices in a schedule
+    #[arg(long = "max-choices", value_name = "N", value_parser = number(1, MAX_CHOICES))]
     pub choices: Option<usize>,
 
     /// Run the system without checking it against the spec
     #[arg(long)]
     pub no_model: bool,
 
-    /// Checks to apply, separated by commas, or `all` [default: conformance,liveness]
+    /// Oracles to enable: a comma-separated list, `all` or `none`
     #[arg(long, value_name = "NAMES")]
     pub oracles: Option<String>,
 
-    /// Inject a bug into the system, to check that modelfuzz finds it
+    /// Enable one of the target's deliberate bugs, to confirm that modelfuzz finds it
     #[arg(long, value_name = "BUG")]
     pub inject: Option<String>,
 
-    /// Compare the results of both evaluators, to find bugs of modelfuzz itself
+    /// Cross-check the two TLA+ evaluators (for debugging modelfuzz itself)
     #[arg(long, hide_short_help = true)]
     pub compare_evaluators: bool,
 
-    /// Maximum number of spec states that may match the events
+    /// Maximum number of candidate spec states to track at once
     #[arg(long, value_name = "N", hide_short_help = true, value_parser = number(1, 1 << 20))]
     pub max_matching_states: Option<usize>,
 
@@ -77,15 +77,15 @@ impl ExecutionArgs {
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 #[command(next_help_heading = "Coverage")]
 pub struct SearchArgs {
-    /// Coverage that guides the search: model, view, events or none [default: model]
+    /// Coverage signal that guides the search: model, view, events or none
     #[arg(long, value_name = "KIND")]
     pub coverage: Option<String>,
 
-    /// Operator of the spec that replaces the VIEW of the configuration
+    /// Use this spec operator instead of the configured VIEW
     #[arg(long, value_name = "OPERATOR", hide_short_help = true)]
     pub view: Option<String>,
 
-    /// Count states as equal if they differ only in the names of nodes
+    /// Treat states that differ only in node names as equal
     #[arg(long, hide_short_help = true)]
     pub symmetry: bool,
 

@@ -11,53 +11,64 @@ pub use execution::{ExecutionArgs, InvalidNumber, MAX_CHOICES, SearchArgs, posit
 /// A command about a target.
 #[derive(Subcommand, Clone, Debug)]
 pub enum TargetCommand {
-    /// Run one schedule and show what happens
+    /// Replay a schedule and show what happens
     Replay(ReplayArgs),
-    /// Make a failing schedule smaller, or one for each cause in a folder
+    /// Shrink a failing schedule, or triage a directory of failures
     #[command(visible_alias = "minimise")]
     Minimize(MinimizeArgs),
-    /// Report which states and actions of the spec a corpus reaches
+    /// Report which spec states and actions a corpus reaches
     Coverage(CoverageArgs),
     /// Merge or prune corpora
     Merge(MergeArgs),
-    /// Check that a target is deterministic and fits its spec
+    /// Check that a target is deterministic and matches its spec
     CheckTarget(CheckTargetArgs),
     /// Run schedules for a parent process
     #[command(hide = true)]
     Verdict(VerdictArgs),
 }
 
-/// The help for the flags of libFuzzer that most runs need.
 const LIBFUZZER_FLAGS: &str = "\
-Common flags of libFuzzer, with one dash:
-  -max_total_time=SECONDS  Stop after this time
-  -runs=N                  Stop after this number of executions
-  -seed=N                  Repeat a run that had this seed and the same corpus
-  -artifact_prefix=FOLDER/ Write failing schedules to this folder
-  -verbosity=1             Print a line for each new input
-  -help=1                  List all flags";
+libFuzzer flags, which take a single dash, are passed through. For example,
+`-artifact_prefix=DIR/` stores failures in DIR, and `-help=1` lists all flags.";
 
-/// Arguments of a fuzz run. libFuzzer parses the flags with one dash, such as `-runs=1000`.
+/// libFuzzer stores its limits in an `int`.
+const MAX_LIBFUZZER_LIMIT: i64 = i32::MAX as i64;
+
+/// Arguments of `run`, apart from libFuzzer's single-dash flags.
 #[derive(Args, Clone, Debug, Default)]
 #[command(after_help = LIBFUZZER_FLAGS)]
 pub struct FuzzArgs {
-    /// Folders with schedules; new schedules are added to the first one
+    /// Corpus directories; new schedules go into the first [default: fuzz/corpus/TARGET]
     pub corpus: Vec<PathBuf>,
-    /// Number of processes that share the corpus
+    /// Stop after this many executions per job, including the corpus, which always runs in full
+    #[arg(long, value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u32).range(..=MAX_LIBFUZZER_LIMIT))]
+    pub runs: Option<u32>,
+    /// Stop searching after this many seconds
+    #[arg(long, value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=MAX_LIBFUZZER_LIMIT))]
+    pub seconds: Option<u32>,
+    /// Random seed; the same seed and corpus reproduce a run
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub seed: Option<u32>,
+    /// Show libFuzzer's output and counter statistics
+    #[arg(long)]
+    pub verbose: bool,
+    /// Number of parallel workers, which share the corpus
     #[arg(long, value_name = "N", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: u16,
-    /// Continue after a failure, and keep minimised schedules for each cause
+    /// Continue after a failure, and keep minimised schedules for every signature
     #[arg(long)]
     pub keep_going: bool,
-    /// Pass the causes of failures to the parent process through this folder
-    #[arg(long, value_name = "FOLDER", hide = true)]
+    /// Directory through which this job reports failures to its parent
+    #[arg(long, value_name = "DIR", hide = true)]
     pub job_folder: Option<PathBuf>,
-    /// Append coverage statistics to this file, as JSON
+    /// Append coverage statistics to this file as JSON lines
     #[arg(long, value_name = "FILE")]
     pub log: Option<PathBuf>,
-    /// Use the corpora of the project in this folder
-    #[arg(long, value_name = "FOLDER", hide = true)]
+    /// Project root; set by `modelfuzz run`
+    #[arg(long, value_name = "DIR", hide = true)]
     pub project: Option<PathBuf>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
@@ -67,39 +78,39 @@ pub struct FuzzArgs {
 /// An output format of `replay`.
 #[derive(ValueEnum, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ReplayFormat {
-    /// Each choice with its events and the changes of the spec state
+    /// Every choice with its events and spec state changes
     #[default]
     Text,
-    /// The text with all messages, and with the lines that servers print
+    /// Like `text`, plus all messages and server output
     Verbose,
-    /// An HTML page with a diagram of messages and crashes
+    /// An HTML report with a sequence diagram
     Html,
     /// The events, one per line
     Events,
-    /// The choices of the schedule, one per line
+    /// The schedule's choices, one per line
     Schedule,
-    /// The choices that had an effect, as an entry for the file `dictionaries/TARGET.dict`
+    /// The choices that took effect, as an entry for `dictionaries/TARGET.dict`
     Dictionary,
     /// The spec states in the Informal Trace Format (JSON)
     Itf,
-    /// A folder with a TLA+ spec that lets TLC check the same events
+    /// A directory with a trace spec, for checking the same events with TLC
     Tla,
-    /// A folder with the files and the core files of servers
+    /// A directory with the servers' data files and core dumps
     Dump,
 }
 
 /// Arguments of `replay`.
 #[derive(Args, Clone, Debug)]
 pub struct ReplayArgs {
-    /// File with a schedule, as bytes or as text
+    /// Schedule file, in binary or text form
     pub file: String,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: ReplayFormat,
-    /// Write to this new file or folder instead of standard output
+    /// Write to this new file or directory instead of standard output
     #[arg(long, value_name = "PATH")]
     pub out: Option<String>,
-    /// Dump after this number of choices [default: at the failure, or at the end]
+    /// Take the dump after this many choices instead of at the failure or the end
     #[arg(long, value_name = "N")]
     pub at: Option<usize>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
@@ -110,10 +121,13 @@ pub struct ReplayArgs {
 /// Limits for minimising one schedule.
 #[derive(Args, Clone, Copy, Debug)]
 pub struct MinimizeLimits {
-    /// Stop after this number of executions [default: 20000, Go 2000, servers 500]
+    /// Stop after this many executions
     #[arg(long, value_name = "N")]
     pub runs: Option<u64>,
-    /// Treat an execution as a hang after this many seconds [default: 5, Go 60, servers 1200]
+    /// Stop searching after this many seconds, and keep the shortest schedule so far
+    #[arg(long, value_name = "N", value_parser = positive)]
+    pub seconds: Option<u64>,
+    /// Treat an execution as hung after this many seconds without progress
     #[arg(long, value_name = "SECONDS", value_parser = positive)]
     pub timeout: Option<u64>,
 }
@@ -121,10 +135,10 @@ pub struct MinimizeLimits {
 /// Arguments of `minimize`.
 #[derive(Args, Clone, Debug)]
 pub struct MinimizeArgs {
-    /// File with a failing schedule, or a folder whose schedules are grouped by cause
-    #[arg(value_name = "FILE|FOLDER")]
+    /// A failing schedule, or a directory of schedules to group by failure signature
+    #[arg(value_name = "FILE|DIR")]
     pub path: String,
-    /// Write the result to this new file [default: FILE.min], or the results to this folder
+    /// Output file (text if it ends in .txt), or directory when triaging [default: FILE.min]
     #[arg(long, value_name = "PATH")]
     pub out: Option<String>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
@@ -143,28 +157,29 @@ pub enum ReportFormat {
     Text,
     /// One JSON object
     Json,
-    /// An HTML page with charts
+    /// An HTML report with charts
     Html,
 }
 
 /// Arguments of `coverage`.
 #[derive(Args, Clone, Debug)]
 pub struct CoverageArgs {
-    /// Folders or files with schedules [default: random schedules]
+    /// Corpus directories or schedule files; if omitted, random schedules are used
     pub corpus: Vec<String>,
-    /// Number of random schedules, if no corpus is given [default: 1000]
+    /// Number of random schedules to execute
     #[arg(long, value_name = "N", value_parser = positive, conflicts_with = "corpus")]
-    pub runs: Option<u64>,
-    /// Seed of the random schedules
+    #[arg(default_value_t = 1000)]
+    pub runs: u64,
+    /// Random seed
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: ReportFormat,
-    /// Write to this file instead of standard output
+    /// Write to this new file instead of standard output
     #[arg(long, value_name = "FILE")]
     pub out: Option<String>,
-    /// Include the coverage statistics that a fuzz run wrote with `--log`
+    /// Include the coverage statistics that `run --log` wrote to this file
     #[arg(long, value_name = "FILE")]
     pub log: Option<String>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
@@ -175,14 +190,14 @@ pub struct CoverageArgs {
 /// Arguments of `merge`.
 #[derive(Args, Clone, Debug)]
 pub struct MergeArgs {
-    /// Folder for the merged corpus; created if it does not exist
+    /// Destination corpus; created if it does not exist
     pub into: String,
-    /// Corpora whose schedules are added if they have new features
+    /// Source corpora; only schedules that reach new features are copied
     #[arg(required = true)]
     pub from: Vec<String>,
-    /// Add at most this number of schedules, those with the most new features
+    /// Copy at most this many schedules, preferring those with the most new features
     #[arg(long, value_name = "N", value_parser = positive)]
-    pub limit: Option<u64>,
+    pub max_schedules: Option<u64>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
     pub search: SearchArgs,
@@ -194,10 +209,10 @@ pub struct CheckTargetArgs {
     /// Print the observations of each execution, for a parent process that compares them
     #[arg(long, hide = true)]
     pub print_observations: bool,
-    /// Number of random schedules
+    /// Number of random schedules to execute
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = positive)]
     pub runs: u64,
-    /// Seed of the random schedules
+    /// Random seed
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
     #[expect(missing_docs, reason = "clap would show the comment as help")]

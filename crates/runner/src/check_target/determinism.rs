@@ -12,7 +12,7 @@ use super::{CheckResult, run_logged};
 use crate::child_process::check_for_own_bug;
 use crate::coverage::Counts;
 use crate::{
-    CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
+    Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
 };
 
 /// The kinds of [`Observations`].
@@ -144,9 +144,11 @@ pub(super) fn check_repetition(
     let mut observations = Vec::new();
     let mut failures = Vec::new();
 
+    let activity = Activity::for_schedules("checking determinism", count);
     let mut runner = Runner::new(target, &settings.options)?;
     let mut totals = runner.new_totals();
     for (run, schedule) in schedules.iter().enumerate() {
+        activity.set_count(run as u64);
         let mut log = ExecutionLog::default();
         let observer = &mut (&mut log, &mut *counts);
         let failure = runner.run_counted(schedule, &mut totals, observer)?;
@@ -157,13 +159,16 @@ pub(super) fn check_repetition(
     }
     // Only one system exists at a time, because nodes may own resources such as files.
     drop(runner);
+    drop(activity);
 
+    let activity = Activity::for_schedules("checking a fresh system", count);
     let mut new = CheckResult::new(
         "new system",
         format!("{count} schedules ran again on a new system"),
     );
     let mut runner = Runner::new(target, &settings.options)?;
     for (run, (first, schedule)) in observations.iter().zip(schedules).enumerate() {
+        activity.set_count(run as u64);
         new.compare(run, first, &Observations::record(&mut runner, schedule)?);
     }
 
@@ -261,6 +266,7 @@ pub(super) fn check_other_process(
         observations.len()
     );
     let mut result = CheckResult::new("other process", checked);
+    let _activity = Activity::start("checking determinism across processes");
 
     let failed =
         |error| CommandError::Internal(format!("could not start another process: {error}"));

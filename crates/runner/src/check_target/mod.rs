@@ -19,7 +19,7 @@ use self::spec::check_spec;
 use crate::coverage::Counts;
 use crate::random::RandomSchedules;
 use crate::{
-    CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
+    Activity, CheckTargetArgs, CommandError, Console, ExecutionLog, Exit, Outcome, Runner, Settings,
 };
 
 /// The result of one check.
@@ -109,6 +109,7 @@ pub(super) fn run(
     results.push(check_other_process(target, &settings, args, &observations)?);
     results.push(check_restarts(target, &settings, &schedules)?);
 
+    let _activity = Activity::start("checking the spec and settings");
     let mut runner = Runner::new(target, &settings.options)?;
     results.extend(check_spec(
         target,

@@ -6,7 +6,7 @@ use modelfuzz_core::schedule::{Choice, NodeRef, Schedule, Unsynced};
 use modelfuzz_engine::failure::{Failure, IgnoredFailures, LIVENESS};
 
 use super::{CheckResult, run_logged};
-use crate::{CommandError, ExecutionLog, LoggedStep, Runner, Settings};
+use crate::{Activity, CommandError, ExecutionLog, LoggedStep, Runner, Settings};
 
 /// The events that end calls. Only the first restart can end the calls that began before it.
 const OUTCOMES: [&str; 3] = ["observe Returned", "observe Failed", "observe Unknown"];
@@ -21,6 +21,7 @@ pub(super) fn check_restarts(
     settings: &Settings,
     schedules: &[Schedule],
 ) -> Result<CheckResult, CommandError> {
+    let activity = Activity::for_schedules("checking restarts", schedules.len());
     let mut runner = Runner::new(target, &settings.options)?;
     let mut result = CheckResult::new("restart", String::new());
     let profile = runner.execution().profile().clone();
@@ -32,6 +33,8 @@ pub(super) fn check_restarts(
     let is_compared = |name: &str| !is_server && !profile.ignored_events.contains(&name);
 
     for (run, schedule) in schedules.iter().enumerate() {
+        activity.set_count(run as u64);
+
         // The nodes take turns.
         let node = NodeId((run % usize::from(runner.execution().nodes())) as u8);
         let (schedule, first) = with_restarts(schedule, settings.options.choices, node);

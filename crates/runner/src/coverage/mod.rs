@@ -18,10 +18,7 @@ use statistics::{Samples, SpecCoverage};
 use super::random::RandomSchedules;
 use super::{Runner, schedule_files as files};
 use crate::log;
-use crate::{CommandError, Console, CoverageArgs, Exit, Outcome, Progress, ReportFormat, Settings};
-
-/// The number of random schedules if the user names neither a corpus nor a number.
-const DEFAULT_RUNS: u64 = 1000;
+use crate::{Activity, CommandError, Console, CoverageArgs, Exit, Outcome, ReportFormat, Settings};
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Console<'_>) -> Outcome {
@@ -94,7 +91,7 @@ impl Inputs {
         }
 
         let count = if files.is_empty() {
-            args.runs.unwrap_or(DEFAULT_RUNS)
+            args.runs
         } else {
             files.len() as u64
         };
@@ -128,8 +125,8 @@ fn measure(
     inputs: &mut Inputs,
     console: &mut Console<'_>,
 ) -> Result<Report, CommandError> {
+    let activity = Activity::for_schedules("measuring coverage", inputs.count as usize);
     let mut runner = Runner::new(target, &inputs.settings.options)?;
-    let mut progress = Progress::new();
     let mut counts = Counts::default();
     let mut totals = runner.new_totals();
     let mut samples = Samples::default();
@@ -151,11 +148,8 @@ fn measure(
         coverage.end_execution(failure.map(|failure| failure.signature.to_string()));
         schedules.push(schedule);
 
-        progress.count(number + 1, || {
-            format!("{} of {} schedules", number + 1, inputs.count)
-        });
+        activity.set_count(number + 1);
     }
-    progress.clear();
 
     let conditions = match runner.execution_mut().model_mut() {
         Some(model) => Conditions::new(model, &counts, &samples),
@@ -170,6 +164,7 @@ fn measure(
         coverage,
         conditions,
     );
+    drop(activity);
 
     // The report must not count the evaluations of invariants in this second pass.
     count_features(&mut runner, &inputs.settings, &schedules, &mut report)?;
@@ -184,7 +179,7 @@ fn count_features(
     report: &mut Report,
 ) -> Result<(), CommandError> {
     let mut search = runner.new_search(settings.coverage);
-    let mut progress = Progress::new();
+    let activity = Activity::for_schedules("counting features", schedules.len());
     let count = schedules.len() as u64;
     let mut next_point = 1;
 
@@ -198,7 +193,7 @@ fn count_features(
             report.growth.push([done, report.features]);
             next_point = done + (done / 12).max(1);
         }
-        progress.count(done, || format!("features of {done} of {count} schedules"));
+        activity.set_count(done);
     }
     Ok(())
 }

@@ -3,11 +3,9 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use modelfuzz_report::print_message;
-
 use crate::fuzz::flags::{flag_value, is_flag_on};
 use crate::fuzz::recorded_input::input_name;
-use crate::{CommandError, writable};
+use crate::{CommandError, print_message, writable};
 
 /// The location of artifacts: the files to which libFuzzer writes failing inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -196,7 +194,7 @@ impl Folders {
         if let Some(corpus) = &self.corpus {
             check(
                 corpus,
-                "name a folder for new inputs before it, or use -runs=0 to run only the existing \
+                "name a folder for new inputs before it, or use --runs=0 to run only the existing \
                  inputs",
             )?;
         }

@@ -6,18 +6,17 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use clap::error::{ContextKind, ErrorKind};
-use clap::{Args, Command, FromArgMatches};
+use clap::FromArgMatches;
+use clap::builder::StyledStr;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_report::{quoted, split_options};
+use modelfuzz_report::{ReproFile, quoted, split_options};
 
 use crate::fuzz::artifacts::{Artifacts, Folders, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
-use crate::{
-    CommandError, FuzzArgs, SearchArgs, Settings, add_own_options, parse_options, with_own_options,
-};
+use crate::schedule_files::{has_text_name, read_bytes};
+use crate::{CommandError, FuzzArgs, SearchArgs, Settings, add_own_options, help, parse_options};
 
 /// The environment variable that passes options to child processes. libFuzzer starts them for
 /// `-jobs`, `-fork`, `-merge` and `-minimize_crash`, with its own flags alone. Options on the
@@ -46,6 +45,9 @@ pub struct CommandLine {
     pub jobs: u16,
     /// Whether the run continues after a failure.
     pub keep_going: bool,
+    /// Whether failures are minimised and get an HTML report. Only a search started by
+    /// `modelfuzz run` does this: other drivers, such as cargo-fuzz, expect an immediate exit.
+    pub follows_up: bool,
     /// The folder of the parent process, if this process is one of several jobs.
     pub job_folder: Option<PathBuf>,
     /// Whether libFuzzer runs the inputs in child processes.
@@ -72,7 +74,7 @@ pub enum Parsed {
     /// A run of libFuzzer.
     Run(Box<CommandLine>),
     /// A help text that the user asked for.
-    Help(String),
+    Help(StyledStr),
 }
 
 impl CommandLine {
@@ -95,21 +97,16 @@ impl CommandLine {
             .cloned()
             .partition(|argument| is_libfuzzer_flag(argument));
 
-        let command = FuzzArgs::augment_args(Command::new(target.name()).no_binary_name(true))
-            .about(format!("Fuzz {}", target.name()))
-            .override_usage(format!(
-                "{} [OPTIONS] [-LIBFUZZER_FLAG=VALUE]... [CORPUS]...",
-                target.name()
-            ));
-        let matches = match with_own_options(target, command).try_get_matches_from(options) {
+        let command = help::for_target(help::run_command(), target).no_binary_name(true);
+        let matches = match command.try_get_matches_from(options) {
             Ok(matches) => matches,
             // clap returns the help as an error.
-            Err(help) if !help.use_stderr() => return Ok(Parsed::Help(help.to_string())),
-            Err(error) => return Err(usage_error(&error)),
+            Err(help) if !help.use_stderr() => return Ok(Parsed::Help(help.render())),
+            Err(error) => return Err(error.into()),
         };
 
-        let args = FuzzArgs::from_arg_matches(&matches);
-        let mut args = args.map_err(|error| CommandError::usage(error.to_string()))?;
+        let mut args = FuzzArgs::from_arg_matches(&matches)?;
+        flags.splice(..0, equivalent_flags(&args));
         add_own_options(target, &matches, &mut args.search.execution);
 
         let inherited = split_options(inherited).ok_or_else(|| {
@@ -143,8 +140,11 @@ impl CommandLine {
         let program = arguments[..1].to_vec();
         let defaults = default_flags(target, &settings, &flags);
         let artifacts = Artifacts::from_arguments(&flags);
+        check_binary_files(&artifacts)?;
+
         let folders = Folders::from_arguments(&flags, &artifacts);
         Ok(Parsed::Run(Box::new(CommandLine {
+            follows_up: args.project.is_some() && folders.is_some() && artifacts.exact().is_none(),
             needs_verdict: folders.is_some() && needs_verdict(&flags),
             folders,
             has_children: child_mode(&flags).is_some(),
@@ -180,23 +180,44 @@ impl CommandLine {
     }
 }
 
-/// Converts an error of clap. If the user has passed an option of other commands, the error names the flag
-/// of libFuzzer with the same purpose.
-fn usage_error(error: &clap::Error) -> CommandError {
-    let option = match error.get(ContextKind::InvalidArg) {
-        Some(option) if error.kind() == ErrorKind::UnknownArgument => option.to_string(),
-        _ => return CommandError::usage(error.to_string()),
-    };
+/// Translates the options that libFuzzer implements into its flags.
+fn equivalent_flags(args: &FuzzArgs) -> Vec<OsString> {
+    let mut flags = Vec::new();
+    for (name, value) in [
+        ("runs", args.runs),
+        ("seed", args.seed),
+        ("max_total_time", args.seconds),
+        ("verbosity", args.verbose.then_some(1)),
+    ] {
+        if let Some(value) = value {
+            flags.push(format!("-{name}={value}").into());
+        }
+    }
+    flags
+}
 
-    let flag = match option.as_str() {
-        "--seed" => "-seed=N",
-        "--runs" => "-runs=N",
-        "--seconds" | "--max_total_time" => "-max_total_time=SECONDS",
-        _ => return CommandError::usage(error.to_string()),
-    };
-    CommandError::usage(format!(
-        "unexpected argument '{option}': a fuzz run takes libFuzzer's flag '{flag}', with one dash"
-    ))
+/// Rejects text files where libFuzzer reads or writes binary schedules. It would decode a failing
+/// text schedule as unrelated choices, and report success.
+fn check_binary_files(artifacts: &Artifacts) -> Result<(), CommandError> {
+    if let Some(path) = artifacts.exact()
+        && has_text_name(path)
+    {
+        return Err(CommandError::usage(format!(
+            "invalid value '{path}' for '-exact_artifact_path': the file will be binary\n\
+             help: omit `.txt`; a text version is written automatically"
+        )));
+    }
+
+    for file in artifacts.files() {
+        let path = file.to_string_lossy();
+        if read_bytes(&path).is_ok_and(|bytes| ReproFile::is_text(&bytes)) {
+            return Err(CommandError::usage(format!(
+                "{path} is a text schedule, but libFuzzer only reads binary ones\n\
+                 help: use `modelfuzz replay`"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Rejects options about the view that would have no effect.
@@ -488,15 +509,14 @@ mod tests {
     }
 
     #[test]
-    fn options_of_other_commands_get_the_name_of_their_flag() {
-        for (option, expected) in [
-            ("--seed=7", "'-seed=N'"),
-            ("--runs 7", "'-runs=N'"),
-            ("--seconds=7", "'-max_total_time=SECONDS'"),
-            ("--node=7", "'--nodes'"),
-        ] {
-            let error = parse(&format!("canary {option}"), "").unwrap_err();
-            assert!(error.to_string().contains(expected), "{error}");
+    fn limits_and_the_seed_become_libfuzzer_flags() {
+        let line = parse("canary --runs 7 --seed=8 --seconds=9 --verbose", "").unwrap();
+        let expected = "-reload=0 -runs=7 -seed=8 -max_total_time=9 -verbosity=1";
+        assert!(for_libfuzzer(&line).ends_with(expected));
+
+        // libFuzzer would read these as "random" and "unlimited".
+        for option in ["--seed=0", "--seconds=0", "--runs=4294967295"] {
+            assert!(parse(&format!("canary {option}"), "").is_err(), "{option}");
         }
     }
 
@@ -545,7 +565,7 @@ mod tests {
     #[test]
     fn options_are_removed_and_default_flags_are_added() {
         let line = parse(
-            "canary -runs=5 --choices=30 corpus --inject panic -max_len=9 more",
+            "canary -runs=5 --max-choices=30 corpus --inject panic -max_len=9 more",
             "",
         )
         .unwrap();
@@ -565,8 +585,8 @@ mod tests {
     #[test]
     fn the_command_line_wins_over_inherited_options() {
         let line = parse(
-            "canary --choices=30",
-            "--choices=40 --max-matching-states=7",
+            "canary --max-choices=30",
+            "--max-choices=40 --max-matching-states=7",
         )
         .unwrap();
         assert_eq!(
@@ -581,7 +601,7 @@ mod tests {
     #[test]
     fn a_child_process_inherits_the_settings() {
         let parent = parse(
-            "canary --choices=30 --no-model --inject=hang --coverage=events",
+            "canary --max-choices=30 --no-model --inject=hang --coverage=events",
             "",
         )
         .unwrap();
@@ -635,16 +655,13 @@ mod tests {
                 "'--keep-going' cannot be used with '-exact",
             ),
             (
-                "canary --choices=0",
-                "error: invalid value '0' for '--choices <N>': expected a number from 1 to 1048576",
+                "canary --max-choices=0",
+                "invalid value '0' for '--max-choices <N>': expected a number from 1 to 1048576",
             ),
+            ("canary --rounds=5", "unexpected argument '--rounds' found"),
             (
-                "canary --rounds=5",
-                "error: unexpected argument '--rounds' found",
-            ),
-            (
-                "canary --choices",
-                "error: a value is required for '--choices <N>' but none was supplied",
+                "canary --max-choices",
+                "a value is required for '--max-choices <N>' but none was supplied",
             ),
             (
                 "canary --inject=none",

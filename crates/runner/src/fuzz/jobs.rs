@@ -20,7 +20,7 @@ use modelfuzz_engine::totals::Reached;
 use modelfuzz_report::ReproFile;
 
 use crate::fuzz::job_warnings::Output;
-use crate::fuzz::keep_going::{self, Causes};
+use crate::fuzz::keep_going::{self, FailureGroups};
 use crate::fuzz::recorded_input::recover;
 use crate::fuzz::status::Status;
 use crate::fuzz::{shutdown, verdict};
@@ -33,8 +33,9 @@ pub const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Lines of the output of a job that are shown when the job has found a failure.
-const SHOWN: [&str; 7] = [
+const SHOWN: [&str; 8] = [
     "failure:",
+    "  report:",
     "  replay:",
     "  minimise:",
     "error:",
@@ -53,12 +54,14 @@ pub struct Jobs<'a> {
     pub prefix: &'a str,
     /// Whether the verdict is "unknown" if all jobs together have checked too little.
     pub needs_verdict: bool,
+    /// Whether to print counter statistics.
+    pub is_verbose: bool,
 }
 
 /// Runs several processes of a binary until all have ended. Returns the exit code of the first job,
 /// by number, that reports a failure.
 ///
-/// With `--keep-going`, `causes` receives the failures of all jobs. `current`
+/// With `--keep-going`, `groups` receives the failures of all jobs. `current`
 /// describes the run, for the text files of killed jobs.
 ///
 /// # Errors
@@ -69,7 +72,7 @@ pub fn run(
     arguments: &[OsString],
     settings: Jobs<'_>,
     current: &ReproFile,
-    causes: Option<Causes>,
+    groups: Option<FailureGroups>,
     console: &mut Console<'_>,
 ) -> Result<ExitCode, CommandError> {
     let Jobs { count, prefix, .. } = settings;
@@ -85,13 +88,13 @@ pub fn run(
     for number in 1..=count {
         jobs.push(Job::start(binary, arguments, number, &folder)?);
     }
-    let mut status = Status::new(true);
+    let mut status = Status::new(settings.is_verbose);
     watch(
         &mut jobs,
         &folder,
         prefix,
         current,
-        causes,
+        groups,
         &mut status,
         console,
     )?;
@@ -161,7 +164,7 @@ fn watch(
     folder: &Path,
     prefix: &str,
     current: &ReproFile,
-    mut causes: Option<Causes>,
+    mut groups: Option<FailureGroups>,
     status: &mut Status,
     console: &mut Console<'_>,
 ) -> Result<(), CommandError> {
@@ -191,17 +194,17 @@ fn watch(
         }
 
         let mut failures = jobs.iter().filter_map(Job::failure).count();
-        if let Some(causes) = &mut causes {
-            causes.receive(folder)?;
-            causes.report(statistics(jobs).executions, || status.clear())?;
-            failures += causes.count();
+        if let Some(groups) = &mut groups {
+            groups.receive(folder)?;
+            groups.report(statistics(jobs).executions, || status.clear())?;
+            failures += groups.count();
         }
         status.update(statistics(jobs), failures);
     }
 
     status.clear();
-    if let Some(causes) = &mut causes {
-        causes.finish()?;
+    if let Some(groups) = &mut groups {
+        groups.finish()?;
     }
 
     for job in jobs.iter() {
@@ -255,6 +258,8 @@ impl Job {
         command.arg("--job-folder").arg(folder);
         // No job outlives this process, however this process ends.
         command.env(PARENT_VARIABLE, std::process::id().to_string());
+        // This process searches the output for labels, even if colour is forced.
+        command.env("NO_COLOR", "1");
         command.stdin(Stdio::null()).stdout(file).stderr(copy);
 
         let child = command.spawn().map_err(|error| {
@@ -421,6 +426,7 @@ mod tests {
                 count: 2,
                 prefix: &prefix,
                 needs_verdict: true,
+                is_verbose: false,
             },
             &ReproFile::default(),
             None,

@@ -3,6 +3,7 @@
 
 pub mod artifacts;
 pub mod flags;
+pub mod follow_up;
 mod job_warnings;
 pub mod jobs;
 pub mod keep_going;
@@ -11,4 +12,5 @@ pub mod recorded_input;
 pub mod shutdown;
 pub mod signals;
 pub mod status;
+mod subcommand;
 pub mod verdict;

@@ -93,7 +93,7 @@ fn restore_checks(
     // A low limit would cut off the choices that fail.
     if actual.choices < wanted.choices.min(length) {
         merged.choices = None;
-        overruled.push("choices");
+        overruled.push("max-choices");
     }
 
     for option in target.description().options {
@@ -162,7 +162,12 @@ mod tests {
 
     #[test]
     fn only_the_command_line_turns_checks_off() {
-        for option in ["--oracles=none", "--no-model", "--choices=9", "--lax=on"] {
+        for option in [
+            "--oracles=none",
+            "--no-model",
+            "--max-choices=9",
+            "--lax=on",
+        ] {
             assert_eq!(options("input", "", option), "");
             assert_eq!(options("input", option, option), option);
         }
@@ -170,7 +175,7 @@ mod tests {
 
     #[test]
     fn the_file_configures_the_system_and_adds_checks() {
-        let harmless = "--batch=on --choices=10 --nodes=5";
+        let harmless = "--batch=on --max-choices=10 --nodes=5";
         assert_eq!(options("input", "", harmless), harmless);
 
         let oracles = options("input", "", "--oracles=agreement");

@@ -5,9 +5,8 @@ use std::time::{Duration, Instant};
 
 use modelfuzz_engine::features::SIZE;
 use modelfuzz_engine::search::Statistics;
-use modelfuzz_report::print_message;
 
-use crate::Progress;
+use crate::{Progress, print_message};
 
 /// The time between two updates in a terminal.
 const TERMINAL_INTERVAL: Duration = Duration::from_millis(250);
@@ -23,11 +22,6 @@ help: use fewer --nodes, or fuzz the optional parts of the system in separate ru
 help: with --coverage=view, remove values that grow without end from the view
 ";
 
-/// The line before the first status.
-const LEGEND: &str = "\
-modelfuzz: a feature is a kind of situation that the system has reached; libFuzzer's counters record the features
-";
-
 /// The status of a run. All times count from `start`.
 pub struct Status {
     /// The line of the terminal, or `None` if each update is a new line.
@@ -37,14 +31,15 @@ pub struct Status {
     features: usize,
     last_feature: Duration,
     has_warned: bool,
-    has_legend: bool,
+    /// Whether the final line includes libFuzzer's counter statistics.
+    is_verbose: bool,
 }
 
 impl Status {
     /// Starts the clock. The line can update itself only if libFuzzer is quiet.
     #[expect(clippy::disallowed_methods, reason = "the status shows times")]
-    pub fn new(is_quiet: bool) -> Status {
-        let terminal = Some(Progress::new()).filter(|line| is_quiet && line.is_terminal());
+    pub fn new(is_verbose: bool) -> Status {
+        let terminal = Some(Progress::new()).filter(|line| !is_verbose && line.is_terminal());
 
         Status {
             next_update: if terminal.is_some() {
@@ -57,14 +52,13 @@ impl Status {
             features: 0,
             last_feature: Duration::ZERO,
             has_warned: false,
-            has_legend: false,
+            is_verbose,
         }
     }
 
-    /// Prints the status if an update is due. `failures` counts each cause once.
+    /// Prints the status if an update is due. `failures` counts each signature once.
     pub fn update(&mut self, statistics: Statistics, failures: usize) {
         if self.must_warn(statistics.counters) {
-            self.print_legend();
             self.clear();
             print_message(COUNTERS_WARNING);
         }
@@ -72,7 +66,6 @@ impl Status {
         let Some(text) = self.next_text(statistics, failures, self.start.elapsed()) else {
             return;
         };
-        self.print_legend();
         match &mut self.terminal {
             Some(line) => line.update(&text),
             None => print_message(format_args!("modelfuzz: {text}\n")),
@@ -89,32 +82,28 @@ impl Status {
     /// Prints the final statistics of a process.
     pub fn finish(&mut self, statistics: Statistics) {
         self.clear();
-        self.print_legend();
 
         let selected = match (100 * statistics.selected).checked_div(statistics.planned) {
-            Some(percent) => {
+            Some(percent) if self.is_verbose => {
                 format!("; {percent} % of the new schedules began with libFuzzer's selection")
             }
-            None => String::new(),
+            _ => String::new(),
+        };
+        let counters = if self.is_verbose {
+            format!("{} of {SIZE} counters, ", statistics.counters)
+        } else {
+            String::new()
         };
         let checked = match statistics.checked {
             0 => String::new(),
             count => format!("{count} checked by the spec, "),
         };
         print_message(format_args!(
-            "modelfuzz: {} executions, {checked}{} features, {} of {SIZE} counters, \
-             {} s{selected}\n",
+            "modelfuzz: {} executions, {checked}{} features, {counters}{} s{selected}\n",
             statistics.executions,
             statistics.features,
-            statistics.counters,
             self.start.elapsed().as_secs()
         ));
-    }
-
-    fn print_legend(&mut self) {
-        if !std::mem::replace(&mut self.has_legend, true) {
-            print_message(LEGEND);
-        }
     }
 
     fn must_warn(&mut self, counters: usize) -> bool {
@@ -160,7 +149,7 @@ mod tests {
 
     #[test]
     fn lines_become_rare_and_show_the_age_of_the_last_feature() {
-        let mut status = Status::new(false);
+        let mut status = Status::new(true);
         let mut lines = Vec::new();
         for second in 1..=50 {
             let statistics = Statistics {
@@ -181,7 +170,7 @@ mod tests {
 
     #[test]
     fn full_counters_give_one_warning() {
-        let mut status = Status::new(false);
+        let mut status = Status::new(true);
         let warnings = [89, 91, 92].map(|percent| status.must_warn(SIZE * percent / 100));
         assert_eq!(warnings, [false, true, false]);
     }

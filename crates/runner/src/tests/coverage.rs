@@ -4,7 +4,12 @@ use super::*;
 
 #[test]
 fn a_seed_repeats_the_random_schedules() {
-    let report = |seed: u64| run_line(&format!("coverage --runs=20 --choices=60 --seed={seed}")).0;
+    let report = |seed: u64| {
+        run_line(&format!(
+            "coverage --runs=20 --max-choices=60 --seed={seed}"
+        ))
+        .0
+    };
 
     assert_eq!(report(1), report(1));
     assert_ne!(report(1), report(2));

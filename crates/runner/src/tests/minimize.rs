@@ -44,7 +44,7 @@ fn minimize_needs_a_failure_and_respects_its_limits() {
     let (out, err, exit) = run_line(&format!("minimize {file} --inject=panic --runs=1"));
     assert_eq!(exit, Exit::Success);
     assert!(
-        err.contains("the limit of executions was reached")
+        err.contains("stopped at the --runs")
             && out.contains("from 7 to 7 choices in 1 executions"),
         "{out}"
     );
@@ -57,7 +57,7 @@ fn minimize_needs_a_failure_and_respects_its_limits() {
 }
 
 #[test]
-fn the_files_of_a_folder_are_grouped_by_cause() {
+fn the_files_of_a_folder_are_grouped_by_signature() {
     let folder = Folder::new();
     for count in [2, 3, 5, 8] {
         folder.file(&format!("{count}"), &writes(count));
@@ -75,7 +75,7 @@ fn the_files_of_a_folder_are_grouped_by_cause() {
     );
     assert!(out.starts_with(&expected), "{out}");
     assert!(
-        out.ends_with("1 causes; 1 files do not fail with these options\n"),
+        out.ends_with("1 signatures; 1 files do not fail with these options\n"),
         "{out}"
     );
 
@@ -120,4 +120,47 @@ fn the_results_for_a_folder_overwrite_no_file() {
         exit == Exit::Usage && err.contains("the name of the folder is empty"),
         "{err}"
     );
+}
+
+#[test]
+fn an_output_file_named_txt_contains_text() {
+    let folder = Folder::new();
+    let file = folder.file("found", &writes(7));
+    run_line(&format!("minimize {file} --inject=bad --out={file}.txt"));
+    run_line(&format!("minimize {file}.txt"));
+
+    for suffix in ["txt", "min.txt"] {
+        assert!(ReproFile::is_text(
+            &fs::read(format!("{file}.{suffix}")).unwrap()
+        ));
+    }
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 3);
+}
+
+#[test]
+fn a_time_limit_keeps_the_best_schedule_so_far() {
+    let folder = Folder::new();
+    let args = MinimizeArgs {
+        path: folder.file("found", &writes(7)),
+        out: None,
+        limits: MinimizeLimits {
+            runs: None,
+            seconds: Some(0),
+            timeout: None,
+        },
+        execution: parse_options(&Toy, &["--inject=bad".to_owned()])
+            .unwrap()
+            .execution,
+    };
+
+    let (mut out, mut err) = (Vec::new(), Vec::new());
+    let mut console = Console {
+        out: &mut out,
+        err: &mut err,
+    };
+    crate::minimize::run(&Toy, &args, &mut console).unwrap();
+
+    let text = String::from_utf8([out, err].concat()).unwrap();
+    assert!(text.contains("to 7 choices in 1 executions"), "{text}");
+    assert!(text.contains("--seconds limit"), "{text}");
 }

@@ -106,7 +106,7 @@ fn every_file_is_a_schedule_with_notes_on_ignored_parts() {
     let (lines, err) = note("long", &writes(20));
     assert!(
         lines == 8
-            && err.ends_with("long: only the first 8 choices are run; --choices=20 runs all\n"),
+            && err.ends_with("long: only the first 8 choices are run; --max-choices=20 runs all\n"),
         "{err}"
     );
 }

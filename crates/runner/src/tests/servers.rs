@@ -251,7 +251,7 @@ fn a_failure_that_vanishes_on_another_processor_is_not_fixed() {
 }
 
 #[test]
-fn the_same_cause_is_a_failure_if_a_dependency_explains_the_different_execution() {
+fn the_same_signature_is_a_failure_if_a_dependency_explains_the_different_execution() {
     for (program, processor, expected) in [
         ("v0", "Z80", Exit::Failure),
         ("v1", "6502", Exit::Failure),
@@ -262,7 +262,7 @@ fn the_same_cause_is_a_failure_if_a_dependency_explains_the_different_execution(
         assert!(out.contains("differs from the recorded one"), "{out}");
         assert_eq!(exit, expected, "{text}");
 
-        let other_cause = text.replace("# finding ", "# finding other ");
-        assert_eq!(replay(&other_cause, "").2, Exit::Differs);
+        let other_signature = text.replace("# finding ", "# finding other ");
+        assert_eq!(replay(&other_signature, "").2, Exit::Differs);
     }
 }

@@ -312,12 +312,12 @@ fn a_schedule_with_a_choice_that_is_left_out_does_not_pass() {
 #[test]
 fn an_ignored_failure_ends_its_execution_without_a_failure() {
     let store = ignoring(&["data is lost", "check: a message", "fixed long ago"]);
-    let (out, _, _) = run_line_on(&store, "check-target --runs=20 --choices=500");
+    let (out, _, _) = run_line_on(&store, "check-target --runs=20 --max-choices=500");
     assert!(out.starts_with("ok      executions"), "{out}");
     assert!(out.contains("\"fixed long ago\" ended 0 of 20 executions"));
     assert!(out.contains("ignored failures ended 100 % of the executions"));
 
-    let (out, _, _) = run_line_on(&store, "check-target --runs=100 --choices=2");
+    let (out, _, _) = run_line_on(&store, "check-target --runs=100 --max-choices=2");
     assert!(!out.contains("ignored failures ended"), "{out}");
 }
 

@@ -167,6 +167,7 @@ error: expected a keyword that begins a statement, found `SPECIFICATON`
   |
 1 | SPECIFICATON Spec
   | ^^^^^^^^^^^^
+  |
   = note: did you mean `SPECIFICATION`?
 ";
     assert_eq!(rendered("SPECIFICATON Spec"), expected);
@@ -191,6 +192,7 @@ error: duplicate statement INIT
   |
 3 | INIT B
   | ^^^^
+  |
  ::: M.cfg:1:6
   |
 1 | INIT A
@@ -230,6 +232,7 @@ error: SPECIFICATION cannot be combined with INIT or NEXT
   |
 2 | NEXT Next
   |      ^^^^
+  |
  ::: M.cfg:1:15
   |
 1 | SPECIFICATION Spec

@@ -4,12 +4,10 @@
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::fmt;
-use std::ops::Range;
 
-use unicode_width::UnicodeWidthChar;
+use crate::source::{SourceMap, Span};
 
-use crate::source::{FileId, SourceFile, SourceMap, Span};
-
+mod snippets;
 #[cfg(test)]
 mod tests;
 
@@ -73,58 +71,20 @@ impl Diagnostic {
         }
     }
 
-    /// Prints the message with its source lines in the style of rustc. The text ends with a
-    /// newline. Only the first line of a span is shown.
+    /// Formats the diagnostic for printing, like rustc: `error: `, then [`Diagnostic::describe`].
     pub fn render(&self, sources: &SourceMap) -> String {
-        let places = self.marked_lines(sources);
-        let last_line = places.iter().map(|place| place.snippet.line).max();
-        let width = last_line.unwrap_or(0).to_string().len();
-        let gutter = " ".repeat(width);
-
-        let mut text = format!("error: {}\n", shorten(&self.message));
-        for (index, place) in places.iter().enumerate() {
-            let arrow = if index == 0 { "-->" } else { ":::" };
-            let line = place.snippet.line;
-            text += &format!("{gutter}{arrow} {}:{line}:{}\n", place.path, place.column);
-            text += &format!("{gutter} |\n");
-
-            text += format!("{line:width$} | {}", place.snippet.text).trim_end();
-            text.push('\n');
-
-            for (marks, note) in &place.notes {
-                text += format!("{gutter} | {marks} {}", shorten(note)).trim_end();
-                text.push('\n');
-            }
-        }
-
-        for note in &self.notes {
-            text += &format!("{gutter} = note: {}\n", shorten(note));
-        }
-        text
+        format!("error: {}", self.describe(sources))
     }
 
-    /// Finds the source lines to print. Places in the same line share this line.
-    fn marked_lines(&self, sources: &SourceMap) -> Vec<MarkedLine> {
-        let mut lines = Vec::new();
-        if let Some(span) = self.span {
-            lines.extend(MarkedLine::new(span, '^', "", sources));
-        }
+    /// Formats the message, source lines and notes without a severity, for use in a warning or in
+    /// another error. Only the first line of a span is shown. The result ends with a newline.
+    pub fn describe(&self, sources: &SourceMap) -> String {
+        self.describe_styled(sources, false)
+    }
 
-        for (span, note) in &self.labels {
-            let Some(new) = MarkedLine::new(*span, '-', note, sources) else {
-                continue;
-            };
-
-            let same_line = lines.iter_mut().find(|old| {
-                old.file == new.file && old.path == new.path && old.snippet.line == new.snippet.line
-            });
-            match same_line {
-                // A long line is cut around each mark, so the two texts can differ.
-                Some(old) if old.snippet.text == new.snippet.text => old.notes.extend(new.notes),
-                _ => lines.push(new),
-            }
-        }
-        lines
+    /// Like [`Diagnostic::describe`], with ANSI colours if `use_colour` is set.
+    pub fn describe_styled(&self, sources: &SourceMap, use_colour: bool) -> String {
+        snippets::render(self, sources, use_colour)
     }
 }
 
@@ -137,149 +97,7 @@ impl fmt::Display for Diagnostic {
 
 impl std::error::Error for Diagnostic {}
 
-/// A source line to print, with the marks below it.
-struct MarkedLine {
-    file: FileId,
-    path: String,
-    column: usize,
-    snippet: Snippet,
-    /// Each mark with its text.
-    notes: Vec<(String, String)>,
-}
-
-impl MarkedLine {
-    /// Marks a span. Returns `None` if `sources` does not have the file of the span.
-    fn new(span: Span, mark: char, note: &str, sources: &SourceMap) -> Option<MarkedLine> {
-        let (file, span) = sources.locate(span)?;
-        let (_, column) = file.position(span.start);
-        let snippet = Snippet::new(file, span);
-
-        Some(MarkedLine {
-            file: span.file,
-            path: file.path.display().to_string(),
-            column,
-            notes: vec![(snippet.marks(mark), note.to_owned())],
-            snippet,
-        })
-    }
-}
-
-/// The distance of tab stops, which is also the one that junction lists use.
-const TAB_WIDTH: usize = 8;
-/// The most columns of a line that are shown before its mark.
-const MAX_COLUMNS_BEFORE: usize = 100;
-/// The most columns of a line that are shown from the start of its mark.
-const MAX_COLUMNS_AFTER: usize = 100;
-/// The number of bytes that are read on each side of the start of a mark.
-const CONTEXT_BYTES: usize = 4096;
 const ELLIPSIS: &str = "...";
-
-/// The first line of a span, ready to print.
-#[derive(Debug, PartialEq, Eq)]
-struct Snippet {
-    /// Its number, counted from 1.
-    pub line: usize,
-    /// Its text, with tabs and control characters replaced.
-    pub text: String,
-    /// The number of columns before the mark.
-    pub indent: usize,
-    /// The number of columns of the mark, at least one.
-    pub width: usize,
-}
-
-/// A character and its place in the line.
-struct Cell {
-    shown: char,
-    width: usize,
-    column: usize,
-    byte: usize,
-    marked: bool,
-}
-
-impl Snippet {
-    /// Finds the first line of a span.
-    pub fn new(file: &SourceFile, span: Span) -> Snippet {
-        let (line, _) = file.position(span.start);
-        let line_start = file.line_start(line);
-        let start = span.start as usize - line_start;
-        let end = (span.end as usize).saturating_sub(line_start);
-        let (cells, end_column) = cells(file.line(line), &(start..end));
-
-        // A span can start after the last character, for example at the end of the file.
-        let first_cell = cells.iter().find(|cell| cell.byte >= start);
-        let first = first_cell.map_or(end_column, |cell| cell.column);
-
-        let marked = cells.iter().filter(|cell| cell.marked);
-        let width: usize = marked.map(|cell| cell.width).sum();
-        Snippet::cut(line, &cells, first, width.max(1))
-    }
-
-    /// Cuts a long line down to the columns around the mark.
-    fn cut(line: usize, cells: &[Cell], first: usize, width: usize) -> Snippet {
-        let from = first.saturating_sub(MAX_COLUMNS_BEFORE);
-        let to = first.saturating_add(MAX_COLUMNS_AFTER);
-        let shown = cells
-            .iter()
-            .filter(|cell| cell.column >= from && cell.column < to);
-        let begin = shown.clone().next().map_or(first, |cell| cell.column);
-
-        let mut text = String::new();
-        if begin > 0 {
-            text.push_str(ELLIPSIS);
-        }
-        let indent = text.len() + first - begin;
-
-        for cell in shown {
-            // A tab becomes as many blanks as it is wide.
-            let count = if cell.shown == ' ' { cell.width } else { 1 };
-            text.extend(std::iter::repeat_n(cell.shown, count));
-        }
-        if cells.last().is_some_and(|last| last.column >= to) {
-            text.push_str(ELLIPSIS);
-        }
-
-        Snippet {
-            line,
-            text,
-            indent,
-            width: width.min(MAX_COLUMNS_AFTER),
-        }
-    }
-
-    /// Returns the line with the marks.
-    pub fn marks(&self, mark: char) -> String {
-        " ".repeat(self.indent) + &mark.to_string().repeat(self.width)
-    }
-}
-
-/// Returns the characters near the mark, and the column after the last one. In very long lines the
-/// columns are only approximate.
-fn cells(text: &str, marked: &Range<usize>) -> (Vec<Cell>, usize) {
-    let from = floor_char_boundary(text, marked.start.saturating_sub(CONTEXT_BYTES));
-    let to = floor_char_boundary(text, marked.start.saturating_add(CONTEXT_BYTES));
-    // The skipped start of a very long line counts one column for each byte.
-    let mut column = from;
-    let mut cells = Vec::new();
-
-    for (at, character) in text[from..to].char_indices() {
-        let (shown, width) = match (character, character.width()) {
-            ('\t', _) => (' ', TAB_WIDTH - column % TAB_WIDTH),
-            (_, Some(width)) => (character, width),
-            // Control characters must not reach the terminal.
-            (_, None) => (char::REPLACEMENT_CHARACTER, 1),
-        };
-
-        cells.push(Cell {
-            shown,
-            width,
-            column,
-            byte: from + at,
-            marked: marked.contains(&(from + at)),
-        });
-        column += width;
-    }
-    (cells, column)
-}
 
 /// The longest word that is printed in full, in bytes.
 const MAX_WORD_BYTES: usize = 500;

@@ -145,6 +145,7 @@ error: there is no module `Protocoll`
   |
 2 | EXTENDS Protocoll
   |         ^^^^^^^^^
+  |
   = note: did you mean `Protocol`?
   = note: searched for `Protocoll.tla` in memory
 error: there is no module `Naturls`
@@ -152,6 +153,7 @@ error: there is no module `Naturls`
   |
 3 | I == INSTANCE Naturls
   |               ^^^^^^^
+  |
   = note: did you mean `Naturals`?
   = note: searched for `Naturls.tla` in memory
 ";
@@ -167,8 +169,8 @@ error: there is no module `Naturls`
 fn a_missing_root_is_reported() {
     let expected = "\
 error: no such file: `Rot.tla`
-  = note: did you mean `Root`?
-  = note: searched for `Rot.tla` in memory
+ = note: did you mean `Root`?
+ = note: searched for `Rot.tla` in memory
 ";
     assert_eq!(errors(&memory(&[("Root", "")]), "Rot.tla"), expected);
 }
@@ -192,10 +194,12 @@ error: module `A` depends on itself
   |
 2 | I == INSTANCE A
   |               ^
+  |
  ::: A.tla:2:9
   |
 2 | EXTENDS B
   |         - `A` depends on `B`
+  |
  ::: B.tla:2:9
   |
 2 | EXTENDS C
@@ -230,10 +234,12 @@ error: this module is named `Other`, but its file is `A.tla`
   |
 1 | ---- MODULE Other ----
   |             ^^^^^
+  |
  ::: Root.tla:2:9
   |
 2 | EXTENDS A
   |         - needed here
+  |
   = note: a module must have the same name as its file
 ";
     assert_eq!(errors(&loader, "Root.tla"), expected);

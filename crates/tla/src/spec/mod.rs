@@ -81,10 +81,17 @@ impl LoadError {
     /// Prints the errors with their source lines. If there are very many, only the first are
     /// printed.
     pub fn render(&self) -> String {
-        let mut text = String::new();
+        format!("error: {self}")
+    }
+
+    /// Formats the errors like `Display`, with ANSI colours if `use_colour` is set. The caller
+    /// labels the first error; the others are labelled here.
+    pub fn describe_styled(&self, use_colour: bool) -> String {
+        let mut errors = Vec::new();
         for diagnostic in self.diagnostics.iter().take(MAX_ERRORS) {
-            text += &diagnostic.render(&self.sources);
+            errors.push(diagnostic.describe_styled(&self.sources, use_colour));
         }
+        let mut text = errors.join("error: ");
 
         if self.diagnostics.len() > MAX_ERRORS {
             let more = self.diagnostics.len() - MAX_ERRORS;
@@ -96,7 +103,7 @@ impl LoadError {
 
 impl std::fmt::Display for LoadError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.render())
+        f.write_str(&self.describe_styled(false))
     }
 }
 

@@ -230,7 +230,7 @@ fn split_key(value: Option<Value>) -> Result<(Value, Value), LineError> {
 
     Err(LineError::new(
         format!("the value is {value}, expected a pair of a key and a value"),
-        "use --independent only if each value has a key, and skip other operations with --ignore",
+        "use --independent only if each value has a key, and skip other operations with --skip-event",
     ))
 }
 

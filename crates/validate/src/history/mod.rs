@@ -170,7 +170,7 @@ impl Calls<'_> {
                 format!("the spec has no action for the operation `{name}`"),
                 format!(
                     "{help} with --action=OPERATION=ACTION; if the operation changes no data, skip \
-                     it with --ignore=OPERATION"
+                     it with --skip-event=OPERATION"
                 ),
             ));
         };
@@ -217,7 +217,7 @@ fn count(calls: &[Call], report: &mut LogReport) -> Result<(), InputError> {
 
     if calls.is_empty() {
         let message = "the history has no calls, so nothing was checked";
-        let help = "check that the clients record their calls in this file, and check --ignore";
+        let help = "check that the clients record their calls in this file, and check --skip-event";
         return Err(InputError::new(&report.log, message, help));
     }
     if outcomes.succeeded == 0 && calls.iter().all(|call| call.items.is_empty()) {
@@ -232,7 +232,7 @@ fn unknown(log: &str) -> Verdict {
     Verdict::Unknown(InputError::new(
         log,
         "the search reached its limit, so the history may be correct or wrong",
-        "raise --limit, or record a history in which fewer calls overlap or have unknown outcomes",
+        "raise --max-steps, or record a history in which fewer calls overlap or have unknown outcomes",
     ))
 }
 

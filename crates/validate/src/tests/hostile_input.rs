@@ -134,5 +134,5 @@ fn advice_quotes_the_name_of_an_event_for_the_shell() {
     let text = br#"{"event": "a'; reboot; '"}"#;
 
     let error = invalid(lock(text, "", Settings::default()));
-    assert!(error.help.contains(r"--ignore='a'\''; reboot; '\''',"));
+    assert!(error.help.contains(r"--skip-event='a'\''; reboot; '\''',"));
 }

@@ -242,7 +242,7 @@ fn malformed_logs_are_reported_with_their_line_and_advice() {
         (
             b"{\"event\":\"Aquire\"}\n",
             "a.log:1: the spec has no action `Aquire`; a similar action is `Acquire`",
-            "--ignore='Aquire'",
+            "--skip-event='Aquire'",
         ),
         (
             b"{\"event\":\"Wait\",\"id\":1}\n",

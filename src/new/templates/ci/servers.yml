@@ -30,7 +30,7 @@ jobs:
       - name: Fuzz for one hour
         run: |
           mkdir -p modelfuzz-corpus modelfuzz-found
-          modelfuzz run server --cluster="$CLUSTER" --keep-going -max_total_time=3600 \
+          modelfuzz run server --cluster="$CLUSTER" --keep-going --seconds=3600 \
             -artifact_prefix=modelfuzz-found/ modelfuzz-corpus
         env:
           CLUSTER: ${{ matrix.cluster }}
@@ -38,7 +38,7 @@ jobs:
       - name: Prune the corpus
         if: ${{ !cancelled() }}
         run: |
-          modelfuzz merge server --cluster="$CLUSTER" --limit=500 modelfuzz-merged modelfuzz-corpus
+          modelfuzz merge server --cluster="$CLUSTER" --max-schedules=500 modelfuzz-merged modelfuzz-corpus
           rm -r modelfuzz-corpus
           mv modelfuzz-merged modelfuzz-corpus
         env:

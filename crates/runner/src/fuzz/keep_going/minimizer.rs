@@ -4,16 +4,12 @@
 //! hang. The next turn starts with the result, and has twice as many executions. So it gets beyond
 //! the candidates that the earlier turn has tried in vain.
 
-use std::io::{self, Read, Seek};
-use std::process::{Command, Stdio};
+use std::io;
 use std::time::{Duration, Instant};
 
-use modelfuzz_report::print_message;
-
-use crate::Exit;
-use crate::fuzz::jobs::PARENT_VARIABLE;
-use crate::fuzz::shutdown;
+use crate::fuzz::{shutdown, subcommand};
 use crate::minimize::printed_executions;
+use crate::{Activity, Exit, print_message};
 
 /// The number of executions of the search that allow one execution of the minimiser.
 const SEARCH_EXECUTIONS: u64 = 4;
@@ -23,9 +19,6 @@ const FIRST_TURNS_IN_LIMIT: u64 = 5;
 
 /// The time by which a turn may exceed `-max_total_time`.
 const EXTRA_TIME: Duration = Duration::from_secs(5);
-
-/// The time between two checks of the child process.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The work of the minimiser on one schedule.
 #[derive(Clone, Copy, Debug, Default)]
@@ -74,7 +67,7 @@ impl Minimizer {
     pub(super) fn allows(
         &self,
         progress: Progress,
-        is_first_of_cause: bool,
+        is_first_of_signature: bool,
         searched: u64,
     ) -> bool {
         if !matches!(progress.last, None | Some(TurnResult::Incomplete)) {
@@ -82,9 +75,9 @@ impl Minimizer {
         }
 
         // A short run should have a minimised schedule, too. The other schedules leave a turn for
-        // the next new cause.
-        let is_new_cause = is_first_of_cause && progress.turns == 0;
-        let free_turns = if is_new_cause { 2 } else { 1 };
+        // the next new signature.
+        let is_new_signature = is_first_of_signature && progress.turns == 0;
+        let free_turns = if is_new_signature { 2 } else { 1 };
 
         let allowed = free_turns * self.first_turn + searched / SEARCH_EXECUTIONS;
         self.used + self.executions(progress) <= allowed
@@ -112,53 +105,28 @@ impl Minimizer {
     ) -> io::Result<TurnResult> {
         let limit = self.executions(progress);
 
-        // With slow servers, the run prints nothing else for many minutes.
-        print_message(format_args!(
-            "modelfuzz: the minimiser begins a turn of at most {limit} executions\n"
-        ));
+        let _activity = Activity::start("minimising");
+        let arguments = [
+            "minimize",
+            &format!("--runs={limit}"),
+            &format!("--out={out}"),
+        ];
+        let child = subcommand::run(&arguments, options, path, &|| self.must_stop())?;
 
-        // A pipe could fill up, because the system may print to the same output.
-        let mut output = tempfile::tempfile()?;
-        let mut child = Command::new(std::env::current_exe()?)
-            .arg("minimize")
-            .args([format!("--runs={limit}"), format!("--out={out}")])
-            .args(options)
-            .args(["--", path])
-            .env(PARENT_VARIABLE, std::process::id().to_string())
-            .stdin(Stdio::null())
-            .stdout(output.try_clone()?)
-            .stderr(output.try_clone()?)
-            .spawn()?;
-
-        let code = loop {
-            if let Some(status) = child.try_wait()? {
-                break status.code();
-            }
-            if self.must_stop() {
-                child.kill()?;
-            }
-            std::thread::sleep(POLL_INTERVAL);
-        };
-
-        let mut printed = Vec::new();
-        output.rewind()?;
-        output.read_to_end(&mut printed)?;
-        let printed = String::from_utf8_lossy(&printed);
-
-        if code != Some(Exit::Success as i32) {
+        if !child.exited_with(Exit::Success) {
             if self.must_stop() {
                 return Ok(TurnResult::Stopped);
             }
 
-            print_message(printed);
-            if code == Some(Exit::Internal as i32) {
+            print_message(&child.output);
+            if child.exited_with(Exit::Internal) {
                 return Ok(TurnResult::InternalError);
             }
             return Ok(TurnResult::Stopped);
         }
 
         // The system may have closed the output.
-        let executions = printed_executions(&printed).unwrap_or(limit);
+        let executions = printed_executions(&child.output).unwrap_or(limit);
         self.used += executions;
         if executions < limit {
             Ok(TurnResult::Complete)
@@ -181,7 +149,7 @@ mod tests {
             last: Some(last),
         };
 
-        // After one turn, only a new cause gets a turn at once.
+        // After one turn, only a new signature gets a turn at once.
         minimizer.used = 100;
         assert!(minimizer.allows(new, true, 0));
         assert!(!minimizer.allows(new, false, 399));

@@ -1,9 +1,9 @@
-//! `--keep-going`: counts the failures of each cause, and stores, prints and minimises some of them.
+//! `--keep-going`: counts the failures of each signature, and stores, prints and minimises some of them.
 //!
-//! The first schedule of a cause is stored at once, so an interrupted run loses no cause. With
+//! The first schedule of a signature is stored at once, so an interrupted run loses no signature. With
 //! `--jobs`, the jobs only store these schedules, and their parent process does the rest.
 
-mod cause;
+mod group;
 mod minimizer;
 mod shared;
 
@@ -15,14 +15,14 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::failure::{Failure, Signature};
 use modelfuzz_engine::minimize::default_limit;
-use modelfuzz_report::{ReproFile, print_message, shell_command};
+use modelfuzz_report::{ReproFile, shell_command};
 use modelfuzz_tla::shorten;
 
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::CommandLine;
-use crate::fuzz::signals;
-use crate::{CommandError, KnownBugs, write_schedule, write_text_beside};
-use cause::{Cause, Failing, Stored};
+use crate::fuzz::{follow_up, signals};
+use crate::{CommandError, KnownBugs, print_message, write_schedule, write_text_beside};
+use group::{Failing, FailureGroup, Stored};
 use minimizer::{Minimizer, Progress, TurnResult};
 use shared::Message;
 
@@ -31,7 +31,7 @@ modelfuzz: --keep-going cannot continue after a failure that ends the process
 help: `modelfuzz minimize` accepts the file that libFuzzer writes
 ";
 
-/// The line that follows the list of causes if a process has ended early.
+/// The line that follows the list of signatures if a process has ended early.
 pub const INCOMPLETE_LIST: &str =
     "modelfuzz: this list lacks the failure that ended a process; see its own report\n";
 
@@ -40,13 +40,13 @@ static ENDING: Mutex<Option<Ending>> = Mutex::new(None);
 
 struct Ending {
     process: u32,
-    /// The list of all causes. It is empty if nothing has failed.
+    /// The list of all signatures. It is empty if nothing has failed.
     summary: String,
     failure_code: i32,
 }
 
-/// The causes of all failures of a run.
-pub struct Causes {
+/// The signatures of all failures of a run.
+pub struct FailureGroups {
     target: &'static str,
     options: Vec<String>,
     artifacts: Artifacts,
@@ -58,13 +58,14 @@ pub struct Causes {
     /// The number of messages that this job has sent.
     sent: u64,
     failure_code: i32,
+    writes_reports: bool,
     minimizer: Minimizer,
-    causes: Vec<Cause>,
+    groups: Vec<FailureGroup>,
 }
 
-impl Causes {
+impl FailureGroups {
     /// Creates an empty list. Returns `None` without `--keep-going`. `file` describes the run.
-    pub fn new(target: &dyn Target, line: &CommandLine, file: &ReproFile) -> Option<Causes> {
+    pub fn new(target: &dyn Target, line: &CommandLine, file: &ReproFile) -> Option<FailureGroups> {
         if !line.keep_going {
             return None;
         }
@@ -73,7 +74,7 @@ impl Causes {
             None | Some(0) => None,
             Some(seconds) => Some(Duration::from_secs(seconds.into())),
         };
-        let causes = Causes {
+        let groups = FailureGroups {
             target: target.name(),
             options: line.settings.replay_args(target),
             artifacts: line.artifacts.clone(),
@@ -81,55 +82,56 @@ impl Causes {
             known_bugs: KnownBugs::of(target, &line.settings.options),
             job_folder: line.job_folder.clone(),
             sent: 0,
+            writes_reports: line.follows_up,
             failure_code: line.failure_code(),
             minimizer: Minimizer::new(default_limit(target.description().runtime), max_total_time),
-            causes: Vec::new(),
+            groups: Vec::new(),
         };
-        causes.prepare_ending();
-        Some(causes)
+        groups.prepare_ending();
+        Some(groups)
     }
 
-    /// Returns the number of causes.
+    /// Returns the number of signatures.
     pub fn count(&self) -> usize {
-        self.causes.len()
+        self.groups.len()
     }
 
     /// Returns whether a failure of this signature was added.
     pub fn contains(&self, signature: &Signature) -> bool {
         let text = signature.to_string();
-        self.causes.iter().any(|cause| cause.text == text)
+        self.groups.iter().any(|group| group.signature == text)
     }
 
-    /// Adds the first failure of a cause, and stores its schedule.
+    /// Adds the first failure of a signature, and stores its schedule.
     ///
     /// # Errors
     ///
     /// Returns an error if a file cannot be written.
     pub fn add_first(&mut self, failure: &Failure, file: &ReproFile) -> Result<(), CommandError> {
-        let cause = failure.signature.to_string();
+        let signature = failure.signature.to_string();
         if let Some(folder) = &self.job_folder
-            && !shared::claim(folder, &cause)?
+            && !shared::claim(folder, &signature)?
         {
             return self.add_further(failure, &file.schedule);
         }
 
         let message = Message {
-            cause,
+            signature,
             failures: 1,
             failing: Some(self.failing(failure, &file.schedule)),
             first: Some((failure.to_string(), self.store(file)?)),
         };
 
         if self.job_folder.is_some() {
-            // The job must know the cause, so that it counts the further failures.
-            self.position(&message.cause);
+            // The job must know the signature, so that it counts the further failures.
+            self.position(&message.signature);
             return self.send(&message);
         }
         self.accept(message);
         Ok(())
     }
 
-    /// Counts a further failure of a cause. Keeps its schedule if it differs from the others.
+    /// Counts a further failure of a signature. Keeps its schedule if it differs from the others.
     ///
     /// # Errors
     ///
@@ -142,9 +144,9 @@ impl Causes {
         let failing = self.failing(failure, schedule);
         let position = self.position(&failure.signature.to_string());
 
-        let cause = &mut self.causes[position];
-        cause.failures += 1;
-        let differs = cause.offer(&failing);
+        let group = &mut self.groups[position];
+        group.failures += 1;
+        let differs = group.offer(&failing);
 
         if self.job_folder.is_none() {
             self.prepare_ending();
@@ -166,7 +168,7 @@ impl Causes {
         Ok(())
     }
 
-    /// Prints the new causes, and lets the minimiser take the turns that `searched` executions of
+    /// Prints the new signatures, and lets the minimiser take the turns that `searched` executions of
     /// the search allow. `before_output` runs before anything is printed.
     ///
     /// Call this between two executions, when libFuzzer's timeout does not apply.
@@ -184,17 +186,17 @@ impl Causes {
             return Ok(());
         }
 
-        for position in 0..self.causes.len() {
-            if let Some(report) = self.causes[position].report.take() {
-                let schedule = self.describe(&self.causes[position].stored[0], "  ");
+        for position in 0..self.groups.len() {
+            if let Some(report) = self.groups[position].report.take() {
+                let schedule = self.describe(&self.groups[position].stored[0], "  ");
                 before_output();
                 print_message(format_args!("\n{report}{schedule}\n"));
             }
         }
 
         loop {
-            for position in 0..self.causes.len() {
-                if self.causes[position].is_ready_for_more() {
+            for position in 0..self.groups.len() {
+                if self.groups[position].is_ready_for_more() {
                     self.store_waiting(position)?;
                 }
             }
@@ -213,7 +215,7 @@ impl Causes {
     ///
     /// Returns an error if a file cannot be written.
     pub fn finish(&mut self) -> Result<(), CommandError> {
-        for position in 0..self.causes.len() {
+        for position in 0..self.groups.len() {
             if self.job_folder.is_some() {
                 self.send_count(position, None)?;
             } else {
@@ -223,25 +225,25 @@ impl Causes {
         Ok(())
     }
 
-    /// Returns the position of a cause. Adds the cause if it is new.
+    /// Returns the position of a signature. Adds the signature if it is new.
     fn position(&mut self, text: &str) -> usize {
-        let known = self.causes.iter().position(|cause| cause.text == text);
+        let known = self.groups.iter().position(|group| group.signature == text);
         known.unwrap_or_else(|| {
-            self.causes.push(Cause::new(text));
-            self.causes.len() - 1
+            self.groups.push(FailureGroup::new(text));
+            self.groups.len() - 1
         })
     }
 
-    /// Sends the number of failures since the last message about a cause.
+    /// Sends the number of failures since the last message about a signature.
     fn send_count(
         &mut self,
         position: usize,
         failing: Option<Failing>,
     ) -> Result<(), CommandError> {
-        let cause = &mut self.causes[position];
+        let group = &mut self.groups[position];
         let message = Message {
-            cause: cause.text.clone(),
-            failures: std::mem::take(&mut cause.failures),
+            signature: group.signature.clone(),
+            failures: std::mem::take(&mut group.failures),
             failing,
             first: None,
         };
@@ -255,15 +257,15 @@ impl Causes {
     }
 
     fn accept(&mut self, message: Message) {
-        let position = self.position(&message.cause);
-        self.causes[position].failures += message.failures;
+        let position = self.position(&message.signature);
+        self.groups[position].failures += message.failures;
 
         if let Some(failing) = message.failing {
             if let Some((report, path)) = message.first {
-                self.causes[position].report = Some(report);
+                self.groups[position].report = Some(report);
                 self.add_stored(position, path, failing);
             } else {
-                self.causes[position].offer(&failing);
+                self.groups[position].offer(&failing);
             }
         }
         self.prepare_ending();
@@ -288,15 +290,15 @@ impl Causes {
         Ok(path)
     }
 
-    /// Stores the next further schedule of a cause. Returns whether there was one.
+    /// Stores the next further schedule of a signature. Returns whether there was one.
     fn store_waiting(&mut self, position: usize) -> Result<bool, CommandError> {
-        let Some(failing) = self.causes[position].take_waiting() else {
+        let Some(failing) = self.groups[position].take_waiting() else {
             return Ok(false);
         };
 
         // The schedule does not run again, so its file has no events.
         let file = self.file.clone().with_schedule(failing.schedule());
-        let path = self.store(&file.with_signature(&self.causes[position].text))?;
+        let path = self.store(&file.with_signature(&self.groups[position].signature))?;
 
         self.add_stored(position, path, failing);
         self.prepare_ending();
@@ -304,17 +306,17 @@ impl Causes {
     }
 
     fn add_stored(&mut self, position: usize, path: String, failing: Failing) {
-        let cause = &mut self.causes[position];
+        let group = &mut self.groups[position];
         let mut stored = Stored::new(path, failing);
-        stored.compare(&cause.text, &self.known_bugs);
-        cause.stored.push(stored);
+        stored.compare(&group.signature, &self.known_bugs);
+        group.stored.push(stored);
     }
 
-    /// Returns the position of the cause and the index of the schedule that the minimiser gets now.
+    /// Returns the position of the signature and the index of the schedule that the minimiser gets now.
     fn next_turn(&self, searched: u64) -> Option<(usize, usize)> {
         let mut due = Vec::new();
-        for (position, cause) in self.causes.iter().enumerate() {
-            for (index, stored) in cause.stored.iter().enumerate() {
+        for (position, group) in self.groups.iter().enumerate() {
+            for (index, stored) in group.stored.iter().enumerate() {
                 let is_allowed = self.minimizer.allows(stored.progress, index == 0, searched);
                 if is_allowed && !stored.is_duplicate {
                     due.push((stored.is_known, stored.progress.turns, index, position));
@@ -329,7 +331,7 @@ impl Causes {
 
     /// Gives a schedule one turn of the minimiser, and prints the result.
     fn minimize(&mut self, position: usize, index: usize) -> Result<(), CommandError> {
-        let stored = &self.causes[position].stored[index];
+        let stored = &self.groups[position].stored[index];
         let (progress, out) = (stored.progress, stored.next_path());
         let command = self.command("minimize", &stored.path);
 
@@ -355,8 +357,8 @@ impl Causes {
             }
         };
 
-        let cause = &mut self.causes[position];
-        cause.stored[index].progress = Progress {
+        let group = &mut self.groups[position];
+        group.stored[index].progress = Progress {
             turns: progress.turns + 1,
             last: Some(result),
         };
@@ -364,18 +366,25 @@ impl Causes {
             return Ok(());
         };
 
-        cause.set_minimized(index, out, minimized);
-        cause.stored[index].compare(&cause.text, &self.known_bugs);
+        group.set_minimized(index, out, minimized);
+        group.stored[index].compare(&group.signature, &self.known_bugs);
         self.prepare_ending();
 
-        let cause = &self.causes[position];
-        if cause.stored[index].is_duplicate {
+        let stored = &mut self.groups[position].stored[index];
+        if stored.is_duplicate {
             return Ok(());
         }
+        if self.writes_reports {
+            let must_stop = || self.minimizer.must_stop();
+            stored.html_report = follow_up::write_report(&stored.path, &self.options, &must_stop);
+            self.prepare_ending();
+        }
+
+        let group = &self.groups[position];
         print_message(format_args!(
-            "modelfuzz: minimised a schedule of this cause: {}\n{}\n",
-            shorten(&cause.text),
-            self.describe(&cause.stored[index], "  ")
+            "modelfuzz: minimised a schedule with this signature: {}\n{}\n",
+            shorten(&group.signature),
+            self.describe(&group.stored[index], "  ")
         ));
         Ok(())
     }
@@ -395,26 +404,29 @@ impl Causes {
             let minimize = self.command("minimize", &stored.path);
             push_line!(text, "{indent}  minimise: {minimize}");
         }
+        if let Some(report) = &stored.html_report {
+            push_line!(text, "{indent}  report: {report}");
+        }
         let replay = self.command("replay", &stored.path);
         push_line!(text, "{indent}  replay: {replay}");
         text
     }
 
     fn prepare_ending(&self) {
-        let mut summary = match self.causes.len() {
+        let mut summary = match self.groups.len() {
             0 => String::new(),
-            1 => "modelfuzz: the run found 1 cause of failures:\n".to_owned(),
-            count => format!("modelfuzz: the run found {count} causes of failures:\n"),
+            1 => "modelfuzz: the run found 1 failure signature:\n".to_owned(),
+            count => format!("modelfuzz: the run found {count} failure signatures:\n"),
         };
-        for cause in &self.causes {
-            let noun = if cause.failures == 1 { "time" } else { "times" };
+        for group in &self.groups {
+            let noun = if group.failures == 1 { "time" } else { "times" };
             push_line!(
                 summary,
                 "  {} {noun}: {}",
-                cause.failures,
-                shorten(&cause.text)
+                group.failures,
+                shorten(&group.signature)
             );
-            for stored in cause.listed() {
+            for stored in group.listed() {
                 summary += &self.describe(stored, "    ");
             }
         }
@@ -427,7 +439,7 @@ impl Causes {
     }
 }
 
-/// Prints the list of causes before the process ends. Returns the exit code of a failure if the
+/// Prints the list of signatures before the process ends. Returns the exit code of a failure if the
 /// list is not empty. Signal handlers may call this function.
 pub fn print_summary(has_crashed: bool) -> Option<i32> {
     let ending = ENDING.try_lock().ok()?;

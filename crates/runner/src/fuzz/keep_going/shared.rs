@@ -1,7 +1,7 @@
 //! Passes failures from jobs to their parent process, as files in a folder.
 //!
-//! The first job that finds a cause creates the empty file `HASH.claim`. Only this job stores a
-//! schedule for the cause. The parent process stores the further schedules.
+//! The first job that finds a signature creates the empty file `HASH.claim`. Only this job stores a
+//! schedule for the signature. The parent process stores the further schedules.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -9,27 +9,27 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::cause::Failing;
+use super::group::Failing;
 use crate::CommandError;
 use crate::fuzz::recorded_input::input_name;
 
 /// The extension of a complete message.
 const EXTENSION: &str = "failures";
 
-/// Failures with the same cause that a job has found since its last message.
+/// Failures with the same signature that a job has found since its last message.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Message {
-    pub cause: String,
+    pub signature: String,
     pub failures: u64,
     /// A schedule that differs from the earlier schedules of the job.
     pub failing: Option<Failing>,
-    /// The report and the file of this schedule, if the job has claimed the cause.
+    /// The report and the file of this schedule, if the job has claimed the signature.
     pub first: Option<(String, String)>,
 }
 
-/// Returns whether this job is the first with a failure of this cause.
-pub(super) fn claim(folder: &Path, cause: &str) -> Result<bool, CommandError> {
-    let file = folder.join(format!("{}.claim", input_name(cause.as_bytes())));
+/// Returns whether this job is the first with a failure of this signature.
+pub(super) fn claim(folder: &Path, signature: &str) -> Result<bool, CommandError> {
+    let file = folder.join(format!("{}.claim", input_name(signature.as_bytes())));
     match File::create_new(file) {
         Ok(_) => Ok(true),
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),

@@ -143,6 +143,7 @@ error: expected an expression, found `b`
   |
 3 |   b
   |   ^
+  |
  ::: M.tla:2:6
   |
 2 | A == /\\ a =

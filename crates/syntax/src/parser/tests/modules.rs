@@ -182,6 +182,7 @@ error: there is no module in this file
   |
 1 | just some notes
   |                ^
+  |
   = note: a module begins with `---- MODULE Name ----`
 ";
     assert_eq!(rendered("just some notes"), expected);
@@ -319,6 +320,7 @@ error: `/\\` and `\\/` have overlapping precedences; add parentheses
   |
 3 |        \\/ z
   |        ^^
+  |
  ::: M.tla:2:8
   |
 2 | A == x /\\ y
@@ -337,6 +339,7 @@ error: expected a definition, a declaration, a statement or `====`, found `A`
   |
 2 | A = 1
   | ^
+  |
   = note: a definition is written `A == ...`
 ",
     );
@@ -348,6 +351,7 @@ error: expected an operator or `THEN`, found `==`
   |
 2 | A == IF x == y THEN 1 ELSE 2
   |           ^^
+  |
   = note: `==` begins a definition; equality is written `=`
 ",
     );
@@ -363,6 +367,7 @@ error: expected an expression, found `====`, the end of the module
   |
 3 | ====
   | ^^^^
+  |
   = note: `(+)` is one operator; to pass the operator `+`, write `( + )`
 ",
     );
@@ -378,6 +383,7 @@ error: unterminated string
   |
 2 | A == \"abc
   |      ^^^^
+  |
   = note: a string ends with `\"` on the same line; write `\\n` for a line break
 ",
     );
@@ -403,6 +409,7 @@ error: unterminated comment
   |
 2 | A == 1 (* x (* y *)
   |        ^^
+  |
   = note: each `(*` needs its own `*)`, also inside a comment
 ",
     );

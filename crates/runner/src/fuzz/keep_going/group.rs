@@ -1,6 +1,6 @@
-//! The failures of one cause, and the schedules that a run keeps for them.
+//! The failures of one signature, and the schedules that a run keeps for them.
 //!
-//! Several bugs can have one cause. A schedule may show another bug if it lacks a fault or an
+//! Several bugs can have one signature. A schedule may show another bug if it lacks a fault or an
 //! operation of each kept schedule. This test works best after these schedules were minimised, so
 //! such a schedule waits in memory until then.
 
@@ -13,10 +13,10 @@ use serde::{Deserialize, Serialize};
 use super::minimizer::Progress;
 use crate::KnownBugs;
 
-/// The maximum number of listed schedules for one cause.
+/// The maximum number of listed schedules for one signature.
 const MAX_LISTED: usize = 5;
 
-/// The maximum number of stored schedules for one cause, including duplicates.
+/// The maximum number of stored schedules for one signature, including duplicates.
 const MAX_STORED: usize = 20;
 
 /// A schedule that fails.
@@ -57,6 +57,8 @@ pub(super) struct Stored {
     pub path: String,
     /// The smallest schedule so far.
     pub failing: Failing,
+    /// The path of the HTML report, once it has been written.
+    pub html_report: Option<String>,
     pub progress: Progress,
     /// The lines that compare the failure with the known bugs.
     pub notes: Vec<String>,
@@ -73,6 +75,7 @@ impl Stored {
             path,
             failing,
             progress: Progress::default(),
+            html_report: None,
             notes: Vec::new(),
             is_known: false,
             is_duplicate: false,
@@ -90,10 +93,10 @@ impl Stored {
     }
 
     /// Compares the smallest schedule so far with the known bugs.
-    pub(super) fn compare(&mut self, cause: &str, known_bugs: &KnownBugs) {
+    pub(super) fn compare(&mut self, signature: &str, known_bugs: &KnownBugs) {
         let names = &self.failing.faults_and_operations;
-        self.notes = known_bugs.notes(cause, names);
-        self.is_known = known_bugs.explain(cause, names);
+        self.notes = known_bugs.notes(signature, names);
+        self.is_known = known_bugs.explain(signature, names);
     }
 
     /// Returns the path for the result of the next turn. The user may already work with the result
@@ -124,9 +127,9 @@ impl Stored {
 
 /// All failures with the same first line.
 #[derive(Debug, Default)]
-pub(super) struct Cause {
+pub(super) struct FailureGroup {
     /// The first line, without `failure:`.
-    pub text: String,
+    pub signature: String,
     /// The number of failures. A job counts only those that it has not sent yet.
     pub failures: u64,
     /// The report of the first failure, until it is printed.
@@ -136,11 +139,11 @@ pub(super) struct Cause {
     waiting: Vec<Failing>,
 }
 
-impl Cause {
-    pub(super) fn new(text: &str) -> Cause {
-        Cause {
-            text: text.to_owned(),
-            ..Cause::default()
+impl FailureGroup {
+    pub(super) fn new(text: &str) -> FailureGroup {
+        FailureGroup {
+            signature: text.to_owned(),
+            ..FailureGroup::default()
         }
     }
 
@@ -223,46 +226,46 @@ mod tests {
 
     #[test]
     fn a_further_schedule_lacks_something_of_each_minimised_schedule() {
-        let mut cause = Cause::new("lost");
-        cause.stored = vec![stored("write n1 1; read n1; crash n1 lose")];
+        let mut group = FailureGroup::new("lost");
+        group.stored = vec![stored("write n1 1; read n1; crash n1 lose")];
 
-        assert!(!cause.offer(&failing("crash n2 lose; read n3; heal; write n2 4")));
-        assert!(cause.offer(&failing("write n1 1; crash n1 lose")));
-        assert!(cause.offer(&failing("write n1 1; partition {n1}; read n1")));
-        assert!(cause.offer(&failing("write n1 1; partition {n1}")));
+        assert!(!group.offer(&failing("crash n2 lose; read n3; heal; write n2 4")));
+        assert!(group.offer(&failing("write n1 1; crash n1 lose")));
+        assert!(group.offer(&failing("write n1 1; partition {n1}; read n1")));
+        assert!(group.offer(&failing("write n1 1; partition {n1}")));
 
         // The minimiser shows that the first failure needs no read.
-        cause.stored = vec![stored("write n1 1; crash n1 lose")];
+        group.stored = vec![stored("write n1 1; crash n1 lose")];
 
-        let next = cause.take_waiting().unwrap();
+        let next = group.take_waiting().unwrap();
         assert_eq!(next.schedule().to_string(), "write n1 1\npartition {n1}");
-        assert!(cause.take_waiting().is_none());
+        assert!(group.take_waiting().is_none());
     }
 
     #[test]
     fn a_schedule_that_is_minimised_to_an_earlier_one_is_not_listed() {
-        let mut cause = Cause::new("stale");
-        cause.stored = vec![
+        let mut group = FailureGroup::new("stale");
+        group.stored = vec![
             stored("write n1 1; read n2"),
             stored("write n1 1; partition {n1}"),
             stored("read n1; crash n1 lose; partition {n1}"),
         ];
 
-        cause.set_minimized(1, "second".to_owned(), failing("write n2 1; read n1"));
-        cause.set_minimized(2, "third".to_owned(), failing("read n1; crash n1 lose"));
+        group.set_minimized(1, "second".to_owned(), failing("write n2 1; read n1"));
+        group.set_minimized(2, "third".to_owned(), failing("read n1; crash n1 lose"));
 
-        let paths = Vec::from_iter(cause.listed().map(|stored| stored.path.as_str()));
+        let paths = Vec::from_iter(group.listed().map(|stored| stored.path.as_str()));
         assert_eq!(paths, ["", "third"]);
-        assert!(!cause.offer(&failing("write n3 1; partition {n2}")));
-        assert!(cause.offer(&failing("write n3 1; partition {n2}; crash n1 lose")));
+        assert!(!group.offer(&failing("write n3 1; partition {n2}")));
+        assert!(group.offer(&failing("write n3 1; partition {n2}; crash n1 lose")));
     }
 
     #[test]
     fn the_number_of_stored_schedules_has_a_limit() {
-        let mut cause = Cause::new("lost");
-        assert!(cause.offer(&failing("read n1")));
+        let mut group = FailureGroup::new("lost");
+        assert!(group.offer(&failing("read n1")));
 
-        cause.stored = Vec::from_iter((0..MAX_LISTED).map(|_| stored("write n1 1")));
-        assert!(cause.take_waiting().is_none());
+        group.stored = Vec::from_iter((0..MAX_LISTED).map(|_| stored("write n1 1")));
+        assert!(group.take_waiting().is_none());
     }
 }

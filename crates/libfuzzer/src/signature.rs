@@ -1,4 +1,4 @@
-//! Lines that tell ClusterFuzz and libFuzzer the cause of a failure.
+//! Lines that tell ClusterFuzz and libFuzzer the signature of a failure.
 //!
 //! ```text
 //! DEDUP_TOKEN: invariant: ReadsAreFresh
@@ -21,7 +21,7 @@ const TOKEN: &str = "DEDUP_TOKEN: ";
 /// The flag of the child processes in which libFuzzer tries smaller inputs.
 const MINIMIZING: &str = "-minimize_crash_internal_step=1";
 
-/// Returns both lines for a cause.
+/// Returns both lines for a signature.
 pub(crate) fn lines(signature: &Signature) -> String {
     format!(
         "{TOKEN}{}\nASSERTION FAILED: {}\n",
@@ -55,14 +55,14 @@ fn crash_state(signature: &Signature) -> String {
     format!("FuzzerHash={hash} {text}")
 }
 
-/// The cause that must remain while libFuzzer minimises an input.
+/// The signature that must remain while libFuzzer minimises an input.
 #[derive(Debug)]
-pub(crate) struct OriginalCause(Option<String>);
+pub(crate) struct OriginalSignature(Option<String>);
 
-impl OriginalCause {
+impl OriginalSignature {
     /// Runs the original input in a child process, because the input may crash. Returns `None` if
     /// libFuzzer does not minimise.
-    pub(crate) fn find() -> Option<OriginalCause> {
+    pub(crate) fn find() -> Option<OriginalSignature> {
         let mut arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
         let position = arguments.iter().position(|word| word == MINIMIZING)?;
 
@@ -79,10 +79,10 @@ impl OriginalCause {
 
         let output = String::from_utf8_lossy(&output.stderr);
         let token = output.lines().find_map(|line| line.strip_prefix(TOKEN));
-        Some(OriginalCause(token.map(str::to_owned)))
+        Some(OriginalSignature(token.map(str::to_owned)))
     }
 
-    /// Returns whether a failure has this cause. No check reports a cause that ends the process.
+    /// Returns whether a failure has this signature. No check reports a signature that ends the process.
     pub(crate) fn is(&self, signature: &Signature) -> bool {
         self.0.as_ref() == Some(&token(signature))
     }
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn long_causes_differ_in_the_first_characters_of_their_states() {
+    fn long_signatures_differ_in_the_first_characters_of_their_states() {
         let long = |last| state("conformance", &format!("{} = {last}", "x".repeat(100)));
         assert_ne!(long(1)[..80], long(2)[..80]);
     }

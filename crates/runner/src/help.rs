@@ -1,0 +1,82 @@
+//! Completes the clap definitions with what only a target knows: its options and its defaults.
+//!
+//! These defaults cannot be clap defaults, because an option that is absent from the command line
+//! may still be set by a schedule file.
+
+use clap::{Args, Command};
+use modelfuzz_core::{Description, Target};
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::minimize::default_limit;
+
+use crate::child_process::default_timeout;
+use crate::{FuzzArgs, with_own_options};
+
+/// Returns the definition of `run`, without any target's options.
+pub fn run_command() -> Command {
+    FuzzArgs::augment_args(Command::new("run"))
+        .about("Fuzz a target, then minimise and report the failure it finds")
+}
+
+/// Specialises a subcommand for one target.
+pub fn for_target(command: Command, target: &dyn Target) -> Command {
+    let command = with_defaults(command, &target.description(), &[]);
+    with_usage(with_own_options(target, command), target.name())
+}
+
+/// Documents a subcommand for targets in general, including the options of the built-in ones.
+pub fn for_any_target(command: Command, built_in: &[&dyn Target]) -> Command {
+    let mut command = with_defaults(command, &Description::default(), built_in);
+    for target in built_in {
+        command = with_own_options(*target, command);
+    }
+    with_usage(command, "<TARGET>")
+}
+
+/// Appends `[default: 240]` to the help of options, and `[server: 60]` if one of `others` differs.
+fn with_defaults(command: Command, usual: &Description, others: &[&dyn Target]) -> Command {
+    let name = command.get_name().to_owned();
+
+    command.mut_args(|argument| {
+        let option = argument.get_long().unwrap_or_default();
+        let Some(default) = default_of(&name, option, usual) else {
+            return argument;
+        };
+
+        let help = argument.get_help().expect("every option has help");
+        let mut help = format!("{help} [default: {default}]");
+        for target in others {
+            if let Some(own) = default_of(&name, option, &target.description())
+                && own != default
+            {
+                help += &format!(" [{}: {own}]", target.name());
+            }
+        }
+        argument.help(help)
+    })
+}
+
+fn default_of(command: &str, option: &str, target: &Description) -> Option<String> {
+    Some(match (command, option) {
+        (_, "nodes") => target.defaults.nodes.to_string(),
+        (_, "max-choices") => target.defaults.choices.to_string(),
+        (_, "oracles") => target.defaults.oracles.to_string(),
+        (_, "max-matching-states") => target.defaults.frontier.to_string(),
+        (_, "coverage") => CoverageSource::default().to_string(),
+        ("minimize", "runs") => default_limit(target.runtime).to_string(),
+        ("minimize", "timeout") => default_timeout(target.runtime).to_string(),
+        _ => return None,
+    })
+}
+
+/// Sets a usage line in which the target precedes the options, as the CLI requires.
+fn with_usage(command: Command, target: &str) -> Command {
+    // clap can only format the arguments of a built command.
+    let mut built = command.clone();
+    built.build();
+
+    let mut usage = format!("modelfuzz {} {target} [OPTIONS]", command.get_name());
+    for argument in built.get_positionals() {
+        usage += &format!(" {argument}");
+    }
+    command.override_usage(usage)
+}

@@ -1,0 +1,105 @@
+//! Standard output and standard error, with colour when they are terminals.
+//!
+//! Messages are built as plain text, because most of them also end up in files and test output.
+//! Labels such as `error:` and `failure:` are coloured here, on their way to the terminal.
+
+use std::fmt::{self, Display};
+use std::io::{self, Write};
+use std::sync::OnceLock;
+
+use anstream::{AutoStream, ColorChoice};
+use anstyle::AnsiColor;
+
+use crate::progress;
+
+/// The labels that are highlighted at the start of a line.
+const LABELS: [(&str, AnsiColor); 14] = [
+    ("error:", AnsiColor::Red),
+    ("failure:", AnsiColor::Red),
+    ("FAILURE ", AnsiColor::Red),
+    ("PROBLEM ", AnsiColor::Red),
+    ("warning:", AnsiColor::Yellow),
+    ("modelfuzz: warning:", AnsiColor::Yellow),
+    ("unknown:", AnsiColor::Yellow),
+    ("note:", AnsiColor::Cyan),
+    ("help:", AnsiColor::Cyan),
+    ("ok:", AnsiColor::Green),
+    ("ok  ", AnsiColor::Green),
+    ("minimise:", AnsiColor::Green),
+    ("replay:", AnsiColor::Green),
+    ("report:", AnsiColor::Green),
+];
+
+/// Whether each [`Stream`] uses colour. Unit tests never set this, so their output stays plain.
+static HAS_COLOUR: OnceLock<[bool; 2]> = OnceLock::new();
+
+/// Enables colour on terminals, honouring `NO_COLOR` and `CLICOLOR_FORCE`. Call this from `main`.
+pub fn detect_colour() {
+    let choices = [
+        AutoStream::choice(&io::stdout()),
+        AutoStream::choice(&io::stderr()),
+    ];
+    HAS_COLOUR.get_or_init(|| choices.map(|choice| choice != ColorChoice::Never));
+}
+
+/// Prints to [`Stream::Stderr`]. Unlike `eprint!`, this does not panic on a closed pipe.
+pub fn print_message(text: impl Display) {
+    let _ = write!(Stream::Stderr, "{text}");
+}
+
+/// A standard stream that erases the status line before it writes, and highlights labels.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stream {
+    /// Standard output, for results.
+    Stdout,
+    /// Standard error, for messages.
+    Stderr,
+}
+
+impl Stream {
+    /// Returns whether text for this stream may contain ANSI colours.
+    pub fn has_colour(self) -> bool {
+        HAS_COLOUR
+            .get()
+            .is_some_and(|streams| streams[self as usize])
+    }
+}
+
+impl Write for Stream {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        progress::erase_line();
+
+        // Without colour, anstream would strip control characters from results.
+        match self {
+            Stream::Stdout if self.has_colour() => anstream::stdout().write(bytes),
+            Stream::Stderr if self.has_colour() => anstream::stderr().write(bytes),
+            Stream::Stdout => io::stdout().write(bytes),
+            Stream::Stderr => io::stderr().write(bytes),
+        }
+    }
+
+    fn write_fmt(&mut self, arguments: fmt::Arguments<'_>) -> io::Result<()> {
+        let mut text = arguments.to_string();
+        if self.has_colour() {
+            text = text.split_inclusive('\n').map(highlight).collect();
+        }
+        self.write_all(text.as_bytes())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        match self {
+            Stream::Stdout => io::stdout().flush(),
+            Stream::Stderr => io::stderr().flush(),
+        }
+    }
+}
+
+fn highlight(line: &str) -> String {
+    for (label, colour) in LABELS {
+        if line.trim_start().starts_with(label) {
+            let style = colour.on_default().bold();
+            return line.replacen(label, &format!("{style}{label}{style:#}"), 1);
+        }
+    }
+    line.to_owned()
+}
