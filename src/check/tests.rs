@@ -118,7 +118,7 @@ fn a_search_stops_at_its_limits() {
     let spec = counting(&temp, "CHECK_DEADLOCK FALSE");
     for (option, message, left) in [
         ("depth", "unknown: depth limit reached", 1),
-        ("limit", "unknown: limit of distinct states reached", 0),
+        ("max-states", "unknown: limit of distinct states reached", 0),
     ] {
         let (out, _, code) = run_line(&format!("{spec} --{option}=2"));
         assert!(

@@ -211,7 +211,7 @@ impl Rejection {
             "line": self.line,
             "text": self.text,
             "event": self.event,
-            "cause": self.cause,
+            "signature": self.cause,
             "reason": self.reason,
             "state": self.state.iter().cloned().collect::<BTreeMap<_, _>>(),
             "possible": self.possible,

@@ -40,7 +40,7 @@ fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
         "minimize reports/crash",
         "minimize reports",
         "coverage reports",
-        "reports/text",
+        "reports/crash",
         "-runs=1 reports",
     ] {
         folder

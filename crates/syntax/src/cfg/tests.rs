@@ -178,8 +178,9 @@ error: expected `=` and a value, or `<-` and the name of a definition, found `Ty
  --> M.cfg:3:11
   |
 3 | INVARIENT TypeOK
-  |           ^^^^^^
-  | --------- did you mean the keyword `INVARIANT`?
+  | --------- ^^^^^^
+  | |
+  | did you mean the keyword `INVARIANT`?
 ";
     assert_eq!(rendered("CONSTANTS\nN = 1\nINVARIENT TypeOK"), expected);
 }
