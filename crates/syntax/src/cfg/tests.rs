@@ -167,6 +167,7 @@ error: expected a keyword that begins a statement, found `SPECIFICATON`
   |
 1 | SPECIFICATON Spec
   | ^^^^^^^^^^^^
+  |
   = note: did you mean `SPECIFICATION`?
 ";
     assert_eq!(rendered("SPECIFICATON Spec"), expected);
@@ -177,8 +178,9 @@ error: expected `=` and a value, or `<-` and the name of a definition, found `Ty
  --> M.cfg:3:11
   |
 3 | INVARIENT TypeOK
-  |           ^^^^^^
-  | --------- did you mean the keyword `INVARIANT`?
+  | --------- ^^^^^^
+  | |
+  | did you mean the keyword `INVARIANT`?
 ";
     assert_eq!(rendered("CONSTANTS\nN = 1\nINVARIENT TypeOK"), expected);
 }
@@ -191,6 +193,7 @@ error: duplicate statement INIT
   |
 3 | INIT B
   | ^^^^
+  |
  ::: M.cfg:1:6
   |
 1 | INIT A
@@ -230,6 +233,7 @@ error: SPECIFICATION cannot be combined with INIT or NEXT
   |
 2 | NEXT Next
   |      ^^^^
+  |
  ::: M.cfg:1:15
   |
 1 | SPECIFICATION Spec
