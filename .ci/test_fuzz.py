@@ -19,7 +19,7 @@ esac
 FILES = {
     ".ci/fuzz-targets.toml": """
         [fuzz.library]
-        known = ["old bug"]
+        known_failures = [{ signature = "old bug", reason = "not fixed yet" }]
         [fuzz.store]
         cluster = "targets/servers/store/cluster.toml"
         version = "2.0"
@@ -28,7 +28,7 @@ FILES = {
         """,
     "fuzz/Cargo.toml": 'bin = [{ name = "library" }, { name = "server" }]',
     "targets/libraries/library/Cargo.toml": "",
-    "targets/servers/store/cluster.toml": 'command = ["store"]',
+    "targets/servers/store/cluster.toml": 'server.command = ["store"]',
     "targets/servers/store/log.toml": "[patterns]",
     "targets/servers/store/install": "#!/bin/sh\necho program=store-$1",
     "bin/modelfuzz": FAKE,

@@ -174,13 +174,16 @@ fn servers_are_found_on_the_path_of_the_user() {
         output(home.command(line).env("PATH", path), 2)
     };
 
-    let cluster = "command = ['true']";
+    let cluster = "server.command = ['true']";
     assert_contains(&start(cluster, "data:user:/usr/bin"), "exited with code 41");
     assert_contains(&start(cluster, "data"), "exited with code 0");
 
-    let cluster = "command = ['true']\nenvironment.PATH = '{here}/cluster'";
+    let cluster = "server.command = ['true']\nserver.environment.PATH = '{here}/cluster'";
     assert_contains(&start(cluster, "user"), "exited with code 42");
-    assert_contains(&start("command = ['none']", "user"), "is not on PATH");
+    assert_contains(
+        &start("server.command = ['none']", "user"),
+        "is not on PATH",
+    );
 }
 
 #[test]
@@ -310,6 +313,16 @@ fn a_command_becomes_a_cluster_file() {
     assert_contains(&home.run("new mine --server -- sleep 1d", 0), "no TCP port");
     home.run("run server --cluster=mine.toml -runs=2", 0);
 
+    let example = Home::with_example("redis");
+    for file in [
+        home.current.join("mine.toml"),
+        example.current.join("cluster.toml"),
+    ] {
+        let text = std::fs::read_to_string(&file).unwrap();
+        assert!(text.starts_with("#:schema ./cluster.schema.json\n"));
+        assert!(file.with_file_name("cluster.schema.json").is_file());
+    }
+
     assert_contains(
         &home.run("new mine -- sleep 2d", 2),
         "mine.toml already exists",
@@ -320,7 +333,10 @@ fn a_command_becomes_a_cluster_file() {
 #[cfg(target_arch = "x86_64")]
 fn an_interrupted_run_waits_for_slow_servers_and_prints_its_totals() {
     let home = Home::new();
-    home.write("c.toml", "nodes = 1\ncommand = ['sleep', 'infinity']");
+    home.write(
+        "c.toml",
+        "nodes = 1\nserver.command = ['sleep', 'infinity']",
+    );
 
     let mut run = home.command("run server --cluster=c.toml -max_total_time=60");
     let mut child = run.stderr(Stdio::piped()).spawn().unwrap();
@@ -389,7 +405,7 @@ fn a_corpus_cannot_bring_back_a_disabled_fault() {
     run("replay server old/loss", 1);
     run("run server old/loss", 77);
 
-    home.write("disk.toml", "extends = 'c.toml'\nchoices = ['disk']");
+    home.write("disk.toml", "extends = 'c.toml'\nfaults.enable = ['disk']");
     home.run("run server old -runs=0 --cluster=disk.toml", 77);
 }
 

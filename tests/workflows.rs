@@ -83,10 +83,10 @@ fn a_project_in_go_installs_go_and_tests_only_its_fuzz_package() {
 #[test]
 fn the_workflow_for_servers_has_each_cluster_file() {
     let files = [
-        ("db/cluster.toml", "command = ['db']"),
+        ("db/cluster.toml", "server.command = ['db']"),
         ("db/one.toml", "extends = 'cluster.toml'"),
         ("db/log.toml", "[events]"),
-        ("target/copy.toml", "command = ['db']"),
+        ("target/copy.toml", "server.command = ['db']"),
     ];
     let repository = Repository::new(&[".git", "db/notes", "target/notes"]);
     for (file, text) in files {

@@ -14,7 +14,7 @@ from .versions import write_workspace
 # The next build of a target can replace its binary, so this folder gets copies.
 FOLDER = ROOT / "target/bench"
 
-SEARCH_OPTIONS = ("--coverage=", "--view=", "--symmetry", "--ignore=")
+SEARCH_OPTIONS = ("--coverage=", "--view=", "--symmetry", "--known-failure=")
 
 
 @dataclass

@@ -50,7 +50,7 @@ class Subject:
 MICRO = Subject("micro_raft", "micro_raft", 5)
 ETCD = Subject("etcd_raft", "etcd_raft", 15, "--retry-reads=on", "ReadsAreFresh")
 REDIS = Subject(
-    "redis_raft", "redis_raft", 5, "--ignore-bug=commit_past_request,next_index_not_above_match"
+    "redis_raft", "redis_raft", 5, "--allow-bug=commit_past_request,next_index_not_above_match"
 )
 
 # These are all bugs of micro_raft in the group `held-out` of hard_bugs/bugs.toml.

@@ -17,7 +17,7 @@ impl Project {
         project.compile("-O1");
         project.write(
             "cluster.toml",
-            "command = ['{here}/a.out', '{port}']\nprotocol = 'lines'\nstart = ['n2 hello']\n\
+            "server.command = ['{here}/a.out', '{port}']\nclient.protocol = 'lines'\nbootstrap.async_requests = ['n2 hello']\n\
              operations.write = { request = 'files', check = false }\n\
              operations.read = { request = 'store', check = false }",
         );

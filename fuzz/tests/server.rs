@@ -24,7 +24,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
 
     // The first server would look correct, and the second one would look like it has a bug.
     for action in ["swapon", "swapon_and_abort"] {
-        let cluster = format!("command = ['{{here}}/a.out', 'restart', '{action}']");
+        let cluster = format!("server.command = ['{{here}}/a.out', 'restart', '{action}']");
         fs::write(folder.path().join("cluster.toml"), cluster).unwrap();
 
         for command in [

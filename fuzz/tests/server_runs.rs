@@ -1,4 +1,4 @@
-//! Runs the target `server` with faults that are turned off, ignored failures and a condition after
+//! Runs the target `server` with faults that are turned off, known failures and a condition after
 //! healing. The server has known timeouts, so `check-target` must find them.
 
 #![cfg(all(feature = "server", target_arch = "x86_64"))]
@@ -52,10 +52,10 @@ impl Cluster {
     fn configure(&self, keys: &str, arguments: &str) {
         let text = format!(
             "nodes = 2
-            command = ['{{here}}/a.out', '{{port}}', '{{port.n1}}']
-            commands.n1 = ['{{here}}/a.out', '{{port}}', '{{port.n2}}', {arguments}]
-            protocol = 'lines'
-            failed = 'no quorum'
+            server.command = ['{{here}}/a.out', '{{port}}', '{{port.n1}}']
+            server.node_commands.n1 = ['{{here}}/a.out', '{{port}}', '{{port.n2}}', {arguments}]
+            client.protocol = 'lines'
+            client.definite_errors = 'no quorum'
             {keys}
             [operations]
             set = 'SET {{value}}'"
@@ -91,41 +91,48 @@ fn a_fault_that_is_turned_off_causes_no_failure() {
     cluster.write("lose", "crash n1 lose\nrestart n1");
     cluster.run("-runs=40 -seed=1", FUZZ_FAILURE, &[LOST_DATA]);
 
-    cluster.configure("without = ['crash lose']\nchoices = ['crash-at']", "");
+    cluster.configure(
+        "faults.disable = ['crash lose']\nfaults.enable = ['crash-at']",
+        "",
+    );
     let parts = ["not found: crash lose", " calls succeeded (", "no quorum"];
     cluster.run("-runs=40 -seed=1", SUCCESS, &parts);
     cluster.run("replay lose", USAGE, &["(`crash n1 lose`) does not run"]);
 
-    cluster.configure("without = ['crash', 'client', 'timeout']", "");
+    cluster.configure("faults.disable = ['crash', 'client', 'timeout']", "");
     cluster.run("-runs=10 -seed=1", SUCCESS, &[]);
 
-    cluster.configure("without = ['power']", "");
-    cluster.run("-runs=1", USAGE, &["cluster.toml: invalid value `power`"]);
+    cluster.configure("faults.disable = ['power']", "");
+    cluster.run("-runs=1", USAGE, &["unknown fault or operation `power`"]);
 }
 
 #[test]
 fn the_search_finds_a_race_only_with_pauses() {
     let cluster = Cluster::of("race.c");
-    let keys = "nodes = 1\ncommand = ['{here}/a.out', 'abort']";
+    let keys = "nodes = 1\nserver.command = ['{here}/a.out', 'abort']";
     cluster.write("cluster.toml", keys);
     cluster.run("-runs=100 -seed=1", SUCCESS, &[]);
 
-    cluster.write("cluster.toml", &format!("{keys}\nchoices = ['pause']"));
+    cluster.write(
+        "cluster.toml",
+        &format!("{keys}\nfaults.enable = ['pause']"),
+    );
     let cause = "Assertion `seen != 2' failed";
     let run = "-runs=2000 -seed=1 -exact_artifact_path=found";
     cluster.run(run, FUZZ_FAILURE, &[cause]);
     cluster.run("replay found", FAILURE, &[cause, ". pause n1 "]);
-    cluster.run("-runs=100 -seed=1 --without=pause", SUCCESS, &[]);
+    cluster.run("-runs=100 -seed=1 --disable=pause", SUCCESS, &[]);
 }
 
 #[test]
 fn an_ignored_failure_does_not_end_a_run() {
-    let cluster = Cluster::new("ignore = ['has_data']");
+    let cluster =
+        Cluster::new("known_failures.test = { signature = 'has_data', reason = 'a test' }");
     cluster.write("lose", "crash n1 lose\nrestart n1");
-    let ended = "the ignored failure \"has_data\" ended ";
+    let ended = "the known failure \"has_data\" ended ";
 
     cluster.run("-runs=30 -seed=1", SUCCESS, &[ended]);
-    cluster.run("replay lose", FAILURE, &[LOST_DATA, "note: runs ignore"]);
+    cluster.run("replay lose", FAILURE, &[LOST_DATA, "note: runs suppress"]);
 
     let parts = ["job 1:\noperation", "job 2:\noperation", ended];
     cluster.run("-runs=5 -seed=1 --jobs=2", SUCCESS, &parts);
@@ -136,10 +143,12 @@ fn lists_can_be_repeated_and_replay_needs_no_ignore() {
     let cluster = Cluster::new("");
     let run = "-runs=40 -seed=1 -exact_artifact_path=found";
 
-    let without = format!("{run} --without='crash lose' --without=partition");
+    let without = format!("{run} --disable='crash lose' --disable=partition");
     cluster.run(&without, SUCCESS, &["crash lose", "partition"]);
 
-    let ignore = format!("{run} --ignore='first cause' --ignore=has_data");
+    let ignore = format!(
+        "{run} --known-failure='first cause -- a test' --known-failure='has_data -- not fixed yet'"
+    );
     cluster.run(
         &ignore,
         SUCCESS,
@@ -147,11 +156,20 @@ fn lists_can_be_repeated_and_replay_needs_no_ignore() {
     );
 
     let printed = "replay server found --cluster=cluster.toml\n";
-    cluster.run(&format!("{run} --ignore=other"), FUZZ_FAILURE, &[printed]);
+    cluster.run(
+        &format!("{run} --known-failure='other -- a test'"),
+        FUZZ_FAILURE,
+        &[printed],
+    );
     cluster.run("replay found.txt", FAILURE, &[LOST_DATA]);
-    cluster.run("replay found.txt --ignore=other", USAGE, &["'--ignore'"]);
+    cluster.run(
+        "replay found.txt --known-failure='other -- a test'",
+        USAGE,
+        &["'--known-failure'"],
+    );
 
-    let head = "# modelfuzz schedule, format 1\n# options --ignore=has_data";
+    let head =
+        "# modelfuzz schedule, format 1\n# options --known-failure='has_data -- not fixed yet'";
     cluster.write("hidden", &format!("{head}\ncrash n1 lose\nrestart n1"));
     cluster.run("minimize hidden", SUCCESS, &[LOST_DATA]);
     cluster.run("replay hidden", FAILURE, &[LOST_DATA]);
@@ -164,7 +182,7 @@ fn servers_must_recover_after_a_partition() {
     cluster.write("Peers.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2}");
     cluster.write("log.toml", "ignore_lines = ['^[^{]']");
     cluster.write("cut", "partition {n1}\ntick n1 2");
-    let keys = "spec = 'Peers.tla'\nlog_format = 'log.toml'\nwithout = ['crash', 'timeout']";
+    let keys = "check.spec = 'Peers.tla'\ncheck.log_format = 'log.toml'\nfaults.disable = ['crash', 'timeout']";
 
     cluster.configure(keys, "");
     cluster.run("replay cut", SUCCESS, &["the stable phase follows with"]);
@@ -178,19 +196,19 @@ fn servers_must_recover_after_a_partition() {
 fn check_target_finds_the_timeouts_of_a_server() {
     // The server suspects its peer after 620 ms, and accepts writes again after 2,500 ms.
     let parts = [
-        "timeout = 700 (now 1000)",
+        "time.per_timeout = \"700ms\" (now 1000ms)",
         "n1 after 1, n2 after 1",
         "n1 printed: {\"event\": \"Suspect\"}",
         "unusual: n1 700 ms, n2 700 ms",
         "crash of a node: n1 3000 ms, n2 3000 ms",
-        "tick = 1000 (now 500)",
+        "time.per_tick = \"1000ms\" (now 500ms)",
     ];
-    Cluster::new("without = ['crash lose']").run("check-target --runs=1", SUCCESS, &parts);
+    Cluster::new("faults.disable = ['crash lose']").run("check-target --runs=1", SUCCESS, &parts);
 }
 
 #[test]
 fn a_replay_whose_search_reaches_its_limit_has_no_verdict() {
-    let cluster = Cluster::new("api = 'Api.tla'");
+    let cluster = Cluster::new("check.api = 'Api.tla'");
     // The search would have to try each order of the calls whose replies are delayed.
     cluster.write(
         "Api.tla",
@@ -220,7 +238,7 @@ fn with_spec(definition: &str, keys: &str) -> Cluster {
     cluster.write("Peers.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2}");
     cluster.write("log.toml", "ignore_lines = ['^[^{]']");
 
-    let spec = "spec = 'Peers.tla'\nlog_format = 'log.toml'\nwithout = ['crash', 'timeout']";
+    let spec = "check.spec = 'Peers.tla'\ncheck.log_format = 'log.toml'\nfaults.disable = ['crash', 'timeout']";
     cluster.configure(&format!("{spec}\n{keys}"), "");
     cluster
 }
@@ -236,7 +254,7 @@ fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
 #[test]
 fn a_system_that_never_serves_a_call_gets_no_verdict() {
     // A reply needs a heartbeat, and the stable phase ends before the next heartbeat.
-    let cluster = Cluster::new("tick = 1\nstable_rounds = 1");
+    let cluster = Cluster::new("time.per_tick = '1ms'\ncheck.stable_rounds = 1");
     let parts = ["the last call got no answer", "unknown: no call succeeded"];
 
     cluster.run("-runs=1000", UNKNOWN, &parts);
@@ -250,10 +268,10 @@ fn a_cluster_file_can_require_actions() {
     let forget = "Forget == suspects' = suspects";
 
     let missing = "modelfuzz: actions that never happened: Forget\n";
-    with_spec(forget, "require = ['Trust']").run(run, SUCCESS, &[missing]);
+    with_spec(forget, "check.require = ['Trust']").run(run, SUCCESS, &[missing]);
 
     let unknown = "unknown: these requirements never happened in 30 executions: \"Forget\"\n";
-    with_spec(forget, "require = ['Trust', 'Forget']").run(run, UNKNOWN, &[unknown]);
+    with_spec(forget, "check.require = ['Trust', 'Forget']").run(run, UNKNOWN, &[unknown]);
 }
 
 #[test]
@@ -262,7 +280,10 @@ fn a_failure_without_any_choice_stops_the_run_at_once() {
     let run = "--keep-going -runs=1000";
 
     // The spec rejects the first line of each server.
-    let cluster = with_spec("", "ignore = ['Trust']");
+    let cluster = with_spec(
+        "",
+        "known_failures.test = { signature = 'Trust', reason = 'a test' }",
+    );
     cluster.write(
         "Peers.tla",
         &SPEC.replace("Trust(i) ==", "Trust(i) == suspects[i] /\\"),

@@ -46,9 +46,7 @@ fn is_cluster_file(path: &Path) -> bool {
     };
 
     let base = file.get("extends").and_then(Item::as_str);
-    let commands = file.get("commands").and_then(|commands| commands.get("n1"));
+    let command = file.get("server").and_then(|server| server.get("command"));
 
-    base.is_some_and(|base| base.ends_with(".toml"))
-        || file.get("command").is_some_and(Item::is_array)
-        || commands.is_some_and(Item::is_array)
+    base.is_some_and(|base| base.ends_with(".toml")) || command.is_some_and(Item::is_array)
 }

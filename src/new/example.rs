@@ -157,8 +157,24 @@ pub fn run(example: Example, console: &mut Console<'_>) -> Ended {
 
     let mut written = Written::new();
     for (file, text) in example.files() {
-        write::create(&folder.join(file), text, &mut written)?;
+        let is_cluster_file = file.ends_with(".toml") && file != "log.toml";
+        let directive = if is_cluster_file {
+            "#:schema ./cluster.schema.json\n\n"
+        } else {
+            ""
+        };
+        write::create(
+            &folder.join(file),
+            &format!("{directive}{text}"),
+            &mut written,
+        )?;
     }
+    if !matches!(example, Example::CRegister) {
+        // This is a link, because the server crate is not available on every platform.
+        let schema = include_str!("examples/cluster.schema.json");
+        write::create(&folder.join("cluster.schema.json"), schema, &mut written)?;
+    }
+
     for path in written {
         writeln!(console.out, "wrote {}", path.display())?;
     }

@@ -135,6 +135,6 @@ const CRASH: &str = r#"
 \*   keeps all writes, otherwise only the synced writes.
 \* - If an action for the restart already removes this state, the crash itself needs no action.
 \*   Call `.ignore_events(&["Crash"])` on the simulation.
-\* - Turn crashes off. Call `.leave_out(&[modelfuzz::ChoiceKind::Crash])` on the simulation.
+\* - Turn crashes off. Call `.disable(&[modelfuzz::ChoiceKind::Crash])` on the simulation.
 \* A target that was created with this spec starts with the third solution.
 "#;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use modelfuzz_runner::{CommandError, Console, Exit};
-use modelfuzz_server::Draft;
+use modelfuzz_server::{Draft, SCHEMA, SCHEMA_FILE};
 
 use super::{changes, paths, write};
 use crate::Ended;
@@ -18,8 +18,15 @@ pub fn run(name: &str, command: &[String], console: &mut Console<'_>) -> Ended {
         return Err(changes::already_exists(Path::new(&name)));
     }
 
-    let draft = Draft::new(command, &folder, &name).map_err(CommandError::usage)?;
+    let draft = Draft::new(command, &folder, &name)
+        .map_err(|error| CommandError::usage(error.to_string()))?;
     write::create(&path, &draft.text, &mut Vec::new())?;
+
+    // The cluster files in a directory share one schema.
+    let schema = folder.join(SCHEMA_FILE);
+    if schema.symlink_metadata().is_err() {
+        write::create(&schema, SCHEMA, &mut Vec::new())?;
+    }
 
     writeln!(console.out, "{}", draft.summary)?;
     writeln!(

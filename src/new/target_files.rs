@@ -21,7 +21,7 @@ use super::{archive, c_files, crate_files, go_files, mapping, package};
 
 /// The lines of a target that disable crashes.
 pub const NO_CRASHES: &str = "    // TODO: remove this line when the spec describes crashes.
-    let simulation = simulation.leave_out(&[modelfuzz::ChoiceKind::Crash]);
+    let simulation = simulation.disable(&[modelfuzz::ChoiceKind::Crash]);
 ";
 
 /// The language of the system under test.

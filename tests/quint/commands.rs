@@ -159,11 +159,11 @@ fn a_cluster_file_names_quint_files() {
 
     // This server loses its counter in a crash.
     let cluster = "
-        command = ['redis-server', '--port', '{port}', '--save', '', '--logfile', 'log',
+        server.command = ['redis-server', '--port', '{port}', '--save', '', '--logfile', 'log',
                    '--jemalloc-bg-thread', 'no']
         nodes = 1
-        protocol = 'redis'
-        api = 'counter.qnt'
+        client.protocol = 'redis'
+        check.api = 'counter.qnt'
         operations.increment = 'INCR a'";
     let folder = Folder::with(&[("cluster.toml", cluster), ("counter.qnt", COUNTER)]);
     let run = "run server --cluster=cluster.toml -seed=1 -runs=1000";

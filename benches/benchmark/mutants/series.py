@@ -101,7 +101,7 @@ class Series:
         if result.outcome == Outcome.KILLED:
             raise Error(
                 f"the unmutated system fails: {result.cause.strip()}\n"
-                "help: fix the cause, or ignore a known bug, as in --option=--ignore-bug=NAME"
+                "help: fix the cause, or ignore a known bug, as in --option=--allow-bug=NAME"
             )
         if result.outcome != Outcome.SURVIVED:
             raise Error(f"the unmutated system does not pass: {result.outcome}: {result.cause}")

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::observation::Observe;
 use crate::operation::{Operation, Operations};
 use crate::schedule::ChoiceKind;
-use crate::{Api, LeftOut, Liveness};
+use crate::{Api, KnownFailure, LeftOut, Liveness};
 
 /// The result of [`Target::profile`](crate::Target::profile).
 #[derive(Clone, Debug, Default)]
@@ -19,12 +19,8 @@ pub struct Profile {
     /// The names of events that need no action in the spec. Any other event without an action is an
     /// error in the target.
     pub ignored_events: Vec<&'static str>,
-    /// Known failures, each as a part of its cause, such as `invariant: Durable`.
-    ///
-    /// Such a failure ends its execution, but the search goes on. `replay` still shows the failure.
-    /// An error of the setup or of the spec is never ignored. Neither is a system that hangs or
-    /// ends the process of modelfuzz, nor a failure before the first choice.
-    pub ignored_failures: Vec<String>,
+    /// The failures that a run counts instead of reporting.
+    pub known_failures: Vec<KnownFailure>,
     /// The folder that contains `findings`, the stored failures of known bugs. The default is the
     /// current folder.
     pub folder: PathBuf,

@@ -122,7 +122,7 @@ impl<'a> Runner<'a> {
     ) -> Result<Option<Failure>, SetUpError> {
         totals.begin(self.execution(), 0..schedule.0.len());
         let failure = self.run(schedule, &mut (&mut *totals, observer))?;
-        totals.end(self.execution());
+        totals.end(self.execution_mut());
         Ok(failure)
     }
 

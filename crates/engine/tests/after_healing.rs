@@ -91,7 +91,10 @@ impl Target for Backup {
 
     fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
         Ok(Profile {
-            ignored_failures: vec!["needs lag = 0".to_owned()],
+            known_failures: vec![modelfuzz_core::KnownFailure::signature(
+                "needs lag = 0",
+                "a test",
+            )],
             ..Profile::default()
         })
     }
@@ -306,7 +309,7 @@ fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
         let mut plan = search.plan(&[], options.choices, seed);
         let planned = plan.schedule().clone();
         if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
-            assert!(search.count_if_ignored(&failure));
+            assert!(search.count_if_known(&failure));
         }
 
         // The choices of a tail are `heal` until the execution makes them.

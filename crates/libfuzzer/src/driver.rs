@@ -158,8 +158,9 @@ impl Driver {
 
     /// Returns whether the first failure ends the run, whatever its cause is.
     pub(crate) fn stops_at_each_failure(&self) -> bool {
-        let ignored = self.search.totals().ignored();
-        self.causes.is_none() && self.original_cause.is_none() && ignored.entries().is_empty()
+        let known = self.search.totals().known_failures().entries();
+        let reports_all = known.iter().all(|entry| entry.is_tolerated);
+        self.causes.is_none() && self.original_cause.is_none() && reports_all
     }
 
     /// Returns the text file of a failure, without choices.
@@ -186,7 +187,7 @@ impl Driver {
             let original = self.original_cause.as_ref();
             let is_other_cause = original.is_some_and(|original| !original.is(&failure.signature));
 
-            if !is_other_cause && !self.search.count_if_ignored(&failure) {
+            if !is_other_cause && !self.search.count_if_known(&failure) {
                 self.fail(failure, input)?;
             }
             return Ok(REJECT);

@@ -92,7 +92,7 @@ impl Checker {
 
         let original = self.original_cause.as_ref();
         let is_other_cause = original.is_some_and(|original| !original.is(&failure.signature));
-        if is_other_cause || search.count_if_ignored(&failure) {
+        if is_other_cause || search.count_if_known(&failure) {
             return Ok(());
         }
 

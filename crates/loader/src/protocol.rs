@@ -77,8 +77,6 @@ pub struct Launch {
     pub mounts: BTreeMap<String, String>,
     /// The content of the file [`LIBRARY_CACHE`].
     pub library_cache: Vec<u8>,
-    /// The preloaded libraries in which the loader looks for the function `mf_observe`.
-    pub probes: Vec<String>,
     pub now: i64,
     /// The difference between the wall clock and `now`.
     pub wall_offset: i64,
@@ -268,8 +266,6 @@ pub enum Report {
     Prints { bytes: Vec<u8> },
     /// The server has written to the file [`ASSERTIONS`].
     Asserts { bytes: Vec<u8> },
-    /// A probe describes the state of the server.
-    Observes { text: Vec<u8> },
     /// The server has received an error of its disk.
     DiskFailed,
     /// The server has asked for an optional feature of Linux, and has received `ENOSYS`.
@@ -455,7 +451,6 @@ encode_struct!(Launch {
     environment,
     mounts,
     library_cache,
-    probes,
     now,
     wall_offset,
     first_connection,
@@ -544,7 +539,6 @@ encode_enum!(Report {
     5 => Closes { connection },
     6 => Datagram { from, to, bytes },
     7 => Prints { bytes },
-    8 => Observes { text },
     9 => Unsupported { what, stack },
     10 => Waits { now, until, digest, children, has_unread_input },
     11 => Paused { looks },

@@ -87,11 +87,11 @@ fn the_search_goes_on_after_a_known_failure() {
         test.runs(20).try_run()
     };
 
-    let summary = run(simulation().ignore_failure("below two")).unwrap();
+    let summary = run(simulation().known_failure("below two", "not fixed yet")).unwrap();
     assert!(
         summary
             .totals
-            .contains("the ignored failure \"below two\" ended")
+            .contains("the known failure \"below two\" ended")
     );
-    assert!(run(simulation().ignore_failure("above two")).is_err());
+    assert!(run(simulation().known_failure("above two", "not fixed yet")).is_err());
 }

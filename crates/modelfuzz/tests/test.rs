@@ -210,7 +210,7 @@ fn a_stored_schedule_does_not_pass_without_a_choice_that_is_left_out() {
     let text = "# modelfuzz schedule, format 1\nwrite n1 1\ncrash n1 lose\n";
     fs::write(folder.path().join("found.txt"), text).unwrap();
 
-    let simulation = simulation(Bug::None).leave_out(&[ChoiceKind::Crash]);
+    let simulation = simulation(Bug::None).disable(&[ChoiceKind::Crash]);
     let error = setup_error(run(&simulation, folder.path(), 0));
     assert!(error.contains("(`crash n1 lose`) does not run"), "{error}");
 }
@@ -218,7 +218,7 @@ fn a_stored_schedule_does_not_pass_without_a_choice_that_is_left_out() {
 #[test]
 fn a_cluster_that_does_not_recover_is_a_failure() {
     // Each later write repairs the lost message, so few schedules show the bug.
-    let simulation = simulation(Bug::NoRetry).leave_out(&[ChoiceKind::Crash]);
+    let simulation = simulation(Bug::NoRetry).disable(&[ChoiceKind::Crash]);
     let result = run(&simulation, tempdir().unwrap().path(), 3000);
     let text = result.unwrap_err().to_string();
 
@@ -235,7 +235,7 @@ fn a_cluster_that_does_not_recover_is_a_failure() {
 
 #[test]
 fn the_stable_phase_uses_choices_that_schedules_leave_out() {
-    let simulation = simulation(Bug::None).leave_out(&[
+    let simulation = simulation(Bug::None).disable(&[
         ChoiceKind::Heal,
         ChoiceKind::Restart,
         ChoiceKind::Timeout,

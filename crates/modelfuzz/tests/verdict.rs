@@ -220,15 +220,17 @@ fn a_false_assertion_is_a_failure_whose_report_hides_the_other_assertions() {
 
 #[test]
 fn only_a_failure_after_the_start_can_be_ignored() {
-    run(simulation(Bug::CountsTooFar).ignore_failure("the count is small")).unwrap();
+    run(simulation(Bug::CountsTooFar).known_failure("the count is small", "not fixed yet"))
+        .unwrap();
 
-    let (cause, _) = failure(simulation(Bug::FailsAtStart).ignore_failure("the counter starts"));
+    let (cause, _) =
+        failure(simulation(Bug::FailsAtStart).known_failure("the counter starts", "not fixed yet"));
     assert_eq!(cause, "assertion: the counter starts");
 }
 
 #[test]
 fn the_destructors_of_an_earlier_execution_are_no_failure() {
-    run(simulation(Bug::FailsInDestructor).leave_out(&[modelfuzz::ChoiceKind::Crash])).unwrap();
+    run(simulation(Bug::FailsInDestructor).disable(&[modelfuzz::ChoiceKind::Crash])).unwrap();
 
     let (cause, _) = failure(simulation(Bug::FailsInDestructor));
     assert_eq!(cause, "assertion: only unused counters end");

@@ -43,7 +43,7 @@ fn print(explanation: &Explanation, shows_output: bool) -> String {
         None if explanation.is_undecided => push_line!(
             text,
             "\nunknown: the search for an order of the calls reached its limit\n\
-             help: remove calls whose outcomes are unknown, or let `failed` match definite errors"
+             help: remove calls whose outcomes are unknown, or list definite failures in `definite_errors`"
         ),
         None => push_line!(text, "\nno failure in {} choices", explanation.choices),
     }

@@ -57,11 +57,8 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
         let failure =
             runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}))?;
         if let Some(failure) = failure {
-            if search.count_if_ignored(&failure) {
-                writeln!(
-                    console.err,
-                    "{path} has an ignored failure, so it is left out"
-                )?;
+            if search.count_if_known(&failure) {
+                writeln!(console.err, "{path} has a known failure, so it is left out")?;
                 continue;
             }
 

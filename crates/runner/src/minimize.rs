@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
-use modelfuzz_engine::failure::{IgnoredFailures, Signature};
+use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
 use modelfuzz_report::shell_command;
 
@@ -157,15 +157,17 @@ fn minimize_folder(target: &dyn Target, args: &MinimizeArgs, console: &mut Conso
             });
     }
 
-    let ignored = IgnoredFailures::of(minimizer.runner.execution().profile());
+    let ignored = KnownFailures::of(minimizer.runner.execution().profile());
     let (known, groups): (Vec<_>, Vec<_>) = groups
         .into_iter()
         .partition(|(signature, _)| ignored.entry(signature).is_some());
     for (signature, group) in &known {
+        let entry = ignored.entry(signature).expect("the failure is known");
         writeln!(
             console.out,
-            "{signature}\n  {} files; this failure is ignored\n",
-            group.len()
+            "{signature}\n  {} files; known failure: {}\n",
+            group.len(),
+            entry.reason
         )?;
     }
 

@@ -10,7 +10,7 @@ use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::schedule::text::{TextError, TextFormat};
 use modelfuzz_core::schedule::{ChoiceKind, Schedule};
 use modelfuzz_core::{Options, Profile, Target};
-use modelfuzz_engine::failure::{IgnoredFailures, Signature};
+use modelfuzz_engine::failure::{KnownFailures, Signature};
 use modelfuzz_report::{file_name, join_options, printable, quoted_or};
 use modelfuzz_tla::shorten;
 
@@ -37,7 +37,7 @@ pub(crate) struct Input {
     pub text_format: TextFormat,
     /// A description of the choices that do not run, if the target leaves some out.
     pub left_out: Option<String>,
-    ignored: IgnoredFailures,
+    ignored: KnownFailures,
     known_bugs: KnownBugs,
     /// The whole file, if it has the text format.
     pub recorded: Option<ReproFile>,
@@ -94,7 +94,7 @@ impl Input {
         Ok(Input {
             path: path.to_owned(),
             left_out: profile.left_out.describe_in(&schedule.0),
-            ignored: IgnoredFailures::of(&profile),
+            ignored: KnownFailures::of(&profile),
             known_bugs: KnownBugs::read(target, &profile),
             settings,
             schedule,
@@ -151,7 +151,9 @@ impl Input {
         if let Some(entry) = self.ignored.entry(signature) {
             push_line!(
                 text,
-                "note: runs ignore this failure, because of the entry {entry:?}"
+                "note: runs suppress this as the known failure {:?}: {}",
+                entry.pattern,
+                entry.reason
             );
         }
         text

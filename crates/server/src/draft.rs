@@ -1,5 +1,6 @@
 //! Runs a command once, and proposes the first cluster file for it.
 
+use std::fmt;
 use std::path::Path;
 
 use modelfuzz_core::node::NodeId;
@@ -9,6 +10,8 @@ use regex_lite::Regex;
 
 use crate::cluster::Cluster;
 use crate::cluster::setup_errors::{SetupErrors, describe_lost_control};
+use crate::config::schema::SCHEMA_FILE;
+use crate::config::time::Milliseconds;
 use crate::config::{ClusterFile, port};
 use crate::system::start::start;
 
@@ -35,6 +38,24 @@ pub struct Draft {
     pub next_step: String,
 }
 
+/// The reason why a command could not be turned into a cluster file.
+#[derive(Debug)]
+pub enum DraftError {
+    /// The command is not a valid `server.command`.
+    Command(String),
+    /// The server did not start in the simulation. The message includes its output.
+    Start(String),
+}
+
+impl fmt::Display for DraftError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (DraftError::Command(message) | DraftError::Start(message)) = self;
+        f.write_str(message)
+    }
+}
+
+impl std::error::Error for DraftError {}
+
 /// The behaviour of a server at its start.
 struct Observation {
     /// The time until the first listener, in milliseconds. It is 0 without a listener.
@@ -50,33 +71,39 @@ struct Listener {
 }
 
 impl Draft {
-    /// Runs a command under the loader. The file will have this name in this absolute folder.
+    /// Runs a command under the loader. The file will have this name in this absolute directory.
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the server does not start or reaches a limit.
-    pub fn new(command: &[String], folder: &Path, name: &str) -> Result<Draft, String> {
+    /// Fails if the command has an invalid placeholder, or the server does not start or reaches a limit.
+    pub fn new(command: &[String], folder: &Path, name: &str) -> Result<Draft, DraftError> {
         let mut command = command.to_vec();
         for argument in command.iter_mut().skip(1) {
             *argument = with_folder(argument, folder);
         }
         let nodes = node_count(&command);
 
-        let text = format!("command = {}\nsettle = 0", to_toml(&command));
-        let file = ClusterFile::from_text(&text, folder)?;
+        let text = format!(
+            "server.command = {}\nbootstrap.settle_time = '0s'",
+            to_toml(&command)
+        );
+        let file = ClusterFile::from_text(&text, folder).map_err(DraftError::Command)?;
+        file.node_count(nodes).map_err(DraftError::Command)?;
 
         // A setup error is the likely cause of any other error, so it is reported first.
         let setup_errors = SetupErrors::default();
         let observation = observe(&file, nodes, &setup_errors);
         let checked = setup_errors.check(observation.as_ref().err().map(String::as_str));
         let observation = checked.and(observation).map_err(|error| {
-            format!(
+            DraftError::Start(format!(
                 "{error}\n\
-                 help: the server starts in an empty folder, and `{{here}}` is the current folder. \
-                 For keys such as `files`, `setup` and `allow`, create {name} with this line:\n  \
+                 help: the server starts in an empty data directory, and `{{here}}` is the current \
+                 directory. If it needs `server.files`, `bootstrap.init_command` or other keys, \
+                 create {name} by hand, starting with:\n  \
+                 [server]\n  \
                  command = {}",
                 to_toml(&command)
-            )
+            ))
         })?;
 
         let listener = observation.listeners.first();
@@ -86,26 +113,31 @@ impl Draft {
 
         let steps = next_steps(&command, nodes, listener, name);
         let summary = observation.summary();
-        let mut text = format!("# {summary}\n#\n# Next steps:\n");
+        let mut text = format!("#:schema ./{SCHEMA_FILE}\n\n# {summary}\n#\n# Next steps:\n");
         for (number, step) in (1..).zip(&steps) {
             text += &format!("# {number}. {step}\n");
         }
 
         text += &format!(
             "\n\
-             command = {command}\n\
              nodes = {nodes}\n\
              \n\
-             # Times in milliseconds. `settle` covers the start. The other two are the defaults.\n\
-             settle = {settle}\n\
-             timeout = {timeout}\n\
-             tick = {tick}\n\
+             [server]\n\
+             command = {command}\n\
+             \n\
+             [bootstrap]\n\
+             settle_time = \"{settle}\"\n\
+             \n\
+             [time]\n\
+             per_tick = \"{tick}\"\n\
+             per_timeout = \"{timeout}\"\n\
              \n\
              {workload}",
             command = to_toml(&command),
-            settle = (observation.start_time + SETTLE / MILLISECOND) / 100 * 100,
-            timeout = file.timeout,
-            tick = file.tick,
+            settle =
+                Milliseconds((observation.start_time + SETTLE / MILLISECOND) as u32 / 100 * 100),
+            timeout = file.time.per_timeout,
+            tick = file.time.per_tick,
             workload = workload(listener.and_then(|listener| listener.protocol)),
         );
         Ok(Draft {
@@ -187,7 +219,7 @@ fn protocol_of(reply: &[u8]) -> Option<&'static str> {
 
 /// Puts `{here}` before the relative path of an existing file, as in `--config=server.conf`.
 ///
-/// A folder keeps its path, because the server may want to write to the folder.
+/// A directory keeps its path, because the server may want to write to the directory.
 fn with_folder(argument: &str, folder: &Path) -> String {
     let (option, path) = argument.split_at(argument.find('=').map_or(0, |index| index + 1));
     if path.starts_with('/') || !folder.join(path).is_file() {
@@ -240,14 +272,14 @@ fn next_steps(
     }
 
     steps.push(
-        "Adapt the operations at the end of the file, and remove each `#` before them.".to_owned(),
+        "Adapt the operations at the end of the file, then uncomment them and `api`.".to_owned(),
     );
     if nodes == 1 {
         steps.push("Set `nodes = 3`, and tell each `{node}` about the others. The hosts are n1, n2 and n3.".to_owned());
     }
 
     steps.push(format!(
-        "Measure `timeout` and `tick`: modelfuzz check-target server --cluster={name}"
+        "Measure the durations in `[time]`: modelfuzz check-target server --cluster={name}"
     ));
     steps.push(format!(
         "Search for bugs: modelfuzz run server --cluster={name}"
@@ -267,10 +299,12 @@ fn workload(protocol: Option<&str>) -> String {
     };
     let client = match protocol {
         Some(protocol) => format!("protocol = \"{protocol}\""),
-        None => r#"# client = ["python3", "{here}/client.py"]"#.to_owned(),
+        None => r#"# command = ["python3", "{here}/client.py"]"#.to_owned(),
     };
 
-    format!("{client}\n# api = \"KeyValue\"\n# operations.set = {set}\n# operations.get = {get}\n")
+    format!(
+        "[client]\n{client}\n\n[check]\n# api = \"KeyValue\"\n\n[operations]\n# set = {set}\n# get = {get}\n"
+    )
 }
 
 fn to_toml(command: &[String]) -> String {

@@ -61,8 +61,9 @@ use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
 
 use config::changes::{self, Changes};
-use config::{ClusterFile, left_out};
-pub use draft::Draft;
+pub use config::schema::{SCHEMA, SCHEMA_FILE};
+use config::{ClusterFile, disabled};
+pub use draft::{Draft, DraftError};
 use system::Servers;
 
 /// The target `server`.
@@ -108,7 +109,7 @@ impl Target for Server {
 
         let file = cluster_file(options)?;
         let mut ignored_events = vec!["Crash", "Restart"];
-        if file.tolerates_damage > 0 {
+        if file.faults.max_corrupted_nodes > 0 {
             ignored_events.push(cluster::machines::DAMAGE);
         }
 
@@ -119,13 +120,13 @@ impl Target for Server {
             ignored_events,
             liveness: file.liveness(),
             unused: unused_choices(&file),
-            has_generic_spec: file.spec.is_none(),
+            has_generic_spec: file.check.spec.is_none(),
             needs_new_threads: false,
             sometimes: None,
-            required: file.require,
+            required: file.check.require,
             left_out: file.left_out,
-            ignored_failures: file.ignore,
-            folder: file.folder,
+            known_failures: file.suppressions.entries.clone(),
+            folder: file.directory,
         })
     }
 
@@ -160,7 +161,7 @@ impl Target for Server {
 /// Lists the kinds of choice that have no effect on the servers of a cluster file.
 fn unused_choices(file: &ClusterFile) -> Vec<ChoiceKind> {
     let mut unused = vec![ChoiceKind::Duplicate, ChoiceKind::Write, ChoiceKind::Read];
-    if !left_out::may_go_down(&file.left_out, &file.optional_choices()) {
+    if !disabled::may_go_down(&file.left_out, &file.optional_choices()) {
         unused.push(ChoiceKind::Restart);
     }
 

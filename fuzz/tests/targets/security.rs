@@ -54,8 +54,8 @@ fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
 fn a_schedule_cannot_start_a_program() {
     let folder = Folder::new();
     let cluster = r#"
-        command = ["sh", "-c", "echo answer $((6 * 7)); exit 1"]
-        protocol = "redis"
+        server.command = ["sh", "-c", "echo answer $((6 * 7)); exit 1"]
+        client.protocol = "redis"
     "#;
     folder.write("evil.toml", cluster);
 
@@ -102,8 +102,8 @@ fn a_schedule_cannot_set_an_option_of_servers() {
     let options = modelfuzz_server::Server.defaults().extra;
     assert!(!options.is_empty());
 
-    // `replay` skips `--ignore`, because it shows each failure.
-    for name in options.keys().filter(|name| *name != "ignore") {
+    // `replay` skips `--known-failure`, because it shows each failure.
+    for name in options.keys().filter(|name| *name != "known-failure") {
         folder.write("report", report(&format!("options --{name}=on")));
         folder
             .run("server", "replay report", USAGE)
@@ -116,7 +116,10 @@ fn a_schedule_cannot_set_an_option_of_servers() {
 fn links_do_not_turn_other_files_into_the_spec_of_a_target() {
     for (link, target) in [("A.tla", "key"), ("B.tla", "key"), ("A.cfg", "private.cfg")] {
         let folder = Folder::new();
-        folder.write("mine.toml", "command = ['true']\nspec = 'A.tla'");
+        folder.write(
+            "mine.toml",
+            "server.command = ['true']\ncheck.spec = 'A.tla'",
+        );
         folder.write("A.tla", "---- MODULE A ----\nEXTENDS B\n====");
         folder.write("B.tla", "---- MODULE B ----\n====");
         folder.write("A.cfg", "");

@@ -266,7 +266,7 @@ fn chitchat() {
 fn openraft() {
     modelfuzz_testkit::check_parallel_searches(openraft_target::simulation, 1000);
 
-    let ignored = "--ignore-bug=late_entries";
+    let ignored = "--allow-bug=late_entries";
     check("openraft", &format!("--oracles=all {ignored}"));
     check_injected_bugs(
         &openraft_target::simulation(),
@@ -282,7 +282,7 @@ fn openraft() {
 }
 
 #[cfg(feature = "raft_rs")]
-const RAFT_RS_BUGS: &str = "--ignore-bug=next_index_not_above_match";
+const RAFT_RS_BUGS: &str = "--allow-bug=next_index_not_above_match";
 
 #[cfg(feature = "raft_rs")]
 #[test]
@@ -367,7 +367,7 @@ fn etcd_raft() {
 fn redis_raft() {
     check(
         "redis_raft",
-        "--oracles=all --ignore-bug=commit_past_request,next_index_not_above_match",
+        "--oracles=all --allow-bug=commit_past_request,next_index_not_above_match",
     );
 }
 
@@ -400,7 +400,7 @@ fn c_raft() {
 
     let patched = "--patch-bug=success_echoes_last_index";
     let ignored =
-        "--ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
+        "--allow-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
 
     // In longer executions, `old_term_committed` soon loses a committed entry: see the last case
     // below. So there is no stable phase.

@@ -152,7 +152,7 @@ ChangeMembers ==
   /\ UNCHANGED <<messages, deletions, consumer, term, voters, leader>>
 
 \* A damaged server may have forgotten its votes.
-Damage(i) == ChangeMembers
+Corrupt(i) == ChangeMembers
 
 -----------------------------------------------------------------------------
 \* The steps that change the messages or the elections, for a few messages.

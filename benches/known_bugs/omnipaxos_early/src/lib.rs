@@ -17,8 +17,8 @@ const NOTHING: &str = "nothing";
 /// The known bug that can be ignored. Otherwise, it would hide all others.
 const DECIDED_GOES_BACK: &str = "decided_goes_back";
 
-const IGNORE_BUG: TargetOption = TargetOption::new(
-    "ignore-bug",
+const ALLOW_BUG: TargetOption = TargetOption::new(
+    "allow-bug",
     NOTHING,
     "the known bug to ignore: decided_goes_back or `nothing`",
 )
@@ -33,7 +33,7 @@ pub fn simulation() -> Simulation<Server> {
     })
     // Other numbers are not tested.
     .node_range(3..=7)
-    .options([IGNORE_BUG])
+    .options([ALLOW_BUG])
     .operation(Operation::write())
     .spec(spec)
     // Only the checks without a spec use these events.
@@ -51,12 +51,12 @@ fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    let allowed = match options.extra_or("ignore-bug", NOTHING) {
+    let allowed = match options.extra_or("allow-bug", NOTHING) {
         NOTHING => "",
         DECIDED_GOES_BACK => "\"DecidedGoesBack\"",
         other => {
             return Err(TargetError::invalid_value(
-                "ignore-bug",
+                "allow-bug",
                 other,
                 format!("{NOTHING} or {DECIDED_GOES_BACK}"),
             ));

@@ -254,6 +254,12 @@ pub trait Processes {
         Vec::new()
     }
 
+    /// Lists the known failures that the current execution has tolerated, as indices into the
+    /// profile's `known_failures`.
+    fn tolerated_failures(&self) -> Vec<usize> {
+        Vec::new()
+    }
+
     /// Returns the lines that nodes printed before the state to which [`System::reset`] returns.
     fn start_output(&self) -> &[(NodeId, String)] {
         &[]

@@ -1,16 +1,17 @@
 //! Failures: executions that a check rejects.
 
-mod ignored;
+mod known;
 
 use std::fmt;
 use std::panic::PanicHookInfo;
 
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::without_numbers;
 use modelfuzz_tla::shorten;
 use modelfuzz_tla::source::{SourceMap, Span};
 
-pub use ignored::IgnoredFailures;
+pub use known::KnownFailures;
 
 /// The signature of a failure. Two failures of the same signature are assumed to have the same cause.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -191,19 +192,6 @@ fn panic_signature(message: &str, place: Option<(&str, u32)>) -> String {
     format!("panic at {name}:{line}: {first}")
 }
 
-/// Replaces each sequence of digits by `#`.
-fn without_numbers(text: &str) -> String {
-    let mut result = String::new();
-    for character in text.chars() {
-        if !character.is_ascii_digit() {
-            result.push(character);
-        } else if !result.ends_with('#') {
-            result.push('#');
-        }
-    }
-    result
-}
-
 /// The name of the oracle for the goals of the stable phase.
 pub const LIVENESS: &str = OracleKind::Liveness.name();
 
@@ -309,7 +297,12 @@ mod tests {
 
     #[test]
     fn the_signature_of_a_panic_does_not_depend_on_its_numbers() {
-        for message in ["n1 has no entry 9", "n3 has no entry 10"] {
+        for message in [
+            "n1 has no entry 9",
+            "n3 has no entry 10",
+            "n2 has no entry 8e9e05c5",
+            "n2 has no entry 0x7f",
+        ] {
             let signature = panic_signature(message, Some(("v2.rs", 7)));
             assert_eq!(signature, "panic at v2.rs:7: n# has no entry #");
         }

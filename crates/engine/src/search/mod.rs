@@ -188,20 +188,20 @@ pub struct Search {
     checked: u64,
 }
 
-/// The steps that find out whether the current prefix contains an ignored failure.
+/// The steps that find out whether the current prefix contains a known failure.
 ///
 /// Some checks happen only at the end of an execution, such as those of the stable phase. So the archive
 /// can have a prefix whose tails all fail.
 #[derive(Debug, PartialEq, Eq)]
 enum PrefixCheck {
-    /// No tail has ended with an ignored failure.
+    /// No tail has ended with a known failure.
     Unneeded,
     /// The next plan runs the first `length` choices alone. The failed tail has added the prefixes
     /// with the indices `longer` to the archive.
     Due { length: usize, longer: Range<usize> },
     /// The last plan is that plan.
     Running { longer: Range<usize> },
-    /// The prefix alone has no ignored failure.
+    /// The prefix alone has no known failure.
     Passed,
 }
 
@@ -519,7 +519,7 @@ impl Search {
     /// Ends an execution, and returns its result.
     fn end(
         &mut self,
-        execution: &Execution,
+        execution: &mut Execution,
         choices: &[Choice],
         result: Result<(), Failure>,
     ) -> Result<(), Failure> {
@@ -539,8 +539,8 @@ impl Search {
     ///
     /// A corpus should not keep the schedule. The search no longer continues prefixes that have the
     /// failure by themselves.
-    pub fn count_if_ignored(&mut self, failure: &Failure) -> bool {
-        if !self.totals.count_if_ignored(failure) {
+    pub fn count_if_known(&mut self, failure: &Failure) -> bool {
+        if !self.totals.count_if_known(failure) {
             return false;
         }
 

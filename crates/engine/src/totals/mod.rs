@@ -1,6 +1,6 @@
 //! Totals over all executions of a run. They show whether a run without failures means something.
 //!
-//! For example, no check can fail if the system refuses every call, or if an ignored failure ends
+//! For example, no check can fail if the system refuses every call, or if a known failure ends
 //! every execution early.
 
 mod calls;
@@ -17,7 +17,7 @@ use modelfuzz_core::{LeftOut, Options};
 use modelfuzz_tla::hash::Set;
 
 use crate::execution::Execution;
-use crate::failure::{Failure, IgnoredFailures};
+use crate::failure::{Failure, KnownFailures};
 use crate::model::{AFTER_HEALING, Model};
 use crate::observer::{Observer, Visit};
 use calls::CallCounts;
@@ -28,7 +28,7 @@ pub(crate) use reached::check_required;
 /// The number of executions from which a share or an absence is worth a warning.
 const MIN_EXECUTIONS: u64 = 10;
 
-/// An observer that counts calls, undecided histories, ignored failures and choices that did not
+/// An observer that counts calls, undecided histories, known failures and choices that did not
 /// run. It also records which actions and assertions have happened.
 #[derive(Debug)]
 pub struct Totals {
@@ -48,9 +48,9 @@ pub struct Totals {
     has_api: bool,
     /// The argument for whose values some calls were checked separately.
     separating_argument: Option<String>,
-    ignored: IgnoredFailures,
-    /// The number of executions that each entry of `ignored` has ended.
-    ended: Vec<u64>,
+    known: KnownFailures,
+    /// The number of executions that matched each entry of `known`.
+    matches: Vec<u64>,
     left_out: LeftOut,
     left_out_choices: u64,
     /// Whether the spec has a condition after healing that the options turn off.
@@ -67,7 +67,7 @@ impl Totals {
     /// Starts a run.
     pub fn new(options: &Options, execution: &Execution) -> Totals {
         let profile = execution.profile();
-        let ignored = IgnoredFailures::of(profile);
+        let known = KnownFailures::of(profile);
         let has_after_healing = execution.model().is_some_and(Model::has_after_healing);
 
         Totals {
@@ -81,8 +81,8 @@ impl Totals {
             unfinished_before: 0,
             has_api: profile.api.is_some(),
             separating_argument: None,
-            ended: vec![0; ignored.entries().len()],
-            ignored,
+            matches: vec![0; known.entries().len()],
+            known,
             left_out: profile.left_out.clone(),
             left_out_choices: 0,
             skips_after_healing: has_after_healing
@@ -109,7 +109,13 @@ impl Totals {
     }
 
     /// Ends an execution.
-    pub fn end(&mut self, execution: &Execution) {
+    pub fn end(&mut self, execution: &mut Execution) {
+        if let Some(processes) = execution.system_mut().processes() {
+            for index in processes.tolerated_failures() {
+                self.matches[index] += 1;
+            }
+        }
+
         self.undecided += u64::from(execution.undecided_histories() > self.undecided_before);
         self.unfinished += u64::from(execution.unfinished_stable_phases() > self.unfinished_before);
 
@@ -122,24 +128,24 @@ impl Totals {
         }
     }
 
-    /// Returns whether the target ignores the failure that ended the current execution, and counts
+    /// Returns whether the failure that ended the current execution is known, and counts
     /// the execution if so.
-    pub fn count_if_ignored(&mut self, failure: &Failure) -> bool {
+    pub fn count_if_known(&mut self, failure: &Failure) -> bool {
         // Each execution has the same start, so the run would check nothing.
         if failure.choice.is_none() && !self.has_choice {
             return false;
         }
 
-        let Some(position) = self.ignored.position(&failure.signature) else {
+        let Some(position) = self.known.position(&failure.signature) else {
             return false;
         };
-        self.ended[position] += 1;
+        self.matches[position] += 1;
         true
     }
 
-    /// Returns the failures that the target ignores.
-    pub fn ignored(&self) -> &IgnoredFailures {
-        &self.ignored
+    /// Returns the target's known failures.
+    pub fn known_failures(&self) -> &KnownFailures {
+        &self.known
     }
 
     /// Returns the things that happened at least once, also after a schedule.
@@ -155,7 +161,7 @@ impl Totals {
         }
     }
 
-    /// Returns the totals as lines. Most targets have neither calls nor ignored failures, and
+    /// Returns the totals as lines. Most targets have neither calls nor known failures, and
     /// their text is empty.
     pub fn text(&self) -> String {
         let mut text = self.calls.text();
@@ -163,10 +169,15 @@ impl Totals {
             text += &format!("calls with different values of `{name}` were checked separately\n");
         }
 
-        for (entry, ended) in self.ignored.entries().iter().zip(&self.ended) {
+        for (entry, count) in self.known.entries().iter().zip(&self.matches) {
+            let verb = if entry.is_tolerated {
+                "was tolerated in"
+            } else {
+                "ended"
+            };
             text += &format!(
-                "the ignored failure {entry:?} ended {ended} of {} executions\n",
-                self.reached.executions
+                "the known failure {:?} {verb} {count} of {} executions: {}\n",
+                entry.pattern, self.reached.executions, entry.reason
             );
         }
         text
@@ -204,22 +215,24 @@ impl Totals {
             ));
         }
 
-        let ended: u64 = self.ended.iter().sum();
+        let mut ended = 0;
+        for (entry, count) in self.known.entries().iter().zip(&self.matches) {
+            if !entry.is_tolerated {
+                ended += count;
+            }
+        }
         if has_enough && 2 * ended > self.reached.executions {
             warnings.push(format!(
-                "ignored failures ended {} of the executions, so they may hide other failures; \
-                 leave out the fault or the operation that causes them",
+                "known failures ended {} of the executions, so they may hide other failures; \
+                 disable the fault or operation that causes them",
                 percent(ended, self.reached.executions)
             ));
         }
 
-        let entries = self.ignored.entries();
-        if entries.iter().any(|entry| entry.trim().is_empty()) {
-            warnings.push(
-                "an ignored failure is an empty text, which ignores nothing; write a part of the \
-                 cause"
-                    .to_owned(),
-            );
+        let entries = self.known.entries();
+        if entries.iter().any(|entry| entry.pattern.trim().is_empty()) {
+            warnings
+                .push("a known failure has an empty signature, which matches nothing".to_owned());
         }
 
         if self.left_out_choices > 0 {

@@ -167,13 +167,6 @@ impl Node {
             return self.wait_before_pause(until);
         }
 
-        // A paused or busy thread may be in the middle of a change, or hold a lock that the probe
-        // needs.
-        let polling = &self.scheduler.polling;
-        if !self.has_paused_thread() && (!polling.is_busy() || polling.is_at_empty_poll) {
-            self.run_probe();
-        }
-
         // A node with nothing to report saves the switch to the controller.
         if let Some(until) = until.map(|time| time.max(self.clock.now + MILLISECOND))
             && until <= self.control.timers_until

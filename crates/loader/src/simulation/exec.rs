@@ -187,7 +187,6 @@ impl Node {
         let process = self.process_mut();
         process.has_executed = true;
         process.heap = TOP..TOP;
-        process.probe = None;
         process.signals.reset_handlers();
 
         let thread = self.thread_mut();

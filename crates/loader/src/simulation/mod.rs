@@ -21,7 +21,6 @@ mod patch;
 mod paths;
 mod pause;
 mod polling;
-mod probe;
 mod process;
 mod process_files;
 mod rewind;
@@ -122,7 +121,6 @@ struct Node {
     preloaded: Preloaded,
     files: OpenFiles,
     network: Network,
-    probes: Vec<String>,
 
     memory: Memory,
     system_v: SystemV,
@@ -185,7 +183,6 @@ impl Node {
             preloaded,
             files: OpenFiles::default(),
             network: Network::new(launch.node, launch.first_connection),
-            probes: launch.probes.clone(),
             memory: Memory::default(),
             system_v: SystemV::default(),
             processes: BTreeMap::from([(pid, first)]),

@@ -40,19 +40,15 @@ pub(super) struct Polling {
     busy_runs: i64,
     /// The number of times that the node has become busy.
     times_busy: u32,
-    /// Whether the last call has yielded or found no events.
-    pub is_at_empty_poll: bool,
 }
 
 impl Polling {
     pub(super) fn count_calls(&mut self, count: u32) {
         self.calls += count;
-        self.is_at_empty_poll = false;
     }
 
     pub(super) fn count_empty_poll(&mut self) {
         self.calls += EMPTY_POLL;
-        self.is_at_empty_poll = true;
     }
 
     pub(super) fn is_busy(&self) -> bool {

@@ -10,7 +10,6 @@ use super::linux::Limit;
 use super::machine::memory::Space;
 use super::open_files::Descriptors;
 use super::paths::Place;
-use super::probe::Probe;
 use crate::disk::HOME;
 use crate::protocol::Ending;
 
@@ -61,7 +60,6 @@ pub(super) struct Process {
     pub stack: Range<u64>,
     /// The address of the [vDSO](super::vdso).
     pub vdso: u64,
-    pub probe: Option<Probe>,
 
     pub descriptors: Descriptors,
     pub folder: Place,
@@ -96,7 +94,6 @@ impl Process {
             heap: 0..0,
             stack: 0..0,
             vdso: 0,
-            probe: None,
             descriptors: Descriptors::default(),
             folder: Place::Disk(HOME),
             umask: 0o022,

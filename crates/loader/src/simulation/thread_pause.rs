@@ -93,16 +93,9 @@ impl Node {
 
     /// Returns the number of points that are left, if the points of the current thread count.
     fn counted_points(&self) -> Option<u32> {
-        self.thread_pauses.points_left.filter(|_| {
-            !self.thread_pauses.ignores_points
-                && !self.scheduler.is_inspected
-                && !self.is_in_probe()
-        })
-    }
-
-    pub(super) fn has_paused_thread(&self) -> bool {
-        let is_paused = |thread: &Thread| matches!(thread.waiting, Some((Wait::Paused { .. }, _)));
-        self.threads.iter().any(is_paused)
+        self.thread_pauses
+            .points_left
+            .filter(|_| !self.thread_pauses.ignores_points && !self.scheduler.is_inspected)
     }
 
     /// Lets all paused threads run next. Returns whether this has ended a pause.

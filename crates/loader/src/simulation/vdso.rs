@@ -14,7 +14,6 @@ use super::clock::to_timespec;
 use super::linux::*;
 use super::machine::plain::Plain;
 use super::patch::call_code;
-use super::probe::SYS_PROBE_RETURNS;
 use crate::disk::PAGE;
 
 const FUNCTIONS: [(&str, u64); 5] = [
@@ -36,9 +35,6 @@ const CODE: u64 = 0x400;
 
 /// The binding `STB_GLOBAL` and the kind `STT_FUNC` of a symbol.
 const GLOBAL_FUNCTION: u8 = 0x12;
-
-/// The offset of the code to which a probe returns.
-pub(super) const PROBE_RETURN: u64 = 0x800;
 
 /// The offset of the [replaced functions](super::library_functions).
 pub(super) const LIBRARY_FUNCTIONS: u64 = 0x900;
@@ -120,12 +116,6 @@ pub(super) fn build(address: u64) -> Vec<u8> {
     }
     image.put(NAMES, &names);
 
-    // mov rdi, rax
-    image.put(PROBE_RETURN, &[0x48, 0x89, 0xc7]);
-    image.put(
-        PROBE_RETURN + 3,
-        &function(address + PROBE_RETURN + 3, SYS_PROBE_RETURNS),
-    );
     image.0
 }
 

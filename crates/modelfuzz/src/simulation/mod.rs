@@ -14,7 +14,8 @@ use modelfuzz_core::observation::Observe;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{ChoiceKind, Configuration};
 use modelfuzz_core::{
-    Api, Description, Liveness, Options, Profile, SpecFiles, Target, TargetError, TargetOption,
+    Api, Description, KnownFailure, Liveness, Options, Profile, SpecFiles, Target, TargetError,
+    TargetOption,
 };
 
 use varying::Varying;
@@ -63,7 +64,7 @@ pub struct Simulation<N> {
     #[cfg(feature = "tracing")]
     tracing_target: Option<String>,
     ignored_events: Vec<&'static str>,
-    ignored_failures: Vec<String>,
+    known_failures: Vec<KnownFailure>,
     required: Vec<String>,
     left_out: Vec<ChoiceKind>,
     unused: Vec<ChoiceKind>,
@@ -88,7 +89,7 @@ impl<N> Simulation<N> {
             #[cfg(feature = "tracing")]
             tracing_target: None,
             ignored_events: NETWORK_EVENTS.into(),
-            ignored_failures: Vec::new(),
+            known_failures: Vec::new(),
             required: Vec::new(),
             left_out: Vec::new(),
             unused: Vec::new(),
@@ -196,7 +197,7 @@ impl<N> Simulation<N> {
     ///
     /// Each event must be a step of the action with the same name. The cluster reports a crash as
     /// the event `Crash(i, kept)`. If the spec has no action for this event, use
-    /// [`Simulation::leave_out`] or [`Simulation::ignore_events`].
+    /// [`Simulation::disable`] or [`Simulation::ignore_events`].
     pub fn spec(
         mut self,
         files: impl Fn(&Options) -> Result<SpecFiles, TargetError> + 'static,
@@ -273,13 +274,19 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Names a known failure by a part of its cause, such as `invariant: Durable`.
+    /// Suppresses the failures whose signature contains a string such as `invariant: Durable`.
     ///
-    /// Such a failure ends its execution, but the search goes on. `replay` still shows the failure.
-    /// An error of the setup or of the spec is never ignored. Neither is a system that hangs or
-    /// ends the process, nor a failure before the first choice.
-    pub fn ignore_failure(mut self, cause: impl Into<String>) -> Self {
-        self.ignored_failures.push(cause.into());
+    /// A matching failure ends its execution, but the search continues. The run's summary shows the
+    /// number of matches with `reason`, and `replay` still reports the failure. Setup errors, spec
+    /// errors, hangs, process exits and failures before the first choice are never suppressed.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `reason` is empty.
+    pub fn known_failure(mut self, signature: &str, reason: &str) -> Self {
+        assert!(!reason.trim().is_empty(), "a known failure needs a reason");
+        self.known_failures
+            .push(KnownFailure::signature(signature, reason));
         self
     }
 
@@ -301,7 +308,7 @@ impl<N> Simulation<N> {
     /// Removes kinds of choice from all schedules, for faults that the system need not survive. For
     /// example, nodes never crash without [`ChoiceKind::Crash`]. The stable phase still restarts nodes
     /// and fires timers.
-    pub fn leave_out(mut self, kinds: &[ChoiceKind]) -> Self {
+    pub fn disable(mut self, kinds: &[ChoiceKind]) -> Self {
         self.left_out.extend(kinds);
         if kinds.contains(&ChoiceKind::Crash) {
             self.left_out.push(ChoiceKind::Restart);
@@ -337,7 +344,7 @@ impl<N> Target for Simulation<N> {
         profile.api = self.api.clone().or(profile.api);
         profile.observe = self.observe.or(profile.observe);
         profile.ignored_events.extend(&self.ignored_events);
-        profile.ignored_failures = self.ignored_failures.clone();
+        profile.known_failures = self.known_failures.clone();
         profile.required = self.required.clone();
         profile.left_out.kinds.extend(&self.left_out);
         profile.unused.extend(&self.unused);

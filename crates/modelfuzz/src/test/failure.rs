@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use modelfuzz_core::schedule::Schedule;
-use modelfuzz_engine::failure::{Failure, IgnoredFailures};
+use modelfuzz_engine::failure::{Failure, KnownFailures};
 use modelfuzz_engine::minimize::{self, FailedRun};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, file_name, html, text};
@@ -104,7 +104,7 @@ pub fn report_stored(
     let Some(failure) = &explanation.failure else {
         return Ok(None);
     };
-    let ignored = IgnoredFailures::of(runner.execution().profile());
+    let ignored = KnownFailures::of(runner.execution().profile());
     if ignored.entry(&failure.signature).is_some() {
         return Ok(None);
     }

@@ -86,7 +86,7 @@ pub struct Summary {
     /// The number of distinct features that the new schedules reached.
     pub features: usize,
     /// A table with the calls of each operation and their outcomes. The text is empty if the target
-    /// has neither calls nor ignored failures.
+    /// has neither calls nor known failures.
     pub totals: String,
     /// The reasons why the test has checked less than it seems. For example, an operation almost
     /// never succeeds.
@@ -306,7 +306,7 @@ impl Test<'_> {
             }
 
             if let Some(failure) = failure
-                && !search.count_if_ignored(&failure)
+                && !search.count_if_known(&failure)
             {
                 let found = failure::Found {
                     failure,

@@ -171,8 +171,8 @@ fn the_search_varies_the_first_random_numbers() {
     let first = pair(async |_| assert!(rand::random::<bool>(), "heads"));
     let second = pair(async |_| assert!(!rand::random::<bool>(), "tails"));
 
-    modelfuzz::test(&first.nodes(1).leave_out(&[ChoiceKind::Crash])).expect_failure("heads");
-    modelfuzz::test(&second.nodes(1).leave_out(&[ChoiceKind::Crash])).expect_failure("tails");
+    modelfuzz::test(&first.nodes(1).disable(&[ChoiceKind::Crash])).expect_failure("heads");
+    modelfuzz::test(&second.nodes(1).disable(&[ChoiceKind::Crash])).expect_failure("tails");
 }
 
 #[test]

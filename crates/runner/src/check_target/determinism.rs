@@ -153,7 +153,7 @@ pub(super) fn check_repetition(
         let first = Observations::new(&log, failure.as_ref(), runner.execution_mut().digest());
         same.compare(run, &first, &Observations::record(&mut runner, schedule)?);
         observations.push(first);
-        failures.extend(failure.filter(|failure| !totals.count_if_ignored(failure)));
+        failures.extend(failure.filter(|failure| !totals.count_if_known(failure)));
     }
     // Only one system exists at a time, because nodes may own resources such as files.
     drop(runner);
@@ -181,7 +181,7 @@ pub(super) fn check_repetition(
     ))
 }
 
-/// Shows the calls and the ignored failures, if there are any. A warning of a run is only a note
+/// Shows the calls and the known failures, if there are any. A warning of a run is only a note
 /// here, because a few random schedules may not reach the states in which an operation succeeds.
 fn check_totals(totals: &Totals) -> Option<CheckResult> {
     let mut result = CheckResult::new(

@@ -3,7 +3,7 @@
 use modelfuzz_core::Target;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef, Schedule, Unsynced};
-use modelfuzz_engine::failure::{Failure, IgnoredFailures, LIVENESS};
+use modelfuzz_engine::failure::{Failure, KnownFailures, LIVENESS};
 
 use super::{CheckResult, run_logged};
 use crate::{CommandError, ExecutionLog, LoggedStep, Runner, Settings};
@@ -24,7 +24,7 @@ pub(super) fn check_restarts(
     let mut runner = Runner::new(target, &settings.options)?;
     let mut result = CheckResult::new("restart", String::new());
     let profile = runner.execution().profile().clone();
-    let known = IgnoredFailures::of(&profile);
+    let known = KnownFailures::of(&profile);
     let mut restarted = 0;
 
     // Each restart of a server gets other random numbers, so all of its events may differ.

@@ -161,7 +161,7 @@ fn check_choices(
                 result.problems.push(format!(
                     "{word}: had an effect {done} times (such as a sync of the disk before it), \
                      but `Simulation::unused` names it; to skip choices that have an effect, \
-                     use `Simulation::leave_out`"
+                     use `Simulation::disable`"
                 ));
             }
         } else if done == 0 && (1..MIN_SKIPPED).contains(&skipped) {

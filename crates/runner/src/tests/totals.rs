@@ -126,7 +126,11 @@ impl Target for Store {
                 variants: self.variants.clone(),
                 ..LeftOut::default()
             },
-            ignored_failures: self.ignored.iter().copied().map(String::from).collect(),
+            known_failures: self
+                .ignored
+                .iter()
+                .map(|text| modelfuzz_core::KnownFailure::signature(*text, "a test"))
+                .collect(),
             ..Profile::default()
         })
     }
@@ -315,10 +319,10 @@ fn an_ignored_failure_ends_its_execution_without_a_failure() {
     let (out, _, _) = run_line_on(&store, "check-target --runs=20 --choices=500");
     assert!(out.starts_with("ok      executions"), "{out}");
     assert!(out.contains("\"fixed long ago\" ended 0 of 20 executions"));
-    assert!(out.contains("ignored failures ended 100 % of the executions"));
+    assert!(out.contains("known failures ended 100 % of the executions"));
 
     let (out, _, _) = run_line_on(&store, "check-target --runs=100 --choices=2");
-    assert!(!out.contains("ignored failures ended"), "{out}");
+    assert!(!out.contains("known failures ended"), "{out}");
 }
 
 #[test]
@@ -326,7 +330,7 @@ fn other_failures_are_not_ignored() {
     let (out, _, _) = run_line_on(&ignoring(&["data is lost", ""]), "check-target --runs=20");
     assert!(out.starts_with("FAILURE executions"), "{out}");
     assert!(out.contains("for example, check: a message"), "{out}");
-    assert!(out.contains("an ignored failure is an empty text"), "{out}");
+    assert!(out.contains("has an empty signature"), "{out}");
 }
 
 #[test]
@@ -334,7 +338,7 @@ fn replay_shows_an_ignored_failure_with_a_note() {
     let store = ignoring(&["is lost"]);
     let (out, _, exit) = run_on_file(&store, "replay", "crash n1 lose");
     assert!(exit == Exit::Failure && out.contains("failure: check: the data is lost"));
-    assert!(out.ends_with("note: runs ignore this failure, because of the entry \"is lost\"\n"));
+    assert!(out.ends_with("note: runs suppress this as the known failure \"is lost\": a test\n"));
 
     let (out, _, _) = run_on_file(&store, "replay", "drop n1->n2");
     assert!(!out.contains("note"), "{out}");
@@ -358,7 +362,10 @@ fn minimize_and_merge_do_not_fail_for_an_ignored_failure() {
     let (folder, merged) = (folder.path().display(), merged.path().display());
 
     let (out, _, exit) = run_line_on(&store, &format!("minimize {folder}"));
-    assert!(exit == Exit::Success && out.contains("is ignored"), "{out}");
+    assert!(
+        exit == Exit::Success && out.contains("known failure: a test"),
+        "{out}"
+    );
 
     let (out, _, exit) = run_line_on(&store, &format!("merge {merged} {folder}"));
     assert!(exit == Exit::Success && out.contains("added 0"), "{out}");

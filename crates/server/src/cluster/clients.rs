@@ -88,7 +88,7 @@ impl Cluster {
 
         self.setup_errors.add_error(format!(
             "the client program {problem}\n\
-             help: this is no bug of the servers. The program in `client` must always read its \
+             help: this is no bug of the servers. The client program must always read its \
              standard input, so let it handle each call in a thread of its own{}",
             self.output.last_lines(id)
         ));

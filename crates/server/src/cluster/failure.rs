@@ -42,7 +42,7 @@ impl Cluster {
             let message = self.describe_ending("the client program", id, ending);
             self.setup_errors.add_error(format!(
                 "{message}\n\
-                 help: this is no bug of the servers. The program in `client` must handle all errors \
+                 help: this is no bug of the servers. The client program must handle all errors \
                  of its library, and wait for the next line of its standard input"
             ));
         } else if self.failure.is_none() {
@@ -108,12 +108,12 @@ impl Cluster {
     pub(crate) fn advise_on_silence(&self, server: NodeId) -> String {
         match self.client_program() {
             Some(program) => format!(
-                "help: the program in `client` must answer each line of its standard input with a \
+                "help: the client program must answer each line of its standard input with a \
                  line such as {{\"id\": 1, \"result\": null}}, and then flush its standard output{}",
                 self.output.last_lines(program)
             ),
             None => format!(
-                "help: check the request and `protocol`{}",
+                "help: check the request and `client.protocol`{}",
                 self.output.last_lines(server)
             ),
         }

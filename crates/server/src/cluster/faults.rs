@@ -215,7 +215,7 @@ impl Faults {
 
         format!(
             "\nhelp: the server went on for {} ms after {fault}. An exit counts \
-             as planned only within {} ms, or after a line that matches `may_exit`",
+             as planned only within {} ms, or after a line that matches a known failure's `exit_after`",
             time / MILLISECOND,
             EXIT_TIME / MILLISECOND
         )

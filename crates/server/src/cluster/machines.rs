@@ -10,7 +10,7 @@ use super::{Cluster, Node};
 use crate::workload::FormStep;
 
 /// The event before the restart of a node with a damaged file or a replaced disk.
-pub(crate) const DAMAGE: &str = "Damage";
+pub(crate) const DAMAGE: &str = "Corrupt";
 
 impl Node {
     /// Notes the end of the process. Returns the crash that the end counts as, if damage explains
@@ -103,7 +103,7 @@ impl Cluster {
     }
 }
 
-/// Returns the note about the choice `lose-names`, if an ordinary loss of power had another result.
+/// Returns the note about the choice `lose-dirents`, if an ordinary loss of power had another result.
 pub(super) fn describe_lost_names(id: NodeId, paths: &[String]) -> Option<String> {
     const MAX_PATHS: usize = 8;
     if paths.is_empty() {
@@ -115,6 +115,6 @@ pub(super) fn describe_lost_names(id: NodeId, paths: &[String]) -> Option<String
         list += &format!(" and {} more", paths.len() - MAX_PATHS);
     }
     Some(format!(
-        "`lose-names` has taken back these names of {id}, because their folders were not synced: {list}"
+        "`lose-dirents` reverted these unsynced directory entries on {id}: {list}"
     ))
 }

@@ -1,54 +1,11 @@
 //! Messages between servers, as they appear in events.
 
-use std::collections::BTreeMap;
-
 use modelfuzz_core::trace::Value;
 
-use crate::cluster::network::{End, Packet};
-use crate::workload::protocol::{Protocol, Reader};
+use crate::cluster::network::Packet;
 
 /// The maximum length of a message in an event, in characters.
 const MAX_LENGTH: usize = 32;
-
-/// Something that happens to a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum MessageStage {
-    Send,
-    Deliver,
-}
-
-/// Splits the bytes between servers into messages.
-#[derive(Clone, Debug)]
-pub(crate) struct Splitter {
-    protocol: Protocol,
-    /// The incomplete messages, by the end of the connection that sent them.
-    rest: BTreeMap<(End, MessageStage), Reader>,
-}
-
-impl Splitter {
-    pub(crate) fn new(protocol: Protocol) -> Splitter {
-        Splitter {
-            protocol,
-            rest: BTreeMap::new(),
-        }
-    }
-
-    /// Adds bytes that were sent or delivered. Returns the messages that are complete now, each as
-    /// one line.
-    pub(crate) fn split(&mut self, stage: MessageStage, from: End, bytes: &[u8]) -> Vec<String> {
-        let rest = self
-            .rest
-            .entry((from, stage))
-            .or_insert_with(|| Reader::new(self.protocol));
-        rest.add(bytes);
-
-        let mut lines = Vec::new();
-        while let Some(message) = rest.next(false) {
-            lines.push(message.text.replace(char::is_control, " "));
-        }
-        lines
-    }
-}
 
 /// Describes a packet by its words. Numbers are left out, so that messages of the same kind look
 /// the same.

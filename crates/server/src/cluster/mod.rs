@@ -373,7 +373,6 @@ impl Cluster {
                 Report::Datagram { from, to, bytes } => self.handle_datagram(id, from, to, bytes),
 
                 Report::Prints { bytes } => self.output.print(id, &bytes, trace),
-                Report::Observes { text } => self.output.observe(id, &text, trace),
                 Report::Asserts { bytes } => self.handle_assertions(id, &bytes, trace),
                 Report::Lacks { feature } => {
                     lacks_new_feature |= self.missing_features.add(feature)
@@ -464,15 +463,15 @@ impl Cluster {
         self.hash = hasher.finish();
     }
 
-    /// Stops a node whose server has ended. This is a failure, unless a fault or a line for
-    /// `may_exit` or `may_abort` explains it. Nothing explains the report of a crash.
+    /// Stops a node whose server has ended. This is a failure, unless a fault or a known
+    /// failure explains it. Nothing explains the report of a crash.
     fn handle_ending(&mut self, id: NodeId, ending: Ending, trace: &mut Trace) {
         self.output.finish_line(id);
         if self.output.has_crash_report(id) {
             return self.fail_with_report(id, Some(ending));
         }
 
-        let is_allowed = self.output.allows(id, ending) || self.completes_shutdown(id, ending);
+        let is_allowed = self.completes_shutdown(id, ending) || self.output.tolerate(id, ending);
         let node = &mut self.nodes[id.index()];
         let by_fault = node
             .faults

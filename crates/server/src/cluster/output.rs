@@ -9,13 +9,10 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
-use regex_lite::Regex;
 
-use crate::cluster::message::{MessageStage, Splitter};
-use crate::cluster::network::End;
 use crate::cluster::setup_errors::Limit;
+use crate::config::known_failures::{Suppressions, Symptom};
 use crate::debug::{Stack, crash_report, exit_cause, warnings};
-use crate::workload::protocol::Protocol;
 
 /// The number of lines that a report shows before the cause.
 const LINES_BEFORE_CAUSE: usize = 4;
@@ -42,18 +39,13 @@ pub(crate) struct Output {
     servers: u8,
     /// Finds the events in lines, if the cluster has a spec.
     reader: Option<Rc<EventReader>>,
-    /// Finds the messages between the nodes, if they are events, too.
-    splitter: Option<Splitter>,
     /// Whether the cluster file says which lines are events.
     pub has_log_format: bool,
     /// Whether the output has a line for each system call.
     pub has_calls: bool,
-    /// The pattern for a line after which a server may exit.
-    pub may_exit: Option<Rc<Regex>>,
-    /// The pattern for a line after which a server may call `abort`.
-    pub may_abort: Option<Rc<Regex>>,
-    /// The pattern for the uncaught exceptions that are no failures.
-    pub may_throw: Option<Rc<Regex>>,
+    pub suppressions: Rc<Suppressions>,
+    /// The indices of the known failures that this execution has tolerated.
+    pub tolerated: BTreeSet<usize>,
     texts: BTreeMap<NodeId, Text>,
     /// The complete lines that nobody has taken yet, if they are recorded.
     pub recorded: Option<Vec<(NodeId, Vec<u8>)>>,
@@ -84,7 +76,7 @@ impl Text {
     }
 
     /// Looks for the report of a crash in the last complete lines, which have `length` bytes.
-    fn look_for_crash(&mut self, length: usize, may_throw: Option<&Regex>) {
+    fn look_for_crash(&mut self, length: usize, is_expected: &mut dyn FnMut(&str) -> bool) {
         // The report may have begun in earlier lines. Every second line may be empty.
         let earlier = &self.bytes[self.process_start..self.line_start - length];
         let earlier = earlier.rsplit(|&byte| byte == b'\n');
@@ -95,27 +87,21 @@ impl Text {
         let text = String::from_utf8_lossy(&self.bytes[start..self.line_start]);
         if crash_report::is_possible(&text) {
             self.crash =
-                crash_report::find(&filled_lines(&text), may_throw).map(|cause| cause.text);
+                crash_report::find(&filled_lines(&text), is_expected).map(|cause| cause.text);
         }
     }
 }
 
 impl Output {
-    /// Creates an empty output. If `messages` is a protocol, messages between nodes are lines, too.
-    pub(crate) fn new(
-        servers: u8,
-        reader: Option<EventReader>,
-        messages: Option<Protocol>,
-    ) -> Output {
+    /// Creates an empty output.
+    pub(crate) fn new(servers: u8, reader: Option<EventReader>) -> Output {
         Output {
             servers,
             reader: reader.map(Rc::new),
-            splitter: messages.map(Splitter::new),
             has_log_format: false,
             has_calls: false,
-            may_exit: None,
-            may_abort: None,
-            may_throw: None,
+            suppressions: Rc::default(),
+            tolerated: BTreeSet::new(),
             texts: BTreeMap::new(),
             recorded: None,
             error: None,
@@ -155,7 +141,11 @@ impl Output {
             .extend(String::from_utf8_lossy(&lines).lines().map(kind_of_line));
 
         if id.0 < self.servers && text.crash.is_none() {
-            text.look_for_crash(length, self.may_throw.as_deref());
+            text.look_for_crash(length, &mut |line| {
+                let entry = self.suppressions.find(Symptom::Exception, line);
+                self.tolerated.extend(entry);
+                entry.is_some()
+            });
         }
 
         self.observe(id, &lines, trace);
@@ -198,8 +188,8 @@ impl Output {
         }
     }
 
-    /// Appends the events of lines of a node, such as the text of its probe.
-    pub(crate) fn observe(&mut self, id: NodeId, lines: &[u8], trace: &mut Trace) {
+    /// Appends the events in a node's log lines.
+    fn observe(&mut self, id: NodeId, lines: &[u8], trace: &mut Trace) {
         let Some(reader) = &self.reader else {
             return;
         };
@@ -218,34 +208,6 @@ impl Output {
                     self.error.get_or_insert(format!("{node}: {line}\n{error}"));
                 }
             }
-        }
-    }
-
-    /// Appends the events of messages from one node to another, such as `send n1->n2 APPENDENTRIES
-    /// 3 4`.
-    pub(crate) fn add_messages(
-        &mut self,
-        stage: MessageStage,
-        from: End,
-        receiver: NodeId,
-        bytes: &[u8],
-        trace: &mut Trace,
-    ) {
-        let Some(splitter) = &mut self.splitter else {
-            return;
-        };
-
-        let sender = from.host;
-        let (word, id) = match stage {
-            MessageStage::Send => ("send", sender),
-            MessageStage::Deliver => ("deliver", receiver),
-        };
-        for message in splitter.split(stage, from, bytes) {
-            self.observe(
-                id,
-                format!("{word} {sender}->{receiver} {message}").as_bytes(),
-                trace,
-            );
         }
     }
 
@@ -311,19 +273,27 @@ impl Output {
         self.texts.get(&id).is_some_and(|text| text.crash.is_some())
     }
 
-    /// Returns whether the current process of a server has printed a line that allows its ending.
-    pub(crate) fn allows(&self, id: NodeId, ending: Ending) -> bool {
-        let pattern = match ending {
-            Ending::Exit { .. } => &self.may_exit,
-            Ending::Signal { signal } if signal.cast_signed() == libc::SIGABRT => &self.may_abort,
-            _ => &None,
-        };
-        let Some(pattern) = pattern else {
-            return false;
+    /// Returns whether a known failure allows a server to terminate like this, and counts it if so.
+    pub(crate) fn tolerate(&mut self, id: NodeId, ending: Ending) -> bool {
+        let symptom = match ending {
+            _ if id.0 >= self.servers => return false,
+            Ending::Exit { .. } => Symptom::Exit,
+            Ending::Signal { signal } if signal.cast_signed() == libc::SIGABRT => Symptom::Abort,
+            _ => return false,
         };
 
         let printed = self.text_of_process(id);
-        id.0 < self.servers && printed.lines().any(|line| pattern.is_match(line))
+        let entry = printed
+            .lines()
+            .find_map(|line| self.suppressions.find(symptom, line));
+        self.tolerated.extend(entry);
+        entry.is_some()
+    }
+
+    fn find_crash_report(&self, lines: &[&str]) -> Option<exit_cause::Cause> {
+        crash_report::find(lines, &mut |line| {
+            self.suppressions.find(Symptom::Exception, line).is_some()
+        })
     }
 
     /// Returns the last lines of a node, as a paragraph for the end of a message.
@@ -354,7 +324,7 @@ impl Output {
 
         // The rest of the report makes the cause more exact. But a flood of later lines can have
         // replaced the report.
-        let (cause, quote) = match crash_report::find(&lines, self.may_throw.as_deref()) {
+        let (cause, quote) = match self.find_crash_report(&lines) {
             Some(cause) => (cause.text, self.quote_around(id, &lines, cause.line)),
             None => {
                 let cause = self.texts[&id].crash.clone();
@@ -395,7 +365,8 @@ impl Output {
         // An earlier process may have ended for another reason.
         let printed = self.text_of_process(id);
         let lines = filled_lines(&printed);
-        let cause = crash_report::find(&lines, self.may_throw.as_deref())
+        let cause = self
+            .find_crash_report(&lines)
             .or_else(|| exit_cause::find(&lines));
 
         // The last lines before a hang or a failed instruction rarely have anything to do with it.
@@ -447,7 +418,7 @@ mod tests {
 
     /// Returns the first line of the failure of a server that has printed a text.
     fn first_line(printed: &str, ending: Ending) -> String {
-        let mut output = Output::new(1, None, None);
+        let mut output = Output::new(1, None);
         output.print(NodeId(0), printed.as_bytes(), &mut Trace::new());
 
         let text = output.describe_ending("n1", NodeId(0), ending, &Stack::default());

@@ -12,7 +12,7 @@ use crate::process::used_files::UsedFiles;
 pub(crate) struct Limit {
     /// The name of the node.
     pub node: String,
-    /// The text for the key `allow`.
+    /// The text for the key `allow_unsupported`.
     pub what: String,
     /// The stack and the last output, as paragraphs for the end of a message.
     pub details: String,
@@ -68,7 +68,7 @@ impl SetupErrors {
         let texts = lists.limits.iter().map(|limit| format!("{:?}", limit.what));
         let texts = texts.collect::<Vec<_>>().join(", ");
 
-        // The server has continued as it would with `allow`.
+        // The server has continued as it would with `allow_unsupported`.
         let advice = match failure.or(lists.first_error.as_deref()) {
             Some(failure) => format!(
                 "Turn off the feature of the server that the stack shows\n\
@@ -76,7 +76,7 @@ impl SetupErrors {
             ),
             None => format!(
                 "The call has failed, and the server has continued. If the server does not need \
-                 the call, add `allow = [{texts}]` to the cluster file"
+                 the call, add `allow_unsupported = [{texts}]` to `[server]` in the cluster file"
             ),
         };
         Err(format!(

@@ -11,7 +11,7 @@ use modelfuzz_loader::protocol::{Command, Connection, STANDARD_OUTPUT};
 use super::Cluster;
 use super::faults::Crash;
 use super::time::STEP;
-use crate::cluster::message::{self, MessageStage};
+use crate::cluster::message;
 use crate::cluster::network::{End, Packet};
 
 impl Cluster {
@@ -89,10 +89,6 @@ impl Cluster {
 
         let from = End::node(id, connection);
         if let Some(to) = self.network.destination(from) {
-            if self.are_servers(id, to) {
-                self.output
-                    .add_messages(MessageStage::Send, from, to, &bytes, trace);
-            }
             self.send(from, to, Packet::Data(bytes));
         }
     }
@@ -215,13 +211,7 @@ impl Cluster {
                 return self.connect(from, end.id, source, to, target, trace);
             }
             (Packet::Datagram { from, to, bytes }, _) => Command::Datagram { from, to, bytes },
-            (Packet::Data(bytes), Some(connection)) => {
-                if arrives && is_visible {
-                    self.output
-                        .add_messages(MessageStage::Deliver, end, to, &bytes, trace);
-                }
-                Command::Deliver { connection, bytes }
-            }
+            (Packet::Data(bytes), Some(connection)) => Command::Deliver { connection, bytes },
             (Packet::Finish, Some(connection)) => Command::Finished { connection },
             (Packet::Close, Some(connection)) => Command::Closed { connection },
             (Packet::Reset, Some(connection)) => Command::Reset { connection },

@@ -1,10 +1,10 @@
 //! The options of the command line that change a cluster file.
 //!
 //! ```text
-//! --set=program=/opt/etcd,snapshots=5 --without='crash lose' --without=defragment --ignore='out of range'
+//! --set=program=/opt/etcd,snapshots=5 --disable='crash lose' --known-failure='out of range -- issue 12'
 //! ```
 
-use modelfuzz_core::{Options, TargetOption};
+use modelfuzz_core::{KnownFailure, Options, TargetOption};
 
 pub(crate) const OPTIONS: [TargetOption; 3] = [
     TargetOption::new(
@@ -14,15 +14,15 @@ pub(crate) const OPTIONS: [TargetOption; 3] = [
     )
     .list(),
     TargetOption::new(
-        "without",
+        "disable",
         "",
-        "faults and operations to leave out, such as 'partition,crash lose'",
+        "faults and operations to disable, such as 'partition,crash lose'",
     )
     .list(),
     TargetOption::new(
-        "ignore",
+        "known-failure",
         "",
-        "parts of the causes of known failures, separated by commas",
+        "suppress failures whose signature contains TEXT, written as 'TEXT -- REASON'",
     )
     .list()
     .filter(),
@@ -33,10 +33,10 @@ pub(crate) const OPTIONS: [TargetOption; 3] = [
 pub(crate) struct Changes {
     /// The names and values of variables.
     pub set: Vec<(String, String)>,
-    /// Further entries for the key `without`.
-    pub without: Vec<String>,
-    /// Further entries for the key `ignore`.
-    pub ignore: Vec<String>,
+    /// Further entries for `faults.disable`.
+    pub disable: Vec<String>,
+    /// Further entries for `known_failures`.
+    pub known_failures: Vec<KnownFailure>,
 }
 
 impl Changes {
@@ -44,7 +44,7 @@ impl Changes {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if an entry of `--set` has no value.
+    /// Returns a message for the user if an entry is malformed.
     pub(crate) fn new(options: &Options) -> Result<Changes, String> {
         let entries = |name| {
             let entries = options.extra_or(name, "").split(',');
@@ -61,11 +61,22 @@ impl Changes {
             set.push((name.to_owned(), value.to_owned()));
         }
 
-        let texts = |name| entries(name).map(str::to_owned).collect();
+        let mut known_failures = Vec::new();
+        for entry in entries("known-failure") {
+            let (signature, reason) = entry.split_once(" -- ").unwrap_or_default();
+            if signature.trim().is_empty() || reason.trim().is_empty() {
+                return Err(format!(
+                    "invalid value '{entry}' for '--known-failure': expected 'TEXT -- REASON'\n\
+                     help: commas separate entries, so neither part can contain one"
+                ));
+            }
+            known_failures.push(KnownFailure::signature(signature, reason));
+        }
+
         Ok(Changes {
             set,
-            without: texts("without"),
-            ignore: texts("ignore"),
+            disable: entries("disable").map(str::to_owned).collect(),
+            known_failures,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The first files of a node, which the key `files` of the cluster file names.
+//! The first files of a node, which `server.files` names.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -9,13 +9,13 @@ use modelfuzz_loader::disk::{Change, Disk, HOME, InodeId, Kind, Name};
 
 use crate::config::ClusterFile;
 
-/// The maximum depth of a copied folder. A link to a parent folder would never end.
+/// The maximum depth of a copied directory. A link to a parent directory would never end.
 const MAX_DEPTH: usize = 32;
 
-/// A file or folder of a node.
+/// A file or directory of a node.
 #[derive(Debug)]
 pub(crate) struct Entry {
-    /// The path in the folder of the node.
+    /// The path in the directory of the node.
     pub path: String,
     pub content: Content,
     pub is_executable: bool,
@@ -29,11 +29,11 @@ pub(crate) enum Content {
     Folder,
 }
 
-/// Reads the files and folders of a node. Returns a message for the user if this fails.
+/// Reads the files and directories of a node. Returns a message for the user if this fails.
 pub(crate) fn read(file: &ClusterFile, node: NodeId) -> Result<Vec<Entry>, String> {
     let mut entries = Vec::new();
-    for (path, source) in &file.files {
-        let source = file.folder.join(file.fill_names(source, node));
+    for (path, source) in &file.server.files {
+        let source = file.host_path(source, node);
         read_entry(path, &source, 0, &mut entries)?;
     }
     Ok(entries)
@@ -58,7 +58,7 @@ fn read_entry(
         }
     } else {
         return Err(format!(
-            "could not copy {}: expected a file, or a folder with at most {MAX_DEPTH} levels",
+            "could not copy {}: expected a file, or a directory with at most {MAX_DEPTH} levels",
             source.display()
         ));
     };
@@ -84,12 +84,12 @@ fn read_entry(
 }
 
 /// Returns a disk with the first files of a node.
-pub(crate) fn first_disk(file: &ClusterFile, node: NodeId) -> Result<Disk, String> {
+pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<Disk, String> {
     let mut disk = Disk::default();
     for entry in read(file, node)? {
         let conflict = || {
             format!(
-                "invalid path `{}` in `files`: a file has the same name as a folder",
+                "invalid path `{}` in `server.files`: a file has the same name as a directory",
                 entry.path
             )
         };
@@ -104,7 +104,13 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId) -> Result<Disk, Strin
                 create_folders(&mut disk, &parts).ok_or_else(conflict)?;
                 continue;
             }
-            Content::Text(ref text) => file.fill(text, node).into_bytes(),
+            Content::Text(ref text) => {
+                let key = format!("server.files.{}", entry.path);
+                let filled = file.fill_copy(text, node, nodes);
+                filled
+                    .map_err(|error| file.source.error(&key, error))?
+                    .into_bytes()
+            }
             Content::Binary(ref bytes) => bytes.clone(),
         };
 
@@ -114,7 +120,7 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId) -> Result<Disk, Strin
             text,
         };
 
-        // A file can replace a file of a copied folder.
+        // A file can replace a file of a copied directory.
         if let Some(old) = disk.find(&name) {
             if disk.entries(old).is_some() {
                 return Err(conflict());
@@ -135,7 +141,7 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId) -> Result<Disk, Strin
     Ok(disk)
 }
 
-/// Returns the folder with this path, and creates it if necessary. Returns `None` if a part of the
+/// Returns the directory with this path, and creates it if necessary. Returns `None` if a part of the
 /// path is a file.
 fn create_folders(disk: &mut Disk, parts: &[&str]) -> Option<InodeId> {
     let mut folder = HOME;

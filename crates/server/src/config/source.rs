@@ -1,35 +1,38 @@
-//! The text of a cluster file: its variables, and the files that it extends.
+//! Parses a cluster file and the files that it extends, and expands `{var.NAME}` and `{env.NAME}`.
 //!
 //! ```toml
 //! extends = "cluster.toml"
-//! command = ["{var.program}", "--port", "{port}"]
-//!
-//! [variables]
-//! program = "redis-server"
+//! variables.program = "redis-server"
+//! server.command = ["{var.program}", "--port", "{port}"]
 //! ```
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::rc::Rc;
 
-use serde::de::DeserializeOwned;
+use serde::Deserialize;
+use serde_json::Value as Json;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-const EXTENDS: &str = "extends";
-const VARIABLES: &str = "variables";
+use super::template::{Part, Placeholder, Template};
+use super::{ClusterFile, schema, suggestion};
 
-/// A cluster file and the files that it extends, with all variables replaced.
-#[derive(Debug)]
+/// The text of a cluster file and of the files that it extends, for locating errors.
+#[derive(Debug, Default)]
 pub(crate) struct Source {
     /// The files, each after the file that it extends.
     files: Vec<File>,
+    /// The position of every value, by its dotted key.
+    positions: BTreeMap<String, usize>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct File {
     /// The path for messages.
     name: String,
-    /// The text, after one space for each byte of the earlier files. So a position identifies its
-    /// file, and the operations of a file come after those of the file that it extends.
+    /// The text, padded with one space for each byte of the earlier files. A position therefore
+    /// identifies its file, and a file's operations sort after the ones that it inherits.
     text: String,
 }
 
@@ -41,132 +44,212 @@ pub(super) struct Surroundings<'a> {
     pub environment: &'a dyn Fn(&str) -> Option<String>,
 }
 
+/// Reads the tables of the cluster file at `path`. `overrides` replace the defaults of variables.
+pub(super) fn read(
+    path: &str,
+    overrides: &[(String, String)],
+    surroundings: &Surroundings<'_>,
+) -> Result<ClusterFile, String> {
+    let files = read_chain(path, surroundings)?;
+    let mut source = Source {
+        files: files.clone(),
+        positions: BTreeMap::new(),
+    };
+
+    let mut merged = DeTable::new();
+    for file in &files {
+        let table = DeTable::parse(&file.text).expect("padding keeps the file valid");
+        merge(&mut merged, table.into_inner(), &schema::ROOT);
+    }
+
+    let mut variables = Variables {
+        values: source.read_variables(merged.remove("variables"))?,
+        environment: surroundings.environment,
+    };
+    variables.set(overrides)?;
+    source.visit_table(&mut merged, "", &schema::ROOT, &variables)?;
+
+    let deserializer = toml::Deserializer::from(Spanned::new(0..0, merged));
+    let mut file =
+        ClusterFile::deserialize(deserializer).map_err(|error| source.describe(&error))?;
+    file.source = Rc::new(source);
+    Ok(file)
+}
+
 impl Source {
-    /// Reads the cluster file at `path`. The `values` replace the defaults of its variables.
-    ///
-    /// # Errors
-    ///
-    /// Returns a message for the user if a file cannot be read, or if a variable is unknown.
-    pub(super) fn read(
-        path: &str,
-        values: &[(String, String)],
-        surroundings: &Surroundings<'_>,
-    ) -> Result<Source, String> {
-        let mut files = read_chain(path, surroundings)?;
-
-        let mut variables = BTreeMap::new();
-        for file in &files {
-            variables.extend(file.variables()?);
-        }
-        for (name, value) in values {
-            let Some(default) = variables.get_mut(name) else {
-                return Err(format!(
-                    "invalid name `{name}` in `--set`: {}",
-                    expected_variable(&variables)
-                ));
-            };
-            default.clone_from(value);
-        }
-
-        let mut start = 0;
-        for file in &mut files {
-            let text = replace(&file.text, "{var.", |name| expand(name, &variables));
-            file.text = " ".repeat(start) + &text.map_err(|error| file.message(error))?;
-            start = file.text.len();
-        }
-        Ok(Source { files })
-    }
-
-    /// Merges the files, and converts the result.
-    pub(super) fn deserialize<T: DeserializeOwned>(&self) -> Result<T, String> {
-        let mut merged = DeTable::new();
-        for file in &self.files {
-            let table = DeTable::parse(&file.text).map_err(|error| file.message(error))?;
-            merge(&mut merged, table.into_inner());
-        }
-        merged.remove(EXTENDS);
-        merged.remove(VARIABLES);
-
-        let end = self.last().text.len();
-        let table = Spanned::new(end..end, merged);
-        T::deserialize(toml::Deserializer::from(table)).map_err(|mut error| {
-            let file = self.file_at(error.span().map_or(end, |span| span.start));
-            error.set_input(Some(&file.text));
-            file.message(error)
-        })
-    }
-
     /// Returns the path of the file that the user has named.
     pub(crate) fn name(&self) -> &str {
-        &self.last().name
+        &self.files.last().expect("a source has a file").name
     }
 
     /// Returns the file and line of a position, such as `cluster.toml:7`.
-    pub(crate) fn place(&self, position: usize) -> String {
-        let file = self.file_at(position);
+    pub(crate) fn location(&self, position: usize) -> String {
+        let Some(file) = self.files.iter().find(|file| position < file.text.len()) else {
+            return self.name().to_owned();
+        };
         let line = file.text[..position].matches('\n').count() + 1;
         format!("{}:{line}", file.name)
     }
 
-    fn file_at(&self, position: usize) -> &File {
-        let found = self.files.iter().find(|file| position < file.text.len());
-        found.unwrap_or(self.last())
+    /// Prefixes a message with a dotted key and its location.
+    pub(crate) fn error(&self, key: &str, message: impl Display) -> String {
+        match self.positions.get(key) {
+            Some(position) => format!("{}: `{key}`: {message}", self.location(*position)),
+            None => format!("{}: `{key}`: {message}", self.name()),
+        }
     }
 
-    fn last(&self) -> &File {
-        self.files.last().expect("a source has a file")
+    fn describe(&self, error: &toml::de::Error) -> String {
+        let start = error.span().map_or(usize::MAX, |span| span.start);
+        match self
+            .positions
+            .iter()
+            .rfind(|(_, position)| **position == start)
+        {
+            Some((key, _)) => self.error(key, error.message()),
+            None => format!("{}: {}", self.location(start), error.message()),
+        }
+    }
+
+    fn read_variables(
+        &self,
+        table: Option<Spanned<DeValue<'_>>>,
+    ) -> Result<BTreeMap<String, String>, String> {
+        let invalid = |value: &Spanned<DeValue<'_>>| {
+            let location = self.location(value.span().start);
+            format!("{location}: `variables`: expected a table of strings and integers")
+        };
+
+        let mut values = BTreeMap::new();
+        let Some(table) = table else {
+            return Ok(values);
+        };
+        for (name, value) in table.get_ref().as_table().ok_or_else(|| invalid(&table))? {
+            let text = match value.get_ref() {
+                DeValue::String(text) => text.to_string(),
+                DeValue::Integer(number) => number.to_string(),
+                _ => return Err(invalid(value)),
+            };
+            values.insert(name.to_string(), text);
+        }
+        Ok(values)
+    }
+
+    /// Rejects unknown keys, records the positions of the others, and expands variables.
+    fn visit_table(
+        &mut self,
+        table: &mut DeTable<'_>,
+        prefix: &str,
+        schema: &Json,
+        variables: &Variables<'_>,
+    ) -> Result<(), String> {
+        for (name, value) in table.iter_mut() {
+            let key = format!("{prefix}{name}");
+            let Some(child) = schema::child(schema, name.get_ref()) else {
+                return Err(format!(
+                    "{}: unknown key `{key}`\nhelp: {}",
+                    self.location(name.span().start),
+                    schema::suggest(schema, name.get_ref())
+                ));
+            };
+
+            self.positions.insert(key.clone(), value.span().start);
+            self.visit_value(value, &key, child, variables)?;
+        }
+        Ok(())
+    }
+
+    fn visit_value(
+        &mut self,
+        value: &mut Spanned<DeValue<'_>>,
+        key: &str,
+        schema: &Json,
+        variables: &Variables<'_>,
+    ) -> Result<(), String> {
+        match value.get_mut() {
+            DeValue::Table(table) => {
+                self.visit_table(table, &format!("{key}."), schema, variables)?
+            }
+            // serde would assign the elements to the table's keys by position.
+            DeValue::Array(_) if schema["type"] == "object" => {
+                return Err(self.error(key, "expected a table, found an array"));
+            }
+            DeValue::Array(items) => {
+                let schema = schema::keyword(schema, "items").unwrap_or(&Json::Null);
+                for item in items.iter_mut() {
+                    self.visit_value(item, key, schema, variables)?;
+                }
+            }
+            DeValue::String(text) => {
+                let expanded = variables.expand(text, false);
+                *text = expanded.map_err(|error| self.error(key, error))?.into();
+            }
+            _ => {}
+        }
+        Ok(())
     }
 }
 
-impl File {
-    fn message(&self, error: impl std::fmt::Display) -> String {
-        format!("{}: {error}", self.name)
-    }
+/// The values for `{var.NAME}` and `{env.NAME}`.
+struct Variables<'a> {
+    values: BTreeMap<String, String>,
+    environment: &'a dyn Fn(&str) -> Option<String>,
+}
 
-    /// Returns a key of the file. The rest of the file need not be valid yet, because it may have
-    /// variables, as in `nodes = {var.nodes}`.
-    fn key(&self, name: &str) -> Option<DeValue<'_>> {
-        let (table, _) = DeTable::parse_recoverable(&self.text);
-        table.into_inner().remove(name).map(Spanned::into_inner)
-    }
-
-    /// Returns the path of the file that this file extends.
-    fn parent(&self) -> Result<Option<String>, String> {
-        match self.key(EXTENDS) {
-            None => Ok(None),
-            // All paths in both files then start from the same folder.
-            Some(DeValue::String(name)) if !name.contains('/') => {
-                let folder = self.name.rfind('/').map_or("", |end| &self.name[..=end]);
-                Ok(Some(format!("{folder}{name}")))
+impl Variables<'_> {
+    fn set(&mut self, overrides: &[(String, String)]) -> Result<(), String> {
+        for (name, value) in overrides {
+            if !self.values.contains_key(name) {
+                return Err(format!("`--set`: {}", self.unknown(name)));
             }
-            Some(_) => Err(self.message(
-                "invalid value for `extends`: expected the name of a file in the same folder",
-            )),
+            self.values.insert(name.clone(), value.clone());
+        }
+        Ok(())
+    }
+
+    /// Expands the variables in a string. All other placeholders are kept for later.
+    fn expand(&self, text: &str, is_in_variable: bool) -> Result<String, String> {
+        let mut expanded = String::new();
+        for part in Template::parse(text).parts {
+            if let Part::Placeholder(placeholder) = &part
+                && let Some(value) = self.value(placeholder, is_in_variable)?
+            {
+                expanded += &placeholder.format(&value.into())?;
+            } else {
+                expanded += part.source();
+            }
+        }
+        Ok(expanded)
+    }
+
+    fn value(
+        &self,
+        placeholder: &Placeholder,
+        is_in_variable: bool,
+    ) -> Result<Option<String>, String> {
+        match (placeholder.name.as_str(), &placeholder.owner) {
+            ("env", Some(name)) => (self.environment)(name)
+                .map(Some)
+                .ok_or_else(|| format!("the environment variable `{name}` is not set")),
+            ("var", Some(name)) if is_in_variable => {
+                Err(format!("a variable cannot refer to the variable `{name}`"))
+            }
+            ("var", Some(name)) => {
+                let value = self.values.get(name).ok_or_else(|| self.unknown(name))?;
+                self.expand(value, true).map(Some)
+            }
+            _ => Ok(None),
         }
     }
 
-    /// Returns the defaults of the variables.
-    fn variables(&self) -> Result<Vec<(String, String)>, String> {
-        let table = match self.key(VARIABLES) {
-            None => return Ok(Vec::new()),
-            Some(DeValue::Table(table)) => table,
-            Some(_) => return Err(self.message("invalid value for `variables`: expected a table")),
+    fn unknown(&self, name: &str) -> String {
+        let names = Vec::from_iter(self.values.keys());
+        let help = if names.is_empty() {
+            "declare it in `[variables]`".to_owned()
+        } else {
+            suggestion(name, &names)
         };
-
-        let mut defaults = Vec::new();
-        for (name, value) in table {
-            let text = match value.into_inner() {
-                DeValue::String(text) => text.into_owned(),
-                DeValue::Integer(number) => number.to_string(),
-                _ => {
-                    return Err(self.message(format!(
-                        "invalid value for `variables.{name}`: expected a string or an integer"
-                    )));
-                }
-            };
-            defaults.push((name.into_inner().into_owned(), text));
-        }
-        Ok(defaults)
+        format!("unknown variable `{name}`\nhelp: {help}")
     }
 }
 
@@ -177,74 +260,50 @@ fn read_chain(path: &str, surroundings: &Surroundings<'_>) -> Result<Vec<File>, 
 
     while let Some(name) = next {
         if files.iter().any(|file| file.name == name) {
-            return Err(format!("{name} extends itself: remove one key `extends`"));
+            return Err(format!("{name} extends itself: remove one `extends` key"));
         }
 
-        let text = replace(&(surroundings.read)(&name)?, "{env.", |variable| {
-            (surroundings.environment)(variable)
-                .ok_or_else(|| format!("the environment variable `{variable}` is not set"))
-        });
-        let text = text.map_err(|error| format!("{name}: {error}"))?;
+        let text = (surroundings.read)(&name)?;
+        // A byte order mark would be invalid after the padding.
+        let text = text.trim_start_matches('\u{feff}').to_owned();
+        next = parent(&name, &text).map_err(|error| format!("{name}: {error}"))?;
+        files.insert(0, File { name, text });
+    }
 
-        let file = File { name, text };
-        next = file.parent()?;
-        files.insert(0, file);
+    let mut start = 0;
+    for file in &mut files {
+        file.text.insert_str(0, &" ".repeat(start));
+        start = file.text.len();
     }
     Ok(files)
 }
 
-/// Adds the keys of a later file. Tables such as `operations` keep their other entries.
-fn merge<'a>(merged: &mut DeTable<'a>, later: DeTable<'a>) {
+/// Parses a file, and returns the path of the file that it extends.
+fn parent(path: &str, text: &str) -> Result<Option<String>, String> {
+    let table = DeTable::parse(text).map_err(|error| error.to_string())?;
+
+    match table.get_ref().get("extends").map(Spanned::get_ref) {
+        None => Ok(None),
+        // This way, relative paths mean the same in both files.
+        Some(DeValue::String(name)) if !name.contains('/') => {
+            let directory = path.rfind('/').map_or("", |end| &path[..=end]);
+            Ok(Some(format!("{directory}{name}")))
+        }
+        Some(_) => Err("`extends`: expected the name of a file in the same directory".to_owned()),
+    }
+}
+
+/// Adds the keys of a later file. Entries that the user names, such as operations, are replaced as
+/// a whole.
+fn merge<'a>(merged: &mut DeTable<'a>, later: DeTable<'a>, schema: &Json) {
     for (key, value) in later {
-        let earlier = merged.get_mut(&key).map(Spanned::get_mut);
-        if let (Some(DeValue::Table(entries)), DeValue::Table(more)) = (earlier, value.get_ref()) {
-            entries.extend(more.clone());
+        if let Some(schema) = schema["properties"].get(&**key.get_ref())
+            && let Some(DeValue::Table(earlier)) = merged.get_mut(&key).map(Spanned::get_mut)
+            && let DeValue::Table(more) = value.get_ref()
+        {
+            merge(earlier, more.clone(), schema);
         } else {
             merged.insert(key, value);
         }
     }
-}
-
-/// Replaces each placeholder that begins with `start`, such as `{env.`, by the value of its name.
-fn replace(
-    text: &str,
-    start: &str,
-    value: impl Fn(&str) -> Result<String, String>,
-) -> Result<String, String> {
-    let mut parts = text.split(start);
-    let mut filled = parts.next().expect("a split has a first part").to_owned();
-
-    for part in parts {
-        let Some((name, rest)) = part.split_once('}') else {
-            return Err(format!("`{start}` has no `}}`"));
-        };
-        filled.push_str(&value(name)?);
-        filled.push_str(rest);
-    }
-    Ok(filled)
-}
-
-/// Returns the text for the inside of a placeholder, such as `name` or `name*200`.
-fn expand(placeholder: &str, variables: &BTreeMap<String, String>) -> Result<String, String> {
-    let (name, count) = placeholder.split_once('*').unwrap_or((placeholder, "1"));
-    let Some(value) = variables.get(name) else {
-        let expected = expected_variable(variables);
-        return Err(format!("unknown variable `{{var.{name}}}`: {expected}"));
-    };
-
-    match count.parse::<u16>() {
-        Ok(count) => Ok(value.repeat(count.into())),
-        Err(_) => Err(format!(
-            "invalid count `{count}` in `{{var.{placeholder}}}`: expected a number up to {}",
-            u16::MAX
-        )),
-    }
-}
-
-fn expected_variable(variables: &BTreeMap<String, String>) -> String {
-    if variables.is_empty() {
-        return "the cluster file has no table `variables`".to_owned();
-    }
-    let names = Vec::from_iter(variables.keys().map(String::as_str));
-    format!("expected one of {}", names.join(", "))
 }

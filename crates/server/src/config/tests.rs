@@ -1,3 +1,5 @@
+use modelfuzz_loader::protocol::SECOND;
+
 use super::*;
 
 /// Reads the first of some files, which have names and texts.
@@ -17,8 +19,7 @@ fn read(files: &[(&str, &str)], options: &[(&str, &str)]) -> Result<ClusterFile,
         },
         environment: &|name| (name == "A").then(|| "/x".to_owned()),
     };
-    let source = Source::read(files[0].0, &changes.set, &surroundings)?;
-    ClusterFile::parse(&source, &changes)
+    ClusterFile::parse(files[0].0, &changes, &surroundings)
 }
 
 fn parse(text: &str) -> Result<ClusterFile, String> {
@@ -27,10 +28,10 @@ fn parse(text: &str) -> Result<ClusterFile, String> {
 
 const BASE: (&str, &str) = (
     "redis/base.toml",
-    "nodes = {var.size}
-     command = ['{var.program}', '{port}']
-     choices = ['tear', 'jump']
-     ignore = ['old']
+    "time.per_tick = '{var.size}ms'
+     server.command = ['{var.program}', '{port}']
+     faults.enable = ['tear', 'clock-jump']
+     known_failures.a = { signature = 'old', reason = 'bug 1' }
      [variables]
      program = 'redis'
      size = 5
@@ -44,36 +45,79 @@ fn weights(file: &ClusterFile) -> Vec<String> {
     Vec::from_iter(operations.map(|found| format!("{} {}", found.name, found.weight)))
 }
 
+/// Returns the paths and contents of the repository's files with an extension.
+fn repository_files(extension: &str) -> Vec<(String, String)> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let mut pending = Vec::from(
+        [
+            "README.md",
+            "benches",
+            "crates/server",
+            "docs",
+            "targets/servers",
+            "tests",
+        ]
+        .map(|name| root.join(name)),
+    );
+
+    let mut files = Vec::new();
+    while let Some(path) = pending.pop() {
+        if path.is_dir() && !["bin", "target"].iter().any(|name| path.ends_with(name)) {
+            pending.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+        } else if path.extension().is_some_and(|found| found == extension) {
+            files.push((
+                path.display().to_string(),
+                fs::read_to_string(&path).unwrap(),
+            ));
+        }
+    }
+    files
+}
+
+#[test]
+fn all_cluster_files_in_the_repository_load() {
+    let surroundings = Surroundings {
+        read: &|path| Ok(fs::read_to_string(path).unwrap()),
+        environment: &|name| Some(name.to_owned()),
+    };
+
+    let mut files = repository_files("toml");
+    files.retain(|(_, text)| text.contains("[server]") || text.contains("extends ="));
+    assert!(files.len() > 50, "only {} files", files.len());
+
+    for (path, _) in files {
+        let mut file = ClusterFile::parse(&path, &Changes::default(), &surroundings).unwrap();
+        file.directory = Path::new(&path).with_file_name("");
+        let nodes = file.node_count(3).unwrap();
+        initial_files::first_disk(&file, NodeId(0), nodes).unwrap();
+    }
+}
+
 /// Most examples show only a few keys, so they extend a minimal file.
 #[test]
 fn the_examples_in_the_guides_are_valid() {
     let mut examples = 0;
 
-    for guide in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs")).unwrap() {
-        let path = guide.unwrap().path();
-        if path.extension().is_none_or(|extension| extension != "md") {
-            continue;
-        }
-
-        let text = fs::read_to_string(&path).unwrap();
+    for (path, text) in repository_files("md") {
         for rest in text.split("```toml cluster\n").skip(1) {
             let mut example = rest.split_once("```").unwrap().0.to_owned();
-            if !example.starts_with("extends") {
+            if !example.contains("extends =") {
                 example.insert_str(0, "extends = 'cluster.toml'\n");
             }
 
             let is_http = example.contains("GET /") || example.contains("POST /");
             let protocol = if is_http { "http" } else { "redis" };
             let base = format!(
-                "command = ['server']
-                 protocol = '{protocol}'
+                "server.command = ['server']
+                 client.protocol = '{protocol}'
                  arguments.to = 'node'
-                 form = [{{ send = 'all GET /id', save = 'id' }}]
+                 bootstrap.requests = [{{ send = 'all GET /id', save_as = 'id' }}]
                  operations.put = 'PUT /{{to}}'"
             );
 
-            if let Err(error) = read(&[("example.toml", &example), ("cluster.toml", &base)], &[]) {
-                panic!("{}: {error}\n{example}", path.display());
+            let file = read(&[("example.toml", &example), ("cluster.toml", &base)], &[]);
+            if let Err(error) = file.and_then(|file| file.node_count(6)) {
+                panic!("{path}: {error}\n{example}");
             }
             examples += 1;
         }
@@ -84,10 +128,10 @@ fn the_examples_in_the_guides_are_valid() {
 
 #[test]
 fn placeholders_are_replaced() {
-    let mut file = parse("command = ['server']").unwrap();
-    file.folder = "/home/user/project".into();
+    let mut file = parse("server.command = ['server']").unwrap();
+    file.directory = "/home/user/project".into();
 
-    let text = "{port} {folder}/{node} {port.n1} {number} {here}/a {here}/../../b";
+    let text = "{port} {data_dir}/{node} {port.n1} {number} {here}/a {here}/../../b";
     assert_eq!(
         file.fill(text, NodeId(1)),
         "7002 /node/n2 7001 2 /here/a /here.2/b"
@@ -97,43 +141,53 @@ fn placeholders_are_replaced() {
 #[test]
 fn the_date_sets_the_wall_clock() {
     for (date, seconds) in [("2024-02-29", 1_709_164_800), ("2028-12-31", 1_861_833_600)] {
-        let file = parse(&format!("command = ['x']\ndate = {date}")).unwrap();
+        let file = parse(&format!("server.command = ['x']\ntime.start_date = {date}")).unwrap();
         assert_eq!(file.start_date(), seconds * SECOND);
     }
 }
 
 #[test]
 fn environment_variables_are_replaced() {
-    let file = parse("command = ['{env.A}/b', '{env.A}', '{port}']").unwrap();
-    assert_eq!(file.command, ["/x/b", "/x", "{port}"]);
+    let file = parse("server.command = ['{env.A}/b', '{env.A}', '{port}']").unwrap();
+    assert_eq!(file.server.command, ["/x/b", "/x", "{port}"]);
     assert_eq!(
-        parse("{env.B}").unwrap_err(),
-        "c.toml: the environment variable `B` is not set"
+        parse("check.api = '{env.B}'").unwrap_err(),
+        "c.toml:1: `check.api`: the environment variable `B` is not set"
     );
 }
 
 #[test]
 fn the_command_line_replaces_the_defaults_of_variables() {
     let file = read(&[BASE], &[]).unwrap();
-    assert_eq!((file.nodes, &*file.command[0]), (Some(5), "redis"));
+    assert_eq!(
+        (file.time.per_tick.0, &*file.server.command[0]),
+        (5, "redis")
+    );
 
     let file = read(&[BASE], &[("set", "size=1,program=/a=b")]).unwrap();
-    assert_eq!((file.nodes, &*file.command[0]), (Some(1), "/a=b"));
+    assert_eq!(
+        (file.time.per_tick.0, &*file.server.command[0]),
+        (1, "/a=b")
+    );
 
     let error = |value| read(&[BASE], &[("set", value)]).unwrap_err();
-    assert!(error("sise=1").contains("`sise` in `--set`: expected one of program, size"));
+    assert!(error("sise=1").contains("did you mean `size`?"));
     assert!(error("size").contains("expected NAME=VALUE"));
-    assert!(parse("a = '{var.b}'").unwrap_err().contains("`{var.b}`"));
+    assert!(
+        parse("check.api = '{var.b}'")
+            .unwrap_err()
+            .contains("variable `b`")
+    );
 }
 
 #[test]
 fn a_variable_can_be_repeated() {
     let file = |count| {
         parse(&format!(
-            "variables.a = 'xy'\ncommand = ['{{var.a*{count}}}']"
+            "variables.a = 'xy'\nserver.command = ['{{var.a*{count}}}']"
         ))
     };
-    assert_eq!(file("3").unwrap().command, ["xyxyxy"]);
+    assert_eq!(file("3").unwrap().server.command, ["xyxyxy"]);
     assert!(file("many").unwrap_err().contains("invalid count `many`"));
 }
 
@@ -142,12 +196,15 @@ fn a_file_replaces_the_keys_and_entries_of_the_file_that_it_extends() {
     let text = "operations.add = 'INCR {key}'
                 operations.set = { request = 'SET {key} 1', weight = 3 }
                 extends = 'base.toml'
-                choices = []
+                faults.enable = []
                 variables.size = 1";
     let file = read(&[("redis/small.toml", text), BASE], &[]).unwrap();
 
-    assert_eq!((file.nodes, &*file.command[0]), (Some(1), "redis"));
-    assert!(file.choices.is_empty());
+    assert_eq!(
+        (file.time.per_tick.0, &*file.server.command[0]),
+        (1, "redis")
+    );
+    assert!(file.faults.enable.is_empty());
     assert_eq!(weights(&file), ["get 10", "add 10", "set 3"]);
 }
 
@@ -155,19 +212,15 @@ fn a_file_replaces_the_keys_and_entries_of_the_file_that_it_extends() {
 fn errors_name_the_file_that_has_the_mistake() {
     let error = |own: &str, base: &str| {
         let own = format!("extends = 'b.toml'\n{own}");
-        let base = format!("command = ['x']\n\n{base}");
+        let base = format!("server.command = ['x']\n\n{base}");
         read(&[("a.toml", &own), ("b.toml", &base)], &[]).unwrap_err()
     };
 
     for (mistake, own, base) in [
         ("operations.get = '{x}'", "a.toml:2: ", "b.toml:3: "),
+        ("time.per_tick = 'long'", "a.toml:2: ", "b.toml:3: "),
         (
-            "tick = 'long'",
-            "a.toml: TOML parse error at line 2",
-            "b.toml: TOML parse error at line 3",
-        ),
-        (
-            "tick = ",
+            "time.per_tick = ",
             "a.toml: TOML parse error at line 2",
             "b.toml: TOML parse error at line 3",
         ),
@@ -185,30 +238,40 @@ fn errors_name_the_file_that_has_the_mistake() {
     }
 
     assert!(error("", "extends = 'a.toml'").contains("a.toml extends itself"));
-    assert!(error("", "extends = '../c.toml'").contains("in the same folder"));
+    assert!(error("", "extends = '../c.toml'").contains("in the same directory"));
 }
 
 #[test]
 fn the_command_line_turns_off_faults_and_operations() {
-    let options = [("without", "get,crash lose"), ("ignore", "a b,c+d")];
+    let options = [
+        ("disable", "get,crash lose"),
+        ("known-failure", "a b -- bug 2,c+d -- bug 3"),
+    ];
     let file = read(&[BASE], &options).unwrap();
 
     assert_eq!(weights(&file), ["set 10", "get 0"]);
     assert_eq!(file.left_out.to_string(), "crash lose");
-    let optional = ["jump", "client", "await"].map(|word| fault_table().kind(word).unwrap());
+    let optional = ["clock-jump", "client", "await"].map(|word| fault_table().kind(word).unwrap());
     assert_eq!(file.optional_choices(), optional);
-    assert_eq!(file.ignore, ["old", "a b", "c+d"]);
+    let known = file.suppressions.entries.iter();
+    let known = Vec::from_iter(known.map(|entry| format!("{}: {}", entry.pattern, entry.reason)));
+    assert_eq!(known, ["old: bug 1", "a b: bug 2", "c+d: bug 3"]);
 
-    let error = read(&[BASE], &[("without", "got")]).unwrap_err();
+    for value in ["lost", "lost -- ", " -- bug", "lost -- one, two"] {
+        let error = read(&[BASE], &[("known-failure", value)]).unwrap_err();
+        assert!(error.contains("expected 'TEXT -- REASON'"), "{error}");
+    }
+
+    let error = read(&[BASE], &[("disable", "got")]).unwrap_err();
     assert!(
-        error.contains("`got`") && error.ends_with("get, set"),
+        error.contains("`got`") && error.ends_with("`get`?"),
         "{error}"
     );
 }
 
 #[test]
 fn one_node_can_have_its_own_command() {
-    let file = parse("command = ['a']\n[commands]\nn3 = ['b']").unwrap();
+    let file = parse("server.command = ['a']\n[server.node_commands]\nn3 = ['b']").unwrap();
     assert_eq!(
         [0, 2].map(|node| file.command(NodeId(node))),
         [["a"], ["b"]]
@@ -216,17 +279,68 @@ fn one_node_can_have_its_own_command() {
 }
 
 #[test]
-fn errors_name_the_wrong_part() {
-    let error = |text| parse(text).unwrap_err();
-    assert!(error("command = []").contains("`command` is empty"));
-    assert!(error("command = ['x']\nlog_format = 'a'").contains("without `spec`"));
-    let fourth = parse("command = ['x']\ncommands.n4 = ['y']").unwrap();
-    assert!(fourth.node_count(3).unwrap_err().contains("`commands.n4`"));
-    assert!(error("comand = ['x']").contains("unknown field `comand`"));
-    assert!(
-        error("command = ['x']\nchoices = ['crash']")
-            .contains("`crash` in `choices`: expected one of disk, late")
+fn variables_are_expanded_after_parsing() {
+    let text = r#"# This line is a comment: {env.NOT_SET_ANYWHERE}
+        server.command = ["{var.name}", "{var.name|json}", "{var.path}", "{{env.B}}"]
+        variables = { name = 'a"b', path = "{env.A}/{node}" }"#;
+    let file = parse(text).unwrap();
+
+    let words = file
+        .server
+        .command
+        .iter()
+        .map(|word| file.fill(word, NodeId(0)));
+    assert_eq!(
+        Vec::from_iter(words),
+        [r#"a"b"#, r#""a\"b""#, "/x/n1", "{env.B}"]
     );
-    assert!(error("command = ['x']\nform = ['JOIN']").contains("invalid request `JOIN`"));
-    assert!(error("command = ['x']\nform = ['x JOIN']").contains("invalid node `x`"));
+}
+
+#[test]
+fn copied_files_keep_their_own_braces() {
+    let file = parse("server.command = ['x']").unwrap();
+    let fill = |text| file.fill_copy(text, NodeId(0), 3);
+
+    assert_eq!(
+        fill("${HOME} {{x}} {node.id} {{node}} {port.n2}").unwrap(),
+        "${HOME} {{x}} {node.id} {node} 7002"
+    );
+    assert!(fill("{port.n9}").unwrap_err().contains("unknown node `n9`"));
+}
+
+#[test]
+fn errors_have_a_location_and_say_what_to_do() {
+    for (line, expected) in [
+        ("timout = 5", "did you mean `per_timeout` in `[time]`?"),
+        ("time.per_tik = '1s'", "did you mean `per_tick`?"),
+        ("server.protocol = 'http'", "`protocol` in `[client]`?"),
+        ("server.nodes = 3", "`nodes` at the top level?"),
+        ("bootstrap.requests = [{ sent = 'x' }]", "mean `send`?"),
+        ("client.command = ['{nod}']", "did you mean `node`?"),
+        ("server.environment.A = '{port.n9}'", "from n1 to n3"),
+        ("server.files.a = '{node|hex}'", "invalid encoding"),
+        ("server.node_commands.n4 = ['y']", "unknown node `n4`"),
+        ("client = ['python3']", "expected a table"),
+        (
+            "time.per_tick = 500",
+            "`time.per_tick`: expected a duration",
+        ),
+        ("time.per_tick = '10us'", "whole milliseconds"),
+        ("check.log_format = 'a'", "without `check.spec`"),
+        ("faults.enable = ['tears']", "did you mean `tear`?"),
+        ("bootstrap.requests = ['JOIN']", "invalid request `JOIN`"),
+        ("bootstrap.requests = ['x JOIN']", "invalid node `x`"),
+        ("known_failures.a.signature = 'x'", "`reason`"),
+        ("known_failures.a.reason = ' '", "`reason` is empty"),
+        ("known_failures.a.reason = 'x'", "exactly one of"),
+    ] {
+        let file = parse(&format!("server.command = ['x']\n{line}"));
+        let error = file.and_then(|file| file.node_count(3)).unwrap_err();
+        assert!(
+            error.starts_with("c.toml:2: ") && error.contains(expected),
+            "{line}: {error}"
+        );
+    }
+
+    assert!(parse("").unwrap_err().contains("`server.command`"));
 }

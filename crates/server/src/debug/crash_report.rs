@@ -3,9 +3,10 @@
 //! Runtimes and sanitizers print these reports. No server prints them on purpose, so a report is a
 //! failure, even if the process goes on or its disk has failed.
 
+use modelfuzz_core::without_numbers;
 use regex_lite::Regex;
 
-use super::exit_cause::{Cause, without_hashes, without_numbers};
+use super::exit_cause::{Cause, without_hashes};
 
 /// The maximum number of lines that [`find`] needs to recognise a report. Later lines only make the
 /// cause more exact.
@@ -77,8 +78,8 @@ pub(crate) fn is_possible(text: &str) -> bool {
 }
 
 /// Returns the first report in lines that are not empty. The text of the cause is a noun, such as
-/// `a panic at log.rs:7: no entry`. Exceptions of Java that match `may_throw` are no reports.
-pub(crate) fn find(lines: &[&str], may_throw: Option<&Regex>) -> Option<Cause> {
+/// `a panic at log.rs:7: no entry`. Java exceptions that satisfy `is_expected` are skipped.
+pub(crate) fn find(lines: &[&str], is_expected: &mut dyn FnMut(&str) -> bool) -> Option<Cause> {
     // A log in JSON has a whole report in one line.
     let mut parts = Vec::new();
     let mut line_of_part = Vec::new();
@@ -96,7 +97,7 @@ pub(crate) fn find(lines: &[&str], may_throw: Option<&Regex>) -> Option<Cause> {
             .or_else(|| data_race(rest))
             .or_else(|| sanitizer_error(rest))
             .or_else(|| undefined_behaviour(rest[0]))
-            .or_else(|| uncaught_exception(rest, may_throw))
+            .or_else(|| uncaught_exception(rest, is_expected))
             .or_else(|| jvm_crash(rest));
 
         if let Some(text) = text {
@@ -117,15 +118,7 @@ fn stable(message: &str) -> String {
     let end = [r#"",""#, r#""}"#].map(|end| message.find(end));
     let message = &message[..end.into_iter().flatten().min().unwrap_or(message.len())];
 
-    // Names such as `n2` and `key1` contain numbers, too.
-    let mut text = String::new();
-    for c in without_numbers(&without_hashes(message.trim())).chars() {
-        let c = if c.is_ascii_digit() { '#' } else { c };
-        if c != '#' || !text.ends_with('#') {
-            text.push(c);
-        }
-    }
-    text
+    without_numbers(&without_hashes(message.trim()))
 }
 
 /// Adds a function to a cause. Many messages are the same everywhere, so the function tells them
@@ -323,7 +316,7 @@ fn undefined_behaviour(line: &str) -> Option<String> {
 }
 
 /// Returns the cause if the lines begin with an exception that has ended a thread of Java.
-fn uncaught_exception(lines: &[&str], may_throw: Option<&Regex>) -> Option<String> {
+fn uncaught_exception(lines: &[&str], is_expected: &mut dyn FnMut(&str) -> bool) -> Option<String> {
     let title = lines[0];
     let (exception, stack) = if let Some((_, rest)) = title.split_once("Exception in thread \"") {
         (rest.split_once("\" ")?.1, &lines[1..])
@@ -333,7 +326,7 @@ fn uncaught_exception(lines: &[&str], may_throw: Option<&Regex>) -> Option<Strin
         return None;
     };
 
-    if may_throw.is_some_and(|pattern| pattern.is_match(title) || pattern.is_match(exception)) {
+    if is_expected(title) || is_expected(exception) {
         return None;
     }
 
@@ -390,7 +383,7 @@ mod tests {
 
     fn cause(output: &str) -> Option<String> {
         let lines: Vec<&str> = output.lines().filter(|line| !line.is_empty()).collect();
-        find(&lines, None).map(|cause| cause.text)
+        find(&lines, &mut |_| false).map(|cause| cause.text)
     }
 
     #[track_caller]
@@ -544,7 +537,7 @@ mod tests {
 
             let lines: Vec<&str> = output.lines().collect();
             for (pattern, is_allowed) in [("pool-", true), ("IllegalSt", true), ("Null", false)] {
-                let found = find(&lines, Some(&Regex::new(pattern).unwrap()));
+                let found = find(&lines, &mut |line| line.contains(pattern));
                 assert_eq!(found.is_none(), is_allowed, "{title} {pattern}");
             }
         }

@@ -1,5 +1,6 @@
 //! Finds the line of the output that says why a server ended, if there is no report of a crash.
 
+use modelfuzz_core::without_numbers;
 use regex_lite::Regex;
 
 use super::crash_report::{go_function, in_function};
@@ -303,22 +304,6 @@ fn logged_exception(lines: &[&str]) -> Option<(usize, String)> {
     let mut methods = frames.filter_map(|frame| Some(frame.split_once('(')?.0));
     let method = methods.find(|method| !method.starts_with("java."))?;
     Some((line, format!("{exception} in {method}")))
-}
-
-/// Replaces each number by `#`, including hexadecimal addresses and ids.
-pub(super) fn without_numbers(text: &str) -> String {
-    let is_separator = |c: char| !c.is_ascii_alphanumeric();
-
-    let mut result = String::new();
-    for part in text.split_inclusive(is_separator) {
-        let word = part.trim_end_matches(is_separator);
-        let is_number = word.contains(|c: char| c.is_ascii_digit())
-            && word.chars().all(|c| c.is_ascii_hexdigit() || c == 'x');
-
-        result += if is_number { "#" } else { word };
-        result += &part[word.len()..];
-    }
-    result
 }
 
 #[cfg(test)]

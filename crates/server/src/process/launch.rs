@@ -25,7 +25,7 @@ static FIRST_LIBRARY_CACHE: LazyLock<Vec<u8>> = LazyLock::new(|| {
 ///
 /// # Errors
 ///
-/// Returns a message for the user if the program or a probe does not exist.
+/// Returns a message for the user if the program does not exist.
 pub(crate) fn describe(
     file: &ClusterFile,
     nodes: u8,
@@ -33,7 +33,7 @@ pub(crate) fn describe(
     command: &[String],
 ) -> Result<Launch, String> {
     let mut hosts: Vec<String> = (0..nodes).map(|node| NodeId(node).to_string()).collect();
-    if !file.client.is_empty() {
+    if !file.client.command.is_empty() {
         hosts.push("client".to_owned());
     }
 
@@ -41,23 +41,13 @@ pub(crate) fn describe(
     arguments[0] = find_program(file, id, &command[0]).map_err(|error| {
         format!(
             "could not start `{}`: {error}",
-            file.fill_names(&command[0], id)
+            file.fill_for_host(&command[0], id)
         )
     })?;
 
     let mut variables: BTreeMap<String, String> = BTreeMap::new();
-    for (name, value) in &file.environment {
+    for (name, value) in &file.server.environment {
         variables.insert(name.clone(), file.fill(value, id));
-    }
-
-    let probes = if id.0 < nodes {
-        find_probes(file, id)?
-    } else {
-        Vec::new()
-    };
-    if !probes.is_empty() {
-        let preload = variables.entry("LD_PRELOAD".to_owned()).or_default();
-        *preload = format!("{} {preload}", probes.join(" "));
     }
 
     let environment = environment::with_defaults(variables);
@@ -65,11 +55,10 @@ pub(crate) fn describe(
         node: id.0,
         hosts,
         program: arguments[0].clone(),
-        mounts: mounts(&file.folder, arguments.iter().chain(&environment)),
+        mounts: mounts(&file.directory, arguments.iter().chain(&environment)),
         arguments,
         environment,
         library_cache: FIRST_LIBRARY_CACHE.clone(),
-        probes,
         now: START + STEP * i64::from(id.0),
         wall_offset: file.start_date() - START,
         first_connection: 1,
@@ -78,8 +67,8 @@ pub(crate) fn describe(
         } else {
             Role::Server
         },
-        traces: file.trace,
-        allowed: file.allow.clone(),
+        traces: file.server.trace_syscalls,
+        allowed: file.server.allow_unsupported.clone(),
         seed: id.0.into(),
         pause_before: None,
     })
@@ -87,7 +76,7 @@ pub(crate) fn describe(
 
 /// Returns the path of a program as the server sees it.
 fn find_program(file: &ClusterFile, id: NodeId, template: &str) -> Result<String, String> {
-    let real = file.fill_names(template, id);
+    let real = file.fill_for_host(template, id);
     if real.starts_with('/') {
         Path::new(&real)
             .metadata()
@@ -98,37 +87,15 @@ fn find_program(file: &ClusterFile, id: NodeId, template: &str) -> Result<String
     }
 
     let cluster_path = file
+        .server
         .environment
         .get("PATH")
-        .map(|list| file.fill_names(list, id));
+        .map(|list| file.fill_for_host(list, id));
     let path = path_search::find(&real, cluster_path.as_deref())?;
-    Ok(match path.strip_prefix(&file.folder) {
-        Ok(rest) => file.fill(&format!("{{here}}/{}", rest.display()), id),
+    Ok(match path.strip_prefix(&file.directory) {
+        Ok(rest) => file.mounted_path(&format!("/{}", rest.display())),
         Err(_) => path.display().to_string(),
     })
-}
-
-/// Returns the paths of the probes as the server sees them.
-fn find_probes(file: &ClusterFile, id: NodeId) -> Result<Vec<String>, String> {
-    let mut probes = Vec::new();
-    for probe in &file.probes {
-        // The dynamic linker would only warn, and run the server without the library.
-        let real = file.folder.join(file.fill_names(probe, id));
-        let failed = |reason: &str| format!("could not preload {}: {reason}", real.display());
-        real.metadata()
-            .map_err(|error| failed(&error.to_string()))?;
-
-        let mut path = file.fill(probe, id);
-        if !path.starts_with('/') {
-            path = file.fill(&format!("{{here}}/{probe}"), id);
-        }
-        // In `LD_PRELOAD`, spaces and `:` separate paths, and `$` starts a name such as `$ORIGIN`.
-        if path.contains([' ', ':', '$']) {
-            return Err(failed("the path must not contain spaces, `:` or `$`"));
-        }
-        probes.push(path);
-    }
-    Ok(probes)
 }
 
 /// Lists the real folders that the server sees under another path, or in spite of its own `/tmp`.

@@ -4,7 +4,6 @@ use modelfuzz_core::cluster::System;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Call, Choice, LinkRef, NodeRef, Unsynced};
 use modelfuzz_core::trace::{Event, Trace, Value};
-use modelfuzz_loader::protocol::MILLISECOND;
 
 use super::Servers;
 use crate::cluster::faults::{Crash, Faults};
@@ -52,7 +51,7 @@ impl Servers {
 
     /// Returns the duration of some ticks, in nanoseconds.
     pub(super) fn ticks(&self, count: u8) -> i64 {
-        i64::from(count) * i64::from(self.file.tick) * MILLISECOND
+        i64::from(count) * self.file.time.per_tick.nanoseconds()
     }
 
     /// Selects a link that can deliver and for which `possible` returns true.
@@ -130,7 +129,7 @@ impl Servers {
         if !self.cluster.output.has_events() {
             trace.push(Event::new("Timeout").with("i", Value::Node(id)));
         }
-        let duration = i64::from(self.file.timeout) * MILLISECOND;
+        let duration = self.file.time.per_timeout.nanoseconds();
         self.cluster.suspend(id, duration, trace);
 
         Some(Choice::Timeout {

@@ -4,25 +4,25 @@
 //! ```text
 //! disk n1 fails         let the next write of n1 to its disk fail
 //! disk n1 full          fill the disk of n1 until `heal`
-//! late n1 2             let only one thread of n1 run while n1 handles its next 2 messages
+//! delay-threads n1 2    let only one thread of n1 run while n1 handles its next 2 messages
 //! crash-at n1 3 lose    crash n1 just before its third next disk operation; also `keep` or `tear`
 //! tear n1 2             crash n1 and keep a part of its unsynced writes; 2 selects the part
-//! slow n1 2             let the next sync of n1 take 2 ticks
-//! jump n1 -2            set the wall clock of n1 back by 4 seconds; +3 sets it forward by 16
+//! slow-sync n1 2        let the next sync of n1 take 2 ticks
+//! clock-jump n1 -2      set the wall clock of n1 back by 4 seconds; +3 sets it forward by 16
 //! upgrade n1            restart n1 with the other command of its cluster file
 //! client n1 requests    delay the requests to n1 until `heal`; also `replies` or `break`
 //! pause n1 40           stop the thread of n1 that passes the 40th next point, such as a system call
 //! cut n1->n2            cut the link from n1 to n2 until `heal`; the other direction still works
 //! kill n1 2             kill the second oldest process of n1 that is not a main process
-//! damage n1 40 flip     restart n1 with a flipped bit; also `cut` or `remove`; 40 selects the place
-//! replace n1            restart n1 with a new disk
-//! lose-names n1         crash n1, and also lose the names whose folder was not synced
+//! corrupt n1 40 flip    restart n1 with a flipped bit; also `truncate` or `remove`; 40 picks the offset
+//! replace-disk n1       restart n1 with a new disk
+//! lose-dirents n1       crash n1, and also lose its unsynced directory entries
 //! join n4               start the new node n4
 //! await n1 4            let the cluster work for 4 ticks, or until n1 prints a new kind of line
 //! stop n1               send SIGTERM to n1, and SIGKILL if it still runs after the grace period
 //! ```
 //!
-//! `heal` also cancels each `crash-at`, `slow` and `pause`, and removes clock skew.
+//! `heal` also cancels each `crash-at`, `slow-sync` and `pause`, and removes clock skew.
 
 use std::sync::LazyLock;
 
@@ -56,7 +56,7 @@ const ROWS: &[Row] = &[
     (
         FaultKind {
             number: Number::Count,
-            ..FaultKind::new("late")
+            ..FaultKind::new("delay-threads")
         },
         Servers::delay_threads,
     ),
@@ -93,7 +93,7 @@ const ROWS: &[Row] = &[
         FaultKind {
             number: Number::Count,
             draw: fault_draws::slow,
-            ..FaultKind::new("slow")
+            ..FaultKind::new("slow-sync")
         },
         Servers::slow_down_sync,
     ),
@@ -101,7 +101,7 @@ const ROWS: &[Row] = &[
         FaultKind {
             number: Number::SignedCount,
             feature: |fault| (fault.number < 0).into(),
-            ..FaultKind::new("jump")
+            ..FaultKind::new("clock-jump")
         },
         Servers::jump,
     ),
@@ -145,17 +145,17 @@ const ROWS: &[Row] = &[
     (
         FaultKind {
             number: Number::Position,
-            variants: &["flip", "cut", "remove"],
+            variants: &["flip", "truncate", "remove"],
             role: Role::Restart { weight: 4 },
             feature: |fault| fault.variant.into(),
-            ..FaultKind::new("damage")
+            ..FaultKind::new("corrupt")
         },
         Servers::damage,
     ),
     (
         FaultKind {
             role: Role::Restart { weight: 2 },
-            ..FaultKind::new("replace")
+            ..FaultKind::new("replace-disk")
         },
         Servers::replace_disk,
     ),
@@ -167,7 +167,7 @@ const ROWS: &[Row] = &[
                 counts_as: &[Unsynced::Lost],
             },
             draw: fault_draws::after_write,
-            ..FaultKind::new("lose-names")
+            ..FaultKind::new("lose-dirents")
         },
         Servers::lose_names,
     ),
@@ -275,7 +275,7 @@ impl Servers {
     }
 
     fn upgrade(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
-        if self.file.upgrade.is_empty() {
+        if self.file.server.upgrade_command.is_empty() {
             return None;
         }
 
@@ -285,7 +285,8 @@ impl Servers {
 
     fn pick_for_damage(&self, node: NodeRef) -> Option<NodeId> {
         self.pick_node(node, |id| {
-            self.cluster.can_damage(id, self.file.tolerates_damage)
+            self.cluster
+                .can_damage(id, self.file.faults.max_corrupted_nodes)
         })
     }
 

@@ -21,10 +21,10 @@ use crate::process::dependencies::Dependencies;
 use crate::system::start::Start;
 use crate::system::trial_requests::check_requests;
 
+mod bootstrap;
 mod choices;
 mod fault_draws;
 mod fault_table;
-mod form;
 pub(crate) mod start;
 mod times;
 mod trial_requests;
@@ -162,7 +162,7 @@ impl System for Servers {
             refusing: cluster.refusing_nodes(),
             new_nodes: cluster.new_nodes.clone(),
             partition: cluster.network.sides,
-            time: Time::ClusterTicks(Duration::from_millis(self.file.tick.into())),
+            time: Time::ClusterTicks(Duration::from_millis(self.file.time.per_tick.0.into())),
         }
     }
 
@@ -247,6 +247,10 @@ impl System for Servers {
 impl Processes for Servers {
     fn take_output(&mut self) -> Vec<(NodeId, String)> {
         self.cluster.output.take_lines()
+    }
+
+    fn tolerated_failures(&self) -> Vec<usize> {
+        self.cluster.output.tolerated.iter().copied().collect()
     }
 
     fn start_output(&self) -> &[(NodeId, String)] {

@@ -1,7 +1,6 @@
 //! Starts the servers and forms the cluster.
 
 use std::collections::BTreeMap;
-use std::rc::Rc;
 
 use modelfuzz_core::assertion;
 use modelfuzz_core::node::NodeId;
@@ -21,10 +20,10 @@ use crate::process::Loader;
 use crate::process::host;
 use crate::process::launch;
 use crate::process::restart::Restarts;
-use crate::system::form::form;
+use crate::system::bootstrap::form;
 use crate::workload::client::Clients;
 
-/// The maximum time that the command `setup` may take.
+/// The maximum time that `bootstrap.init_command` may take.
 const TIMEOUT: i64 = 60 * SECOND;
 
 /// The state from which executions and restarted nodes are copied.
@@ -59,50 +58,47 @@ pub(crate) fn start(
             (id, false),
             launch::describe(file, nodes, id, file.command(id))?,
         );
-        if !file.upgrade.is_empty() {
+        if !file.server.upgrade_command.is_empty() {
             launches.insert(
                 (id, true),
-                launch::describe(file, nodes, id, &file.upgrade)?,
+                launch::describe(file, nodes, id, &file.server.upgrade_command)?,
             );
         }
     }
 
     let mut first = Vec::new();
     for id in (0..nodes).map(NodeId) {
-        let mut disk = initial_files::first_disk(file, id)?;
-        if !file.setup.is_empty() {
+        let mut disk = initial_files::first_disk(file, id, nodes)?;
+        if !file.bootstrap.init_command.is_empty() {
             let setup = Launch {
-                probes: Vec::new(),
                 role: Role::Setup,
-                ..launch::describe(file, nodes, id, &file.setup)?
+                ..launch::describe(file, nodes, id, &file.bootstrap.init_command)?
             };
             disk = run_setup(&loader, setup, &disk, setup_errors)?;
         }
         first.push((launches[&(id, false)].clone(), disk));
     }
-    if !file.client.is_empty() {
+    if !file.client.command.is_empty() {
         let id = NodeId(nodes);
         first.push((
-            launch::describe(file, nodes, id, &file.client)?,
-            initial_files::first_disk(file, id)?,
+            launch::describe(file, nodes, id, &file.client.command)?,
+            initial_files::first_disk(file, id, nodes)?,
         ));
     }
 
-    let mut output = Output::new(nodes, reader, file.messages);
-    output.may_exit = file.may_exit()?.map(Rc::new);
+    let mut output = Output::new(nodes, reader);
+    output.suppressions = file.suppressions.clone();
     output.recorded = Some(Vec::new());
-    output.may_abort = file.may_abort()?.map(Rc::new);
-    output.may_throw = file.may_throw()?.map(Rc::new);
-    output.has_calls = file.trace;
-    output.has_log_format = file.log_format.is_some();
+    output.has_calls = file.server.trace_syscalls;
+    output.has_log_format = file.check.log_format.is_some();
     let clients = Clients::new(
         file.plans.clone(),
         nodes,
-        file.spec.is_some(),
+        file.check.spec.is_some(),
         setup_errors.clone(),
     );
     let mut formed = Cluster::new(nodes, clients, output, setup_errors.clone());
-    formed.new_nodes = file.new_nodes(nodes)?;
+    formed.new_nodes = file.spare_nodes(nodes)?;
     let first_disks = Vec::from_iter(first.iter().map(|(_, disk)| disk.clone()));
     let mut events = Trace::new();
     formed
@@ -132,8 +128,8 @@ pub(crate) fn start(
     }
 
     // The files of the upgrade must be known from the start, so that a change of them is noticed.
-    let mut restarts = Restarts::new(loader, launches, disks, file.restart_from_start);
-    if !file.upgrade.is_empty() {
+    let mut restarts = Restarts::new(loader, launches, disks, file.server.cold_restart);
+    if !file.server.upgrade_command.is_empty() {
         let disk = formed.disk(NodeId(0)).map_err(describe_lost_control)?;
         restarts
             .copy(NodeId(0), true, 0, &disk)
@@ -155,7 +151,7 @@ pub(crate) fn start(
     })
 }
 
-/// Runs the command `setup` of a node until it ends. Returns the disk.
+/// Runs `bootstrap.init_command` of a node until it ends. Returns the disk.
 fn run_setup(
     loader: &Loader,
     mut launch: Launch,
@@ -164,7 +160,7 @@ fn run_setup(
 ) -> Result<Disk, String> {
     let id = NodeId(launch.node);
     launch.seed += 1 << 32;
-    let mut output = Output::new(id.0 + 1, None, None);
+    let mut output = Output::new(id.0 + 1, None);
     output.has_calls = launch.traces;
     let mut missing_features = MissingFeatures::default();
     let (mut process, mut reports) = loader.start(launch, disk).map_err(describe_lost_control)?;
@@ -196,7 +192,8 @@ fn run_setup(
                 }
                 Report::Ended { ending, .. } => {
                     let stack = Stack::of(&mut process, ending);
-                    let error = output.describe_ending("the command `setup`", id, ending, &stack);
+                    let error =
+                        output.describe_ending("`bootstrap.init_command`", id, ending, &stack);
                     return Err(error + &missing_features.advice());
                 }
                 _ => {}
@@ -205,7 +202,7 @@ fn run_setup(
 
         if commands.is_empty() {
             return Err(format!(
-                "the command `setup` of {id} does not end within {} seconds\n\
+                "`bootstrap.init_command` of {id} does not end within {} seconds\n\
                  help: the command runs alone, so it cannot wait for other nodes{}",
                 TIMEOUT / SECOND,
                 output.last_lines(id)

@@ -1,4 +1,4 @@
-//! Proposes values for `timeout` and `tick` from experiments with the cluster.
+//! Proposes values for `[time]` from experiments with the cluster.
 //!
 //! The experiments know no protocol. They see only the output of the servers and the outcomes of
 //! calls:
@@ -16,6 +16,7 @@ use modelfuzz_core::schedule::{Call, Choice, NodeRef, Unsynced};
 use modelfuzz_core::trace::Trace;
 
 use super::Servers;
+use crate::config::time::Milliseconds;
 
 /// The times at which the experiments look at the cluster, in milliseconds. Each proposal is one of
 /// these times.
@@ -44,24 +45,24 @@ const TYPICAL_TICKS: u32 = 4;
 /// The maximum length of a line of output in a proposal.
 const MAX_LINE_CHARS: usize = 160;
 
-/// Returns a text for `timeout` and a text for `tick`. The first line of each has the proposal, and
+/// Returns a text for `time.per_timeout` and a text for `time.per_tick`. The first line of each has the proposal, and
 /// the other lines have the measurements.
 pub(super) fn propose(servers: &mut Servers) -> Vec<String> {
-    let (timeout, tick) = (servers.file.timeout, servers.file.tick);
+    let (timeout, tick) = (servers.file.time.per_timeout, servers.file.time.per_tick);
     servers.watch_messages(true);
 
     let mut experiments = Experiments {
         servers,
         trace: Trace::new(),
     };
-    let proposals = experiments.propose(timeout, tick);
+    let proposals = experiments.propose(timeout.0, tick.0);
 
-    (servers.file.timeout, servers.file.tick) = (timeout, tick);
+    (servers.file.time.per_timeout, servers.file.time.per_tick) = (timeout, tick);
     servers.watch_messages(false);
     proposals.unwrap_or_else(|error| {
         let error = error.lines().next().unwrap_or_default();
         vec![format!(
-            "no proposal for `timeout` and `tick`, because an experiment failed: {error}"
+            "no proposal for `[time]`, because an experiment failed: {error}"
         )]
     })
 }
@@ -115,7 +116,7 @@ impl Experiments<'_> {
     fn propose_timeout(&mut self, reactions: &[Reaction], current: u32) -> Result<String, String> {
         let Some(silence) = median_time(reactions) else {
             return Ok(format!(
-                "no proposal for `timeout` (now {current})\n\
+                "no proposal for `time.per_timeout` (now {current}ms)\n\
                  no node printed anything unusual when it was cut off for {LONGEST} ms"
             ));
         };
@@ -142,7 +143,7 @@ impl Experiments<'_> {
         let best = best.expect("the time of the silence is one of the lengths");
         if best.reacted.is_empty() {
             return Ok(format!(
-                "no proposal for `timeout` (now {current})\n\
+                "no proposal for `time.per_timeout` (now {current}ms)\n\
                  {MAX_TIMEOUTS} timeouts in a row, of up to {} ms, never made a node react as if \
                  it was cut off\n\
                  the servers may count their own ticks; `partition` and `tick` still make them \
@@ -154,7 +155,7 @@ impl Experiments<'_> {
         let counts = best.reacted.iter();
         let counts = Vec::from_iter(counts.map(|(node, count)| format!("{node} after {count}")));
         Ok(format!(
-            "timeout = {} (now {current})\n\
+            "time.per_timeout = \"{}ms\" (now {current}ms)\n\
              with this length, the fewest timeouts in a row made nodes react as if they were cut \
              off: {}\n\
              {} printed: {}",
@@ -211,7 +212,7 @@ impl Experiments<'_> {
             example: String::new(),
         };
 
-        self.servers.file.timeout = length;
+        self.servers.file.time.per_timeout = Milliseconds(length);
         for Reaction { node, lines, .. } in reactions {
             self.reset();
             let mut missing = lines.clone();
@@ -304,7 +305,7 @@ impl Experiments<'_> {
     }
 
     fn run_for(&mut self, milliseconds: u32) -> Result<bool, String> {
-        self.servers.file.tick = milliseconds;
+        self.servers.file.time.per_tick = Milliseconds(milliseconds);
         self.apply(Choice::Tick {
             node: NodeRef(0),
             count: 1,
@@ -377,13 +378,13 @@ fn propose_tick(
         Some(time) => {
             let tick = TIMES.into_iter().find(|tick| TYPICAL_TICKS * tick >= time);
             format!(
-                "tick = {} (now {current})\n\
+                "time.per_tick = \"{}ms\" (now {current}ms)\n\
                  a typical choice has {TYPICAL_TICKS} ticks, and should last the {time} ms that \
                  the cluster needs after a fault",
                 tick.expect("the longest time is long enough")
             )
         }
-        None => format!("no proposal for `tick` (now {current})"),
+        None => format!("no proposal for `time.per_tick` (now {current}ms)"),
     };
     format!("{proposal}\n{}", lines.join("\n"))
 }

@@ -1,7 +1,7 @@
 //! Tries the requests of clients before the first execution.
 //!
 //! The checks ignore calls without a result. So a wrong port or protocol would look like a cluster
-//! without bugs. And a wrong selector would return `Nil`, which would look like lost data.
+//! without bugs. And a wrong filter would return `Nil`, which would look like lost data.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ type Records = BTreeMap<String, Record>;
 /// # Errors
 ///
 /// Returns a message for the user if no server accepts requests, if no operation succeeds, or if a
-/// selector finds nothing.
+/// filter finds nothing.
 pub(crate) fn check_requests(
     file: &ClusterFile,
     cluster: &mut Cluster,
@@ -57,7 +57,7 @@ pub(crate) fn check_requests(
     }
 
     for plan in plans.calls.iter().chain(&plans.status) {
-        check_selectors(plan, &records)?;
+        check_filters(plan, &records)?;
     }
     for plan in &plans.status {
         if let Some(problem) = describe_problem(plan, &records, cluster) {
@@ -149,7 +149,12 @@ fn try_operations(
     // An operation such as a deletion or a failover must not disturb the next operation.
     let mut failure = cluster.failure.clone();
     for (position, operation) in plans.operations.iter().enumerate() {
-        if !is_worth_trying(operation) || file.without.iter().any(|entry| *entry == operation.name)
+        if !is_worth_trying(operation)
+            || file
+                .faults
+                .disable
+                .iter()
+                .any(|entry| *entry == operation.name)
         {
             continue;
         }
@@ -237,8 +242,8 @@ fn call_round(cluster: &mut Cluster, position: usize, round: u8) {
     wait(cluster);
 }
 
-/// Fails if a part of a selector has found nothing in any reply.
-fn check_selectors(plan: &Plan, records: &Records) -> Result<(), String> {
+/// Fails if a part of a filter has found nothing in any reply.
+fn check_filters(plan: &Plan, records: &Records) -> Result<(), String> {
     let Some(record) = records.get(&plan.place) else {
         return Ok(());
     };
@@ -249,7 +254,7 @@ fn check_selectors(plan: &Plan, records: &Records) -> Result<(), String> {
     let reply = record.last_success.as_ref().or(record.last_error.as_ref());
     Err(format!(
         "{}: `{filter}` finds nothing in the replies of a healthy cluster, such as\n  {}\n\
-         help: correct the selector. If the part is often missing, append `| or null`",
+         help: correct the filter. If the value is often missing, append `?` or `// null`",
         plan.place,
         reply.map_or("(none)", String::as_str)
     ))
@@ -265,7 +270,7 @@ fn describe_problem(plan: &Plan, records: &Records, cluster: &Cluster) -> Option
     Some(match &record.last_error {
         Some(error) => format!(
             "{place}: the request fails on all nodes of a healthy cluster: {error}\n\
-             help: check the request and `protocol`. If the cluster is not ready, let `form` wait for it"
+             help: check the request and `client.protocol`. If the cluster is not ready, wait for it in `bootstrap.requests`"
         ),
         None => format!(
             "{place}: no node of a healthy cluster answers the request within {} seconds\n{}",

@@ -1,30 +1,14 @@
 //! The requests that a cluster file describes: its operations, its status requests, and the steps
 //! that form the cluster.
 //!
-//! ```toml
-//! form = [{ send = "all CLUSTER MYID", save = "id" }]
-//!
-//! [arguments]
-//! master = "node"
-//!
-//! [operations]
-//! get = "GET {key}"
-//! replicate = { request = "CLUSTER REPLICATE {id.master}", check = false }
-//!
-//! [status]
-//! Epoch = { request = "CLUSTER INFO", result = '/cluster_current_epoch:(\d+)/' }
-//! ```
-//!
-//! [`reader`] checks these tables and converts each entry to a [`Plan`].
+//! [`reader`] validates the [`tables`] and converts each entry to a [`Plan`].
 
 pub(crate) mod client;
+pub(crate) mod filter;
 pub(crate) mod protocol;
 mod reader;
 mod saved;
-pub(crate) mod selector;
-mod selector_parser;
-mod tables;
-pub(crate) mod template;
+pub(crate) mod tables;
 pub(crate) mod values;
 
 use std::collections::BTreeMap;
@@ -34,12 +18,13 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
 use regex_lite::Regex;
 
-pub(crate) use saved::Saved;
+pub(crate) use saved::{BUILT_IN, Saved};
 pub(crate) use tables::{Entries, Entry};
 
+use crate::config::parse_node;
+use crate::config::template::Template;
 use crate::workload::protocol::Protocol;
-use selector::Selector;
-use template::Template;
+use filter::Filter;
 
 /// All requests of a cluster file.
 #[derive(Debug, Default)]
@@ -47,7 +32,6 @@ pub(crate) struct Plans {
     pub protocol: Protocol,
     /// Further headers for the requests of HTTP.
     pub headers: BTreeMap<String, String>,
-    pub follows_redirects: bool,
     /// Whether a client program sends the requests.
     pub has_program: bool,
     /// The operations and their arguments, as schedules see them.
@@ -69,9 +53,9 @@ pub(crate) struct Plan {
     /// The requests, in order. Without requests, the client program gets the name and arguments.
     pub steps: Vec<RequestStep>,
     /// The part of the last reply that is the result.
-    pub result: Selector,
+    pub result: Option<Filter>,
     /// The items in each further reply, if the call opens a stream.
-    pub stream: Option<Selector>,
+    pub stream: Option<Filter>,
     /// Whether the first reply of a stream has items, instead of being the result.
     pub starts_with_items: bool,
     /// The replies that are results although they look like errors.
@@ -102,7 +86,7 @@ pub(crate) struct RequestStep {
     pub receiver: Option<String>,
     pub request: Template,
     /// The name under which later requests can use a part of the reply, and this part.
-    pub save: Option<(String, Selector)>,
+    pub save: Option<(String, Option<Filter>)>,
 }
 
 impl RequestStep {
@@ -113,7 +97,7 @@ impl RequestStep {
     }
 }
 
-/// An entry of `form` or `start`.
+/// An entry of `bootstrap.requests` or `bootstrap.async_requests`.
 #[derive(Debug)]
 pub(crate) struct FormStep {
     /// The nodes that get the request one after the other, or `None` for all nodes.
@@ -138,7 +122,7 @@ impl Plans {
             for &id in step.nodes.iter().flatten() {
                 if new_nodes.contains(&id) {
                     return Err(format!(
-                        "{}: {id} is in `new_nodes`, so it does not run yet: send the request as an operation",
+                        "{}: {id} is a spare node, so it does not run yet: send the request as an operation",
                         step.plan.place
                     ));
                 }
@@ -153,13 +137,11 @@ impl Plans {
             }
         }
 
-        match named.into_iter().find(|(_, id)| id.0 >= size) {
-            Some((plan, id)) => Err(format!(
-                "{}: invalid node {id}: the cluster has {size} nodes",
-                plan.place
-            )),
-            None => Ok(()),
+        for (plan, id) in named {
+            parse_node(&id.to_string(), size)
+                .map_err(|error| format!("{}: {error}", plan.place))?;
         }
+        Ok(())
     }
 }
 

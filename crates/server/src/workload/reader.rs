@@ -9,12 +9,12 @@ use modelfuzz_core::trace::Text;
 use regex_lite::Regex;
 use toml::Value as Toml;
 
+use super::filter::{Filter, constant_path};
 use super::saved::BUILT_IN;
-use super::selector::{Filter, Selector};
 use super::tables::{self, OperationTable, ResultTable, StatusTable, StepTable};
-use super::template::Template;
 use super::{Check, Entry, FormStep, Plan, Plans, RequestStep, parse_pattern};
-use crate::config::{ClusterFile, Source};
+use crate::config::template::Template;
+use crate::config::{ClusterFile, Source, suggestion};
 use crate::workload::values;
 
 /// The number of keys, unless the table `arguments` lists them.
@@ -44,20 +44,27 @@ impl Plans {
             saved: BUILT_IN.map(str::to_owned).into(),
         };
         let mut plans = Plans {
-            protocol: file.protocol,
-            headers: file.headers.clone(),
-            follows_redirects: file.redirects,
-            has_program: !file.client.is_empty(),
+            protocol: file.client.protocol,
+            headers: file.client.headers.clone(),
+            has_program: !file.client.command.is_empty(),
             ..Plans::default()
         };
 
         for (key, entries, steps) in [
-            ("form", &file.form, &mut plans.form),
-            ("start", &file.start, &mut plans.start),
+            (
+                "bootstrap.requests",
+                &file.bootstrap.requests,
+                &mut plans.form,
+            ),
+            (
+                "bootstrap.async_requests",
+                &file.bootstrap.async_requests,
+                &mut plans.start,
+            ),
         ] {
             for entry in entries {
                 let place = reader.place(entry, key);
-                let step = reader.form_step(entry.get_ref(), &place, key == "form");
+                let step = reader.form_step(entry.get_ref(), &place, key == "bootstrap.requests");
                 steps.push(step.map_err(|error| format!("{place}: {error}"))?);
             }
         }
@@ -88,7 +95,7 @@ impl Plans {
 impl Reader<'_> {
     /// Returns the start of a message about an entry.
     fn place(&self, entry: &Entry, key: &str) -> String {
-        format!("{}: `{key}`", self.source.place(entry.span().start))
+        format!("{}: `{key}`", self.source.location(entry.span().start))
     }
 
     fn read_ranges(&mut self) -> Result<(), String> {
@@ -113,8 +120,10 @@ impl Reader<'_> {
 
     fn form_step(&mut self, entry: &Toml, place: &str, waits: bool) -> Result<FormStep, String> {
         let table: StepTable = tables::read(entry, "send")?;
-        if !waits && (table.save.is_some() || table.until.is_some()) {
-            return Err("nobody waits for the reply: move `save` and `until` to `form`".to_owned());
+        if !waits && (table.save_as.is_some() || table.retry_until.is_some()) {
+            return Err(
+                "`save_as` and `retry_until` need a reply: use `bootstrap.requests`".to_owned(),
+            );
         }
 
         let Some((nodes, request)) = table.send.split_once(' ') else {
@@ -130,14 +139,14 @@ impl Reader<'_> {
         self.saved.extend(save.clone());
         let plan = Plan {
             name: table.send.clone(),
-            result: result.unwrap_or_default(),
+            result: result.flatten(),
             ..self.plan(place, vec![step])?
         };
         Ok(FormStep {
             nodes,
             plan: Rc::new(plan),
             save,
-            until: pattern(&table.until)?,
+            until: pattern(&table.retry_until)?,
         })
     }
 
@@ -145,8 +154,7 @@ impl Reader<'_> {
         let table: StatusTable = tables::read(entry, "request")?;
         Ok(Plan {
             name: name.to_owned(),
-            result: self.selector(&table.result)?.unwrap_or_default(),
-            succeeded: pattern(&table.succeeded)?,
+            result: parse_filter(&table.result)?,
             ..self.plan(place, vec![self.plain_step(&table.request, &[], &[])?])?
         })
     }
@@ -162,10 +170,9 @@ impl Reader<'_> {
             Some(Toml::Array(entries)) => entries.as_slice(),
             request => request.as_slice(),
         };
-        if entries.is_empty() && self.file.client.is_empty() {
+        if entries.is_empty() && self.file.client.command.is_empty() {
             return Err(
-                "the operation has no `request`, and the file has no `client`: add one of them"
-                    .to_owned(),
+                "the operation has no `request`, and the file has no `client.command`".to_owned(),
             );
         }
 
@@ -178,8 +185,8 @@ impl Reader<'_> {
         }
 
         let mut operation = Operation::new(name.to_owned());
-        operation.weight = table.weight.unwrap_or(operation.weight);
-        if self.file.without.iter().any(|entry| entry == name) {
+        operation.weight = table.weight;
+        if self.file.faults.disable.iter().any(|entry| entry == name) {
             operation.weight = 0;
         }
         for name in self.argument_names(&table, &steps)? {
@@ -188,14 +195,14 @@ impl Reader<'_> {
 
         let mut plan = self.plan(place, steps)?;
         plan.name = name.to_owned();
-        plan.result = self.selector(&table.result)?.unwrap_or_default();
-        plan.stream = self.selector(&table.stream)?;
+        plan.result = parse_filter(&table.result)?;
+        plan.stream = parse_filter(&table.stream)?;
         plan.starts_with_items = table.starts_with_items;
-        plan.succeeded = pattern(&table.succeeded)?;
-        plan.failed = pattern(&table.failed)?.or(plan.failed);
-        plan.unknown = pattern(&table.unknown)?.or(plan.unknown);
+        plan.succeeded = pattern(&table.expected_errors)?;
+        plan.failed = pattern(&table.definite_errors)?.or(plan.failed);
+        plan.unknown = pattern(&table.indefinite_errors)?.or(plan.unknown);
         plan.check = Check {
-            is_off: table.check == Some(false),
+            is_off: !table.check,
             action: table.action,
             is_linearizable: table.linearizable,
         };
@@ -214,7 +221,8 @@ impl Reader<'_> {
             .find(|name| !self.ranges.contains_key(*name))
         {
             return Err(format!(
-                "unknown argument `{name}`: add its range to the table `arguments`"
+                "unknown argument `{name}`, which `[arguments]` does not declare\nhelp: {}",
+                suggestion(name, &Vec::from_iter(self.ranges.keys()))
             ));
         }
 
@@ -240,8 +248,8 @@ impl Reader<'_> {
         Ok(Plan {
             place: place.to_owned(),
             steps,
-            failed: pattern(&self.file.failed)?,
-            unknown: pattern(&self.file.unknown)?,
+            failed: pattern(&self.file.client.definite_errors)?,
+            unknown: pattern(&self.file.client.indefinite_errors)?,
             ..Plan::default()
         })
     }
@@ -253,8 +261,8 @@ impl Reader<'_> {
         variables: &[String],
         earlier: &[RequestStep],
     ) -> Result<RequestStep, String> {
-        if table.until.is_some() {
-            return Err("only `form` repeats requests: remove `until`".to_owned());
+        if table.retry_until.is_some() {
+            return Err("`retry_until` is only valid in `bootstrap.requests`".to_owned());
         }
 
         let (first, rest) = table.send.split_once(' ').unwrap_or_default();
@@ -276,11 +284,11 @@ impl Reader<'_> {
     }
 
     /// Returns whether a name stands for a node: as an argument, or because an earlier step saves it
-    /// with the filter `nodes`.
+    /// with `to_node`.
     fn is_node(&self, name: &str, earlier: &[RequestStep]) -> bool {
         let mut saved = earlier.iter().filter_map(|step| step.save.as_ref());
         match saved.rfind(|(saved, _)| saved == name) {
-            Some((_, part)) => matches!(part.filters.last(), Some(Filter::Nodes(_))),
+            Some((_, part)) => part.as_ref().is_some_and(|filter| filter.returns_node),
             None => self.ranges.get(name) == Some(&Domain::Node),
         }
     }
@@ -292,11 +300,11 @@ impl Reader<'_> {
         variables: &[String],
         earlier: &[RequestStep],
     ) -> Result<RequestStep, String> {
-        if self.file.client.is_empty() {
-            self.file.protocol.check_request(text)?;
+        if self.file.client.command.is_empty() {
+            self.file.client.protocol.check_request(text)?;
         }
 
-        let request = Template::parse(text)?;
+        let request = Template::parse(text);
         for placeholder in request.placeholders() {
             let name = &placeholder.name;
             let variables = if placeholder.owner.is_some() {
@@ -304,15 +312,10 @@ impl Reader<'_> {
             } else {
                 variables
             };
-            if !self.saved.contains(name) && !variables.contains(name) {
-                let known = Vec::from_iter(variables.iter().chain(&self.saved).map(String::as_str));
-                return Err(format!(
-                    "unknown placeholder `{{{name}}}`: expected one of {}\n\
-                     help: declare an argument in the table `arguments`, `save` a reply in an \
-                     earlier step, or write `{{{{{name}}}}}` for the text `{{{name}}}`",
-                    known.join(", ")
-                ));
-            }
+            let known = Vec::from_iter(variables.iter().chain(&self.saved).map(String::as_str));
+            placeholder.check(&known).map_err(|error| {
+                error + "\nnote: `[arguments]` and `save_as` define further placeholders"
+            })?;
 
             if let Some(owner) = &placeholder.owner
                 && owner.parse::<NodeId>().is_err()
@@ -320,8 +323,8 @@ impl Reader<'_> {
             {
                 return Err(format!(
                     "invalid placeholder `{{{name}.{owner}}}`: expected a node such as `n1` after \
-                     the dot, an argument with the range \"node\", or a saved `part` that ends with \
-                     the filter `nodes`"
+                     the dot, an argument with the domain \"node\", or a value whose `filter` ends with \
+                     `to_node`"
                 ));
             }
         }
@@ -333,33 +336,23 @@ impl Reader<'_> {
         })
     }
 
-    fn saved_part(&self, table: &StepTable) -> Result<Option<(String, Selector)>, String> {
-        let part = self.selector(&table.part)?;
-        match &table.save {
+    fn saved_part(&self, table: &StepTable) -> Result<Option<(String, Option<Filter>)>, String> {
+        let part = parse_filter(&table.filter)?;
+        match &table.save_as {
             Some(name) if BUILT_IN.contains(&name.as_str()) || self.ranges.contains_key(name) => {
                 Err(format!(
-                    "the placeholder `{{{name}}}` exists already: `save` another name"
+                    "the placeholder `{{{name}}}` exists already: change `save_as`"
                 ))
             }
-            Some(name) => Ok(Some((name.clone(), part.unwrap_or_default()))),
-            None if part.is_some() => {
-                Err("`part` has no effect without `save`: add a name".to_owned())
-            }
+            Some(name) => Ok(Some((name.clone(), part))),
+            None if part.is_some() => Err("`filter` has no effect without `save_as`".to_owned()),
             None => Ok(None),
         }
     }
+}
 
-    fn selector(&self, text: &Option<String>) -> Result<Option<Selector>, String> {
-        let selector = text.as_deref().map(Selector::parse).transpose()?;
-        for name in selector.iter().flat_map(Selector::saved_names) {
-            if !self.saved.contains(name) {
-                return Err(format!(
-                    "`nodes {name}` needs a step of `form` with `save = \"{name}\"`"
-                ));
-            }
-        }
-        Ok(selector)
-    }
+fn parse_filter(text: &Option<String>) -> Result<Option<Filter>, String> {
+    text.as_deref().map(Filter::parse).transpose()
 }
 
 fn pattern(text: &Option<String>) -> Result<Option<Regex>, String> {
@@ -403,16 +396,16 @@ fn range(entry: &Toml) -> Result<Domain, String> {
             Ok(Domain::one_of(json.map(values::from_json)))
         }
         Toml::Table(_) => {
-            let table: ResultTable = tables::read(entry, "result")?;
+            let table: ResultTable = tables::read(entry, "result_of")?;
             Ok(Domain::Result {
-                operations: operation_names(&table.result)?,
-                path: result_path(table.part.as_deref())?.into(),
+                operations: operation_names(&table.result_of)?,
+                path: result_path(table.path.as_deref())?.into(),
                 has_neighbours: table.neighbours,
             })
         }
         _ => Err(format!(
-            "invalid range {}: expected \"key\", \"fresh\", \"node\", a list of values, or a table \
-             such as {{ result = \"put\", part = \".revision\" }}",
+            "invalid domain {}: expected \"key\", \"fresh\", \"node\", a list of values, or a table \
+             such as {{ result_of = \"put\", path = \".revision\" }}",
             serde_json::to_value(entry).expect("TOML is JSON")
         )),
     }
@@ -428,28 +421,21 @@ fn operation_names(value: &Toml) -> Result<Vec<Text>, String> {
     let mut names = Vec::new();
     for item in items {
         let name = item.as_str();
-        let name = name
-            .ok_or("invalid value for `result`: expected an operation, or a list of operations")?;
+        let name = name.ok_or(
+            "invalid value for `result_of`: expected an operation, or a list of operations",
+        )?;
         names.push(name.to_owned().into());
     }
     Ok(names)
 }
 
-/// Converts a selector such as `.items[0]` to a path for [`Domain::Result`].
-fn result_path(part: Option<&str>) -> Result<String, String> {
-    let part = part.unwrap_or(".");
-
-    let mut steps = Vec::new();
-    for filter in Selector::parse(part)?.filters {
-        steps.push(match filter {
-            Filter::Field(name) => name,
-            Filter::Index(index) if index >= 0 => index.to_string(),
-            _ => {
-                return Err(format!(
-                    "invalid part `{part}`: expected only fields and indices, as in `.items[0]`"
-                ));
-            }
-        });
+/// Converts a jq path such as `.items[0]` to a path for [`Domain::Result`].
+fn result_path(path: Option<&str>) -> Result<String, String> {
+    let path = path.unwrap_or(".");
+    match constant_path(path) {
+        Some(steps) => Ok(steps.join(".")),
+        None => Err(format!(
+            "invalid path `{path}`: expected only fields and indices, as in `.items[0]`"
+        )),
     }
-    Ok(steps.join("."))
 }

@@ -1,4 +1,4 @@
-//! The values that belong to a node: its port and name, and the parts of replies that `form` saved.
+//! The values that belong to a node: its port and name, and the parts of replies that the bootstrap saved.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::config::{HOME, here, port};
 use crate::workload::values;
 
 /// The names of the values that each node has from the start.
-pub(crate) const BUILT_IN: [&str; 5] = ["port", "node", "number", "folder", "here"];
+pub(crate) const BUILT_IN: [&str; 5] = ["port", "node", "number", "data_dir", "here"];
 
 /// The values of all nodes, by name.
 #[derive(Clone, Debug, Default)]
@@ -23,19 +23,23 @@ impl Saved {
             .insert(node, value);
     }
 
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        BUILT_IN.contains(&name) || self.0.contains_key(name)
+    }
+
     /// Returns a value of a node, or a message for the user.
     pub(crate) fn get(&self, name: &str, node: NodeId) -> Result<Value, String> {
         Ok(match name {
             "port" => port(node).into(),
             "node" => node.into(),
             "number" => (node.index() + 1).into(),
-            "folder" => HOME.into(),
+            "data_dir" => HOME.into(),
             "here" => here(0).into(),
             _ => {
                 let value = self.0.get(name).and_then(|values| values.get(&node));
                 value.cloned().ok_or_else(|| {
                     format!(
-                        "`form` has not saved `{name}` for {node}\n\
+                        "the bootstrap has not saved `{name}` for {node}\n\
                          help: send the request that saves `{name}` to this node, too"
                     )
                 })?

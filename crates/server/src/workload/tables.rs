@@ -1,65 +1,163 @@
 //! The tables of a cluster file that describe requests, as the user writes them.
+//!
+//! As in `config::tables`, the doc comments on the fields are user documentation.
 
 use std::collections::BTreeMap;
 
+use modelfuzz_core::operation::Operation;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use toml::{Spanned, Value};
 
-/// A part of the cluster file with its position. It is a string or a table.
+/// A value that can take several shapes, with its position in the cluster file.
 pub(crate) type Entry = Spanned<Value>;
 
 /// A table whose keys are names that the user chooses.
 pub(crate) type Entries = BTreeMap<String, Entry>;
 
-/// An entry of `operations`.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub(super) struct OperationTable {
-    /// A step or a list of steps.
+pub(crate) struct OperationTable {
+    /// The request, or a sequence of requests that share a connection. Omit it if a client program
+    /// implements the operation.
+    ///
+    /// Example: `request = "SET {key} {value}"`
+    #[cfg_attr(test, schemars(with = "Option<shapes::Requests>"))]
     pub request: Option<Value>,
+
+    /// Arguments that the operation takes in addition to those in its requests.
+    ///
+    /// Example: `arguments = ["key", "value"]`
     #[serde(default)]
     pub arguments: Vec<String>,
+
+    /// A jq filter that extracts the result from the last reply. If omitted, the result is the
+    /// whole reply.
+    ///
+    /// Example: `result = ".kvs[0].value | @base64d"`
     pub result: Option<String>,
+
+    /// A jq filter for the later replies of a streaming operation, such as a watch. Every output
+    /// is one stream item.
+    ///
+    /// Example: `stream = ".result.events[]?"`
     pub stream: Option<String>,
+
+    /// Whether the stream's first reply already contains items, rather than an acknowledgement.
+    ///
+    /// Example: `starts_with_items = true`
     #[serde(default)]
     pub starts_with_items: bool,
-    pub succeeded: Option<String>,
-    pub failed: Option<String>,
-    pub unknown: Option<String>,
-    pub weight: Option<u32>,
-    pub check: Option<bool>,
+
+    /// A regular expression for error replies that count as ordinary results.
+    ///
+    /// Example: `expected_errors = "^404"`
+    pub expected_errors: Option<String>,
+
+    /// Overrides `client.definite_errors` for this operation.
+    ///
+    /// Example: `definite_errors = "lease not found"`
+    pub definite_errors: Option<String>,
+
+    /// Overrides `client.indefinite_errors` for this operation.
+    ///
+    /// Example: `indefinite_errors = "^202"`
+    pub indefinite_errors: Option<String>,
+
+    /// How often the search calls the operation relative to the others, from 0 to 1000.
+    ///
+    /// Example: `weight = 2`
+    #[serde(default = "default_weight")]
+    pub weight: u32,
+
+    /// Whether the API spec describes the operation. An unchecked operation must not change the
+    /// data.
+    ///
+    /// Example: `check = false`
+    #[serde(default = "yes")]
+    pub check: bool,
+
+    /// The API spec's action for the operation. If omitted, it is the operation's name in upper
+    /// camel case.
+    ///
+    /// Example: `action = "Get"`
     pub action: Option<String>,
+
+    /// Whether the operation is linearizable even though `check.consistency` is `"sequential"`.
+    ///
+    /// Example: `linearizable = true`
     #[serde(default)]
     pub linearizable: bool,
 }
 
-/// An entry of `status`.
+fn default_weight() -> u32 {
+    Operation::new("").weight
+}
+
+fn yes() -> bool {
+    true
+}
+
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub(super) struct StatusTable {
+pub(crate) struct StatusTable {
+    /// The request to send to every server.
+    ///
+    /// Example: `request = "INFO replication"`
     pub request: String,
+
+    /// A jq filter that extracts the result. If omitted, the result is the whole reply.
+    ///
+    /// Example: `result = 'capture("role:(?<role>[a-z]+)").role'`
     pub result: Option<String>,
-    pub succeeded: Option<String>,
 }
 
-/// An entry of `form` or `start`, or one of the requests of an operation.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub(super) struct StepTable {
+pub(crate) struct StepTable {
+    /// The request. A plain string is short for a table with only this key.
+    ///
+    /// Example: `send = "n1 CLUSTER MYID"`
     pub send: String,
-    pub save: Option<String>,
-    pub part: Option<String>,
-    pub until: Option<String>,
+
+    /// The placeholder name under which later requests can use the reply.
+    ///
+    /// Example: `save_as = "id"`
+    pub save_as: Option<String>,
+
+    /// A jq filter that extracts the value to save. If omitted, the whole reply is saved.
+    ///
+    /// Example: `filter = ".header.member_id"`
+    pub filter: Option<String>,
+
+    /// A regular expression that the reply must match before the bootstrap continues. Only valid
+    /// in `bootstrap.requests`.
+    ///
+    /// Example: `retry_until = "cluster_state:ok"`
+    pub retry_until: Option<String>,
 }
 
-/// An entry of `arguments` that takes its value from an earlier result.
 #[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub(super) struct ResultTable {
-    /// The name of an operation, or a list of names.
-    pub result: Value,
-    pub part: Option<String>,
+pub(crate) struct ResultTable {
+    /// The operation or operations whose earlier results supply the argument.
+    ///
+    /// Example: `result_of = ["put", "delete"]`
+    #[cfg_attr(test, schemars(with = "shapes::Names"))]
+    pub result_of: Value,
+
+    /// A jq path of fields and indices within the result. If omitted, the whole result is used.
+    ///
+    /// Example: `path = ".revision"`
+    pub path: Option<String>,
+
+    /// Whether to also try the value plus and minus one, to find off-by-one errors.
+    ///
+    /// Example: `neighbours = true`
     #[serde(default)]
     pub neighbours: bool,
 }
@@ -78,4 +176,37 @@ pub(super) fn in_order(entries: &Entries) -> Vec<(&String, &Entry)> {
     let mut list = Vec::from_iter(entries);
     list.sort_by_key(|(_, entry)| entry.span().start);
     list
+}
+
+/// The shapes that an [`Entry`] can take. The reader matches on TOML values instead, because serde
+/// cannot say what is wrong inside an untagged enum.
+#[cfg(test)]
+#[expect(dead_code, reason = "these types only describe the schema")]
+pub(crate) mod shapes {
+    use schemars::JsonSchema;
+
+    use super::{OperationTable, ResultTable, StatusTable, StepTable};
+
+    pub(crate) type Variable = Either<String, i64>;
+    pub(crate) type Names = Either<String, Vec<String>>;
+    pub(crate) type Step = Either<String, StepTable>;
+    pub(crate) type Requests = Either<String, Vec<Step>>;
+    pub(crate) type Operation = Either<Requests, OperationTable>;
+    pub(crate) type Status = Either<String, StatusTable>;
+    pub(crate) type Argument = Either<Domain, Either<Vec<serde_json::Value>, ResultTable>>;
+
+    #[derive(JsonSchema)]
+    #[serde(untagged)]
+    pub(crate) enum Either<A, B> {
+        First(A),
+        Second(B),
+    }
+
+    #[derive(JsonSchema)]
+    #[serde(rename_all = "lowercase")]
+    pub(crate) enum Domain {
+        Key,
+        Fresh,
+        Node,
+    }
 }

@@ -11,7 +11,7 @@
 
 #define LAST 4
 
-volatile long newest; /* the stage, which probe.c reads */
+volatile long newest; /* the stage */
 
 /* Waits as the JVM does for other threads: it reads the clock for a while, and then sleeps. */
 static void spin_and_sleep(void) {

@@ -13,7 +13,7 @@
 
 #define MAX_CLIENTS 64
 
-long newest; /* probe.c reads it */
+long newest;
 static long published;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;

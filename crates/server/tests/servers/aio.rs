@@ -8,10 +8,10 @@ use crate::{Running, Setup, events, output};
 fn node(mode: &str) -> Setup {
     let setup = Setup::new();
     setup.compile("aio", &[]);
-    let command = format!("command = ['{{here}}/aio', '{mode}']");
+    let command = format!("server.command = ['{{here}}/aio', '{mode}']");
     setup.write(
         "cluster.toml",
-        format!("nodes = 1\nsettle = 0\ntick = 2000\n{command}"),
+        format!("nodes = 1\nbootstrap.settle_time = '0s'\ntime.per_tick = '2s'\n{command}"),
     );
     setup
 }
@@ -58,7 +58,7 @@ fn a_slow_sync_delays_the_completion_but_not_the_thread() {
     for mode in ["fsync", "dsync"] {
         let mut system = node(mode).start();
 
-        let slow = "slow n1 3\ntick 1";
+        let slow = "slow-sync n1 3\ntick 1";
         assert_eq!(
             output(&mut *system, slow),
             ["n1: size: 0", "n1: submitted: 1"]

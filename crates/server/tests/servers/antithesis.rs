@@ -53,7 +53,7 @@ fn each_kind_of_assertion_is_an_event() {
             emit('reachability', 'b', False, must_hit=False)";
 
     // The variable of a cluster file would hide the assertions.
-    let lines = "environment.ANTITHESIS_SDK_LOCAL_OUTPUT = '/tmp/sdk'";
+    let lines = "server.environment.ANTITHESIS_SDK_LOCAL_OUTPUT = '/tmp/sdk'";
     assert_eq!(
         assertions(&mut *node(lines, code), "call n1 read"),
         [
@@ -130,7 +130,10 @@ fn a_line_can_continue_in_a_copy_but_not_in_the_next_process() {
 fn the_buffer_of_the_c_library_keeps_no_assertion() {
     let setup = Setup::new();
     setup.compile("asserts", &[]);
-    setup.write("cluster.toml", "nodes = 1\ncommand = ['{here}/asserts']");
+    setup.write(
+        "cluster.toml",
+        "nodes = 1\nserver.command = ['{here}/asserts']",
+    );
 
     assert_eq!(
         assertions(&mut *setup.start(), ""),

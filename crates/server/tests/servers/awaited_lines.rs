@@ -18,7 +18,7 @@ fn nodes() -> Running {
 
         def read():
             print(round(time.time()))";
-    python(2, "tick = 1000", code).start()
+    python(2, "time.per_tick = '1s'", code).start()
 }
 
 #[test]

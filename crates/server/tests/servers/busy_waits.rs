@@ -10,7 +10,7 @@ fn start(setup: &Setup, kind: &str) -> Running {
     let command = format!("['{{here}}/busy_wait', '{{node}}', '{{port.n1}}', '{kind}']");
     setup.write(
         "cluster.toml",
-        format!("nodes = 2\nsettle = 0\ntick = 350\ncommand = {command}"),
+        format!("nodes = 2\nbootstrap.settle_time = '0s'\ntime.per_tick = '350ms'\nserver.command = {command}"),
     );
     setup.start()
 }
@@ -73,12 +73,12 @@ fn a_spinning_thread_is_reported_unless_it_stops_or_polls_by_design() {
         ("brief", false),
         ("design", false),
     ] {
-        let command = format!("command = ['{{here}}/busy_thread', '{{port}}', '{mode}']");
+        let command = format!("server.command = ['{{here}}/busy_thread', '{{port}}', '{mode}']");
         let operations = write_and_read("SET", "GET");
         setup.write(
             "cluster.toml",
             format!(
-                "nodes = 1\nprotocol = 'lines'\nstable_calls = ['read']\n{command}\n{operations}"
+                "nodes = 1\nclient.protocol = 'lines'\ncheck.stable_calls = ['read']\n{command}\n{operations}"
             ),
         );
 

@@ -39,7 +39,7 @@ fn a_subscriber_needs_keepalive_to_survive_a_power_failure() {
 const REDIS: &str = "'redis-server', '--port', '{port}', '--bind', '127.0.0.1'";
 
 const SIX_MASTERS: &str = "nodes = 6
-    form = [
+    bootstrap.requests = [
         'n1 CLUSTER ADDSLOTSRANGE 0 5460', 'n2 CLUSTER ADDSLOTSRANGE 5461 10922',
         'n3 CLUSTER ADDSLOTSRANGE 10923 16383', 'n2-n5 CLUSTER MEET 127.0.0.1 {port.n1}',
         'n6 CLUSTER MEET 127.0.0.1 {port.n2}',";
@@ -57,7 +57,7 @@ fn sharded_redis(lines: &str) -> Setup {
     let options = "'--cluster-enabled', 'yes', '--cluster-node-timeout', '1000', '--save', ''";
     setup.write(
         "cluster.toml",
-        format!("command = [{REDIS}, {options}]\n{SIX_MASTERS}\n{lines}"),
+        format!("server.command = [{REDIS}, {options}]\n{SIX_MASTERS}\n{lines}"),
     );
     setup
 }
@@ -81,7 +81,10 @@ fn assert_redis_passes(setup: &Setup, schedule: &str) {
 #[test]
 fn the_default_spec_accepts_a_timeout_of_the_fourth_node() {
     let setup = Setup::new();
-    setup.write("cluster.toml", format!("nodes = 4\ncommand = [{REDIS}]"));
+    setup.write(
+        "cluster.toml",
+        format!("nodes = 4\nserver.command = [{REDIS}]"),
+    );
 
     assert_redis_passes(&setup, "timeout n4");
 }
@@ -89,7 +92,7 @@ fn the_default_spec_accepts_a_timeout_of_the_fourth_node() {
 #[test]
 fn a_restarted_redis_can_lock_the_file_of_its_cluster() {
     let setup = Setup::new();
-    let cluster = format!("command = [{REDIS}, '--cluster-enabled', 'yes']");
+    let cluster = format!("server.command = [{REDIS}, '--cluster-enabled', 'yes']");
     setup.write("cluster.toml", cluster);
 
     assert_redis_passes(&setup, &"crash n1 keep\nrestart n1\n".repeat(10));
@@ -101,7 +104,7 @@ fn redis_starts_with_a_copy_of_a_folder() {
     fs::create_dir(setup.path("template")).unwrap();
     setup.write("template/redis.conf", "save ''");
     let command = REDIS.replace("'--port'", "'data/redis.conf', '--port'");
-    let cluster = format!("command = [{command}]\nfiles = {{ data = 'template' }}");
+    let cluster = format!("server.command = [{command}]\nserver.files = {{ data = 'template' }}");
     setup.write("cluster.toml", cluster);
 
     assert_redis_passes(&setup, "tick n1");
@@ -117,7 +120,7 @@ fn form_waits_for_a_server_that_starts_slowly() {
 
         def hello():
             append('log', 'hello')";
-    let mut system = python(3, "form = ['n1 hello']", code).start();
+    let mut system = python(3, "bootstrap.requests = ['n1 hello']", code).start();
 
     assert_eq!(output(&mut *system, "call n1 read"), ["n1: [log=hello]"]);
 }
@@ -126,7 +129,7 @@ fn form_waits_for_a_server_that_starts_slowly() {
 fn writes_reach_the_owner_of_their_key_in_a_sharded_cluster() {
     let mut setup = sharded_redis(
         "]
-        api = 'KeyValue'
+        check.api = 'KeyValue'
         operations = { set = 'SET {key} {value}', get = 'GET {key}' }",
     );
     setup.options.oracles = "conformance,liveness".parse().unwrap();
@@ -139,7 +142,7 @@ fn form_waits_until_a_server_knows_its_master() {
     let setup = sharded_redis(
         "'n4,n5 CLUSTER REPLICATE 1000000000000000000000000000000000000000',
         'n6 CLUSTER REPLICATE 2000000000000000000000000000000000000000']
-        files.'nodes.conf' = 'template'",
+        server.files.'nodes.conf' = 'template'",
     );
     setup.write(
         "template",

@@ -41,7 +41,7 @@ for line in sys.stdin:
 
 fn with_client(misbehaviour: &str, client: &str) -> Setup {
     let lines = format!(
-        r#"client = ['python3', '-S', '{{here}}/client.py', "{misbehaviour}"]
+        r#"client.command = ['python3', '-S', '{{here}}/client.py', "{misbehaviour}"]
         arguments.to = 'node'
         [operations]
         put = {{}}
@@ -140,7 +140,10 @@ fn a_program_that_does_not_flush_or_answer_is_an_error() {
 fn the_log_of_a_program_is_no_failure_of_a_spec() {
     let setup = with_client("print('retrying', file=sys.stderr)", CLIENT);
     let cluster = std::fs::read_to_string(setup.path("cluster.toml")).unwrap();
-    setup.write("cluster.toml", format!("spec = 'Steps.tla'\n{cluster}"));
+    setup.write(
+        "cluster.toml",
+        format!("check.spec = 'Steps.tla'\n{cluster}"),
+    );
     write_spec(&setup, "Ask(i) == x' = i", "");
 
     let mut system = setup.start();

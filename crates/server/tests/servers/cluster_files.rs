@@ -1,11 +1,15 @@
-//! Tests the keys `files`, `setup`, `upgrade` and `client`.
+//! Tests copied files, auxiliary commands and known failures.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::totals::Totals;
+use modelfuzz_server::Server;
+
 use crate::python::{command, python};
 use crate::schedules::write_spec;
-use crate::{Setup, assert_contains, events, output, write_and_read};
+use crate::{Setup, assert_contains, choices, events, output, write_and_read};
 
 #[test]
 fn files_can_be_folders_and_binary_files() {
@@ -13,7 +17,7 @@ fn files_can_be_folders_and_binary_files() {
         def read():
             with open('data/inner/binary', 'rb') as file:
                 print(contents('data/text'), file.read(), os.listdir('data/empty'))";
-    let setup = python(2, "files.data = 'template'", code);
+    let setup = python(2, "server.files.data = 'template'", code);
     fs::create_dir_all(setup.path("template/inner")).unwrap();
     fs::create_dir_all(setup.path("template/empty")).unwrap();
     setup.write("template/text", "{node}");
@@ -34,11 +38,19 @@ fn a_relative_program_is_beside_the_cluster_file_unless_the_node_has_a_copy() {
     for (program, files, expected) in [
         ("bin/start", "", "n1: {node}"),
         ("./bin/start", "", "n1: {node}"),
-        ("bin/../bin/start", "files.bi = 'code.py'", "n1: {node}"),
-        ("./bin/start", "files.bin = 'bin'", "n1: n1"),
-        ("bin/start", "files.'bin/start' = 'bin/start'", "n1: n1"),
+        (
+            "bin/../bin/start",
+            "server.files.bi = 'code.py'",
+            "n1: {node}",
+        ),
+        ("./bin/start", "server.files.bin = 'bin'", "n1: n1"),
+        (
+            "bin/start",
+            "server.files.'bin/start' = 'bin/start'",
+            "n1: n1",
+        ),
     ] {
-        let lines = format!("{files}\ncommands.n1 = ['{program}', '{{port}}']");
+        let lines = format!("{files}\nserver.node_commands.n1 = ['{program}', '{{port}}']");
         let setup = python(1, &lines, "read = lambda: print(os.environ['NAME'])");
 
         // `files` replaces the placeholder, so the output tells a copy from the original.
@@ -62,7 +74,7 @@ fn a_restart_sees_a_configuration_that_the_server_has_changed() {
 
         def read():
             print(configuration)";
-    let setup = python(1, "files.'server.conf' = 'template'", code);
+    let setup = python(1, "server.files.'server.conf' = 'template'", code);
     setup.write("template", "original");
     let mut system = setup.start();
 
@@ -74,7 +86,7 @@ fn a_restart_sees_a_configuration_that_the_server_has_changed() {
 
 #[test]
 fn setup_prepares_the_folder_of_each_node_once() {
-    let lines = "files.name = 'template'\nsetup = ['sh', '-c', 'cat name >>id; rm name']";
+    let lines = "server.files.name = 'template'\nbootstrap.init_command = ['sh', '-c', 'cat name >>id; rm name']";
     let setup = python(2, lines, "read = print_files");
     setup.write("template", "{node}");
 
@@ -87,10 +99,10 @@ fn setup_prepares_the_folder_of_each_node_once() {
 
 #[test]
 fn a_setup_that_fails_is_an_error_with_its_output() {
-    let lines = "setup = ['sh', '-c', 'echo no space for data >&2; exit 3']";
+    let lines = "bootstrap.init_command = ['sh', '-c', 'echo no space for data >&2; exit 3']";
     let error = python(1, lines, "").start_error();
 
-    for part in ["setup", "code 3", "no space for data"] {
+    for part in ["init_command", "code 3", "no space for data"] {
         assert_contains(&error, part);
     }
 }
@@ -99,7 +111,7 @@ fn a_setup_that_fails_is_an_error_with_its_output() {
 fn a_node_keeps_its_files_and_its_new_command_after_an_upgrade() {
     let version =
         |name| format!("def write(): append('log', '{name}')\ndef read(): print(contents('log'))");
-    let lines = format!("upgrade = {}", command("new.py"));
+    let lines = format!("server.upgrade_command = {}", command("new.py"));
     let setup = python(2, &lines, &version("old,"));
     setup.write("new.py", version("new,"));
     let mut system = setup.start();
@@ -141,7 +153,8 @@ for line in sys.stdin:
 
 #[test]
 fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
-    let lines = "client = ['python3', '-S', '{here}/client.py']\nform = ['n2 join']";
+    let lines =
+        "client.command = ['python3', '-S', '{here}/client.py']\nbootstrap.requests = ['n2 join']";
     let code = "
         def join():
             append('log', 'joined,')
@@ -175,7 +188,7 @@ fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
 fn traced(fields: &str, rest: &str) -> Setup {
     let line = format!(r#"{{"level":"INFO","fields":{{{fields}}},"target":"spec"}}"#);
     let code = format!("def read(*_): print(r'{line}', flush=True); {rest}");
-    let setup = python(1, "spec = 'Steps.tla'", &code);
+    let setup = python(1, "check.spec = 'Steps.tla'", &code);
     write_spec(&setup, "Store(i, v) == x' = v", "");
     setup
 }
@@ -211,9 +224,9 @@ fn a_crash_after_an_invalid_line_is_still_a_failure() {
 
 #[test]
 fn lines_of_the_client_program_are_events() {
-    let lines = "client = ['python3', '-S', '{here}/client.py']
-        spec = 'Steps.tla'
-        log_format = 'log.toml'";
+    let lines = "client.command = ['python3', '-S', '{here}/client.py']
+        check.spec = 'Steps.tla'
+        check.log_format = 'log.toml'";
     let setup = python(2, lines, "read = print_files");
     setup.write("client.py", CLIENT);
     write_spec(
@@ -236,7 +249,7 @@ fn only_the_wall_clock_jumps_at_the_point_of_restart() {
         print(round(time.time() - wall), round(time.monotonic() - monotonic))";
     let schedule = "tick n1 8\ncrash n1 keep\nrestart n1";
 
-    for (lines, expected) in [("", "n1: 4 0"), ("restart_from_start = true", "n1: 0 0")] {
+    for (lines, expected) in [("", "n1: 4 0"), ("server.cold_restart = true", "n1: 0 0")] {
         let mut system = python(1, lines, code).start();
         assert_eq!(output(&mut *system, schedule), [expected]);
     }
@@ -250,7 +263,7 @@ fn each_restart_takes_a_millisecond_on_the_wall_clock() {
         read = lambda: print(time.time_ns() // 10**6)";
     let schedule = "call n1 read\ncrash n1 keep\nrestart n1\n".repeat(6);
 
-    for lines in ["", "restart_from_start = true"] {
+    for lines in ["", "server.cold_restart = true"] {
         let mut system = python(1, lines, code).start();
         let times = output(&mut *system, &schedule);
 
@@ -267,7 +280,7 @@ fn a_timeout_does_not_wake_a_thread_that_sleeps_forever() {
         in_thread(lambda: time.sleep(2**31))
         start = time.time()
         read = lambda: print(round(time.time() - start))";
-    let mut system = python(1, "settle = 0", code).start();
+    let mut system = python(1, "bootstrap.settle_time = '0s'", code).start();
 
     assert_eq!(output(&mut *system, "timeout n1\ncall n1 read"), ["n1: 1"]);
 }
@@ -280,7 +293,12 @@ fn only_a_process_that_has_printed_the_line_may_exit() {
 
         def read():
             os._exit(1)";
-    let mut system = python(1, "may_exit = 'was removed$'", code).start();
+    let mut system = python(
+        1,
+        "known_failures.a = { exit_after = 'was removed$', reason = 'a test' }",
+        code,
+    )
+    .start();
 
     for (schedule, is_failure) in [
         ("call n1 read", true),
@@ -294,18 +312,43 @@ fn only_a_process_that_has_printed_the_line_may_exit() {
         assert_eq!(system.check().is_err(), is_failure, "{schedule}");
     }
 
-    let error = python(1, "may_exit = 'removed|'", code).start_error();
-    assert_contains(&error, "`may_exit` matches an empty line");
+    let error = python(
+        1,
+        "known_failures.a = { exit_after = 'removed|', reason = 'a test' }",
+        code,
+    )
+    .start_error();
+    assert_contains(&error, "matches an empty line");
 }
 
 #[test]
-fn only_may_abort_allows_an_abort_and_it_allows_no_other_ending() {
+fn only_abort_after_allows_an_abort_and_it_allows_no_other_ending() {
     for (key, ending, is_failure) in [
-        ("may_abort = 'donor'", "os.abort()", false),
-        ("may_abort = 'other'", "os.abort()", true),
-        ("may_exit = 'donor'", "os.abort()", true),
-        ("may_abort = 'donor'", "os._exit(1)", true),
-        ("may_abort = 'donor'", "os.kill(os.getpid(), 11)", true),
+        (
+            "known_failures.a = { abort_after = 'donor', reason = 'a test' }",
+            "os.abort()",
+            false,
+        ),
+        (
+            "known_failures.a = { abort_after = 'other', reason = 'a test' }",
+            "os.abort()",
+            true,
+        ),
+        (
+            "known_failures.a = { exit_after = 'donor', reason = 'a test' }",
+            "os.abort()",
+            true,
+        ),
+        (
+            "known_failures.a = { abort_after = 'donor', reason = 'a test' }",
+            "os._exit(1)",
+            true,
+        ),
+        (
+            "known_failures.a = { abort_after = 'donor', reason = 'a test' }",
+            "os.kill(os.getpid(), 11)",
+            true,
+        ),
     ] {
         let code = format!(
             "
@@ -323,6 +366,27 @@ fn only_may_abort_allows_an_abort_and_it_allows_no_other_ending() {
 }
 
 #[test]
+fn a_run_counts_tolerated_exits_and_gives_their_reason() {
+    let lines = "known_failures.a = { exit_after = 'removed', reason = 'by design' }
+        check.stable_calls = []";
+    let setup = python(1, lines, "def read(): print('removed'); os._exit(1)");
+    let mut execution = Execution::new(&Server, &setup.options).unwrap();
+    let mut totals = Totals::new(&setup.options, &execution);
+
+    for schedule in ["call n1 read", "call n1 write"] {
+        totals.begin(&execution, 0..1);
+        execution
+            .begin_with(&choices(schedule), &mut totals)
+            .unwrap();
+        totals.end(&mut execution);
+    }
+    assert_contains(
+        &totals.text(),
+        "\"removed\" was tolerated in 1 of 2 executions: by design",
+    );
+}
+
+#[test]
 fn an_operation_may_end_the_server_that_its_argument_names() {
     let code = "
         def remove(node):
@@ -332,7 +396,11 @@ fn an_operation_may_end_the_server_that_its_argument_names() {
 
         remove_n1 = lambda: remove('n1')
         remove_n2 = lambda: remove('n2')";
-    let setup = python(2, "may_exit = 'was removed$'", code);
+    let setup = python(
+        2,
+        "known_failures.a = { exit_after = 'was removed$', reason = 'a test' }",
+        code,
+    );
 
     let text = fs::read_to_string(setup.path("cluster.toml")).unwrap();
     let text = text.replace(

@@ -29,11 +29,11 @@ fn simulate(scenario: &Scenario) -> Vec<String> {
     let start = START / SECOND + 1;
     let cluster = format!(
         "nodes = 2
-        command = ['python3', '-S', '{{here}}/node.py', '{{number}}', '127.0.1', '{start}', '{{here}}/{{node}}.py']
-        environment.PATH = '/usr/bin:/bin'
-        settle = 990
-        tick = 1000
-        timeout = 2000"
+        server.command = ['python3', '-S', '{{here}}/node.py', '{{number}}', '127.0.1', '{start}', '{{here}}/{{node}}.py']
+        server.environment.PATH = '/usr/bin:/bin'
+        bootstrap.settle_time = '990ms'
+        time.per_tick = '1s'
+        time.per_timeout = '2s'"
     );
     setup.write("cluster.toml", cluster);
 

@@ -24,8 +24,8 @@ pub(crate) fn cause(system: &mut dyn System, schedule: &str) -> Option<String> {
 fn start(setup: &Setup, program: &str, request: &str) -> Running {
     let cluster = format!(
         "nodes = 1
-        command = ['{{here}}/{program}', '{{port}}']
-        protocol = 'lines'
+        server.command = ['{{here}}/{program}', '{{port}}']
+        client.protocol = 'lines'
         {}",
         write_and_read("store", request)
     );
@@ -113,7 +113,7 @@ fn a_report_of_a_sanitizer_is_a_failure_also_after_an_error_of_the_disk() {
         setup.compile("sanitized", &["-g", flag]);
         setup.write(
             "cluster.toml",
-            "nodes = 1\ntimeout = 3600000\ncommand = ['{here}/sanitized']",
+            "nodes = 1\ntime.per_timeout = '3600s'\nserver.command = ['{here}/sanitized']",
         );
         let mut system = setup.start();
 
@@ -130,18 +130,27 @@ fn an_uncaught_exception_of_java_is_a_failure_unless_the_cluster_file_allows_it(
         return;
     }
     let setup = build("Throws.java", &["javac", "Throws.java"]);
-    let cluster = "nodes = 1\ncommand = ['java', '-cp', '{here}', 'Throws']\ntimeout = 3600000";
+    let cluster = "nodes = 1\nserver.command = ['java', '-cp', '{here}', 'Throws']\ntime.per_timeout = '3600s'";
 
     let failure = "a server reported an uncaught exception: java.lang.IllegalStateException: \
                    session # has no owner in Throws.expire";
-    for (line, expected) in [("", Some(failure)), ("may_throw = 'no owner'", None)] {
+    for (line, expected) in [
+        ("", Some(failure)),
+        (
+            "known_failures.a = { exception = 'no owner', reason = 'a test' }",
+            None,
+        ),
+    ] {
         setup.write("cluster.toml", format!("{cluster}\n{line}"));
         let found = cause(&mut *setup.start(), "timeout n1");
         assert_eq!(found.as_deref(), expected);
     }
 
-    setup.write("cluster.toml", format!("{cluster}\nmay_throw = 'Null|'"));
-    assert_contains(&setup.start_error(), "`may_throw` matches an empty line");
+    setup.write(
+        "cluster.toml",
+        format!("{cluster}\nknown_failures.a = {{ exception = 'Null|', reason = 'a test' }}"),
+    );
+    assert_contains(&setup.start_error(), "matches an empty line");
 }
 
 #[test]
@@ -189,12 +198,16 @@ fn a_report_can_begin_before_a_snapshot() {
 }
 
 #[test]
-fn neither_may_exit_nor_a_spec_hides_a_report() {
+fn neither_a_known_exit_nor_a_spec_hides_a_report() {
     let code = "
         def read():
             print('thread 1 panicked at log.rs:7:5:\\nwas removed')
             os._exit(1)";
-    let setup = python(1, "may_exit = 'removed'\nspec = 'Steps.tla'", code);
+    let setup = python(
+        1,
+        "known_failures.a = { exit_after = 'removed', reason = 'a test' }\ncheck.spec = 'Steps.tla'",
+        code,
+    );
     write_spec(&setup, "", "");
 
     assert_eq!(

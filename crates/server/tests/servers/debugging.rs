@@ -9,12 +9,16 @@ use crate::python::python;
 fn failing(request: &str) -> Setup {
     let setup = Setup::new();
     setup.compile("fail", &["-O2", "-g", "-fomit-frame-pointer"]);
-    describe(&setup, "command = ['{here}/fail', '{port}']", request);
+    describe(
+        &setup,
+        "server.command = ['{here}/fail', '{port}']",
+        request,
+    );
     setup
 }
 
 fn describe(setup: &Setup, keys: &str, request: &str) {
-    let rest = "nodes = 2\nprotocol = 'lines'\nstart = ['n2 hello']";
+    let rest = "nodes = 2\nclient.protocol = 'lines'\nbootstrap.async_requests = ['n2 hello']";
     let operations = write_and_read("hello", request);
     setup.write("cluster.toml", format!("{keys}\n{rest}\n{operations}"));
 }
@@ -86,7 +90,11 @@ fn a_segmentation_fault_is_blamed_on_a_function_of_the_server() {
         ("call", "call_back"),
         ("handled store", "store_entry"),
     ] {
-        describe(&setup, "command = ['{here}/fail', '{port}']", request);
+        describe(
+            &setup,
+            "server.command = ['{here}/fail', '{port}']",
+            request,
+        );
         let text = failure(&mut *setup.start());
 
         let first = format!("a server was killed by signal 11 (SIGSEGV) in {function}\n");
@@ -104,7 +112,11 @@ fn a_crash_is_named_after_its_first_fault() {
         ("broken abort", "(SIGABRT): fatal: no quorum"),
         ("broken alarm", "(SIGSEGV) in crash_in_handler"),
     ] {
-        describe(&setup, "command = ['{here}/fail', '{port}']", request);
+        describe(
+            &setup,
+            "server.command = ['{here}/fail', '{port}']",
+            request,
+        );
         let text = failure(&mut *setup.start());
         assert!(text.lines().next().unwrap().ends_with(cause), "{text}");
     }
@@ -116,7 +128,7 @@ fn static_and_copied_programs_have_stacks() {
     setup.compile("fail", &["-O2", "-static"]);
     describe(
         &setup,
-        "command = ['./copy', '{port}']\nfiles.copy = 'fail'",
+        "server.command = ['./copy', '{port}']\nserver.files.copy = 'fail'",
         "store",
     );
 
@@ -275,7 +287,7 @@ fn hashes_depend_on_the_content_of_files_but_not_on_their_folder() {
     move_to_library(&setup);
     describe(
         &setup,
-        "command = ['{here}/fail', '{port}']\nfiles.config = 'config'",
+        "server.command = ['{here}/fail', '{port}']\nserver.files.config = 'config'",
         "",
     );
     setup.write("config", "fast");
@@ -317,9 +329,9 @@ fn a_file_that_changes_during_a_run_is_an_error_of_the_setup() {
     let remove = |path: &Path| fs::remove_file(path).unwrap();
 
     let setup = failing("");
-    let keys = "command = ['{here}/fail', '{port}']\nupgrade = ['{here}/next', '{port}']";
+    let keys = "server.command = ['{here}/fail', '{port}']\nserver.upgrade_command = ['{here}/next', '{port}']";
     // The server also runs without this library.
-    let optional = "environment.LD_PRELOAD = '{here}/optional.so'";
+    let optional = "server.environment.LD_PRELOAD = '{here}/optional.so'";
     describe(&setup, &format!("{keys}\n{optional}"), "abort");
 
     for (name, change, schedule) in [

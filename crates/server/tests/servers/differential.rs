@@ -76,7 +76,7 @@ impl Program {
         let command = format!("['{{here}}/differential', '{first}', '{count}', '1']");
         self.setup.write(
             "cluster.toml",
-            format!("nodes = 1\nsettle = 0\ntick = 60000\ncommand = {command}"),
+            format!("nodes = 1\nbootstrap.settle_time = '0s'\ntime.per_tick = '60s'\nserver.command = {command}"),
         );
 
         let mut system = self.setup.start();

@@ -106,7 +106,7 @@ fn a_slow_sync_keeps_its_file_if_another_thread_closes_the_descriptor() {
         );
         let mut system = python(1, "", &code).start();
 
-        let schedule = "slow n1 1\ncall n1 write\ncall n1 read\ntick n1 2";
+        let schedule = "slow-sync n1 1\ncall n1 write\ncall n1 read\ntick n1 2";
         assert_eq!(output(&mut *system, schedule), ["n1: synced"], "{flags}");
     }
 }
@@ -123,7 +123,7 @@ fn a_slow_sync_holds_one_thread_until_it_ends() {
             in_thread(save)";
     let mut system = node("", code);
 
-    let held = "slow n1 3\ncall n1 write\ntick n1 2\ncall n1 read";
+    let held = "slow-sync n1 3\ncall n1 write\ntick n1 2\ncall n1 read";
     assert_eq!(output(&mut *system, held), ["n1: [log=a]"]);
 
     for end in ["tick n1 2", "heal\ncall n1 read"] {
@@ -237,13 +237,16 @@ fn changes_are_written_back_after_30_seconds() {
     let code = "
         def write():
             append('log', 'a')";
-    let mut system = node("tick = 7000", code);
+    let mut system = node("time.per_tick = '7s'", code);
 
     for (schedule, expected) in [
         ("call n1 write\ntick n1 4", "[]"),
         ("call n1 write\ntick n1 5", "[log=a]"),
         ("call n1 write\ntick n1 5\ncall n1 write", "[log=a]"),
-        ("call n1 write\ntick n1 2\njump n1 +8\ncall n1 read", "[]"),
+        (
+            "call n1 write\ntick n1 2\nclock-jump n1 +8\ncall n1 read",
+            "[]",
+        ),
     ] {
         let schedule = format!("{schedule}\ncrash n1 lose");
         assert_eq!(files_after(&mut *system, &schedule), expected, "{schedule}");
@@ -264,7 +267,7 @@ fn writes_to_a_shared_mapping_are_lost_unless_they_are_synced_or_old() {
             memory[:1] = b'a'
             memory.flush()
             memory[1:] = b'b'";
-    let mut system = node("tick = 10000", code);
+    let mut system = node("time.per_tick = '10s'", code);
 
     for (choices, expected) in [
         ("crash n1 keep", "[map=ab]"),
@@ -296,7 +299,7 @@ fn files_in_memory_have_no_faults_and_are_gone_after_each_crash() {
             print([contents(path) for path in paths if os.path.exists(path)])";
     let mut system = node("", code);
 
-    let schedule = "disk n1 full\ndisk n1 fails\nslow n1 1\ncrash-at n1 1 keep
+    let schedule = "disk n1 full\ndisk n1 fails\nslow-sync n1 1\ncrash-at n1 1 keep
         call n1 write\ncall n1 read\ncrash n1 keep\nrestart n1\ncall n1 read";
     assert_eq!(
         output(&mut *system, schedule),

@@ -33,11 +33,13 @@ fn a_draft_has_the_port_the_protocol_and_the_time_of_the_start() {
         let text = draft(&setup, reply, "9001 19001").text;
         assert_contains(&text, r#""{here}/server.py", "{port}", "19001"]"#);
         assert_contains(&text, &format!("\nprotocol = \"{protocol}\"\n"));
-        assert_contains(&text, "\nsettle = 5000\n");
+        assert_contains(&text, "\nsettle_time = \"5s\"\n");
 
         setup.write(
             "cluster.toml",
-            text.replace("# api", "api").replace("# oper", "oper"),
+            text.replace("# api", "api")
+                .replace("# set", "set")
+                .replace("# get", "get"),
         );
         assert_eq!(setup.start().nodes(), 1);
     }
@@ -47,7 +49,7 @@ fn a_draft_has_the_port_the_protocol_and_the_time_of_the_start() {
 fn a_draft_asks_for_the_parts_that_the_command_lacks() {
     let fixed = draft(&Setup::new(), "\0", "");
     assert_contains(&fixed.next_step, "`{port}` instead of 5000");
-    assert_contains(&fixed.text, "# client = ");
+    assert_contains(&fixed.text, "# command = ");
     assert_contains(&fixed.text, "Set `nodes = 3`");
 
     let cluster = draft(&Setup::new(), "1\n", "{port} {port.n2}");

@@ -220,7 +220,10 @@ fn assert_confined(flags: &[&str], last_argument: Option<&str>) {
         let mut command = vec!["{here}/escape".to_owned(), attempt.clone()];
         command.extend(world.arguments());
         command.extend(last_argument.map(String::from));
-        setup.write("cluster.toml", format!("nodes = 1\ncommand = {command:?}"));
+        setup.write(
+            "cluster.toml",
+            format!("nodes = 1\nserver.command = {command:?}"),
+        );
 
         let error = setup.start_error();
         assert_eq!(world.state(), world.first_state, "{attempt}");

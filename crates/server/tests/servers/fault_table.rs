@@ -418,7 +418,8 @@ fn minimized(bug: Bug, schedule: &str) -> String {
 
 #[test]
 fn the_minimiser_keeps_only_the_optional_choices_that_a_bug_needs() {
-    let schedule = "jump n1 -3; crash-at n1 6 keep; tear n2 4; write n1 2; slow n3 2; upgrade n1";
+    let schedule =
+        "clock-jump n1 -3; crash-at n1 6 keep; tear n2 4; write n1 2; slow-sync n3 2; upgrade n1";
 
     assert_eq!(
         minimized(Bug::HalfRecord, schedule),

@@ -9,10 +9,10 @@ use crate::{Setup, assert_contains, events, output};
 fn hungry(mode: &str) -> Setup {
     let setup = Setup::new();
     setup.compile("hungry", &[]);
-    let command = format!("command = ['{{here}}/hungry', '{mode}']");
+    let command = format!("server.command = ['{{here}}/hungry', '{mode}']");
     setup.write(
         "cluster.toml",
-        format!("nodes = 1\ntick = 60000\n{command}"),
+        format!("nodes = 1\ntime.per_tick = '60s'\n{command}"),
     );
     setup
 }
@@ -71,7 +71,10 @@ fn a_file_limit_during_an_execution_is_a_setup_error() {
 fn a_file_limit_of_the_controller_is_named() {
     assert_names_limit("-n", 20, || {
         let setup = Setup::new();
-        setup.write("cluster.toml", "nodes = 5\ncommand = ['sleep', '999']");
+        setup.write(
+            "cluster.toml",
+            "nodes = 5\nserver.command = ['sleep', '999']",
+        );
         setup.start_error()
     });
 }
@@ -105,7 +108,8 @@ fn a_program_below_tmp_can_have_a_space_in_its_path() {
     let program = folder.path().join("my server");
     fs::copy(setup.path("hungry"), &program).unwrap();
 
-    let cluster = format!("nodes = 1\ntick = 60000\ncommand = [{program:?}, 'nothing']");
+    let cluster =
+        format!("nodes = 1\ntime.per_tick = '60s'\nserver.command = [{program:?}, 'nothing']");
     setup.write("cluster.toml", cluster);
     assert_eq!(output(&mut *setup.start(), "tick 2"), ["n1: ok"]);
 }

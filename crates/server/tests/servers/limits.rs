@@ -21,9 +21,9 @@ pub(crate) fn misbehaving_server() -> Setup {
 pub(crate) fn cluster(moment: &str, action: &str) -> String {
     format!(
         "nodes = 2\n\
-         timeout = 3600000\n\
-         command = ['{{here}}/misbehave', 'never', 'nothing']\n\
-         commands.n2 = ['{{here}}/misbehave', '{moment}', '{action}']\n"
+         time.per_timeout = '3600s'\n\
+         server.command = ['{{here}}/misbehave', 'never', 'nothing']\n\
+         server.node_commands.n2 = ['{{here}}/misbehave', '{moment}', '{action}']\n"
     )
 }
 
@@ -79,7 +79,11 @@ fn a_limit_shows_its_place_and_proposes_allow_only_if_the_server_survives() {
         ] {
             assert_contains(&error, part);
         }
-        assert_eq!(error.contains("allow = [\"swapon\"]"), survives, "{error}");
+        assert_eq!(
+            error.contains("allow_unsupported = [\"swapon\"]"),
+            survives,
+            "{error}"
+        );
     }
 }
 
@@ -93,7 +97,7 @@ fn a_trace_ends_with_the_last_calls() {
         os._exit(1)";
 
     assert_contains(
-        &python(1, "trace = true", code).start_error(),
+        &python(1, "server.trace_syscalls = true", code).start_error(),
         "the-last-call",
     );
 }
@@ -109,7 +113,7 @@ fn an_address_outside_of_the_cluster_is_an_error_of_the_setup() {
 #[test]
 fn a_cluster_file_can_allow_an_uncontrolled_call() {
     let setup = misbehaving_server();
-    let lines = cluster("start", "swapon") + "allow = ['swapon']";
+    let lines = cluster("start", "swapon") + "server.allow_unsupported = ['swapon']";
     setup.write("cluster.toml", lines);
 
     assert_eq!(setup.start().setup_error(), None);
@@ -148,8 +152,9 @@ fn a_counting_loop_is_a_hang_only_if_no_other_thread_ends_it() {
     setup.compile("count_rounds", &[]);
 
     for mode in ["set", "never"] {
-        let cluster =
-            format!("nodes = 1\ntimeout = 3600000\ncommand = ['{{here}}/count_rounds', '{mode}']");
+        let cluster = format!(
+            "nodes = 1\ntime.per_timeout = '3600s'\nserver.command = ['{{here}}/count_rounds', '{mode}']"
+        );
         setup.write("cluster.toml", cluster);
         let mut system = setup.start();
         events(&mut *system, "timeout n1");
@@ -203,7 +208,7 @@ fn a_file_that_is_no_program_for_this_processor_is_refused() {
 #[test]
 fn no_server_runs_without_seccomp() {
     let setup = Setup::new();
-    setup.write("cluster.toml", "command = ['true']");
+    setup.write("cluster.toml", "server.command = ['true']");
 
     with_denied_call(libc::SYS_seccomp, || {
         assert_contains(&setup.start_error(), "the kernel refuses seccomp filters");
@@ -213,7 +218,7 @@ fn no_server_runs_without_seccomp() {
 #[test]
 fn a_seccomp_profile_without_close_range_is_named() {
     let setup = Setup::new();
-    setup.write("cluster.toml", "command = ['true']");
+    setup.write("cluster.toml", "server.command = ['true']");
 
     with_denied_call(libc::SYS_close_range, || {
         assert_contains(&setup.start_error(), "`close_range`. Allow it");
@@ -268,7 +273,7 @@ fn a_cluster_that_accepts_no_requests_is_an_error() {
 
 #[test]
 fn an_upgrade_that_cannot_start_is_an_error_of_the_setup() {
-    let mut system = python(1, "upgrade = ['./missing']", "").start();
+    let mut system = python(1, "server.upgrade_command = ['./missing']", "").start();
 
     events(&mut *system, "crash n1 keep\nupgrade n1");
     let error = system.setup_error().unwrap();

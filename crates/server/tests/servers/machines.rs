@@ -22,7 +22,7 @@ fn has_effect(system: &mut dyn System, choice: &str) -> bool {
 
 /// Runs a schedule and its stable phase, in which `write` must succeed.
 fn run(nodes: u8, lines: &str, code: &str, schedule: &str) -> Result<(), Failure> {
-    let lines = format!("{lines}\nstable_calls = ['write']\nstable_rounds = 2");
+    let lines = format!("{lines}\ncheck.stable_calls = ['write']\ncheck.stable_rounds = 2");
     let setup = python(nodes, &lines, code);
     let mut execution = Execution::new(&Server, &setup.options).unwrap();
     execution.run(&Schedule(choices(schedule)), &mut ())
@@ -30,25 +30,30 @@ fn run(nodes: u8, lines: &str, code: &str, schedule: &str) -> Result<(), Failure
 
 #[test]
 fn only_the_tolerated_number_of_nodes_is_damaged() {
-    let mut system = python(2, "tolerates_damage = 1", LOG).start();
-    let schedule = "call n1 write\ncall n2 write\ncrash n1 keep\ndamage n1 1 cut\ncrash n2 keep";
+    let mut system = python(2, "faults.max_corrupted_nodes = 1", LOG).start();
+    let schedule =
+        "call n1 write\ncall n2 write\ncrash n1 keep\ncorrupt n1 1 truncate\ncrash n2 keep";
 
     let found = events(&mut *system, schedule).join("\n");
     assert_contains(&found, "/node/log was cut from 1 to 0 bytes");
-    assert!(!has_effect(&mut *system, "damage n2 1 cut"));
-    assert!(!has_effect(&mut *system, "replace n2"));
+    assert!(!has_effect(&mut *system, "corrupt n2 1 truncate"));
+    assert!(!has_effect(&mut *system, "replace-disk n2"));
 
     assert!(has_effect(&mut *system, "crash n1 keep"));
-    assert!(has_effect(&mut *system, "replace n1"));
+    assert!(has_effect(&mut *system, "replace-disk n1"));
 }
 
 #[test]
 fn a_replaced_disk_has_only_the_first_files() {
     let code = format!("{LOG}\n        append('starts', 's')");
-    let setup = python(1, "tolerates_damage = 1\nfiles.first = 'first'", &code);
+    let setup = python(
+        1,
+        "faults.max_corrupted_nodes = 1\nserver.files.first = 'first'",
+        &code,
+    );
     setup.write("first", "f");
 
-    let schedule = "call n1 write\ncrash n1 keep\nreplace n1\ncall n1 read";
+    let schedule = "call n1 write\ncrash n1 keep\nreplace-disk n1\ncall n1 read";
     assert_eq!(
         output(&mut *setup.start(), schedule),
         ["n1: [first=f starts=s]"]
@@ -74,8 +79,8 @@ fn refusing(refusal: &str, needs_n1: &str) -> String {
     )
 }
 
-const DAMAGE: &str = "crash n1 keep\ndamage n1 1 cut";
-const TOLERANT: &str = "tolerates_damage = 1\ntolerates_minority = true";
+const DAMAGE: &str = "crash n1 keep\ncorrupt n1 1 truncate";
+const TOLERANT: &str = "faults.max_corrupted_nodes = 1\ncheck.tolerates_minority = true";
 
 #[test]
 fn a_damaged_node_may_refuse_to_work_but_must_not_crash() {
@@ -86,23 +91,31 @@ fn a_damaged_node_may_refuse_to_work_but_must_not_crash() {
 
     let code = refusing("os.kill(os.getpid(), 11)", "False");
     let failure = run(1, TOLERANT, &code, DAMAGE).unwrap_err();
-    assert_contains(&failure.class.detail, "SIGSEGV");
+    assert_contains(&failure.signature.detail, "SIGSEGV");
     assert_contains(&failure.reason, "has damaged n1: /node/log was cut");
 }
 
 #[test]
 fn the_other_nodes_must_work_without_a_damaged_node_if_they_promise_that() {
     let code = refusing("sys.exit(1)", "True");
-    assert_eq!(run(3, "tolerates_damage = 1", &code, DAMAGE), Ok(()));
+    assert_eq!(
+        run(3, "faults.max_corrupted_nodes = 1", &code, DAMAGE),
+        Ok(())
+    );
 
     let failure = run(3, TOLERANT, &code, DAMAGE).unwrap_err();
-    assert_eq!(failure.class.detail, "no call of write succeeds");
+    assert_eq!(failure.signature.detail, "no call of write succeeds");
     assert_contains(&failure.reason, "n1 has refused to work");
 }
 
 #[test]
 fn a_new_node_starts_only_when_it_joins() {
-    let mut system = python(2, "new_nodes = ['n2']\nform = ['all write']", LOG).start();
+    let mut system = python(
+        2,
+        "bootstrap.spare_nodes = ['n2']\nbootstrap.requests = ['all write']",
+        LOG,
+    )
+    .start();
 
     events(&mut *system, "");
     assert!(!has_effect(&mut *system, "restart n2"));
@@ -119,24 +132,30 @@ fn a_new_node_starts_only_when_it_joins() {
 fn new_and_damaged_nodes_belong_to_the_tolerated_minority() {
     let code = refusing("pass", "NODE != 'n1'");
     assert!(run(3, TOLERANT, &code, "crash n1 keep").is_err());
-    let schedule = "crash n2 keep\nreplace n2\ncrash n1 keep";
+    let schedule = "crash n2 keep\nreplace-disk n2\ncrash n1 keep";
     assert_eq!(run(3, TOLERANT, &code, schedule), Ok(()));
 
-    let lines = "new_nodes = ['n2', 'n3']\ntolerates_minority = true";
+    let lines = "bootstrap.spare_nodes = ['n2', 'n3']\ncheck.tolerates_minority = true";
     assert_eq!(run(3, lines, LOG, "crash n1 keep"), Ok(()));
 }
 
 #[test]
 fn the_keys_must_fit_the_choices_and_the_nodes() {
     for (lines, expected) in [
-        ("choices = ['damage']", "`tolerates_damage = 1`"),
-        ("choices = ['replace']", "`tolerates_damage = 1`"),
-        ("choices = ['join']", "`new_nodes = "),
-        ("new_nodes = ['n3']", "invalid value `n3` in `new_nodes`"),
-        ("new_nodes = ['n1', 'n2']", "has all nodes"),
         (
-            "new_nodes = ['n2']\nstart = ['n2 read']",
-            "n2 is in `new_nodes`",
+            "faults.enable = ['corrupt']",
+            "`faults.max_corrupted_nodes`",
+        ),
+        (
+            "faults.enable = ['replace-disk']",
+            "`faults.max_corrupted_nodes`",
+        ),
+        ("faults.enable = ['join']", "`bootstrap.spare_nodes`"),
+        ("bootstrap.spare_nodes = ['n3']", "unknown node `n3`"),
+        ("bootstrap.spare_nodes = ['n1', 'n2']", "at least one node"),
+        (
+            "bootstrap.spare_nodes = ['n2']\nbootstrap.async_requests = ['n2 read']",
+            "n2 is a spare node",
         ),
     ] {
         assert_contains(&python(2, lines, LOG).start_error(), expected);

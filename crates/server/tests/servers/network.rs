@@ -221,7 +221,7 @@ fn a_cut_stops_one_direction_until_the_network_heals() {
         listener = socket.create_server(('0.0.0.0', 5000))
         in_thread(lambda: print(own.recv(100).decode()))
         in_thread(lambda: print(listener.accept()[0].recv(100).decode()))";
-    let mut system = python(2, "choices = ['cut']", code).start();
+    let mut system = python(2, "faults.enable = ['cut']", code).start();
 
     for (before, after, expected) in [
         ("", "", "n1: bytes, n1: datagram, n2: bytes, n2: datagram"),

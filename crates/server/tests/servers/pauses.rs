@@ -4,18 +4,18 @@ use modelfuzz_core::cluster::System;
 
 use crate::python::python;
 use crate::runtimes::{build, is_installed};
-use crate::schedules::{store, write_spec};
+use crate::schedules::store;
 use crate::{Setup, events, output};
 
 /// The lines of a cluster file with which `timeout n1` starts the race.
-const ONE_HOUR: &str = "nodes = 1\ntimeout = 3600000";
+const ONE_HOUR: &str = "nodes = 1\ntime.per_timeout = '3600s'";
 
 /// Returns one node of `race.c`, with more lines in the cluster file.
 fn race(mode: &str, lines: &str) -> Setup {
     let setup = Setup::new();
     setup.compile("race", &["-rdynamic"]);
 
-    let command = format!("command = ['{{here}}/race', '{mode}']");
+    let command = format!("server.command = ['{{here}}/race', '{mode}']");
     setup.write("cluster.toml", format!("{command}\n{ONE_HOUR}\n{lines}"));
     setup
 }
@@ -50,7 +50,7 @@ fn a_pause_ends_in_the_second_tick_or_at_a_heal() {
     for (rest, expected) in [
         ("tick 2", "stage 1, written, stage 4"),
         ("tick 1\nheal", "stage 1, written"),
-        ("jump n1 +8\ntick 1", "stage 1"),
+        ("clock-jump n1 +8\ntick 1", "stage 1"),
     ] {
         assert_eq!(run(system, point, rest), expected, "{rest}");
     }
@@ -66,29 +66,10 @@ fn a_pause_ends_in_the_second_tick_or_at_a_heal() {
 fn a_thread_that_waits_for_a_paused_thread_has_no_hang() {
     for mode in ["spin", "poll", "clock"] {
         // The pause would last longer than a thread may spin.
-        let system = &mut *race(mode, "tick = 20000").start();
+        let system = &mut *race(mode, "time.per_tick = '20s'").start();
         let point = point_of_first_stage(system);
         assert_eq!(run(system, point, "tick 1"), "stage 1, written, stage 4");
     }
-}
-
-#[test]
-fn a_probe_does_not_see_the_state_of_a_paused_thread() {
-    let lines = "spec = 'Steps.tla'\nlog_format = 'log.toml'\nprobes = ['probe']";
-    let setup = race("sleep", lines);
-    setup.compile("probe", &["-shared", "-fPIC"]);
-    write_spec(
-        &setup,
-        "Change(i, v) == x' = v",
-        r"Change = '^newest=(?<v>\d+)'",
-    );
-
-    let system = &mut *setup.start();
-    let point = point_of_first_stage(system);
-    assert_eq!(
-        events(system, &format!("pause n1 {point}\ntimeout n1\ntick 2")),
-        ["Change(i = n1, v = 0)", "Change(i = n1, v = 4)"]
-    );
 }
 
 #[test]
@@ -162,7 +143,7 @@ fn a_pause_shows_a_race_in_go() {
         let setup = build("race.go", &["go", "build", "race.go"]);
         check_runtime(
             &setup,
-            "command = ['{here}/race']\nenvironment.GOMAXPROCS = '2'",
+            "server.command = ['{here}/race']\nserver.environment.GOMAXPROCS = '2'",
         );
     }
 }
@@ -171,6 +152,6 @@ fn a_pause_shows_a_race_in_go() {
 fn a_pause_shows_a_race_in_the_jvm() {
     if is_installed("javac", "-version") {
         let setup = build("Race.java", &["javac", "Race.java"]);
-        check_runtime(&setup, "command = ['java', '-cp', '{here}', 'Race']");
+        check_runtime(&setup, "server.command = ['java', '-cp', '{here}', 'Race']");
     }
 }

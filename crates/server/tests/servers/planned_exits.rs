@@ -21,7 +21,7 @@ fn node(steps: &str) -> Running {
             except OSError:
                 in_thread(stop)"
     );
-    python(1, "tick = 1000\ntimeout = 9000", &code).start()
+    python(1, "time.per_tick = '1s'\ntime.per_timeout = '9s'", &code).start()
 }
 
 #[track_caller]
@@ -58,7 +58,7 @@ fn the_time_in_which_the_schedule_holds_a_server_does_not_count() {
     let mut system = node("time.sleep(0.1)");
     assert_planned(&mut system, &format!("{DISK_ERROR}\ntimeout n1"));
 
-    let slow = format!("slow n1 5\n{DISK_ERROR}\ntick n1 6");
+    let slow = format!("slow-sync n1 5\n{DISK_ERROR}\ntick n1 6");
     assert_planned(&mut node("sync('.')"), &slow);
 }
 

@@ -11,7 +11,7 @@ fn script(text: &str) -> Setup {
     setup.write("start", text);
     setup.write(
         "cluster.toml",
-        "nodes = 1\nsettle = 200\ncommand = ['sh', '{here}/start']",
+        "nodes = 1\nbootstrap.settle_time = '200ms'\nserver.command = ['sh', '{here}/start']",
     );
     setup
 }
@@ -40,13 +40,13 @@ const WORKERS: &str = "
 #[test]
 fn copies_and_rewinds_of_a_tree_behave_like_a_tree_that_was_never_copied() {
     // A cluster is not copied while it forms.
-    let mut reference = python(1, "settle = 3200", WORKERS).start();
+    let mut reference = python(1, "bootstrap.settle_time = '3200ms'", WORKERS).start();
     let lines = reference.processes().unwrap().start_output().iter();
     let expected: Vec<String> = lines.map(|(id, line)| format!("{id}: {line}")).collect();
     assert_eq!(expected.len(), 18);
     assert!(expected[17].ends_with(", 18]"), "{expected:?}");
 
-    let mut system = python(1, "settle = 1200", WORKERS).start();
+    let mut system = python(1, "bootstrap.settle_time = '1200ms'", WORKERS).start();
     let mut real_processes = Vec::new();
     for _ in 0..4 {
         assert_eq!(output(&mut *system, "tick 4"), expected[6..]);
@@ -62,7 +62,7 @@ fn copies_and_rewinds_of_a_tree_behave_like_a_tree_that_was_never_copied() {
 
 #[test]
 fn a_schedule_kills_one_process_and_the_others_continue() {
-    let mut system = python(1, "settle = 200", WORKERS).start();
+    let mut system = python(1, "bootstrap.settle_time = '200ms'", WORKERS).start();
     let text = output(&mut *system, "kill n1 2\ncall n1 write\ntick 2").join("\n");
 
     for part in [

@@ -50,7 +50,7 @@ fn a_thread_that_spins_lets_the_owner_of_the_lock_run() {
     let setup = Setup::new();
     setup.write(
         "cluster.toml",
-        "nodes = 1\ntimeout = 3600000\ncommand = ['{here}/spin_lock']",
+        "nodes = 1\ntime.per_timeout = '3600s'\nserver.command = ['{here}/spin_lock']",
     );
 
     for flags in [&[][..], &["-static"]] {
@@ -141,10 +141,10 @@ fn the_wall_clock_jumps_while_the_monotonic_clock_does_not() {
     let mut system = python(2, "", code).start();
 
     for (choices, expected) in [
-        ("jump n1 +3", &["n1: 16 0"][..]),
-        ("jump n1 -2", &["n1: -4 0"]),
-        ("jump n2 +3", &["n1: 0 0"]),
-        ("jump n1 -3\ntick n1 4", &["n1: awake", "n1: -14 2"]),
+        ("clock-jump n1 +3", &["n1: 16 0"][..]),
+        ("clock-jump n1 -2", &["n1: -4 0"]),
+        ("clock-jump n2 +3", &["n1: 0 0"]),
+        ("clock-jump n1 -3\ntick n1 4", &["n1: awake", "n1: -14 2"]),
     ] {
         let schedule = format!("call n1 write\n{choices}\ncall n1 read");
         assert_eq!(output(&mut *system, &schedule), expected, "{choices}");
@@ -182,7 +182,10 @@ fn random_numbers_after_the_start_differ_in_any_number_of_restarts() {
 #[test]
 fn the_random_device_of_cpp_is_equal_in_each_run() {
     let setup = Setup::new();
-    setup.write("cluster.toml", "nodes = 2\ncommand = ['{here}/a.out']");
+    setup.write(
+        "cluster.toml",
+        "nodes = 2\nserver.command = ['{here}/a.out']",
+    );
     setup.write(
         "main.cc",
         "#include <iostream>
@@ -206,7 +209,7 @@ fn threads_and_signals_behave_as_on_linux() {
     let setup = Setup::new();
     setup.write(
         "cluster.toml",
-        "nodes = 1\nsettle = 9000\ncommand = ['{here}/threads']",
+        "nodes = 1\nbootstrap.settle_time = '9s'\nserver.command = ['{here}/threads']",
     );
 
     setup.compile("threads", &["-O2"]);

@@ -14,9 +14,9 @@ pub(crate) fn python(nodes: u8, lines: &str, code: &str) -> Setup {
     // The user's `python3` may be a script of a version manager.
     let cluster = format!(
         "nodes = {nodes}
-        command = {command}
-        environment.PATH = '/usr/bin:/bin'
-        protocol = 'lines'
+        server.command = {command}
+        server.environment.PATH = '/usr/bin:/bin'
+        client.protocol = 'lines'
         {operations}
         {lines}"
     );

@@ -18,7 +18,7 @@ fn start(action: &str) -> Running {
     setup.compile("memory", &[]);
     setup.write(
         "cluster.toml",
-        format!("nodes = 1\nsettle = 0\ncommand = ['{{here}}/memory', '{action}']"),
+        format!("nodes = 1\nbootstrap.settle_time = '0s'\nserver.command = ['{{here}}/memory', '{action}']"),
     );
     setup.start()
 }

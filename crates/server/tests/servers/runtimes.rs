@@ -51,7 +51,7 @@ fn the_jvm_needs_no_settings() {
         return;
     }
     let setup = build("Features.java", &["javac", "Features.java"]);
-    let cluster = "nodes = 1\ncommand = ['java', '-cp', '{here}', 'Features']";
+    let cluster = "nodes = 1\nserver.command = ['java', '-cp', '{here}', 'Features']";
     setup.write("cluster.toml", cluster);
 
     assert_contains(
@@ -71,7 +71,7 @@ fn a_panic_of_go_is_a_failure_of_the_choice_that_causes_it() {
         return;
     }
     let setup = build("panics.go", &["go", "build", "panics.go"]);
-    let cluster = "nodes = 1\ncommand = ['{here}/panics']\ntimeout = 3600000";
+    let cluster = "nodes = 1\nserver.command = ['{here}/panics']\ntime.per_timeout = '3600s'";
     setup.write("cluster.toml", cluster);
     let mut system = setup.start();
 
@@ -86,7 +86,10 @@ fn go_needs_no_settings() {
         return;
     }
     let setup = build("features.go", &["go", "build", "features.go"]);
-    setup.write("cluster.toml", "nodes = 1\ncommand = ['{here}/features']");
+    setup.write(
+        "cluster.toml",
+        "nodes = 1\nserver.command = ['{here}/features']",
+    );
 
     assert_eq!(
         output_of_restart(&setup),
@@ -105,7 +108,7 @@ fn python_needs_no_settings() {
 
     // The user's `python3` may be a script of a version manager, such as pyenv.
     for python in ["python3", "{here}/venv/bin/python"] {
-        let cluster = format!("nodes = 1\ncommand = ['{python}', '{{here}}/features.py']");
+        let cluster = format!("nodes = 1\nserver.command = ['{python}', '{{here}}/features.py']");
         setup.write("cluster.toml", cluster);
 
         assert_eq!(
@@ -128,7 +131,7 @@ fn erlang(nodes: u8, code: &str) -> Setup {
         format!("['erl', '-noinput', '-sname', 'a', '-setcookie', 'b', '-eval', '{code}']");
     setup.write(
         "cluster.toml",
-        format!("nodes = {nodes}\ncommand = {command}"),
+        format!("nodes = {nodes}\nserver.command = {command}"),
     );
     setup
 }
@@ -165,8 +168,8 @@ fn postgresql_recovers_in_the_background_from_a_killed_process_and_a_crash() {
     let control = initdb.with_file_name("pg_ctl");
     let cluster = format!(
         "nodes = 1
-        setup = [{initdb:?}, 'data']
-        command = [{control:?}, 'start', '--pgdata=data', '--options=-k /run']"
+        bootstrap.init_command = [{initdb:?}, 'data']
+        server.command = [{control:?}, 'start', '--pgdata=data', '--options=-k /run']"
     );
     setup.write("cluster.toml", cluster);
     let mut system = setup.start();

@@ -20,11 +20,11 @@ fn cluster_of(server: &str, arguments: &str, lines: &str) -> Setup {
     let setup = Setup::new();
     setup.compile(server, &["-rdynamic"]);
 
-    let command = format!("command = ['{{here}}/{server}', {arguments}]");
+    let command = format!("server.command = ['{{here}}/{server}', {arguments}]");
     let operations = write_and_read("SET {value}", "GET");
     setup.write(
         "cluster.toml",
-        format!("{command}\nprotocol = 'lines'\n{operations}\n{lines}\n"),
+        format!("{command}\nclient.protocol = 'lines'\n{operations}\n{lines}\n"),
     );
     setup
 }
@@ -144,16 +144,22 @@ fn threads_can_run_late() {
 
     for (schedule, value) in [
         ("call n1 write\ncall n1 read", 1),
-        ("call n1 write\nlate n1 1\ncall n1 write\ncall n1 read", 1),
         (
-            "call n1 write\nlate n1 1\ncall n1 write\ncall n1 read\ncall n1 read",
+            "call n1 write\ndelay-threads n1 1\ncall n1 write\ncall n1 read",
+            1,
+        ),
+        (
+            "call n1 write\ndelay-threads n1 1\ncall n1 write\ncall n1 read\ncall n1 read",
             2,
         ),
         (
-            "call n1 write\nlate n1 2\ncall n1 write\ncall n1 read\ncall n1 read",
+            "call n1 write\ndelay-threads n1 2\ncall n1 write\ncall n1 read\ncall n1 read",
             1,
         ),
-        ("late n1 8\ncall n1 write\ntick n1 1\ncall n1 read", 1),
+        (
+            "delay-threads n1 8\ncall n1 write\ntick n1 1\ncall n1 read",
+            1,
+        ),
     ] {
         let found = events(&mut *system, schedule);
         assert_eq!(last_result(&found), value, "{schedule}");
@@ -186,7 +192,7 @@ fn a_server_that_ends_is_a_failure_with_its_output() {
 
 #[test]
 fn lines_of_the_output_are_events_of_a_spec() {
-    let setup = register("spec = 'Steps.tla'");
+    let setup = register("check.spec = 'Steps.tla'");
     write_spec(&setup, "Start(i, v) == x' = v\nPut(i, v) == x' = v", "");
     assert_eq!(Server.spec(&setup.options).unwrap().root, "Steps.tla");
     let mut system = setup.start();
@@ -220,54 +226,9 @@ pub(crate) fn write_spec(setup: &Setup, actions: &str, patterns: &str) {
 }
 
 #[test]
-fn messages_between_servers_are_events_of_a_spec() {
-    let setup = register("spec = 'Steps.tla'\nlog_format = 'log.toml'\nmessages = 'lines'");
-    let patterns = r"
-        Send = '^send n\d+->(?<j>n\d+) PUT (?<v>\d+)$'
-        Receive = '^deliver (?<j>n\d+)->n\d+ PUT (?<v>\d+)$'";
-    write_spec(
-        &setup,
-        "Send(i, j, v) == x' = v\nReceive(i, j, v) == x' = v",
-        patterns,
-    );
-    let mut system = setup.start();
-
-    let found = events(&mut *system, "call n1 write\ndeliver n1->n2 8");
-    assert_eq!(
-        found.last_chunk().unwrap(),
-        &[
-            "Send(i = n1, j = n2, v = 1)",
-            "Receive(i = n2, j = n1, v = 1)"
-        ]
-    );
-}
-
-#[test]
-fn the_state_that_a_probe_reads_is_an_event_of_a_spec() {
-    let setup = store("spec = 'Steps.tla'\nlog_format = 'log.toml'\nprobes = ['probe']");
-    write_spec(
-        &setup,
-        "Change(i, v) == x' = v",
-        r"Change = '^newest=(?<v>\d+)'",
-    );
-    setup.compile("probe", &["-shared", "-fPIC"]);
-    let mut system = setup.start();
-
-    let mut found = events(
-        &mut *system,
-        "call n1 write\ncall n1 read\ncall n1 write\ncrash n1 keep\nrestart n1",
-    );
-    found.retain(|event| event.starts_with("Change"));
-    assert_eq!(
-        found,
-        [0, 1, 3, 3].map(|value| format!("Change(i = n1, v = {value})"))
-    );
-}
-
-#[test]
 fn the_default_spec_has_the_nodes_of_the_cluster_file() {
     let setup = Setup::new();
-    setup.write("cluster.toml", "command = ['true']\nnodes = 4");
+    setup.write("cluster.toml", "server.command = ['true']\nnodes = 4");
 
     let spec = Server.spec(&setup.options).unwrap();
     let (_, config) = spec.files.last().unwrap();
@@ -280,21 +241,23 @@ fn errors_of_a_cluster_file_name_the_file_or_the_program() {
 
     for (lines, expected) in [
         (
-            "command = ['no-such-server']",
+            "server.command = ['no-such-server']",
             "could not start `no-such-server`",
         ),
-        ("command = ['false']", "a server exited with code 1"),
-        ("comand = []", "cluster.toml: "),
+        ("server.command = ['false']", "a server exited with code 1"),
+        ("comand = []", "cluster.toml:1: "),
         (
-            "command = ['x']\ncommands.n1 = []",
-            "`commands.n1` is empty",
+            "server.command = ['x']\nserver.node_commands.n1 = []",
+            "`server.node_commands.n1`: expected a program",
         ),
-        ("command = ['x']\nnodes = 0", "invalid value 0 for `nodes`"),
         (
-            "command = ['x']\nstart = ['n4 GET']",
+            "server.command = ['x']\nnodes = 0",
+            "`nodes`: invalid value 0",
+        ),
+        (
+            "server.command = ['x']\nbootstrap.async_requests = ['n4 GET']",
             "the cluster has 3 nodes",
         ),
-        ("command = ['true']\nprobes = ['none']", "could not preload"),
     ] {
         setup.write("cluster.toml", lines);
         assert_contains(&setup.start_error(), expected);

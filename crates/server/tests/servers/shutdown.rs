@@ -61,7 +61,10 @@ fn a_server_may_end_its_shutdown_abruptly() {
 #[test]
 fn sigterm_wakes_the_main_thread_and_restarted_calls_still_work() {
     let setup = Setup::new();
-    setup.write("cluster.toml", "nodes = 1\ncommand = ['{here}/graceful']");
+    setup.write(
+        "cluster.toml",
+        "nodes = 1\nserver.command = ['{here}/graceful']",
+    );
 
     for flags in [&[][..], &["-static"]] {
         setup.compile("graceful", flags);
@@ -86,7 +89,7 @@ fn the_servers_behind_a_start_script_get_their_grace_period() {
     for script in [format!("{server}; true"), format!("sleep 999 & {server} &")] {
         setup.write(
             "cluster.toml",
-            format!("nodes = 1\ncommand = ['sh', '-c', '{script}']"),
+            format!("nodes = 1\nserver.command = ['sh', '-c', '{script}']"),
         );
         let mut system = setup.start();
 

@@ -14,17 +14,25 @@ const PREFIX: &str = "call n1 write\ncall n1 write\ntick n1\ncrash n2 keep\nrest
 
 #[test]
 fn a_snapshot_keeps_connections_files_and_output() {
-    let setup = register("spec = 'Steps.tla'");
+    let setup = register("check.spec = 'Steps.tla'");
     write_spec(&setup, "Start(i, v) == x' = v\nPut(i, v) == x' = v", "");
-    check_snapshots(&mut *setup.start(), &kinds(&["late"]), 0..12);
+    check_snapshots(&mut *setup.start(), &kinds(&["delay-threads"]), 0..12);
 
     // After an error of its disk, the server prints a line that is no event of a spec.
-    check_snapshots(&mut *register("").start(), &kinds(&["disk", "late"]), 0..12);
+    check_snapshots(
+        &mut *register("").start(),
+        &kinds(&["disk", "delay-threads"]),
+        0..12,
+    );
 }
 
 #[test]
 fn a_snapshot_keeps_disk_faults_and_late_threads() {
-    check_snapshots(&mut *store("").start(), &kinds(&["disk", "late"]), 0..40);
+    check_snapshots(
+        &mut *store("").start(),
+        &kinds(&["disk", "delay-threads"]),
+        0..40,
+    );
 }
 
 #[test]
@@ -111,5 +119,5 @@ fn a_snapshot_keeps_locked_mapped_and_removed_files() {
         system.restore_snapshot();
     }
 
-    check_snapshots(&mut *system, &kinds(&["disk", "late"]), 0..6);
+    check_snapshots(&mut *system, &kinds(&["disk", "delay-threads"]), 0..6);
 }

@@ -16,7 +16,7 @@ fn the_input_of_a_server_stays_open_and_the_input_of_the_setup_does_not() {
         def write():
             in_thread(lambda: print('read', os.read(0, 1)))
             print(select.select([0], [], [], 0)[0])";
-    assert_eq!(run("setup = ['cat']", code), ["n1: []"]);
+    assert_eq!(run("bootstrap.init_command = ['cat']", code), ["n1: []"]);
 }
 
 #[test]

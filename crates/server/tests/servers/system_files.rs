@@ -65,7 +65,7 @@ fn each_boot_of_each_node_has_its_own_id() {
     let restarts = "crash n1 lose\nrestart n1\ncall n1 read\n".repeat(5);
     let schedule = format!("call n1 read\ncall n2 read\n{restarts}");
 
-    for lines in ["", "restart_from_start = true"] {
+    for lines in ["", "server.cold_restart = true"] {
         let lines = output(&mut *python(2, lines, code).start(), &schedule);
         let ids: BTreeSet<&str> = lines.iter().map(|line| &line[4..]).collect();
         assert_eq!(ids.len(), 7, "{lines:?}");

@@ -25,7 +25,7 @@ fn no_message_arrives_before_it_was_sent() {
             while True:
                 sent = int(own.recv(99))
                 print(sent, time.time_ns())";
-    let mut system = python(3, "settle = 0", code).start();
+    let mut system = python(3, "bootstrap.settle_time = '0s'", code).start();
 
     for fault in [
         "",
@@ -33,7 +33,7 @@ fn no_message_arrives_before_it_was_sent() {
         "await n3 1",
         "crash n2 lose\ntick 1\nrestart n2",
         "stop n3\nrestart n3",
-        "jump n2 -3\njump n3 +2\nheal",
+        "clock-jump n2 -3\nclock-jump n3 +2\nheal",
     ] {
         let lines = output(&mut *system, &format!("{fault}\ntick 2"));
         assert!(lines.len() > 100, "{fault}");
@@ -58,12 +58,12 @@ fn heal_removes_clock_skew_without_setting_a_clock_back() {
 
         start = time.time()
         read = lambda: print(round(time.time() - start))";
-    let mut system = python(2, "settle = 0", code).start();
+    let mut system = python(2, "bootstrap.settle_time = '0s'", code).start();
 
     for (jumps, time, note) in [
-        ("jump n1 -2", 0, "n1's wall clock back by 4 s"),
-        ("jump n2 +3", 16, "n2's wall clock forward by 16 s"),
-        ("jump n1 +2\njump n1 -2", 4, "clock skew"),
+        ("clock-jump n1 -2", 0, "n1's wall clock back by 4 s"),
+        ("clock-jump n2 +3", 16, "n2's wall clock forward by 16 s"),
+        ("clock-jump n1 +2\nclock-jump n1 -2", 4, "clock skew"),
     ] {
         let lines = output(
             &mut *system,

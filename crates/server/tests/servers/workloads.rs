@@ -15,10 +15,10 @@ pub(crate) fn store(protocol: &str, lines: &str) -> Setup {
 
     let cluster = format!(
         "nodes = 2
-        command = ['python3', '-S', '{{here}}/store.py', '{{port}}', '{protocol}']
-        environment.PATH = '/usr/bin:/bin'
-        protocol = '{protocol}'
-        settle = 0
+        server.command = ['python3', '-S', '{{here}}/store.py', '{{port}}', '{protocol}']
+        server.environment.PATH = '/usr/bin:/bin'
+        client.protocol = '{protocol}'
+        bootstrap.settle_time = '0s'
         {lines}"
     );
     setup.write("cluster.toml", cluster);
@@ -74,7 +74,7 @@ fn overlapping_calls_get_their_own_replies() {
 
 #[test]
 fn an_argument_can_come_from_the_results_of_several_operations() {
-    let lines = "arguments.earlier = { result = ['first', 'second'] }
+    let lines = "arguments.earlier = { result_of = ['first', 'second'] }
         operations = { first = 'echo 1', second = 'echo 2', third = 'echo 3', repeat = 'echo {earlier}' }";
     let setup = store("lines", lines);
     let mut system = setup.start();
@@ -91,13 +91,13 @@ fn an_argument_can_come_from_the_results_of_several_operations() {
 
 #[test]
 fn patterns_decide_the_outcome() {
-    let lines = "failed = 'full'
-        unknown = 'busy'
+    let lines = "client.definite_errors = 'full'
+        client.indefinite_errors = 'busy'
         arguments.word = ['full', 'busy', 'other']
         [operations]
         echo = 'GET /echo/{word}'
         refuse = 'GET /refuse/{word}'
-        get = { request = 'GET /get/{key}', succeeded = '^404', result = 'status' }";
+        get = { request = 'GET /get/{key}', expected_errors = '^404', result = '$status' }";
 
     assert_outcomes(
         &store("http", lines),
@@ -127,9 +127,8 @@ fn patterns_decide_the_outcome() {
 }
 
 #[test]
-fn clients_follow_redirects_unless_the_file_forbids_it() {
-    let operations =
-        "operations.put = { request = 'GET /at/7002/put/a/b', result = '.port | nodes port' }";
+fn clients_follow_redirects() {
+    let operations = "operations.put = { request = 'GET /at/7002/put/a/b', result = '.port | to_node(\"port\")' }";
     assert_outcomes(
         &store("http", operations),
         &[
@@ -140,22 +139,18 @@ fn clients_follow_redirects_unless_the_file_forbids_it() {
             ),
         ],
     );
-
-    let refused = r#"Failed(call = 1, error = "307 http://127.0.0.1:7002/put/a/b")"#;
-    let setup = store("http", &format!("redirects = false\n{operations}"));
-    assert_outcomes(&setup, &[("call n1 put", &[refused])]);
 }
 
 #[test]
 fn the_requests_of_one_call_share_a_connection_and_their_replies() {
-    let lines = "failed = 'full'
+    let lines = "client.definite_errors = 'full'
         arguments.to = 'node'
         [operations]
         recall = 'recall'
         steps = [
             'remember {value}',
-            { send = '{to} put a b', save = 'other', part = 'json | .port' },
-            { send = 'recall', save = 'note' },
+            { send = '{to} put a b', save_as = 'other', filter = 'fromjson | .port' },
+            { send = 'recall', save_as = 'note' },
             'echo {note} {other}',
         ]
         fails_late = ['put a b', 'refuse full', 'put b c']
@@ -186,7 +181,7 @@ fn the_requests_of_one_call_share_a_connection_and_their_replies() {
 fn a_reply_can_name_the_receiver_of_a_later_request() {
     let lines = "arguments.word = [7002, 'nobody']
         operations.ask = [
-            { send = 'echo {word}', save = 'leader', part = 'nodes port' },
+            { send = 'echo {word}', save_as = 'leader', filter = 'to_node(\"port\")' },
             '{leader} echo {node} {port.leader}',
         ]";
 
@@ -207,8 +202,8 @@ fn a_reply_can_name_the_receiver_of_a_later_request() {
 
 #[test]
 fn an_argument_can_be_a_part_of_an_earlier_result() {
-    let lines = "arguments.size = { result = 'put', part = '.size' }
-        operations.put = { request = 'put {value} x', result = 'json | {size: .size}' }
+    let lines = "arguments.size = { result_of = 'put', path = '.size' }
+        operations.put = { request = 'put {value} x', result = 'fromjson | {size: .size}' }
         operations.echo = 'echo {size}'";
     let setup = store("lines", lines);
 
@@ -227,14 +222,14 @@ fn a_stream_has_items_until_its_connection_ends() {
         r#"Unknown(call = 1, error = "the connection was closed")"#,
     ];
 
-    for (protocol, watch, put) in [
-        ("lines", "watch", "put a b"),
-        ("http", "GET /watch", "GET /put/a/b"),
+    for (protocol, watch, put, parse) in [
+        ("lines", "watch", "put a b", "fromjson | "),
+        ("http", "GET /watch", "GET /put/a/b", ""),
     ] {
         let lines = format!(
             "[operations]
-            watch = {{ request = '{watch}', result = 'json | .created', stream = 'json | .events[].key' }}
-            put = {{ request = '{put}', result = 'json | .size' }}"
+            watch = {{ request = '{watch}', result = '{parse}.created', stream = '{parse}.events[].key' }}
+            put = {{ request = '{put}', result = '{parse}.size' }}"
         );
         let schedule = "call n1 watch; call n1 put; crash n1 keep";
         assert_outcomes(&store(protocol, &lines), &[(schedule, &expected)]);
@@ -278,13 +273,13 @@ fn schedules_delay_and_break_the_connections_of_clients() {
 
 #[test]
 fn form_waits_for_replies_and_saves_them() {
-    let lines = r"form = [
+    let lines = "bootstrap.requests = [
             'n1 after 2',
-            { send = 'n2 age', until = 'age 4' },
-            { send = 'all echo id=x{number}', save = 'id', part = '/=(.*)/' },
+            { send = 'n2 age', retry_until = 'age 4' },
+            { send = 'all echo id=x{number}', save_as = 'id', filter = 'first(scan(\"=(.*)\")[0])' },
             'n1-n2 put a {id.n2}',
         ]
-        operations = { age = 'age', get = 'get a', own = { request = 'echo {id}', result = 'nodes id' } }";
+        operations = { age = 'age', get = 'get a', own = { request = 'echo {id}', result = 'to_node(\"id\")' } }";
 
     let expected = [
         r#"Returned(call = 1, result = "age 4")"#,
@@ -300,7 +295,7 @@ fn form_waits_for_replies_and_saves_them() {
 #[test]
 fn a_status_without_a_spec_may_contain_nil() {
     let lines = "operations.put = { request = 'put a b', check = false }
-        status.Size = { request = 'size', result = '{one: /1/ | or null}' }";
+        status.Size = { request = 'size', result = '{one: (first(scan(\"1\")) // null)}' }";
     let setup = store("lines", lines);
 
     let format = TextFormat::of(&Server, &setup.options).unwrap();
@@ -310,8 +305,8 @@ fn a_status_without_a_spec_may_contain_nil() {
 
 #[test]
 fn a_changed_status_is_an_event_of_the_spec() {
-    let lines = "spec = 'Sizes.tla'
-        operations.put = { request = 'put a b', result = 'json | .size' }
+    let lines = "check.spec = 'Sizes.tla'
+        operations.put = { request = 'put a b', result = 'fromjson | .size' }
         status.Size = 'size'";
     let setup = store("lines", lines);
     setup.write("Sizes.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2}");
@@ -355,11 +350,11 @@ fn a_changed_status_is_an_event_of_the_spec() {
 #[test]
 fn the_api_spec_checks_the_results() {
     // The nodes share no data, so the calls of the stable phase would always fail.
-    let lines = "api = 'KeyValue'
-        stable_calls = []
+    let lines = "check.api = 'KeyValue'
+        check.stable_calls = []
         [operations]
         write = { request = 'put {key} {value}', action = 'Put' }
-        get = { request = 'get {key}', succeeded = 'missing', result = '/^[0-9]+/' }
+        get = { request = 'get {key}', expected_errors = 'missing', result = 'first(scan(\"^[0-9]+\"))' }
         size = { request = 'size', check = false }";
     let setup = store("lines", lines);
 
@@ -380,18 +375,18 @@ fn a_wrong_entry_is_an_error_with_its_line() {
     let cases = [
         (
             "operations.a = 'get {kye}'",
-            "`operations.a`: unknown placeholder `{kye}`: expected one of key,",
+            "`operations.a`: unknown placeholder `{kye}`",
         ),
         (
             "operations.a = { requst = 'x' }",
-            "`operations.a`: unknown field `requst`, expected one of",
+            "unknown key `operations.a.requst`\nhelp: did you mean `request`?",
         ),
         (
             "operations.a = { request = 'x', result = 'kvs' }",
-            "`operations.a`: invalid selector `kvs`",
+            "`operations.a`: invalid jq filter `kvs`",
         ),
         (
-            "operations.a = { request = 'x', failed = '(' }",
+            "operations.a = { request = 'x', definite_errors = '(' }",
             "`operations.a`: invalid pattern `(`",
         ),
         (
@@ -404,7 +399,7 @@ fn a_wrong_entry_is_an_error_with_its_line() {
         ),
         (
             "operations.a = 'x {port.n3}'",
-            "`operations.a`: invalid node n3: the cluster has 2 nodes",
+            "`operations.a`: unknown node `n3`: the cluster has 2 nodes",
         ),
         (
             r#"operations.a = "x\ny""#,
@@ -412,22 +407,28 @@ fn a_wrong_entry_is_an_error_with_its_line() {
         ),
         (
             "arguments.to = 'nodes'",
-            "`arguments.to`: invalid range \"nodes\": expected",
+            "`arguments.to`: invalid domain \"nodes\": expected",
         ),
-        ("form = ['n1 x {id}']", "`form`: unknown placeholder `{id}`"),
-        ("form = ['n1-n3 x']", "`form`: invalid node n3"),
         (
-            "status.A = { request = 'x', result = 'nodes id' }",
-            "`status.A`: `nodes id` needs a step",
+            "bootstrap.requests = ['n1 x {id}']",
+            "`bootstrap.requests`: unknown placeholder `{id}`",
+        ),
+        (
+            "bootstrap.requests = ['n1-n3 x']",
+            "`bootstrap.requests`: unknown node `n3`",
+        ),
+        (
+            "status.A = { request = 'size', result = '., .' }",
+            "`status.A`: the filter has several outputs",
         ),
         // The remaining errors need the replies of the servers.
         (
-            "form = ['n1 refuse no']",
-            "`form`: the request `n1 refuse no` failed on n1 for 60 seconds: error: no",
+            "bootstrap.requests = ['n1 refuse no']",
+            "`bootstrap.requests`: the request `n1 refuse no` failed on n1 for 60 seconds: error: no",
         ),
         (
-            "form = [{ send = 'n1 size', until = '1' }]",
-            "`form`: the request `n1 size` failed on n1 for 60 seconds: the reply does not match `1`: 0",
+            "bootstrap.requests = [{ send = 'n1 size', retry_until = '1' }]",
+            "`bootstrap.requests`: the request `n1 size` failed on n1 for 60 seconds: the reply does not match `1`: 0",
         ),
         (
             "operations.a = 'refuse no'",
@@ -438,16 +439,16 @@ fn a_wrong_entry_is_an_error_with_its_line() {
             "`operations.a`: no node of a healthy cluster answers",
         ),
         (
-            "operations.a = { request = 'put a b', result = 'json | .sise' }",
+            "operations.a = { request = 'put a b', result = 'fromjson | .sise' }",
             "`operations.a`: `.sise` finds nothing",
         ),
         (
-            "operations.a = { request = 'put a b', result = 'json | .sise' }\nstart = ['n1 size']",
+            "operations.a = { request = 'put a b', result = 'fromjson | .sise' }\nbootstrap.async_requests = ['n1 size']",
             "`operations.a`: `.sise` finds nothing",
         ),
         (
-            "operations = { a = { request = 'watch', stream = 'json | .evnts[]' }, b = 'put {value} b' }",
-            "`operations.a`: `.evnts` finds nothing",
+            "operations = { a = { request = 'watch', stream = 'fromjson | .evnts[]' }, b = 'put {value} b' }",
+            "`operations.a`: the filter `fromjson | .evnts[]` failed",
         ),
         ("status.A = 'refuse no'", "`status.A`: the request fails"),
     ];
@@ -475,8 +476,8 @@ fn a_reply_without_a_request_is_an_error() {
 
 #[test]
 fn an_argument_client_names_the_client_of_a_call_from_its_start() {
-    let lines = "api = 'Lock'
-        stable_calls = []
+    let lines = "check.api = 'Lock'
+        check.stable_calls = []
         arguments.client = ['a', 'b']
         operations.acquire = { request = 'echo {value}', arguments = ['client'] }
         operations.release = { request = 'refuse timeout', arguments = ['client'] }";
@@ -496,7 +497,7 @@ fn an_argument_client_names_the_client_of_a_call_from_its_start() {
 #[test]
 fn the_first_calls_also_have_different_arguments() {
     // Only the replies to two different words are results.
-    let lines = "unknown = '^(a a|b b)'
+    let lines = "client.indefinite_errors = '^(a a|b b)'
         arguments = { one = ['a', 'b'], other = ['a', 'b'] }
         operations.echo = 'echo {one} {other}'";
     store("lines", lines).start();

@@ -20,7 +20,7 @@ pub const IS_BUILT: bool = cfg!(libraft);
 /// The module that describes how C-Raft differs from Raft.tla.
 const MAPPING: (&str, &str) = ("CRaft.tla", include_str!("../CRaft.tla"));
 
-/// The known bugs that `--ignore-bug` may name, and their names in the spec.
+/// The known bugs that `--allow-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 4] = [
     ("success_echoes_last_index", "SuccessEchoesLastIndex"),
     ("refusal_reads_as_success", "RefusalReadsAsSuccess"),

@@ -24,7 +24,7 @@ fn small_and_large_clusters_work() {
             &simulation(),
             &[
                 "patch-bug=success_echoes_last_index",
-                "ignore-bug=next_index_not_above_match",
+                "allow-bug=next_index_not_above_match",
             ],
             2..=16,
         );

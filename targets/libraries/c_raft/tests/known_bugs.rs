@@ -21,7 +21,7 @@ fn check(file: &str, expected: &str, if_ignored: Option<&str>) {
     if is_built(IS_BUILT, "C-Raft") {
         assert_eq!(signature(file, &[]).as_deref(), Some(expected));
         assert_eq!(
-            signature(file, &[&format!("ignore-bug={file}")]).as_deref(),
+            signature(file, &[&format!("allow-bug={file}")]).as_deref(),
             if_ignored
         );
     }
@@ -67,7 +67,7 @@ fn refusal_reads_as_success() {
     if is_built(IS_BUILT, "C-Raft") {
         let both = signature(
             "refusal_reads_as_success",
-            &["ignore-bug=refusal_reads_as_success,old_term_committed"],
+            &["allow-bug=refusal_reads_as_success,old_term_committed"],
         );
         assert_eq!(both.as_deref(), Some("invariant: CommittedIsDurable"));
     }
@@ -117,7 +117,7 @@ fn the_patch_changes_no_refusal() {
         let changes = [
             "nodes=5",
             "patch-bug=success_echoes_last_index",
-            "ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success",
+            "allow-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success",
         ];
         assert_eq!(signature("patched_refusal", &changes), None);
     }

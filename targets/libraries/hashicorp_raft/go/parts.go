@@ -27,7 +27,7 @@ type parts struct {
 
 func partsOf(options map[string]string) parts {
 	on := func(name string) bool { return options[name] == "on" }
-	ignored := strings.Split(options["ignore-bug"], ",")
+	ignored := strings.Split(options["allow-bug"], ",")
 
 	return parts{
 		preVote:          on("pre-vote"),

@@ -17,7 +17,7 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 /// Whether this build contains the system, which needs Go.
 pub const IS_BUILT: bool = cfg!(go);
 
-/// The known bugs that `--ignore-bug` may name, and their names in the spec.
+/// The known bugs that `--allow-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 6] = [
     ("torn_vote", "TornVote"),
     ("snapshot_conflict", "SnapshotConflict"),

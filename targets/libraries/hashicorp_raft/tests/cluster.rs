@@ -10,7 +10,7 @@ use modelfuzz_testkit::{
 const GO: &str = "Go 1.26 or newer";
 
 const ALL_PARTS: [&str; 5] = [
-    "ignore-bug=torn_vote,snapshot_conflict,older_snapshot,earlier_members,stale_read,snapshot_members",
+    "allow-bug=torn_vote,snapshot_conflict,older_snapshot,earlier_members,stale_read,snapshot_members",
     "pre-vote=on",
     "transfer=on",
     "snapshots=on",
@@ -56,7 +56,7 @@ fn check_schedule(file: &str, bug: &str, parts: &[&str], others: &str, expected:
     let signature = |ignored: String| {
         // An ignored bug can stop all progress, so the stable phase is off.
         let mut options = options(&simulation(), &[parts, &["oracles=conformance"]].concat());
-        options.extra.insert("ignore-bug".to_owned(), ignored);
+        options.extra.insert("allow-bug".to_owned(), ignored);
         failure(&simulation(), &schedule, &options)
     };
 

@@ -174,7 +174,7 @@ fn injected_bugs_are_found() {
     let mut results = Vec::new();
     for bug in &BUGS {
         let program = format!("program={}", build(bug, folder).display());
-        let ignored = "ignore-bug=torn_vote,snapshot_conflict";
+        let ignored = "allow-bug=torn_vote,snapshot_conflict";
         let options = options(&simulation(), &[ignored, bug.option, &program]);
         let mut runs =
             Runs(Execution::new(&simulation(), &options).unwrap_or_else(|error| panic!("{error}")));

@@ -26,7 +26,7 @@ use node::{Server, Settings};
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
-/// The known bugs that `--ignore-bug` may name, and their names in the spec.
+/// The known bugs that `--allow-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("late_entries", "LateEntries")];
 
 /// The module that describes how the crate's protocol differs from Raft.

@@ -20,11 +20,11 @@ fn late_entries_of_an_old_leader_lose_a_write() {
         Some("conformance: SendLate needs \\A m \\in sent : IsLateAppend(i, m)")
     );
     assert_eq!(
-        signature(&["ignore-bug=late_entries"]).as_deref(),
+        signature(&["allow-bug=late_entries"]).as_deref(),
         Some("invariant: StateMachineSafety")
     );
 
-    let without_spec = signature(&["ignore-bug=late_entries", "model=off", "oracles=durability"]);
+    let without_spec = signature(&["allow-bug=late_entries", "model=off", "oracles=durability"]);
     assert_eq!(
         without_spec.as_deref(),
         Some("durability: a new leader lacks an acknowledged write")

@@ -31,7 +31,7 @@ const MACROS: u8 = 10;
 fn options() -> Options {
     let mut options = simulation().defaults();
     options.extra.insert(
-        "ignore-bug".to_owned(),
+        "allow-bug".to_owned(),
         "next_index_not_above_match".to_owned(),
     );
     options

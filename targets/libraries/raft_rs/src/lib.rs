@@ -34,7 +34,7 @@ const STEPS: (&str, &str) = ("RaftRs.tla", include_str!("../RaftRs.tla"));
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
-/// The known bugs that `--ignore-bug` may name, and their names in the spec.
+/// The known bugs that `--allow-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndexNotAboveMatch")];
 
 /// Returns the target `raft_rs`.

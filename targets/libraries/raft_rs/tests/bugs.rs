@@ -21,7 +21,7 @@ fn next_index_not_above_match() {
         Some(expected)
     );
 
-    let ignored = options(&simulation(), &["ignore-bug=next_index_not_above_match"]);
+    let ignored = options(&simulation(), &["allow-bug=next_index_not_above_match"]);
     assert_eq!(failure(&simulation(), &schedule, &ignored), None);
 }
 

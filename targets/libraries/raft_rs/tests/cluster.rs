@@ -33,7 +33,7 @@ fn the_system_is_deterministic() {
 fn small_and_large_clusters_work() {
     check_sizes(
         &simulation(),
-        &["ignore-bug=next_index_not_above_match"],
+        &["allow-bug=next_index_not_above_match"],
         3..=8,
     );
 }

@@ -8,7 +8,7 @@ fn lost_votes_elect_two_leaders() {
     check_bug(
         &simulation(),
         include_str!("../../../../benches/hard_bugs/schedules/lone_vote_not_persisted.txt"),
-        &["nodes=5", "ignore-bug=next_index_not_above_match"],
+        &["nodes=5", "allow-bug=next_index_not_above_match"],
         &["inject=lone_vote_not_persisted", "harm-only=on"],
         "invariant: ElectionSafety",
     );
@@ -22,7 +22,7 @@ fn conflicting_entries_return_after_a_restart() {
         &[
             "nodes=7",
             "snapshots=on",
-            "ignore-bug=next_index_not_above_match",
+            "allow-bug=next_index_not_above_match",
         ],
         &["inject=restore_keeps_tail"],
         "conformance: Restarted needs Len(log[i]) = last",

@@ -47,7 +47,7 @@ fn schedule(number: u64) -> Schedule {
 #[test]
 fn earlier_executions_do_not_change_the_steps() {
     let options =
-        modelfuzz_testkit::options(&simulation(), &["ignore-bug=next_index_not_above_match"]);
+        modelfuzz_testkit::options(&simulation(), &["allow-bug=next_index_not_above_match"]);
     let mut used = Execution::new(&simulation(), &options).unwrap();
 
     for number in 0..SCHEDULES {

@@ -19,7 +19,7 @@ pub const IS_BUILT: bool = cfg!(redis_raft);
 /// The module that describes how the library differs from Raft.tla.
 const MAPPING: (&str, &str) = ("RedisRaft.tla", include_str!("../RedisRaft.tla"));
 
-/// The known bugs that `--ignore-bug` may name, and their names in the spec.
+/// The known bugs that `--allow-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 2] = [
     ("commit_past_request", "CommitPastRequest"),
     ("next_index_not_above_match", "NextIndexNotAboveMatch"),

@@ -22,7 +22,7 @@ fn check(file: &str, expected: &str) {
         )
     };
     assert_eq!(signature(&[]).as_deref(), Some(expected));
-    assert_eq!(signature(&[&format!("ignore-bug={file}")]), None);
+    assert_eq!(signature(&[&format!("allow-bug={file}")]), None);
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn redis_raft_lowers_the_next_index_too_far() {
 fn redis_raft_works_in_small_and_large_clusters() {
     check_sizes(
         &simulation(),
-        &["ignore-bug=next_index_not_above_match,commit_past_request"],
+        &["allow-bug=next_index_not_above_match,commit_past_request"],
         2..=16,
     );
 }

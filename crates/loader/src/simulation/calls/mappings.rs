@@ -202,12 +202,9 @@ impl Node {
                 }
 
                 self.map_file(range.clone(), protection, &place, offset, false)?;
-                if offset == 0 {
-                    // Only the dynamic linker passes this flag.
-                    if flags & MAP_DENYWRITE != 0 {
-                        self.replace_function(&place, range.start)?;
-                    }
-                    self.find_probe(&place, range.start)?;
+                // Only the dynamic linker passes this flag.
+                if offset == 0 && flags & MAP_DENYWRITE != 0 {
+                    self.replace_function(&place, range.start)?;
                 }
             }
             _ => {

@@ -411,9 +411,6 @@ impl Node {
         self.process_mut().signals.last = info;
 
         if action.handler <= SIG_IGN || self.thread().signals.blocked & bit(signal) != 0 {
-            if self.is_in_probe() {
-                self.unsupported("a probe that crashes", EFAULT);
-            }
             return Err(self.end_process(Ending::Signal { signal }));
         }
         if self.enter_handler(info, action).is_err() {

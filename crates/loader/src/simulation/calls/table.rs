@@ -4,7 +4,6 @@ use super::poll::Timeout;
 use crate::simulation::clock::to_timespec;
 use crate::simulation::library_functions::{SYS_MANY_LOCKS, SYS_RANDOM_NUMBER};
 use crate::simulation::linux::*;
-use crate::simulation::probe::SYS_PROBE_RETURNS;
 use crate::simulation::{Node, Outcome, USER};
 
 impl Node {
@@ -180,7 +179,6 @@ impl Node {
             SYS_GET_ROBUST_LIST => self.get_robust_list(a as u32, b, c),
             SYS_MEMBARRIER => Ok(0),
             SYS_MANY_LOCKS => self.yield_after_locks(),
-            SYS_PROBE_RETURNS => self.finish_probe(a),
 
             // Processes
             SYS_FORK => self.clone_task(SIGCHLD, 0, 0, 0, 0),

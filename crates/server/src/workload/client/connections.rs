@@ -94,7 +94,7 @@ impl Connections {
         let connection = Connection {
             node,
             port,
-            reader: Reader::for_client(protocol),
+            reader: Reader::new(protocol),
             waiting: VecDeque::new(),
             owner: None,
         };

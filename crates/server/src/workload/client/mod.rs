@@ -19,8 +19,8 @@ use modelfuzz_loader::protocol::{Command, Connection, STANDARD_INPUT, STANDARD_O
 
 use crate::cluster::setup_errors::SetupErrors;
 use crate::config::port;
+use crate::config::template::Scope;
 use crate::workload::protocol::{Protocol, Reader};
-use crate::workload::template::Scope;
 use crate::workload::{Plan, Plans, Saved};
 pub(crate) use connections::ClientFault;
 use connections::{Connections, Incoming};
@@ -34,7 +34,7 @@ type TaskId = u64;
 enum Purpose {
     /// The call of an operation, with its number.
     Call(u64),
-    /// A step of `form` or `start`.
+    /// A step of the bootstrap.
     Form,
     Status,
 }
@@ -75,7 +75,7 @@ pub(crate) struct Clients {
     statuses: BTreeMap<(NodeId, String), Value>,
     /// Whether the cluster has a spec of the user, which has an action for each status request.
     has_spec: bool,
-    /// The outcome of the last step of `form`.
+    /// The outcome of the last step of the bootstrap.
     pub form_outcome: Option<Outcome>,
     pub records: Recorder,
 }
@@ -157,7 +157,7 @@ impl Clients {
         Some(call)
     }
 
-    /// Begins a step of `form` or `start`. Its outcome will be in [`Clients::form_outcome`].
+    /// Begins a step of the bootstrap. Its outcome will be in [`Clients::form_outcome`].
     pub(crate) fn form(&mut self, plan: &Rc<Plan>, node: NodeId, trace: &mut Trace) {
         self.form_outcome = None;
         self.begin(Purpose::Form, plan.clone(), node, Vec::new(), trace);

@@ -12,8 +12,8 @@ use super::program::{self, Answer, Content};
 use super::{Clients, Purpose, TaskId};
 use crate::config::port;
 use crate::workload::Plan;
+use crate::workload::filter::{Context, Filter, Hits};
 use crate::workload::protocol::{self, Redirect, Reply};
-use crate::workload::selector::{Context, Selector, values_of_list};
 use crate::workload::values;
 
 /// The maximum number of redirects of a call. Two servers can name each other for a while.
@@ -41,8 +41,8 @@ pub(crate) struct Record {
     pub last_error: Option<String>,
     /// Whether a stream has had an item.
     pub has_items: bool,
-    /// Whether each field or pattern of the selectors has found something, by its text.
-    pub hits: BTreeMap<String, bool>,
+    /// Whether each field or pattern of the filters has found something, by its text.
+    pub hits: Hits,
 }
 
 /// The record of each plan, by the place of the plan. Only the trial keeps records.
@@ -76,7 +76,7 @@ impl Clients {
             {
                 self.setup_errors.add_error(format!(
                     "a reply of {} has no end after {MAX_REPLY_BYTES} bytes\n\
-                     help: check `protocol`, or ask for a smaller reply",
+                     help: check `client.protocol`, or ask for a smaller reply",
                     open.node
                 ));
                 self.connections.close(connection);
@@ -132,7 +132,7 @@ impl Clients {
         self.setup_errors.add_error(format!(
             "{node} sends more replies than it gets requests: `{}`\n\
              help: the built-in clients need exactly one reply for each request, and no greeting. \
-             Add `stream` to an operation with several replies, or use a `client` program",
+             Add `stream` to an operation with several replies, or use a client program",
             shorten(&reply.text)
         ));
     }
@@ -182,7 +182,7 @@ impl Clients {
                 answer.id
             ));
         }
-        // Nobody needs the items of a stream that `form` has opened, or the late status of a node
+        // Nobody needs the items of a stream that the bootstrap has opened, or the late status of a node
         // that has crashed.
         if !self.tasks.contains_key(&id) {
             return Ok(());
@@ -229,7 +229,9 @@ impl Clients {
 
         if step + 1 < plan.steps.len() {
             if let Some((name, part)) = &plan.steps[step].save {
-                let value = self.select(id, part, &reply);
+                let Some(value) = self.select(id, part.as_ref(), &reply, trace) else {
+                    return;
+                };
                 self.task_mut(id)
                     .variables
                     .push((name.clone().into(), value));
@@ -246,8 +248,7 @@ impl Clients {
                 trace,
             );
             self.add_items(id, &reply, trace);
-        } else {
-            let result = self.select(id, &plan.result, &reply);
+        } else if let Some(result) = self.select(id, plan.result.as_ref(), &reply, trace) {
             self.finish(id, Outcome::Success(reply, result), client, trace);
         }
     }
@@ -256,16 +257,15 @@ impl Clients {
     fn redirect(&mut self, id: TaskId, redirect: &Redirect, error: &str, trace: &mut Trace) {
         let mut nodes = (0..self.servers()).map(NodeId);
         let node = nodes.find(|node| port(*node) == redirect.port);
-        let follows = self.plans.follows_redirects;
 
-        // A later step belongs to the same server as the first step. `form` and status requests are
+        // A later step belongs to the same server as the first step. Bootstrap and status requests are
         // meant for one server.
         let task = self.task_mut(id);
         let may_move = matches!(task.purpose, Purpose::Call(_))
             && task.step == 0
             && task.plan.steps[0].receiver.is_none()
             && task.redirects < MAX_REDIRECTS;
-        let Some(node) = node.filter(|_| follows && may_move) else {
+        let Some(node) = node.filter(|_| may_move) else {
             return self.fail(id, error.to_owned(), true, trace);
         };
 
@@ -276,24 +276,68 @@ impl Clients {
         self.send_to_server(id, node, redirect.preface, trace);
     }
 
-    fn select(&mut self, id: TaskId, selector: &Selector, reply: &Reply) -> Value {
+    /// Applies a filter to a reply. Returns `None` after an error, which ends the task.
+    fn outputs(
+        &mut self,
+        id: TaskId,
+        filter: Option<&Filter>,
+        reply: &Reply,
+        trace: &mut Trace,
+    ) -> Option<Vec<Value>> {
         let nodes = self.servers();
-        let task = &self.tasks[&id];
-
-        let record = self.records.of(&task.plan);
-        let mut context = Context {
+        let record = self.records.of(&self.tasks[&id].plan);
+        let context = Context {
             saved: &self.saved,
             nodes,
             hits: record.map(|record| &mut record.hits),
         };
 
-        // A program chooses the types itself.
-        let value = selector.select(reply, &mut context);
-        if self.plans.has_program {
-            value
-        } else {
-            values::with_numbers(value)
+        let outputs = match filter {
+            Some(filter) => filter.outputs(reply, context),
+            None => Ok(vec![reply.value.clone()]),
+        };
+        match outputs {
+            // A program chooses the types itself.
+            Ok(outputs) if self.plans.has_program => Some(outputs),
+            Ok(outputs) => Some(outputs.into_iter().map(values::with_numbers).collect()),
+            Err(error) => {
+                self.reject_reply(id, &error, reply, trace);
+                None
+            }
         }
+    }
+
+    /// Like [`Clients::outputs`], but for a single value. A filter without output yields `Nil`.
+    fn select(
+        &mut self,
+        id: TaskId,
+        filter: Option<&Filter>,
+        reply: &Reply,
+        trace: &mut Trace,
+    ) -> Option<Value> {
+        let mut outputs = self.outputs(id, filter, reply, trace)?;
+        if outputs.len() > 1 {
+            let error = "the filter has several outputs: collect them with `[...]`";
+            self.reject_reply(id, error, reply, trace);
+            return None;
+        }
+        Some(outputs.pop().unwrap_or(Value::NIL))
+    }
+
+    /// Stops the run after a filter error. A mere unknown outcome would exempt the reply from checks.
+    fn reject_reply(&mut self, id: TaskId, error: &str, reply: &Reply, trace: &mut Trace) {
+        let task = &self.tasks[&id];
+
+        // The bootstrap retries instead, because the server may not be ready yet.
+        if task.purpose != Purpose::Form {
+            self.setup_errors.add_error(format!(
+                "{}: {error}\n  {}\n\
+                 help: handle this reply in the filter, or match it with `indefinite_errors`",
+                task.plan.place,
+                shorten(&reply.text)
+            ));
+        }
+        self.fail(id, error.to_owned(), false, trace);
     }
 
     fn add_items(&mut self, id: TaskId, reply: &Reply, trace: &mut Trace) {
@@ -306,11 +350,12 @@ impl Clients {
             .as_ref()
             .expect("only a stream has further replies");
         if let Some(record) = self.records.of(&plan) {
-            // A message about the selector shows this reply.
+            // A message about the filter shows this reply.
             record.last_success = Some(shorten(&reply.text));
         }
 
-        for item in values_of_list(self.select(id, stream, reply)) {
+        let items = self.outputs(id, Some(stream), reply, trace);
+        for item in items.into_iter().flatten() {
             self.add_item(id, item, trace);
         }
     }

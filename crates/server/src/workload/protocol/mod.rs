@@ -11,11 +11,12 @@ use serde::Deserialize;
 
 use crate::workload::values;
 
-/// A protocol between clients and servers, or between servers.
+/// A protocol between clients and servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(test, derive(serde::Serialize, schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Protocol {
-    /// The protocol of Redis. Requests are lines, as people type them.
+    /// RESP, the Redis protocol. Requests are written as in `redis-cli`.
     #[default]
     Redis,
     /// Requests and replies are lines.
@@ -108,7 +109,7 @@ impl Protocol {
             // The server would send two replies, and the second one would count for a later call.
             Protocol::Redis | Protocol::Lines if text.contains('\n') => Err(format!(
                 "the request {text:?} has several lines\n\
-                 help: write a list if each line gets a reply, or else use a `client` program"
+                 help: write a list if each line gets a reply, or else use a client program"
             )),
             _ => Ok(()),
         }
@@ -130,8 +131,6 @@ pub(crate) struct Reader {
     received: Vec<u8>,
     http: http::Reader,
     is_finished: bool,
-    /// Whether a client reads the bytes. Servers of Redis also send each other plain lines.
-    is_client: bool,
 }
 
 impl Reader {
@@ -141,15 +140,6 @@ impl Reader {
             received: Vec::new(),
             http: http::Reader::default(),
             is_finished: false,
-            is_client: false,
-        }
-    }
-
-    /// Creates a reader that accepts only replies to clients.
-    pub(crate) fn for_client(protocol: Protocol) -> Reader {
-        Reader {
-            is_client: true,
-            ..Reader::new(protocol)
         }
     }
 
@@ -175,8 +165,7 @@ impl Reader {
     /// Removes the next complete reply. For a stream, each line of a body of HTTP is a reply.
     pub(crate) fn next(&mut self, is_stream: bool) -> Option<Reply> {
         let (reply, length) = match self.protocol {
-            Protocol::Redis if self.is_client => resp::reply_to_client(&self.received, is_stream)?,
-            Protocol::Redis => resp::reply(&self.received)?,
+            Protocol::Redis => resp::reply_to_client(&self.received, is_stream)?,
             Protocol::Lines => {
                 let (line, length) = line(&self.received)?;
                 (Reply::from_text(line), length)

@@ -12,7 +12,7 @@ const MAX_DEPTH: usize = 64;
 const TYPES: &[u8] = b"+-:$*_#,(!=%~>";
 
 /// Parses a reply or request. Returns it with its length, or `None` if it is incomplete.
-pub(super) fn reply(bytes: &[u8]) -> Option<(Reply, usize)> {
+fn reply(bytes: &[u8]) -> Option<(Reply, usize)> {
     parse(bytes, 0)
 }
 
@@ -27,7 +27,8 @@ pub(super) fn reply_to_client(bytes: &[u8], is_stream: bool) -> Option<(Reply, u
     let rest = &bytes[start..];
     if !TYPES.contains(rest.first()?) {
         let (text, length) = line(rest)?;
-        let error = format!("the reply is not RESP, so set `protocol` in the cluster file: {text}");
+        let error =
+            format!("the reply is not RESP, so set `client.protocol` in the cluster file: {text}");
         return Some((Reply::error(error), start + length));
     }
 
@@ -135,7 +136,7 @@ fn redirect(error: &str) -> Option<Redirect> {
 
 #[cfg(test)]
 mod tests {
-    use crate::workload::protocol::tests::{replies, texts};
+    use crate::workload::protocol::tests::replies;
     use crate::workload::protocol::{Protocol, Reader};
 
     #[test]
@@ -159,12 +160,6 @@ mod tests {
     }
 
     #[test]
-    fn messages_between_servers_are_split() {
-        let bytes = b"PING\r\n$4\r\nDATA*2\r\n$3\r\nACK\r\n$2\r\n14\r\n+CONT";
-        assert_eq!(texts(Protocol::Redis, bytes), ["PING", "DATA", "ACK 14"]);
-    }
-
-    #[test]
     fn redirects_name_a_port() {
         let bytes = b"-MOVED 1 127.0.0.1:7002\r\n-ASK 1 :7003\r\n-ERR at x:7004\r\n";
         let replies = replies(Protocol::Redis, bytes, false).into_iter();
@@ -178,7 +173,7 @@ mod tests {
 
     #[test]
     fn a_client_skips_pushed_messages_and_notices_hidden_errors() {
-        let mut reader = Reader::for_client(Protocol::Redis);
+        let mut reader = Reader::new(Protocol::Redis);
         reader.add(b">1\r\n+gone\r\n:1\r\n12\r\n*2\r\n+OK\r\n-ERR no\r\n");
 
         let replies = Vec::from_iter(std::iter::from_fn(|| reader.next(false)));

@@ -1,4 +1,4 @@
-//! Forms the cluster with the requests of the key `form`.
+//! Forms the cluster with `bootstrap.requests`.
 
 use std::rc::Rc;
 
@@ -36,7 +36,7 @@ pub(crate) fn form(
         }
     }
 
-    cluster.operate(i64::from(file.settle) * MILLISECOND, trace);
+    cluster.operate(file.bootstrap.settle_time.nanoseconds(), trace);
     for step in &file.plans.start {
         for id in cluster.receivers(step) {
             await_listener(cluster, id, trace)?;
@@ -131,7 +131,7 @@ fn accept(
 
     if let Some(name) = &step.save {
         if part == Value::NIL {
-            return Err(format!("the reply has no part for `{name}`: {shown}"));
+            return Err(format!("the reply has no value for `{name}`: {shown}"));
         }
         Rc::make_mut(&mut cluster.clients.saved).insert(name, id, part);
     }

@@ -1,4 +1,4 @@
-//! The key `without` of a cluster file, which turns off faults and operations.
+//! `faults.disable`, which turns off faults and operations.
 
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::schedule::fault::Role;
@@ -16,7 +16,7 @@ const COMMON_FAULTS: [ChoiceKind; 5] = [
     ChoiceKind::Crash,
 ];
 
-/// Lists the kinds of choice that `without` can turn off.
+/// Lists the kinds of choice that `faults.disable` can turn off.
 fn faults() -> Vec<ChoiceKind> {
     let mut kinds = COMMON_FAULTS.to_vec();
     for (position, _) in fault_table().rows() {
@@ -25,7 +25,7 @@ fn faults() -> Vec<ChoiceKind> {
     kinds
 }
 
-/// Converts the entries of `without` that are faults. The other entries must be `operations`.
+/// Converts the entries of `faults.disable` that are faults. The other entries must be `operations`.
 ///
 /// # Errors
 ///
@@ -73,14 +73,14 @@ pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<LeftOut, 
     Ok(left_out)
 }
 
-/// Fails if `without` rules out one of the `optional` kinds, which the key `choices` lists.
+/// Fails if `faults.disable` rules out one of the `optional` kinds, which `faults.enable` lists.
 pub(crate) fn check(left_out: &LeftOut, optional: &[ChoiceKind]) -> Result<(), String> {
     match optional
         .iter()
         .find(|kind| rules_out(left_out, **kind, optional))
     {
         Some(kind) => Err(format!(
-            "`choices` has `{}`, but `without` rules out this choice; remove one entry",
+            "rules out `{}`, which `faults.enable` lists; remove one of the two entries",
             fault_table().word(*kind)
         )),
         None => Ok(()),
@@ -119,10 +119,8 @@ fn unknown_entry(entry: &str, operations: &[&str]) -> String {
     );
     names.extend(operations.iter().map(|name| (*name).to_owned()));
 
-    format!(
-        "invalid value `{entry}` in `without`: expected a fault or an operation, which is one of {}",
-        names.join(", ")
-    )
+    let help = super::suggestion(entry, &names);
+    format!("unknown fault or operation `{entry}`\nhelp: {help}")
 }
 
 #[cfg(test)]
@@ -142,11 +140,11 @@ mod tests {
             (&["crash lose", "timeout"][..], "timeout, crash lose"),
             (
                 &["crash", "tear"],
-                "crash, crash-at, tear, lose-names, stop",
+                "crash, crash-at, tear, lose-dirents, stop",
             ),
             (
                 &["crash lose", "crash keep"],
-                "crash, crash-at, tear, lose-names, stop",
+                "crash, crash-at, tear, lose-dirents, stop",
             ),
             (&["client", "disk full"], "client, disk full"),
         ] {
@@ -158,14 +156,14 @@ mod tests {
     fn only_faults_can_be_turned_off() {
         for entry in ["restart", "heal", "tick", "call", "crash n1", ""] {
             let error = parsed(&[entry], &[]).unwrap_err();
-            assert!(error.contains("one of reorder, drop, "), "{error}");
+            assert!(error.contains("unknown fault or operation"), "{error}");
         }
     }
 
     #[test]
     fn an_optional_choice_that_is_turned_off_is_an_error() {
         for (entry, word, is_error) in [
-            ("jump", "jump", true),
+            ("clock-jump", "clock-jump", true),
             ("crash", "crash-at", true),
             ("crash", "upgrade", true),
             ("crash lose", "tear", true),

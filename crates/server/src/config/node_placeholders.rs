@@ -1,0 +1,104 @@
+//! Expands placeholders such as `{port}` in commands, environment variables and copied files.
+
+use std::path::PathBuf;
+
+use modelfuzz_core::node::NodeId;
+
+use super::template::{Part, Placeholder, Scope, Template};
+use super::{ClusterFile, here, parse_node};
+use crate::workload::{BUILT_IN, Saved};
+
+impl ClusterFile {
+    /// Fails if a string from the cluster file has a placeholder that `fill` cannot expand.
+    pub(super) fn check_placeholders(text: &str, nodes: u8) -> Result<(), String> {
+        for placeholder in Template::parse(text).placeholders() {
+            check(placeholder, nodes)?;
+        }
+        Ok(())
+    }
+
+    /// Expands a validated string. Paths are those that the server sees, which are the same for
+    /// all users.
+    pub(crate) fn fill(&self, text: &str, node: NodeId) -> String {
+        self.fill_parts(&Template::parse(text).parts, node)
+    }
+
+    /// Expands a validated path for use on the host, where `{here}` is the real directory.
+    pub(crate) fn fill_for_host(&self, text: &str, node: NodeId) -> String {
+        let mut parts = Template::parse(text).parts;
+        for part in &mut parts {
+            match part.source() {
+                "{here}" => *part = Part::Text(self.directory.display().to_string()),
+                // The data directory exists only in the simulation.
+                "{data_dir}" => *part = Part::Text(part.source().to_owned()),
+                _ => {}
+            }
+        }
+        self.fill_parts(&parts, node)
+    }
+
+    /// Returns the source of an entry in `server.files`.
+    pub(super) fn host_path(&self, text: &str, node: NodeId) -> PathBuf {
+        self.directory.join(self.fill_for_host(text, node))
+    }
+
+    /// Expands the contents of a copied file. Scripts and configuration files have their own uses
+    /// for braces, so anything other than a node placeholder is left untouched.
+    pub(super) fn fill_copy(&self, text: &str, node: NodeId, nodes: u8) -> Result<String, String> {
+        let mut parts = Template::parse(text).parts;
+        for part in &mut parts {
+            match part {
+                Part::Placeholder(found) if is_node_placeholder(found) => check(found, nodes)?,
+                Part::Escaped(found) if is_node_placeholder(found) => {}
+                _ => *part = Part::Text(part.source().to_owned()),
+            }
+        }
+        Ok(self.fill_parts(&parts, node))
+    }
+
+    fn fill_parts(&self, parts: &[Part], node: NodeId) -> String {
+        let scope = Scope {
+            node,
+            variables: &[],
+            saved: &Saved::default(),
+        };
+
+        let mut text = String::new();
+        let mut parts = parts.iter();
+        while let Some(part) = parts.next() {
+            if part.source() == "{here}" {
+                let rest = parts.next().expect("text follows every placeholder");
+                text += &self.mounted_path(rest.source());
+            } else {
+                text += &part.fill(&scope).expect("the placeholders were validated");
+            }
+        }
+        text
+    }
+
+    /// Translates the path after `{here}`. Each parent directory has a mount point of its own.
+    pub(crate) fn mounted_path(&self, mut path: &str) -> String {
+        let mut levels = 0;
+        while let Some(rest) = path.strip_prefix("/..")
+            && levels + 1 < self.directory.ancestors().count()
+        {
+            path = rest;
+            levels += 1;
+        }
+        here(levels) + path
+    }
+}
+
+fn is_node_placeholder(placeholder: &Placeholder) -> bool {
+    let owner = placeholder.owner.as_ref();
+    BUILT_IN.contains(&placeholder.name.as_str())
+        && owner.is_none_or(|owner| owner.parse::<NodeId>().is_ok())
+}
+
+fn check(placeholder: &Placeholder, nodes: u8) -> Result<(), String> {
+    placeholder.check(&BUILT_IN)?;
+    if let Some(owner) = &placeholder.owner {
+        parse_node(owner, nodes)?;
+    }
+    Ok(())
+}

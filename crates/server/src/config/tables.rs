@@ -1,0 +1,388 @@
+//! The tables of a cluster file, as the user writes them.
+//!
+//! The doc comments here and in `workload::tables` become the JSON Schema and the reference page.
+//! Every key needs an `Example:` line. After a change, regenerate both files:
+//!
+//! ```text
+//! UPDATE_REFERENCE=1 cargo test -p modelfuzz-server --lib reference
+//! ```
+
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use modelfuzz_core::LeftOut;
+use serde::Deserialize;
+use toml::value::Datetime;
+
+use super::Source;
+use super::known_failures::Suppressions;
+use super::time::Milliseconds;
+use crate::workload::protocol::Protocol;
+#[cfg(test)]
+use crate::workload::tables::shapes;
+use crate::workload::{Entries, Entry, Plans};
+
+/// A cluster file describes the servers to test, the requests that clients send and the properties
+/// to check. Only `server.command` is required.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, expecting = "a table")]
+pub(crate) struct ClusterFile {
+    /// Another cluster file in the same directory to inherit from. Tables are merged key by key,
+    /// whereas arrays and named entries, such as an operation, are replaced as a whole.
+    ///
+    /// Example: `extends = "cluster.toml"`
+    extends: Option<String>,
+
+    /// The number of nodes, which are named n1, n2 and so on. If omitted, `--nodes` decides.
+    ///
+    /// Example: `nodes = 5`
+    #[cfg_attr(test, schemars(range(min = 1, max = super::MAX_NODES)))]
+    pub nodes: Option<u8>,
+
+    /// Default values for `{var.NAME}` placeholders. `--set=NAME=VALUE` overrides them.
+    ///
+    /// Example: `variables = { program = "etcd", snapshots = 5 }`
+    #[cfg_attr(test, schemars(with = "BTreeMap<String, shapes::Variable>"))]
+    variables: Entries,
+
+    /// The process that runs on every node.
+    pub server: Server,
+
+    /// How the cluster is formed. This happens once, and every execution starts from a copy of the
+    /// result.
+    pub bootstrap: Bootstrap,
+
+    /// How clients talk to the servers.
+    pub client: Client,
+
+    /// The faults to inject. Crashes, power failures, partitions, message loss, reordering, node
+    /// suspension and client connection faults are enabled by default.
+    pub faults: Faults,
+
+    /// Simulated time. `modelfuzz check-target` measures the cluster and proposes durations.
+    pub time: Time,
+
+    /// The properties to check. Crashes, hangs and unexpected exits are always reported.
+    pub check: Check,
+
+    /// The operations that clients call. An entry is a table, or just the value of its `request`.
+    /// The corpus refers to operations by position, so add new ones at the end.
+    ///
+    /// Example: `operations.get = "GET {key}"`
+    #[cfg_attr(test, schemars(with = "BTreeMap<String, shapes::Operation>"))]
+    pub operations: Entries,
+
+    /// The domains of operation arguments: `"key"` (one of two keys), `"fresh"` (a number unique to
+    /// the call), `"node"`, an array of values, or a table that refers to an earlier result. The
+    /// arguments `key` and `value` are predefined as `"key"` and `"fresh"`.
+    ///
+    /// Example: `arguments.mode = ["FORCE", "TAKEOVER"]`
+    #[cfg_attr(test, schemars(with = "BTreeMap<String, shapes::Argument>"))]
+    pub arguments: Entries,
+
+    /// Requests that poll the servers after every choice. A changed result becomes the event
+    /// `NAME(i, result)`. An entry is a table, or just the value of its `request`.
+    ///
+    /// Example: `status.Digest = "DEBUG DIGEST"`
+    #[cfg_attr(test, schemars(with = "BTreeMap<String, shapes::Status>"))]
+    pub status: Entries,
+
+    /// Failures to count instead of report. Each entry needs a `reason` and exactly one of the
+    /// other keys. A run ends by listing how many executions matched each entry.
+    ///
+    /// Example: `known_failures.empty_log = { signature = "EOFException", reason = "ZOOKEEPER-2332" }`
+    pub known_failures: BTreeMap<String, KnownFailureTable>,
+
+    /// The choices that `faults.disable` rules out.
+    #[serde(skip)]
+    pub left_out: LeftOut,
+    /// The validated known failures, including those from the command line.
+    #[serde(skip)]
+    pub suppressions: Rc<Suppressions>,
+    /// The validated requests.
+    #[serde(skip)]
+    pub plans: Rc<Plans>,
+    /// The directory that contains the file.
+    #[serde(skip)]
+    pub directory: PathBuf,
+    #[serde(skip)]
+    pub source: Rc<Source>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, expecting = "a table")]
+pub(crate) struct Server {
+    /// The server's program and arguments. It starts in its data directory, and must accept
+    /// clients on `{port}`.
+    ///
+    /// Example: `command = ["redis-server", "--port", "{port}"]`
+    pub command: Vec<String>,
+
+    /// Commands that replace `command` on individual nodes.
+    ///
+    /// Example: `node_commands.n3 = ["redis-sentinel", "sentinel.conf"]`
+    pub node_commands: BTreeMap<String, Vec<String>>,
+
+    /// The command that a node switches to when the `upgrade` fault restarts it.
+    ///
+    /// Example: `upgrade_command = ["{here}/v2/server", "--port={port}"]`
+    pub upgrade_command: Vec<String>,
+
+    /// Environment variables for the servers and the client program. Neither inherits your own
+    /// environment.
+    ///
+    /// Example: `environment.GOMAXPROCS = "2"`
+    pub environment: BTreeMap<String, String>,
+
+    /// Files and directories to copy into every data directory. Each key is a destination, and its
+    /// value is a source path relative to the cluster file. Node placeholders are expanded in text
+    /// files.
+    ///
+    /// Example: `files."server.conf" = "template.conf"`
+    pub files: BTreeMap<String, String>,
+
+    /// Unsupported system calls that may fail without stopping the run. Copy the names from the
+    /// error message.
+    ///
+    /// Example: `allow_unsupported = ["ptrace"]`
+    pub allow_unsupported: Vec<String>,
+
+    /// Whether a restart repeats the server's whole startup, instead of resuming a snapshot taken
+    /// partway through. This is slower, but avoids a wall clock jump during startup.
+    ///
+    /// Example: `cold_restart = true`
+    pub cold_restart: bool,
+
+    /// Whether to log every system call in the server's output.
+    ///
+    /// Example: `trace_syscalls = true`
+    pub trace_syscalls: bool,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, expecting = "a table")]
+pub(crate) struct Bootstrap {
+    /// A command that initialises each data directory before the server first starts.
+    ///
+    /// Example: `init_command = ["initdb", "--pgdata=data"]`
+    pub init_command: Vec<String>,
+
+    /// The requests that form the cluster, in order. Each begins with its recipients: `n1`,
+    /// `n1,n3`, `n2-n6` or `all`. A failed request is retried for up to 60 simulated seconds.
+    ///
+    /// Example: `requests = ["n2,n3 REPLICAOF 127.0.0.1 {port.n1}"]`
+    #[cfg_attr(test, schemars(with = "Vec<shapes::Step>"))]
+    pub requests: Vec<Entry>,
+
+    /// How long the cluster runs undisturbed after the last request.
+    ///
+    /// Example: `settle_time = "36s"`
+    pub settle_time: Milliseconds,
+
+    /// Requests sent at the start of every execution without waiting for a reply, so that faults
+    /// can interrupt them.
+    ///
+    /// Example: `async_requests = ["n3 RAFT.CLUSTER JOIN 127.0.0.1:{port.n1}"]`
+    #[cfg_attr(test, schemars(with = "Vec<String>"))]
+    pub async_requests: Vec<Entry>,
+
+    /// Nodes that stay down until the `join` fault starts them. They count towards `nodes`.
+    ///
+    /// Example: `spare_nodes = ["n4"]`
+    pub spare_nodes: Vec<String>,
+}
+
+impl Default for Bootstrap {
+    fn default() -> Bootstrap {
+        Bootstrap {
+            init_command: Vec::new(),
+            requests: Vec::new(),
+            settle_time: Milliseconds(3000),
+            async_requests: Vec::new(),
+            spare_nodes: Vec::new(),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, expecting = "a table")]
+pub(crate) struct Client {
+    /// The protocol that the built-in clients speak.
+    ///
+    /// Example: `protocol = "http"`
+    pub protocol: Protocol,
+
+    /// Extra headers for every HTTP request.
+    ///
+    /// Example: `headers.Authorization = "Basic YTpi"`
+    pub headers: BTreeMap<String, String>,
+
+    /// A client program to use instead of the built-in clients. It runs inside the simulation, and
+    /// exchanges JSON lines with modelfuzz on its standard input and output.
+    ///
+    /// Example: `command = ["python3", "{here}/client.py"]`
+    pub command: Vec<String>,
+
+    /// A regular expression for replies that guarantee the request had no effect. After any other
+    /// error, the outcome is unknown.
+    ///
+    /// Example: `definite_errors = "^(READONLY|LOADING)"`
+    pub definite_errors: Option<String>,
+
+    /// A regular expression for replies that look successful, but leave the outcome unknown.
+    ///
+    /// Example: `indefinite_errors = "^busy"`
+    pub indefinite_errors: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, expecting = "a table")]
+pub(crate) struct Faults {
+    /// Optional faults to inject in addition to the default ones.
+    ///
+    /// Example: `enable = ["crash-at", "tear", "clock-jump"]`
+    #[cfg_attr(test, schemars(extend("items" = { "enum": super::fault_names() })))]
+    pub enable: Vec<String>,
+
+    /// Faults, fault variants and operations that the search must not use. `--disable` adds to
+    /// this list.
+    ///
+    /// Example: `disable = ["crash lose", "partition"]`
+    pub disable: Vec<String>,
+
+    /// How many nodes the `corrupt` and `replace-disk` faults may affect in one execution.
+    ///
+    /// Example: `max_corrupted_nodes = 1`
+    pub max_corrupted_nodes: u8,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, expecting = "a table")]
+pub(crate) struct Time {
+    /// How long the whole cluster runs during one `tick` of a schedule.
+    ///
+    /// Example: `per_tick = "250ms"`
+    pub per_tick: Milliseconds,
+
+    /// How long a `timeout` choice suspends a node before its overdue timers fire.
+    ///
+    /// Example: `per_timeout = "10s"`
+    pub per_timeout: Milliseconds,
+
+    /// The date at which the wall clocks start, between 1980 and 2099. Certificates must be valid
+    /// on that day. If omitted, the clocks start on 14 November 2023.
+    ///
+    /// Example: `start_date = 2030-01-31`
+    #[cfg_attr(test, schemars(with = "Option<String>", extend("format" = "date")))]
+    pub start_date: Option<Datetime>,
+}
+
+impl Default for Time {
+    fn default() -> Time {
+        Time {
+            per_tick: Milliseconds(500),
+            per_timeout: Milliseconds(1000),
+            start_date: None,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, expecting = "a table")]
+pub(crate) struct Check {
+    /// The API spec that client histories are checked against: the name of a built-in spec, or a
+    /// `.tla` or `.qnt` file.
+    ///
+    /// Example: `api = "KeyValue"`
+    pub api: Option<String>,
+
+    /// The consistency model that the servers promise.
+    ///
+    /// Example: `consistency = "sequential"`
+    #[cfg_attr(test, schemars(extend(
+        "enum" = ["linearizable", "sequential"],
+        "default" = modelfuzz_core::Consistency::default().to_string(),
+    )))]
+    pub consistency: Option<String>,
+
+    /// The spec that log events and status results are validated against.
+    ///
+    /// Example: `spec = "Raft.tla"`
+    pub spec: Option<PathBuf>,
+
+    /// The TLC configuration for `spec`. If omitted, it is the `.cfg` file with the spec's name.
+    ///
+    /// Example: `spec_config = "FourNodes.cfg"`
+    pub spec_config: Option<PathBuf>,
+
+    /// The file that maps log lines to events, as for `modelfuzz validate`. If omitted, log lines
+    /// are read as JSON events, or ignored if there are status requests.
+    ///
+    /// Example: `log_format = "log.toml"`
+    pub log_format: Option<PathBuf>,
+
+    /// Spec actions and `sometimes` assertions that must occur at least once. Otherwise the run's
+    /// verdict is "unknown".
+    ///
+    /// Example: `require = ["BecomeLeader"]`
+    pub require: Vec<String>,
+
+    /// Whether the cluster must stay available while a minority of nodes is down or partitioned.
+    ///
+    /// Example: `tolerates_minority = true`
+    pub tolerates_minority: bool,
+
+    /// The operations that must succeed in the stable phase, after all faults have healed. If
+    /// omitted, modelfuzz picks a write and a read.
+    ///
+    /// Example: `stable_calls = ["enqueue", "drain"]`
+    pub stable_calls: Option<Vec<String>>,
+
+    /// How many rounds of eight ticks the cluster is expected to need for each goal of the stable
+    /// phase. Set it if your servers recover slowly.
+    ///
+    /// Example: `stable_rounds = 5`
+    pub stable_rounds: Option<NonZeroUsize>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub(crate) struct KnownFailureTable {
+    /// Why the failure is acceptable, or where the bug is tracked.
+    ///
+    /// Example: `reason = "A removed member shuts itself down."`
+    pub reason: String,
+
+    /// A substring of the failure signature, which is the text after `failure:`. A match ends the
+    /// execution, but not the run, and `replay` still reports it.
+    ///
+    /// Example: `signature = "invariant: Durable"`
+    pub signature: Option<String>,
+
+    /// A regular expression for a log line after which the process may exit. The exit counts as a
+    /// crash, and the execution continues.
+    ///
+    /// Example: `exit_after = "has been permanently removed"`
+    pub exit_after: Option<String>,
+
+    /// Like `exit_after`, but allows the process to call `abort`.
+    ///
+    /// Example: `abort_after = "Will never receive state"`
+    pub abort_after: Option<String>,
+
+    /// A regular expression for an uncaught Java exception, or for the line that names its thread.
+    /// The execution continues.
+    ///
+    /// Example: `exception = "InterruptedException"`
+    pub exception: Option<String>,
+}

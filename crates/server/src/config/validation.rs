@@ -1,0 +1,178 @@
+//! Rejects cluster files whose values are invalid or contradict each other.
+
+use modelfuzz_core::node::NodeId;
+
+use super::template::Template;
+use super::{ClusterFile, MAX_NODES, fault_names, parse_node, suggestion, time};
+use crate::workload::parse_pattern;
+use crate::workload::protocol::Protocol;
+
+impl ClusterFile {
+    /// Checks everything that does not depend on the number of nodes.
+    pub(super) fn validate(&self) -> Result<(), String> {
+        self.validate_server()?;
+        self.validate_faults()?;
+        self.validate_time()?;
+        self.validate_client()?;
+        self.validate_checks()
+    }
+
+    fn invalid(&self, key: &str, message: &str) -> Result<(), String> {
+        Err(self.source.error(key, message))
+    }
+
+    fn validate_server(&self) -> Result<(), String> {
+        const EXPECTED: &str = "expected a program and its arguments";
+
+        if self.server.command.is_empty() {
+            return self.invalid("server.command", EXPECTED);
+        }
+        for (node, command) in &self.server.node_commands {
+            if command.is_empty() {
+                return self.invalid(&format!("server.node_commands.{node}"), EXPECTED);
+            }
+        }
+
+        for path in self.server.files.keys() {
+            if path.starts_with('/') || path.split('/').any(|part| part == "..") {
+                let message = "the destination must be inside the data directory";
+                return self.invalid(&format!("server.files.{path}"), message);
+            }
+        }
+        Ok(())
+    }
+
+    fn validate_faults(&self) -> Result<(), String> {
+        let names = fault_names();
+
+        for name in &self.faults.enable {
+            if !names.contains(&name.as_str()) {
+                let help = suggestion(name, &names);
+                let message = format!("`{name}` is not an optional fault\nhelp: {help}");
+                return self.invalid("faults.enable", &message);
+            }
+
+            let missing = match name.as_str() {
+                "corrupt" | "replace-disk" if self.faults.max_corrupted_nodes == 0 => {
+                    "faults.max_corrupted_nodes"
+                }
+                "join" if self.bootstrap.spare_nodes.is_empty() => "bootstrap.spare_nodes",
+                "upgrade" if self.server.upgrade_command.is_empty() => "server.upgrade_command",
+                _ => continue,
+            };
+            return self.invalid("faults.enable", &format!("`{name}` requires `{missing}`"));
+        }
+        Ok(())
+    }
+
+    fn validate_time(&self) -> Result<(), String> {
+        if let Some(date) = self.time.start_date
+            && time::midnight(date).is_none()
+        {
+            let message = "expected a date between 1980 and 2099, such as 2030-01-31";
+            return self.invalid("time.start_date", message);
+        }
+        Ok(())
+    }
+
+    fn validate_client(&self) -> Result<(), String> {
+        let client = &self.client;
+        if !client.headers.is_empty() && client.protocol != Protocol::Http {
+            return self.invalid("client.headers", "requires `protocol = \"http\"`");
+        }
+
+        for (name, value) in &client.headers {
+            if let Some(found) = Template::parse(value).placeholders().next() {
+                let message = format!("headers can contain variables, but not `{}`", found.source);
+                return self.invalid(&format!("client.headers.{name}"), &message);
+            }
+        }
+
+        for (key, pattern) in [
+            ("client.definite_errors", &client.definite_errors),
+            ("client.indefinite_errors", &client.indefinite_errors),
+        ] {
+            if let Some(Err(error)) = pattern.as_deref().map(parse_pattern) {
+                return self.invalid(key, &error);
+            }
+        }
+        Ok(())
+    }
+
+    fn validate_checks(&self) -> Result<(), String> {
+        let check = &self.check;
+        let (key, missing) = if check.api.is_some() && self.operations.is_empty() {
+            ("check.api", "[operations]")
+        } else if check.consistency.is_some() && check.api.is_none() {
+            ("check.consistency", "check.api")
+        } else if check.log_format.is_some() && check.spec.is_none() {
+            ("check.log_format", "check.spec")
+        } else if check.spec_config.is_some() && check.spec.is_none() {
+            ("check.spec_config", "check.spec")
+        } else {
+            return self.consistency().map(drop);
+        };
+        self.invalid(key, &format!("has no effect without `{missing}`"))
+    }
+
+    /// Returns the number of nodes, after checking every node name and node placeholder.
+    pub(crate) fn node_count(&self, default: u8) -> Result<u8, String> {
+        let nodes = self.nodes.unwrap_or(default);
+        if !(1..=MAX_NODES).contains(&nodes) {
+            let message = format!("invalid value {nodes}: expected 1 to {MAX_NODES}");
+            return Err(self.source.error("nodes", message));
+        }
+
+        let check = |key: &str, texts: &[String]| {
+            for text in texts {
+                ClusterFile::check_placeholders(text, nodes)
+                    .map_err(|error| self.source.error(key, error))?;
+            }
+            Ok::<(), String>(())
+        };
+        check("server.command", &self.server.command)?;
+        check("server.upgrade_command", &self.server.upgrade_command)?;
+        check("bootstrap.init_command", &self.bootstrap.init_command)?;
+        check("client.command", &self.client.command)?;
+
+        for (node, command) in &self.server.node_commands {
+            let key = format!("server.node_commands.{node}");
+            parse_node(node, nodes).map_err(|error| self.source.error(&key, error))?;
+            check(&key, command)?;
+        }
+        for (table, entries) in [
+            ("environment", &self.server.environment),
+            ("files", &self.server.files),
+        ] {
+            for (name, value) in entries {
+                check(
+                    &format!("server.{table}.{name}"),
+                    std::slice::from_ref(value),
+                )?;
+            }
+        }
+
+        self.plans.check_nodes(nodes, &self.spare_nodes(nodes)?)?;
+        Ok(nodes)
+    }
+
+    /// Lists the nodes that start later. Fails if they do not fit a cluster of this size.
+    pub(crate) fn spare_nodes(&self, size: u8) -> Result<Vec<NodeId>, String> {
+        const KEY: &str = "bootstrap.spare_nodes";
+
+        let mut nodes = Vec::new();
+        for name in &self.bootstrap.spare_nodes {
+            let id = parse_node(name, size).map_err(|error| self.source.error(KEY, error))?;
+            if !nodes.contains(&id) {
+                nodes.push(id);
+            }
+        }
+
+        if nodes.len() == usize::from(size) {
+            return Err(self
+                .source
+                .error(KEY, "at least one node must run from the start"));
+        }
+        Ok(nodes)
+    }
+}

@@ -1,0 +1,125 @@
+use modelfuzz_core::node::NodeId;
+
+use super::*;
+use crate::workload::values;
+
+const REPLY: &str = r#"{
+    "kvs": [{"v": "Nw=="}, {"v": "/w=="}], "text": "a 1\nb 007",
+    "max": 9223372036854775807, "id": 18446744073709551615
+}"#;
+
+/// Returns the outputs for `REPLY`, and the lookups that found nothing.
+fn run(filter: &str) -> Result<(String, Vec<String>), String> {
+    let mut saved = Saved::default();
+    saved.insert("id", NodeId(1), "b".into());
+    let reply = Reply {
+        status: Some(200),
+        ..Reply::new(values::parse_json(REPLY).unwrap())
+    };
+
+    let filter = Filter::parse(filter)?;
+    let outputs = |hits: Option<&mut Hits>| {
+        filter.outputs(
+            &reply,
+            Context {
+                saved: &saved,
+                nodes: 2,
+                hits,
+            },
+        )
+    };
+    let mut hits = Hits::new();
+    assert_eq!(outputs(Some(&mut hits)), outputs(None));
+
+    hits.retain(|_, has_hit| !*has_hit);
+    let texts = Vec::from_iter(outputs(None)?.iter().map(Value::to_string));
+    Ok((texts.join(" "), hits.into_keys().collect()))
+}
+
+#[test]
+fn filters_are_jq() {
+    for (filter, expected) in [
+        (".kvs[0].v | @base64d | tonumber", "7"),
+        (".missing? | @base64d", "Nil"),
+        (r#".kvs | map(select(.v != "Nw==")) | length"#, "1"),
+        (
+            "{def: (.no.v // 0), ok: ($status == 200)}",
+            "[def |-> 0, ok |-> TRUE]",
+        ),
+        ("[1, [2, [3]], []] | flatten | add / 2", "3"),
+        (
+            r#".text | scan("\\d+"), scan("(x)?(b)")"#,
+            r#""1" "007" <<Nil, "b">>"#,
+        ),
+        (r#".text | test("A"; "i"), match("b").offset"#, "TRUE 4"),
+        (
+            r#".text | gsub("\\s"; "-"), [splits("\\s")][2]"#,
+            r#""a-1-b-007" "b""#,
+        ),
+        (
+            r#".text | capture("(?<id>\\w) "; "g") | to_node("id")"#,
+            r#"[id |-> "a"] [id |-> n2]"#,
+        ),
+    ] {
+        assert_eq!(run(filter), Ok((expected.to_owned(), vec![])), "{filter}");
+    }
+}
+
+#[test]
+fn large_integers_and_binary_data_stay_exact() {
+    assert_eq!(
+        run(".max, .max + 1, (.id | tonumber - 1)").unwrap().0,
+        r#"9223372036854775807 "9223372036854775808" "18446744073709551614""#
+    );
+    assert_ne!(run(r#""/w==" | @base64d"#), run(r#""/g==" | @base64d"#));
+}
+
+#[test]
+fn lookups_that_find_nothing_are_recorded() {
+    for (filter, expected) in [
+        (".kv.value | length", ".kv"),
+        ("{a: .kvs[2], b: (.n // 0), c: .m?}", "a: .kvs[2]"),
+        (".kvs | map({w})", "w: .w"),
+        (".kvs[].w == 1", ".kvs[].w"),
+        (".kvs[] | select(.w)", "select(...)"),
+        (r#".text | [scan("z")]"#, r#"scan("z")"#),
+    ] {
+        assert_eq!(run(filter).unwrap().1, [expected]);
+    }
+}
+
+#[test]
+fn filters_cannot_loop_or_observe_the_host() {
+    let functions = "env $ENV now input localtime halt halt(1) debug repeat(.) recurse(.) \
+                     range(0;1;0) until(false;.) while(true;.)";
+    for filter in functions.split(' ') {
+        assert!(
+            Filter::parse(filter).unwrap_err().contains("undefined"),
+            "{filter}"
+        );
+    }
+
+    for filter in [
+        "def f: f; f",
+        r#"["\(def @f: @f; @f)"]"#,
+        syntax::MAIN,
+        r#"include "a"; ."#,
+    ] {
+        assert!(Filter::parse(filter).is_err(), "{filter}");
+    }
+}
+
+#[test]
+fn errors_say_what_is_wrong() {
+    for (filter, expected) in [
+        ("{a: .x", "expected closing brace at the end"),
+        ("kvs", "undefined filter `kvs`"),
+        (".max.a", "cannot index"),
+        (".text | @base64d", "as Base64"),
+        (r#".text | test("(")"#, "invalid pattern"),
+        (r#"to_node("di")"#, r#"`save_as = "di"`"#),
+    ] {
+        let error = run(filter).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+}
