@@ -63,7 +63,7 @@ fn max_steps_help() -> String {
          [default: {} for logs, {} for ITF traces, {} for histories]",
         modelfuzz_validate::Settings::default().search_limit,
         modelfuzz_validate::DEFAULT_ITF_LIMIT,
-        modelfuzz_engine::history::DEFAULT_LIMIT
+        modelfuzz_history::DEFAULT_LIMIT
     )
 }
 

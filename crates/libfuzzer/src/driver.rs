@@ -161,8 +161,9 @@ impl Driver {
 
     /// Returns whether the first failure ends the run, whatever its signature is.
     pub(crate) fn stops_at_each_failure(&self) -> bool {
-        let ignored = self.search.totals().ignored();
-        self.groups.is_none() && self.original_signature.is_none() && ignored.entries().is_empty()
+        let known = self.search.totals().known_failures().entries();
+        let reports_all = known.iter().all(|entry| entry.is_tolerated);
+        self.groups.is_none() && self.original_signature.is_none() && reports_all
     }
 
     /// Returns the text file of a failure, without choices.
@@ -190,7 +191,7 @@ impl Driver {
             let is_other_signature =
                 original.is_some_and(|original| !original.is(&failure.signature));
 
-            if !is_other_signature && !self.search.count_if_ignored(&failure) {
+            if !is_other_signature && !self.search.count_if_known(&failure) {
                 self.fail(failure, input)?;
             }
             return Ok(REJECT);

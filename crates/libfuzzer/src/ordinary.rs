@@ -89,7 +89,7 @@ impl Checker {
 
         let original = self.original_signature.as_ref();
         let is_other_signature = original.is_some_and(|original| !original.is(&failure.signature));
-        if is_other_signature || search.count_if_ignored(&failure) {
+        if is_other_signature || search.count_if_known(&failure) {
             return Ok(());
         }
 

@@ -81,8 +81,6 @@ pub struct Launch {
     pub mounts: BTreeMap<String, String>,
     /// The contents of [`LIBRARY_CACHE`].
     pub library_cache: Vec<u8>,
-    /// The preloaded libraries to search for `mf_observe`.
-    pub probes: Vec<String>,
     pub now: i64,
     /// The difference between the wall clock and `now`.
     pub wall_offset: i64,
@@ -272,9 +270,7 @@ pub enum Report {
     Prints { bytes: Vec<u8> },
     /// The server has written to [`ASSERTIONS`].
     Asserts { bytes: Vec<u8> },
-    /// A probe's description of the server state.
-    Observes { text: Vec<u8> },
-    /// A disk error was returned to the server.
+    /// The server has received an error of its disk.
     DiskFailed,
     /// The server requested an optional Linux feature and received `ENOSYS`.
     Lacks { feature: String },
@@ -458,7 +454,6 @@ encode_struct!(Launch {
     environment,
     mounts,
     library_cache,
-    probes,
     now,
     wall_offset,
     first_connection,
@@ -547,7 +542,6 @@ encode_enum!(Report {
     5 => Closes { connection },
     6 => Datagram { from, to, bytes },
     7 => Prints { bytes },
-    8 => Observes { text },
     9 => Unsupported { what, stack },
     10 => Waits { now, until, digest, children, has_unread_input },
     11 => Paused { looks },

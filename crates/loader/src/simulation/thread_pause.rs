@@ -94,16 +94,9 @@ impl Node {
     /// Returns the number of remaining preemption points, if the current thread's are being
     /// counted.
     fn counted_points(&self) -> Option<u32> {
-        self.thread_pauses.points_left.filter(|_| {
-            !self.thread_pauses.ignores_points
-                && !self.scheduler.is_inspected
-                && !self.is_in_probe()
-        })
-    }
-
-    pub(super) fn has_paused_thread(&self) -> bool {
-        let is_paused = |thread: &Thread| matches!(thread.waiting, Some((Wait::Paused { .. }, _)));
-        self.threads.iter().any(is_paused)
+        self.thread_pauses
+            .points_left
+            .filter(|_| !self.thread_pauses.ignores_points && !self.scheduler.is_inspected)
     }
 
     /// Makes all paused threads run next. Returns whether this ended a pause.
