@@ -34,13 +34,13 @@ fn main() -> io::Result<()> {
 
 /// Returns an expression with the paths and texts of the sources of all crates.
 fn sources() -> io::Result<String> {
-    // A package from a registry lacks these folders. Projects then get the library from there, too.
+    // A package from a registry lacks these directories. Projects then get the library from there, too.
     let mut roots = Vec::new();
     if Path::new("crates/modelfuzz").is_dir() {
         roots.extend(["Cargo.toml", "LICENSE-APACHE", "LICENSE-MIT"].map(PathBuf::from));
         for entry in fs::read_dir("crates")? {
-            let folder = entry?.path();
-            roots.extend(["Cargo.toml", "build.rs", "src"].map(|part| folder.join(part)));
+            let directory = entry?.path();
+            roots.extend(["Cargo.toml", "build.rs", "src"].map(|part| directory.join(part)));
         }
     }
 
@@ -60,7 +60,7 @@ fn sources() -> io::Result<String> {
     Ok(list + "]\n")
 }
 
-/// Lets cargo run this script again if a file or a folder changes.
+/// Lets cargo run this script again if a file or a directory changes.
 fn watch(path: &Path) {
     // Cargo would treat a missing path as changed in each build.
     if path.exists() {
@@ -68,7 +68,7 @@ fn watch(path: &Path) {
     }
 }
 
-/// Adds a file, or all files in a folder. Leaves out tests, and the hidden files of editors.
+/// Adds a file, or all files in a directory. Leaves out tests, and the hidden files of editors.
 fn add_files(path: PathBuf, paths: &mut Vec<PathBuf>) -> io::Result<()> {
     let name = path.file_name().expect("the path has a name");
     let name = name.to_string_lossy();

@@ -123,5 +123,5 @@ def test_a_server_runs_in_its_version_outside_of_the_checkout(root):
 
     calls = [line.split() for line in (root / "bin/calls").read_text().splitlines()]
     assert [call[1] for call in calls] == ["run", "merge", "coverage"]
-    for folder, *arguments in calls:
-        assert not Path(folder).is_relative_to(root) and "--set=program=store-2.0" in arguments
+    for directory, *arguments in calls:
+        assert not Path(directory).is_relative_to(root) and "--set=program=store-2.0" in arguments

@@ -18,7 +18,7 @@ from benchmark.project import ROOT, Error
 from test_bench import write_script
 
 # The library has the properties that make a copy difficult: it inherits from a workspace, includes
-# a file above its folder, denies warnings, and has no standard library.
+# a file above its directory, denies warnings, and has no standard library.
 PROJECT = {
     "Cargo.toml": """
         workspace = { members = ["counter"], exclude = ["counter/fuzz"], package.edition = "2024" }
@@ -111,14 +111,14 @@ mutant 3: drop_one in add, state.rs:10
 SLOW = "echo INFO: started >&2; while :; do :; done"
 
 
-def files_in(folder: Path) -> dict[Path, bytes]:
-    paths = [path for path in folder.rglob("*") if "target" not in path.relative_to(folder).parts]
+def files_in(directory: Path) -> dict[Path, bytes]:
+    paths = [path for path in directory.rglob("*") if "target" not in path.relative_to(directory).parts]
     return {path: path.read_bytes() for path in paths if path.is_file()}
 
 
 @pytest.fixture
 def counter(tmp_path, monkeypatch):
-    """Creates the project, and enters the folder of its package."""
+    """Creates the project, and enters the directory of its package."""
     for name, text in PROJECT.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
@@ -200,8 +200,8 @@ def complete(tmp_path):
     return run
 
 
-def started(folder: Path) -> list[int]:
-    return [int(number) for number in (folder / "started").read_text().split()]
+def started(directory: Path) -> list[int]:
+    return [int(number) for number in (directory / "started").read_text().split()]
 
 
 @pytest.mark.parametrize(

@@ -51,7 +51,7 @@ pub fn run_selected() -> Option<std::process::ExitCode> {
 /// Returns an error if this build leaves out the target.
 pub fn command(name: &str) -> Result<Command, CommandError> {
     if target(name).is_none() {
-        return Err(left_out(name));
+        return Err(disabled(name));
     }
 
     let program = env::current_exe()
@@ -62,8 +62,8 @@ pub fn command(name: &str) -> Result<Command, CommandError> {
 }
 
 /// Returns the error for a target that this build does not contain.
-pub fn left_out(name: &str) -> CommandError {
-    let message = why_left_out(name, env::consts::OS, env::consts::ARCH, IS_GLIBC);
+pub fn disabled(name: &str) -> CommandError {
+    let message = why_disabled(name, env::consts::OS, env::consts::ARCH, IS_GLIBC);
     CommandError::usage(message)
 }
 
@@ -71,7 +71,7 @@ pub fn left_out(name: &str) -> CommandError {
 const IS_GLIBC: bool = cfg!(target_env = "gnu");
 
 /// Explains why a build for this system and processor does not contain a target.
-fn why_left_out(name: &str, system: &str, processor: &str, is_glibc: bool) -> String {
+fn why_disabled(name: &str, system: &str, processor: &str, is_glibc: bool) -> String {
     let is_linux = system == "linux";
     let needs = if name == "server" && !(is_linux && processor == "x86_64" && is_glibc) {
         "x86_64 Linux with glibc"
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_target_that_is_left_out_names_the_reason() {
+    fn a_target_that_is_disabled_names_the_reason() {
         for (name, system, processor, is_glibc, reason) in [
             ("server", "linux", "aarch64", true, "needs x86_64 Linux"),
             ("server", "linux", "x86_64", false, "with glibc"),
@@ -105,7 +105,7 @@ mod tests {
             ("shared_library", "macos", "aarch64", false, "needs Linux"),
             ("shared_library", "linux", "aarch64", true, "the feature"),
         ] {
-            let message = why_left_out(name, system, processor, is_glibc);
+            let message = why_disabled(name, system, processor, is_glibc);
             assert!(message.contains(reason), "{message}");
         }
     }

@@ -12,22 +12,22 @@ use toml_edit::{DocumentMut, Item};
 
 use crate::built_in;
 
-/// The manifest of the cargo-fuzz package, in the folder of a project.
+/// The manifest of the cargo-fuzz package, in the directory of a project.
 const MANIFEST: &str = "fuzz/Cargo.toml";
 
-/// A project with a cargo-fuzz package in its folder `fuzz`.
+/// A project with a cargo-fuzz package in its directory `fuzz`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FuzzProject {
-    /// The folder of the project. It is empty for the current folder, so that paths below it print
+    /// The directory of the project. It is empty for the current directory, so that paths below it print
     /// short.
     pub root: PathBuf,
 }
 
 impl FuzzProject {
-    /// Finds the project in `folder` or in its nearest parent with a `fuzz/Cargo.toml`.
-    pub fn above(folder: &Path) -> Option<FuzzProject> {
-        let root = match nearest_with(folder, MANIFEST)? {
-            root if root == folder => PathBuf::new(),
+    /// Finds the project in `directory` or in its nearest parent with a `fuzz/Cargo.toml`.
+    pub fn above(directory: &Path) -> Option<FuzzProject> {
+        let root = match nearest_with(directory, MANIFEST)? {
+            root if root == directory => PathBuf::new(),
             root => root.to_owned(),
         };
         Some(FuzzProject { root })
@@ -120,16 +120,17 @@ impl FuzzProject {
     }
 }
 
-pub fn current_folder() -> Result<PathBuf, CommandError> {
-    env::current_dir()
-        .map_err(|error| CommandError::usage(format!("could not read the current folder: {error}")))
+pub fn current_directory() -> Result<PathBuf, CommandError> {
+    env::current_dir().map_err(|error| {
+        CommandError::usage(format!("could not read the current directory: {error}"))
+    })
 }
 
-/// Returns `folder` or its nearest parent that contains `file`.
-pub fn nearest_with<'a>(folder: &'a Path, file: &str) -> Option<&'a Path> {
-    folder
+/// Returns `directory` or its nearest parent that contains `file`.
+pub fn nearest_with<'a>(directory: &'a Path, file: &str) -> Option<&'a Path> {
+    directory
         .ancestors()
-        .find(|folder| folder.join(file).is_file())
+        .find(|directory| directory.join(file).is_file())
 }
 
 /// Checks that the binaries of targets work on this system: elsewhere, they fail to compile.
@@ -157,7 +158,7 @@ fn check_compiler() -> Result<(), CommandError> {
         return Ok(());
     }
     if let Some(path) = env::var_os("PATH")
-        && env::split_paths(&path).any(|folder| folder.join("c++").is_file())
+        && env::split_paths(&path).any(|directory| directory.join("c++").is_file())
     {
         return Ok(());
     }
@@ -173,7 +174,7 @@ fn check_compiler() -> Result<(), CommandError> {
 fn no_cargo(error: &io::Error) -> CommandError {
     CommandError::usage(format!(
         "could not run cargo, which builds the targets of a project: {error}\n\
-         help: install Rust, or add the folder of cargo to PATH"
+         help: install Rust, or add the directory of cargo to PATH"
     ))
 }
 
@@ -280,7 +281,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_project_is_found_from_its_folders() {
+    fn the_project_is_found_from_its_directories() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR"));
         assert_eq!(FuzzProject::above(root).unwrap().root, PathBuf::new());
         assert_eq!(
@@ -311,9 +312,9 @@ mod tests {
             ("package.name = 'server'", "lib.rs", false),
             ("package.name = 'a'\n[[bin]]\nname = 'b'", "main.rs", false),
         ] {
-            let folder = tempfile::tempdir().unwrap();
+            let directory = tempfile::tempdir().unwrap();
             let project = FuzzProject {
-                root: folder.path().into(),
+                root: directory.path().into(),
             };
             let source = project.root.join("fuzz/src").join(source);
             fs::create_dir_all(source.parent().unwrap()).unwrap();
@@ -346,8 +347,8 @@ mod tests {
     #[test]
     #[cfg(target_os = "linux")]
     fn the_binary_is_read_from_the_messages_of_cargo() {
-        let folder = tempfile::tempdir().unwrap();
-        let root = folder.path();
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
         fs::create_dir_all(root.join("fuzz/src")).unwrap();
 
         // Cargo reports the library first, under the same name.

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use modelfuzz_quint::QuintSpec;
-use modelfuzz_runner::{CommandError, Console, folder, name, regular};
+use modelfuzz_runner::{CommandError, Console, directory, name, regular};
 use modelfuzz_tla::cfg::embedded_config;
 use modelfuzz_tla::inputs::Inputs;
 use modelfuzz_tla::loader::{Directories, Loader, Snapshot};
@@ -20,12 +20,12 @@ pub struct SpecSource {
 
 impl SpecSource {
     /// Finds the files of a spec. The default of `config` is the file `SPEC.cfg`, or a
-    /// configuration in the spec's own file. Other modules come from the folders of the spec and of
-    /// its configuration, and from the folders `libraries`.
+    /// configuration in the spec's own file. Other modules come from the directories of the spec and of
+    /// its configuration, and from the directories `libraries`.
     ///
     /// # Errors
     ///
-    /// Fails if a file or a folder does not exist, or if a Quint spec cannot be translated.
+    /// Fails if a file or a directory does not exist, or if a Quint spec cannot be translated.
     pub fn new(
         spec: &Path,
         config: Option<&Path>,
@@ -54,20 +54,20 @@ impl SpecSource {
         let config = config.map_or_else(|| default_config(spec), Path::to_owned);
         regular(&config)?;
 
-        let mut folders = vec![folder(spec), folder(&config)];
-        folders.dedup();
+        let mut directories = vec![directory(spec), directory(&config)];
+        directories.dedup();
 
-        // The loader joins each folder with the name. An absolute name selects this configuration
+        // The loader joins each directory with the name. An absolute name selects this configuration
         // in any case.
-        let config = if folders.len() == 1 {
+        let config = if directories.len() == 1 {
             name(&config)
         } else {
             std::path::absolute(&config)?.to_string_lossy().into_owned()
         };
 
-        folders.extend_from_slice(libraries);
+        directories.extend_from_slice(libraries);
         Ok(SpecSource {
-            loader: Box::new(Snapshot::new(Directories::new(folders))),
+            loader: Box::new(Snapshot::new(Directories::new(directories))),
             root: name(spec),
             config,
             warning: None,
@@ -112,7 +112,7 @@ pub fn read_quint(
 
 /// Fails if the modules of a spec cannot be loaded.
 fn check_modules(spec: &Path, libraries: &[PathBuf]) -> Result<(), CommandError> {
-    let loader = Directories::new([&[folder(spec)], libraries].concat());
+    let loader = Directories::new([&[directory(spec)], libraries].concat());
     let Err((sources, diagnostics)) = load_modules(&loader, &name(spec)) else {
         return Ok(());
     };
@@ -132,7 +132,7 @@ fn check_modules(spec: &Path, libraries: &[PathBuf]) -> Result<(), CommandError>
 pub fn inputs(env: &[String], allow_read: &[PathBuf]) -> Result<Inputs, CommandError> {
     if let Some(path) = allow_read.iter().find(|path| !path.exists()) {
         return Err(CommandError::usage(format!(
-            "invalid value '{}' for '--allow-read': no such file or folder",
+            "invalid value '{}' for '--allow-read': no such file or directory",
             path.display()
         )));
     }
@@ -151,11 +151,11 @@ pub fn inputs(env: &[String], allow_read: &[PathBuf]) -> Result<Inputs, CommandE
     Ok(inputs)
 }
 
-/// Fails if a value of `--module-path` is not a folder.
+/// Fails if a value of `--module-path` is not a directory.
 pub fn check_libraries(libraries: &[PathBuf]) -> Result<(), CommandError> {
     for library in libraries {
         if !library.is_dir() {
-            let message = format!("no such folder: {}", library.display());
+            let message = format!("no such directory: {}", library.display());
             return Err(CommandError::usage(message));
         }
     }

@@ -8,7 +8,7 @@ use std::process::Command;
 use clap::{Arg, Subcommand};
 use modelfuzz_runner::{CommandError, Console, TargetCommand, help};
 
-use crate::project::{FuzzProject, current_folder, similar_target};
+use crate::project::{FuzzProject, current_directory, similar_target};
 use crate::{Ended, built_in, new};
 
 const PROJECT_TARGETS: &str = "\
@@ -116,8 +116,8 @@ fn run(
 struct Binary {
     /// The command that starts the binary.
     command: Command,
-    /// The folder that contains `fuzz/corpus` and `fuzz/artifacts`. It is empty for the current
-    /// folder.
+    /// The directory that contains `fuzz/corpus` and `fuzz/artifacts`. It is empty for the current
+    /// directory.
     root: PathBuf,
 }
 
@@ -126,7 +126,7 @@ impl Binary {
     fn already_built(name: &str) -> Option<Binary> {
         let is_built_in = built_in::NAMES.contains(&name);
 
-        let command = match FuzzProject::above(&current_folder().ok()?) {
+        let command = match FuzzProject::above(&current_directory().ok()?) {
             Some(project) if !is_built_in || project.replaces_built_in(name).ok()? => {
                 Command::new(project.last_build(name)?)
             }
@@ -140,12 +140,12 @@ impl Binary {
 
     /// Builds the target of the current project with this name, or else selects a built-in target.
     fn find(name: &str, console: &mut Console<'_>) -> Result<Binary, CommandError> {
-        let folder = current_folder()?;
+        let directory = current_directory()?;
         let is_built_in = built_in::NAMES.contains(&name);
 
-        let Some(project) = FuzzProject::above(&folder) else {
+        let Some(project) = FuzzProject::above(&directory) else {
             if !is_built_in {
-                return Err(no_project(name, &folder));
+                return Err(no_project(name, &directory));
             }
             return Ok(Binary {
                 command: built_in::command(name)?,
@@ -153,7 +153,7 @@ impl Binary {
             });
         };
 
-        if new::update_dependencies(&folder.join(&project.root), name)? {
+        if new::update_dependencies(&directory.join(&project.root), name)? {
             let manifest = project.manifest();
             writeln!(
                 console.err,
@@ -183,10 +183,10 @@ impl Binary {
 }
 
 /// Creates the error for a target that is not built in, outside of any project.
-fn no_project(name: &str, folder: &Path) -> CommandError {
+fn no_project(name: &str, directory: &Path) -> CommandError {
     let help = similar_target(name, &built_in::NAMES).unwrap_or_else(|| {
         format!(
-            "help: change to the folder of your project, or create a target with `modelfuzz new`\n\
+            "help: change to the directory of your project, or create a target with `modelfuzz new`\n\
              help: these targets need no project: {}",
             built_in::NAMES.join(", ")
         )
@@ -194,8 +194,8 @@ fn no_project(name: &str, folder: &Path) -> CommandError {
 
     CommandError::usage(format!(
         "no such target: `{name}`; could not find `fuzz/Cargo.toml` in `{}` or any parent \
-         folder\n{help}",
-        folder.display()
+         directory\n{help}",
+        directory.display()
     ))
 }
 

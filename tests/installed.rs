@@ -16,7 +16,7 @@ use tempfile::TempDir;
 const REGISTER: &str = "--library=libregister.so --spec=Register.tla --config=Fuzz.cfg \
                         --options=bug=stale_ack_counted";
 
-/// A temporary folder, in which the program runs.
+/// A temporary directory, in which the program runs.
 struct Home {
     _temporary: TempDir,
     current: PathBuf,
@@ -31,7 +31,7 @@ impl Home {
         }
     }
 
-    /// Copies out an example, and changes to its folder.
+    /// Copies out an example, and changes to its directory.
     fn with_example(name: &str) -> Home {
         let mut home = Home::new();
         home.run(&format!("new --example={name}"), 0);
@@ -90,12 +90,12 @@ impl Home {
 
     /// Returns the path of a failure of the target `shared_library`.
     fn failure(&self) -> String {
-        let folder = Path::new("fuzz/artifacts/shared_library");
-        let name = fs::read_dir(self.current.join(folder))
+        let directory = Path::new("fuzz/artifacts/shared_library");
+        let name = fs::read_dir(self.current.join(directory))
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
             .find(|name| name.starts_with("crash-") && !name.contains('.'));
-        folder.join(name.unwrap()).display().to_string()
+        directory.join(name.unwrap()).display().to_string()
     }
 }
 
@@ -250,13 +250,17 @@ fn child_processes_of_a_built_in_target_run_the_same_target() {
 #[cfg(target_arch = "x86_64")]
 fn servers_are_found_on_the_path_of_the_user() {
     let home = Home::new();
-    for (folder, code) in [("user", 41), ("cluster", 42)] {
+    for (directory, code) in [("user", 41), ("cluster", 42)] {
         home.write(
-            &format!("{folder}/main.c"),
+            &format!("{directory}/main.c"),
             &format!("int main(void) {{ return {code}; }}"),
         );
-        // The folders of the system also have a program with this name.
-        home.compile(&[&format!("{folder}/main.c"), "-o", &format!("{folder}/true")]);
+        // The directories of the system also have a program with this name.
+        home.compile(&[
+            &format!("{directory}/main.c"),
+            "-o",
+            &format!("{directory}/true"),
+        ]);
     }
     home.write("data/true", "This file is not executable.");
 

@@ -27,7 +27,7 @@ const TRACE_SPEC: &str = r"
     Next == x <= Len(Log) /\ PrintT(EXPR) /\ x' = x + 1
     Explained == <>(x > Len(Log))";
 
-/// The home folder of a user. It is the current folder and contains both the spec and secrets.
+/// The home directory of a user. It is the current directory and contains both the spec and secrets.
 struct Home(TempDir);
 
 impl Home {
@@ -129,15 +129,15 @@ fn a_spec_reads_only_files_that_the_command_line_allows() {
 }
 
 #[test]
-fn links_and_parent_folders_do_not_lead_out_of_an_allowed_folder() {
+fn links_and_parent_directories_do_not_lead_out_of_an_allowed_directory() {
     let home = Home::new();
     home.link("data/file", "../.secret");
-    home.link("data/folder", "..");
+    home.link("data/directory", "..");
 
     for reader in READERS {
         for path in [
             "data/file",
-            "data/folder/.secret",
+            "data/directory/.secret",
             "data/../.secret",
             "../.secret",
             "data2",

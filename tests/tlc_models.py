@@ -35,7 +35,7 @@ class Model:
 
     name: str
     spec: str
-    folder: str
+    directory: str
     arguments: list[str]
     status: str
     counts: list[str]
@@ -79,7 +79,7 @@ def read_test(path: Path) -> Model | None:
     if not names:
         return None
 
-    folder = "coverage" if base == "AbstractCoverageTest" else "".join(names[1:2])
+    directory = "coverage" if base == "AbstractCoverageTest" else "".join(names[1:2])
     status = re.search(r"(?:VIOLATION|FAILURE)_(\w+)|ERROR\w*", call)
     status = (status[1] or "ERROR") if status else "SUCCESS"
     arguments = strings(array[1]) if array else []
@@ -88,7 +88,7 @@ def read_test(path: Path) -> Model | None:
     return Model(
         path.stem,
         names[0].removesuffix(".tla"),
-        folder,
+        directory,
         [] if pluscal else arguments,
         status,
         [count for count in stats.groups() if count],
@@ -110,27 +110,27 @@ def command(model: Model, models: Path, jar: Path | None, work: Path) -> list[st
     ):
         return f"uses {unsupported}"
 
-    folder = models / model.folder
-    if not (folder / f"{model.spec}.tla").is_file():
+    directory = models / model.directory
+    if not (directory / f"{model.spec}.tla").is_file():
         return "its files are missing"
 
     if model.translate is not None:
         if jar is None:
             return "needs the PlusCal translator: set TLA2TOOLS_JAR"
-        folder = Path(shutil.copytree(folder, work / model.name))
+        directory = Path(shutil.copytree(directory, work / model.name))
         translator = ["java", "-cp", str(jar), "pcal.trans", *model.translate, f"{model.spec}.tla"]
         subprocess.run(
             translator,
-            cwd=folder,
+            cwd=directory,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
             check=False,
         )
 
-    line = [f"{folder / model.spec}.tla", f"--module-path={models}", "--jobs=1"]
+    line = [f"{directory / model.spec}.tla", f"--module-path={models}", "--jobs=1"]
     line.append(f"--allow-read={models}")
     if "-config" in model.arguments:
-        config = folder / model.arguments[model.arguments.index("-config") + 1]
+        config = directory / model.arguments[model.arguments.index("-config") + 1]
         line.append(f"--config={config if config.suffix else config.with_suffix('.cfg')}")
     if "-continue" in model.arguments:
         line.append("--keep-going")
@@ -210,7 +210,7 @@ def main() -> int:
             kind, how = "AGREE NOW", "remove it from tests/tlc-models.json"
         kinds[kind] += 1
         if how:
-            print(f"{kind:25} {model.name} ({model.folder}/{model.spec})")
+            print(f"{kind:25} {model.name} ({model.directory}/{model.spec})")
             print(f"    TLC: {' '.join(model.counts)}, {model.status}\n    modelfuzz: {how}")
             if reason:
                 print(f"    reason: {reason}")

@@ -15,26 +15,26 @@ const NIGHTLY: &str = ".github/workflows/modelfuzz-nightly.yml";
 const DOCKERFILE: &str = ".clusterfuzzlite/Dockerfile";
 const BUILD_SCRIPT: &str = ".clusterfuzzlite/build.sh";
 
-/// A temporary folder with empty files.
+/// A temporary directory with empty files.
 struct Repository(TempDir);
 
 impl Repository {
     fn new(files: &[&str]) -> Repository {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         for file in files {
-            let path = folder.path().join(file);
+            let path = directory.path().join(file);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, "").unwrap();
         }
-        Repository(folder)
+        Repository(directory)
     }
 
-    /// Runs `new --ci` in a folder, checks the exit code, and returns the printed text.
+    /// Runs `new --ci` in a directory, checks the exit code, and returns the printed text.
     #[track_caller]
-    fn create_workflows(&self, folder: &str, code: i32) -> String {
+    fn create_workflows(&self, directory: &str, code: i32) -> String {
         let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
             .args(["new", "--ci"])
-            .current_dir(self.0.path().join(folder))
+            .current_dir(self.0.path().join(directory))
             .output();
         text(output.unwrap(), code)
     }
@@ -43,12 +43,12 @@ impl Repository {
         fs::read_to_string(self.0.path().join(file)).unwrap()
     }
 
-    /// Returns the folders in which a pull request runs `cargo test`.
-    fn tested_folders(&self) -> Vec<String> {
+    /// Returns the directories in which a pull request runs `cargo test`.
+    fn tested_directories(&self) -> Vec<String> {
         self.read(PULL_REQUEST)
             .lines()
             .filter_map(|line| line.trim().strip_prefix("working-directory: "))
-            .map(|folder| folder.trim_matches('"').to_owned())
+            .map(|directory| directory.trim_matches('"').to_owned())
             .collect()
     }
 }
@@ -64,7 +64,7 @@ fn the_workflows_are_in_the_root_of_the_repository_and_name_the_project() {
     let repository = Repository::new(&[".git/HEAD", "a/b c/Cargo.toml", "a/b c/fuzz/Cargo.toml"]);
     repository.create_workflows("a/b c/fuzz", 0);
 
-    assert_eq!(repository.tested_folders(), ["./a/b c", "./a/b c/fuzz"]);
+    assert_eq!(repository.tested_directories(), ["./a/b c", "./a/b c/fuzz"]);
     let script = repository.read(BUILD_SCRIPT);
     assert!(script.contains("cd \"$SRC/repository/./a/b c\"\n"));
     assert!(!repository.read(DOCKERFILE).contains("golang"));
@@ -75,7 +75,7 @@ fn a_project_in_go_installs_go_and_tests_only_its_fuzz_package() {
     let repository = Repository::new(&[".git", "fuzz/Cargo.toml", "fuzz/lock/go/go.mod"]);
     repository.create_workflows(".", 0);
 
-    assert_eq!(repository.tested_folders(), ["./fuzz"]);
+    assert_eq!(repository.tested_directories(), ["./fuzz"]);
     assert!(repository.read(PULL_REQUEST).contains("actions/setup-go"));
     assert!(repository.read(DOCKERFILE).contains("--from=golang:1."));
 }
@@ -114,13 +114,13 @@ fn workflows_overwrite_nothing() {
 }
 
 #[test]
-fn workflows_need_a_target_in_a_folder_with_a_plain_name() {
+fn workflows_need_a_target_in_a_directory_with_a_plain_name() {
     let repository = Repository::new(&[".git", "$(id)/fuzz/Cargo.toml"]);
 
     let message = repository.create_workflows(".", 2);
     assert!(message.contains("first create a target"), "{message}");
     let message = repository.create_workflows("$(id)", 2);
-    assert!(message.contains("folder `$(id)`"), "{message}");
+    assert!(message.contains("directory `$(id)`"), "{message}");
 }
 
 #[test]
@@ -134,10 +134,10 @@ fn the_nightly_workflow_creates_an_empty_branch_once() {
     let (script, _) = rest.split_once("\n  fuzz:").unwrap();
 
     let remote = tempfile::tempdir().unwrap();
-    let shell = |folder: &Path, script: &str| {
+    let shell = |directory: &Path, script: &str| {
         let output = Command::new("bash")
             .args(["-ec", script])
-            .current_dir(folder)
+            .current_dir(directory)
             .env("CORPUS_REPOSITORY", remote.path())
             .env("CORPUS_BRANCH", "corpus")
             .output();
@@ -145,7 +145,7 @@ fn the_nightly_workflow_creates_an_empty_branch_once() {
     };
     shell(remote.path(), "git init --bare");
 
-    // Each run starts in an empty folder.
+    // Each run starts in an empty directory.
     shell(tempfile::tempdir().unwrap().path(), script);
     assert_eq!(shell(tempfile::tempdir().unwrap().path(), script), "");
 

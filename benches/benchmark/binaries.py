@@ -11,8 +11,8 @@ from .bugs import LISTS, Bug
 from .project import ROOT, Error, read_toml, run
 from .versions import write_workspace
 
-# The next build of a target can replace its binary, so this folder gets copies.
-FOLDER = ROOT / "target/bench"
+# The next build of a target can replace its binary, so this directory gets copies.
+DIRECTORY = ROOT / "target/bench"
 
 SEARCH_OPTIONS = ("--coverage=", "--view=", "--symmetry", "--known-failure=")
 
@@ -34,7 +34,7 @@ class Program:
 
 
 def prepare(bug: Bug, binaries: Path | None) -> Program:
-    """Returns the program that tests the version of a bug. Builds it unless a folder is given."""
+    """Returns the program that tests the version of a bug. Builds it unless a directory is given."""
     options = bug.options
     if bug.cluster:
         options = [f"--cluster={bug.cluster}", *install(bug.cluster, bug.version), *options]
@@ -76,8 +76,8 @@ def build(target: str, version: str | None) -> Path:
 
     command = ["cargo", "build", "--release", "--message-format=json-render-diagnostics"]
     if "package" in adapter:
-        folder = write_workspace(name, adapter, version)
-        command += [f"--manifest-path={folder}/Cargo.toml", f"--target-dir={ROOT}/target"]
+        directory = write_workspace(name, adapter, version)
+        command += [f"--manifest-path={directory}/Cargo.toml", f"--target-dir={ROOT}/target"]
     else:
         command += ["--package=modelfuzz-fuzz", f"--bin={target}"]
         command += ["--no-default-features", f"--features={target}"]
@@ -85,18 +85,18 @@ def build(target: str, version: str | None) -> Path:
     messages = map(json.loads, run(command, env=environment).splitlines())
     built = [message["executable"] for message in messages if message.get("executable")]
 
-    FOLDER.mkdir(parents=True, exist_ok=True)
-    (FOLDER / name).unlink(missing_ok=True)
-    return Path(shutil.copy(built[-1], FOLDER / name))
+    DIRECTORY.mkdir(parents=True, exist_ok=True)
+    (DIRECTORY / name).unlink(missing_ok=True)
+    return Path(shutil.copy(built[-1], DIRECTORY / name))
 
 
 @functools.cache
 def install(cluster: str, version: str) -> list[str]:
     """Runs a script beside a cluster file. Returns the options that select the version."""
-    folder = (ROOT / cluster).parent
+    directory = (ROOT / cluster).parent
     if version != "debian":
-        return [f"--set={run([folder / 'install', version])}"]
+        return [f"--set={run([directory / 'install', version])}"]
 
-    if (folder / "build").exists():
-        run([folder / "build"])
+    if (directory / "build").exists():
+        run([directory / "build"])
     return []

@@ -78,7 +78,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("list", choices=LISTS, help="the list of bugs")
     add("names", nargs="*", metavar="NAME", help="bugs, groups, targets or versions [default: all]")
     add("--fixed", action="store_true", help="use the versions that have a fix")
-    add("--binaries", type=Path, metavar="FOLDER", help="use these binaries, and build nothing")
+    add("--binaries", type=Path, metavar="DIRECTORY", help="use these binaries, and build nothing")
 
 
 def select(args: argparse.Namespace) -> list[Bug]:

@@ -49,19 +49,19 @@ def first_command(commit: str) -> str:
 
 def measure(commit: str, command: str, code: int) -> list[str]:
     """Runs a shell command in a new clone, and returns the row of the table."""
-    with tempfile.TemporaryDirectory() as folder:
-        clone = Path(folder, "modelfuzz")
+    with tempfile.TemporaryDirectory() as directory:
+        clone = Path(directory, "modelfuzz")
         project.run(["git", "clone", "--quiet", "--shared", "--no-checkout", ROOT, clone])
         project.run(["git", "checkout", "--quiet", "--detach", commit], cwd=clone)
 
         # `cargo install` must not replace the program that the user has installed.
         environment = {name: text for name, text in os.environ.items() if not SETTINGS.match(name)}
-        environment["CARGO_INSTALL_ROOT"] = folder
-        environment["PATH"] = f"{folder}/bin:{os.environ['PATH']}"
+        environment["CARGO_INSTALL_ROOT"] = directory
+        environment["PATH"] = f"{directory}/bin:{os.environ['PATH']}"
 
         before = cpu.seconds_of_children()
         project.run(["bash", "-ec", command], (code,), clone, env=environment)
         minutes = (cpu.seconds_of_children() - before) / 60
 
-        size = int(project.run(["du", "--summarize", "--block-size=1", folder]).split()[0])
+        size = int(project.run(["du", "--summarize", "--block-size=1", directory]).split()[0])
     return [f"`{command}`", commit, f"{minutes:.2f}", f"{size / 1e9:.1f}"]

@@ -31,8 +31,8 @@ COLUMNS = [
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("targets", nargs="*", metavar="TARGET", help="folders in `targets/servers` [default: all]")
-    add("--binaries", type=Path, metavar="FOLDER", help="use these binaries, and build nothing")
+    add("targets", nargs="*", metavar="TARGET", help="directories in `targets/servers` [default: all]")
+    add("--binaries", type=Path, metavar="DIRECTORY", help="use these binaries, and build nothing")
 
 
 def run(args: argparse.Namespace) -> bool:

@@ -1,9 +1,9 @@
-"""Checks that executions of servers do not depend on the user, the folder or the load.
+"""Checks that executions of servers do not depend on the user, the directory or the load.
 
   sudo benches/bench.py determinism targets/servers/etcd/cluster.toml --runs=1000
 
 The command runs the same random schedules twice. The second run is by the user `nobody`, in another
-folder, with another environment, and beside a busy process. Both runs must have the same events,
+directory, with another environment, and beside a busy process. Both runs must have the same events,
 results and hashes of all system calls.
 """
 
@@ -28,18 +28,18 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("cluster", type=Path, help="the cluster file")
     add("--runs", type=int, default=100, metavar="N", help="schedules [default: 100]")
-    add("--binaries", type=Path, metavar="FOLDER", help="use its binary `server`; build nothing")
+    add("--binaries", type=Path, metavar="DIRECTORY", help="use its binary `server`; build nothing")
 
 
 def run(args: argparse.Namespace) -> bool:
     if os.geteuid() != 0:
         raise Error("only root can run a program as the user `nobody`: use sudo")
 
-    with tempfile.TemporaryDirectory() as folder:
-        program = shutil.copy(binary_of("server", None, args.binaries), folder)
-        one = copy_cluster(args.cluster, Path(folder, "one"))
-        other = copy_cluster(args.cluster, Path(folder, "another folder", "below"))
-        project.run(["chmod", "-R", "a+rX", folder])
+    with tempfile.TemporaryDirectory() as directory:
+        program = shutil.copy(binary_of("server", None, args.binaries), directory)
+        one = copy_cluster(args.cluster, Path(directory, "one"))
+        other = copy_cluster(args.cluster, Path(directory, "another directory", "below"))
+        project.run(["chmod", "-R", "a+rX", directory])
 
         first = observe(program, one, args.runs)
         second = observe_as_stranger(program, other, args.runs)
@@ -55,10 +55,10 @@ def run(args: argparse.Namespace) -> bool:
     return not different
 
 
-def copy_cluster(cluster: Path, folder: Path) -> Path:
-    """Copies the folder of a cluster file, and returns the new file."""
-    shutil.copytree(cluster.parent, folder)
-    return folder / cluster.name
+def copy_cluster(cluster: Path, directory: Path) -> Path:
+    """Copies the directory of a cluster file, and returns the new file."""
+    shutil.copytree(cluster.parent, directory)
+    return directory / cluster.name
 
 
 def observe(program: str, cluster: Path, runs: int, **settings) -> list[str]:

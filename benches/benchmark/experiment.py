@@ -22,8 +22,8 @@ from pathlib import Path
 from . import project
 from .project import ROOT, Error, print_table
 
-# The build has other flags than all other builds, so it needs a folder of its own.
-FOLDER = ROOT / "target/experiment"
+# The build has other flags than all other builds, so it needs a directory of its own.
+DIRECTORY = ROOT / "target/experiment"
 
 CONTENDERS = ["random", "pct", "code", "traces", "states", "default"]
 MUTATIONS = ["paper", "all", "swap", "insert", "delete", "change", "crossover", "bytes"]
@@ -58,9 +58,9 @@ BUGS = {"reads_kept": "", "quorum_cached": "--nodes=5", "earlier_reply": ""}
 
 # With `--harm-only`, the spec still gives coverage, but it rejects only the harm of a bug.
 INJECTED = [
-    Subject(f"{bug}{harm_only}", "micro_raft", 5, f"--inject={bug} {options}{harm_only}", "")
+    Subject(f"{bug}{symptoms_only}", "micro_raft", 5, f"--inject={bug} {options}{symptoms_only}", "")
     for bug, options in BUGS.items()
-    for harm_only in ("", " --harm-only")
+    for symptoms_only in ("", " --harm-only")
 ]
 
 
@@ -134,10 +134,10 @@ def build(has_redis: bool) -> Path:
     command = ["cargo", "build", "--release", "--locked", "--package=modelfuzz-experiment"]
     if has_redis:
         command.append("--features=redis_raft")
-    project.run([*command, f"--target-dir={FOLDER}"], env=environment)
+    project.run([*command, f"--target-dir={DIRECTORY}"], env=environment)
 
-    copy = FOLDER / ("with_redis" if has_redis else "with_etcd")
-    return shutil.copy(FOLDER / "release/experiment", copy)
+    copy = DIRECTORY / ("with_redis" if has_redis else "with_etcd")
+    return shutil.copy(DIRECTORY / "release/experiment", copy)
 
 
 class Series:
@@ -181,7 +181,7 @@ class Series:
         binary = build(subject == REDIS)
         command = [binary, f"-seed={seed}", "-max_len=4096", "-use_cmp=0", *flags]
         return project.run(
-            command, cwd=FOLDER, env={**os.environ, "TRIAL": line}, stderr=subprocess.STDOUT
+            command, cwd=DIRECTORY, env={**os.environ, "TRIAL": line}, stderr=subprocess.STDOUT
         )
 
 

@@ -15,14 +15,14 @@ import tempfile
 from dataclasses import replace
 
 from . import bugs
-from .binaries import FOLDER, Program, prepare
+from .binaries import DIRECTORY, Program, prepare
 from .bugs import Bug
 from .project import ROOT, Error, print_table
 from .speedup import interval, speedup, time_per_find
 from .trial import Result, run_trial
 
 DEFAULT = "default"
-FAILURES = FOLDER / "failures"
+FAILURES = DIRECTORY / "failures"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -81,8 +81,8 @@ def measure(bug: Bug, program: Program, args: argparse.Namespace) -> dict[str, l
 
 def fill_caches(program: Program) -> None:
     """Starts a target once, so that no trial pays for the compilation of a Go program."""
-    with tempfile.TemporaryDirectory() as folder:
-        command = program.command("-runs=0", f"-artifact_prefix={folder}/", folder)
+    with tempfile.TemporaryDirectory() as directory:
+        command = program.command("-runs=0", f"-artifact_prefix={directory}/", directory)
 
         # If the target cannot start, the first trial reports the error.
         subprocess.run(command, cwd=ROOT, capture_output=True, check=False)

@@ -47,7 +47,7 @@ class Result:
 def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -> Result:
     """Fuzzes for at most `limit` CPU-seconds. After another failure, a new process continues.
 
-    The folder `kept` gets the schedules of all failures.
+    The directory `kept` gets the schedules of all failures.
     """
     result = Result()
 
@@ -132,7 +132,7 @@ def cause_in(line: str) -> str | None:
 
 
 def has_choices(bug: Bug, program: Program, failures: Path) -> bool:
-    """Minimises the failure in a folder, if the cause alone does not identify the bug."""
+    """Minimises the failure in a directory, if the cause alone does not identify the bug."""
     if not bug.choices:
         return True
 

@@ -12,25 +12,25 @@ from .project import ROOT, read_toml
 
 
 def write_workspace(name: str, adapter: dict, version: str) -> Path:
-    """Writes a workspace with the binary `name`, and returns its folder."""
-    folder = ROOT / "target/known_bugs" / name
+    """Writes a workspace with the binary `name`, and returns its directory."""
+    directory = ROOT / "target/known_bugs" / name
 
     workspace, manifest = manifests(name, adapter, version)
-    write(folder / "Cargo.toml", to_toml(workspace))
-    write(folder / "adapter/Cargo.toml", to_toml(manifest))
+    write(directory / "Cargo.toml", to_toml(workspace))
+    write(directory / "adapter/Cargo.toml", to_toml(manifest))
 
     # All other crates keep the versions of the project.
-    shutil.copy(ROOT / "Cargo.lock", folder / "Cargo.lock")
-    return folder
+    shutil.copy(ROOT / "Cargo.lock", directory / "Cargo.lock")
+    return directory
 
 
 def manifests(name: str, adapter: dict, version: str) -> tuple[dict, dict]:
     """Returns the manifests of the separate workspace and of the adapter in it."""
     project = read_toml("Cargo.toml")
-    source = ROOT / adapter["folder"]
+    source = ROOT / adapter["directory"]
     manifest = read_toml(source / "Cargo.toml")
     manifest["lib"]["path"] = str(source / manifest["lib"]["path"])
-    # The paths of these entries are relative to the original folder, and nothing here builds them.
+    # The paths of these entries are relative to the original directory, and nothing here builds them.
     manifest.pop("test", None)
     manifest.pop("bench", None)
 

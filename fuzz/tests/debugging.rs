@@ -8,7 +8,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-/// A folder with a server that crashes at each read, and with the schedule `bug`.
+/// A directory with a server that crashes at each read, and with the schedule `bug`.
 struct Project(TempDir);
 
 impl Project {

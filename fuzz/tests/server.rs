@@ -7,17 +7,20 @@ use std::process::Command;
 
 #[test]
 fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let source = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../crates/server/tests/programs/misbehave.c"
     );
-    let compiled = Command::new("cc").arg(source).current_dir(&folder).status();
+    let compiled = Command::new("cc")
+        .arg(source)
+        .current_dir(&directory)
+        .status();
     assert!(compiled.unwrap().success());
 
-    fs::create_dir(folder.path().join("failures")).unwrap();
+    fs::create_dir(directory.path().join("failures")).unwrap();
     fs::write(
-        folder.path().join("failures/crash-1"),
+        directory.path().join("failures/crash-1"),
         "crash n1 keep\nrestart n1\n",
     )
     .unwrap();
@@ -25,7 +28,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
     // The first server would look correct, and the second one would look like it has a bug.
     for action in ["swapon", "swapon_and_abort"] {
         let cluster = format!("server.command = ['{{here}}/a.out', 'restart', '{action}']");
-        fs::write(folder.path().join("cluster.toml"), cluster).unwrap();
+        fs::write(directory.path().join("cluster.toml"), cluster).unwrap();
 
         for command in [
             "replay failures/crash-1",
@@ -37,7 +40,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
             let output = Command::new(env!("CARGO_BIN_EXE_server"))
                 .args(command.split(' '))
                 .arg("--cluster=cluster.toml")
-                .current_dir(&folder)
+                .current_dir(&directory)
                 .output()
                 .unwrap();
 

@@ -28,7 +28,7 @@ Next == \E i \in Node : Suspect(i) \/ Trust(i)
 AfterHealing == \A i \in Node : ~suspects[i]
 ====";
 
-/// A folder with the program `heartbeat.c`.
+/// A directory with the program `heartbeat.c`.
 struct Cluster(TempDir);
 
 impl Cluster {
@@ -38,14 +38,17 @@ impl Cluster {
         cluster
     }
 
-    /// Returns a folder with another program, and without a cluster file.
+    /// Returns a directory with another program, and without a cluster file.
     fn of(program: &str) -> Cluster {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let root = env!("CARGO_MANIFEST_DIR");
         let source = format!("{root}/../crates/server/tests/programs/{program}");
-        let compiled = Command::new("cc").arg(source).current_dir(&folder).status();
+        let compiled = Command::new("cc")
+            .arg(source)
+            .current_dir(&directory)
+            .status();
         assert!(compiled.unwrap().success());
-        Cluster(folder)
+        Cluster(directory)
     }
 
     /// Writes the cluster file. `arguments` are further arguments of the first node.
@@ -117,10 +120,10 @@ fn the_search_finds_a_race_only_with_pauses() {
         "cluster.toml",
         &format!("{keys}\nfaults.enable = ['pause']"),
     );
-    let cause = "Assertion `seen != 2' failed";
+    let signature = "Assertion `seen != 2' failed";
     let run = "-runs=2000 -seed=1 -exact_artifact_path=found";
-    cluster.run(run, FUZZ_FAILURE, &[cause]);
-    cluster.run("replay found", FAILURE, &[cause, ". pause n1 "]);
+    cluster.run(run, FUZZ_FAILURE, &[signature]);
+    cluster.run("replay found", FAILURE, &[signature, ". pause n1 "]);
     cluster.run("-runs=100 -seed=1 --disable=pause", SUCCESS, &[]);
 }
 

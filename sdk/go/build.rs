@@ -51,7 +51,7 @@ const FILES: &str = r#"{{if and .Module (or .Module.Main .Module.Replace)}}{{ran
 cargo:rerun-if-changed={{$.Dir}}/{{.}}
 {{end}}{{end}}"#;
 
-/// Builds the package in the folder `go` to the file `node.wasm`.
+/// Builds the package in the directory `go` to the file `node.wasm`.
 fn build(go: &Path) -> Result<(), String> {
     println!("cargo:rerun-if-changed=go");
     println!("cargo:rerun-if-env-changed={ORDER}");

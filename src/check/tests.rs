@@ -59,19 +59,23 @@ Grown == n' > n
 ====
 "#;
 
-/// Writes [`COUNT`] and a configuration to a folder. Returns the path of the spec.
-fn counting(folder: &TempDir, config: &str) -> String {
-    let folder = folder.path();
-    std::fs::write(folder.join("Count.tla"), COUNT).unwrap();
+/// Writes [`COUNT`] and a configuration to a directory. Returns the path of the spec.
+fn counting(directory: &TempDir, config: &str) -> String {
+    let directory = directory.path();
+    std::fs::write(directory.join("Count.tla"), COUNT).unwrap();
 
     let relations = if config.contains("INIT") {
         ""
     } else {
         "INIT Init\nNEXT Next\n"
     };
-    std::fs::write(folder.join("Count.cfg"), format!("{relations}{config}\n")).unwrap();
+    std::fs::write(
+        directory.join("Count.cfg"),
+        format!("{relations}{config}\n"),
+    )
+    .unwrap();
 
-    folder.join("Count.tla").to_str().unwrap().to_owned()
+    directory.join("Count.tla").to_str().unwrap().to_owned()
 }
 
 #[test]
@@ -465,7 +469,7 @@ fn errors_name_the_place_or_the_argument() {
 
     let (_, err, _) = run_line("src");
     assert!(
-        err.starts_with("error: src is a folder, expected a file"),
+        err.starts_with("error: src is a directory, expected a file"),
         "{err}"
     );
 
@@ -544,14 +548,14 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     assert!(!other.exists(), "there is no counterexample");
 }
 
-/// The folder of the spec has another configuration with the same name.
+/// The directory of the spec has another configuration with the same name.
 #[test]
 fn the_option_selects_the_configuration() {
     let temp = tempdir().unwrap();
     let spec = counting(&temp, "");
-    let folder = Path::new(&spec).parent().unwrap().join("other");
-    std::fs::create_dir_all(&folder).unwrap();
-    let config = folder.join("Count.cfg");
+    let directory = Path::new(&spec).parent().unwrap().join("other");
+    std::fs::create_dir_all(&directory).unwrap();
+    let config = directory.join("Count.cfg");
     std::fs::write(&config, "INIT Init NEXT Next INVARIANT Small").unwrap();
 
     let (out, err, code) = run_line(&format!("{spec} --config={}", config.display()));
@@ -563,13 +567,13 @@ fn the_option_selects_the_configuration() {
 fn modules_are_found_in_the_library() {
     let temp = tempdir().unwrap();
     let spec = counting(&temp, "");
-    let folder = Path::new(&spec).parent().unwrap();
-    let library = folder.join("shared");
+    let directory = Path::new(&spec).parent().unwrap();
+    let library = directory.join("shared");
     std::fs::create_dir_all(&library).unwrap();
     std::fs::rename(&spec, library.join("Count.tla")).unwrap();
-    let root = folder.join("Checked.tla");
+    let root = directory.join("Checked.tla");
     std::fs::write(&root, "---- MODULE Checked ----\nEXTENDS Count\n====\n").unwrap();
-    std::fs::rename(folder.join("Count.cfg"), folder.join("Checked.cfg")).unwrap();
+    std::fs::rename(directory.join("Count.cfg"), directory.join("Checked.cfg")).unwrap();
 
     let (_, err, code) = run_line(&root.display().to_string());
     assert!(
@@ -586,7 +590,7 @@ fn modules_are_found_in_the_library() {
 
     let (_, err, code) = run_line(&format!("{} --module-path=nowhere", root.display()));
     assert!(
-        err.contains("no such folder: nowhere") && code == Exit::Usage.into(),
+        err.contains("no such directory: nowhere") && code == Exit::Usage.into(),
         "{err}"
     );
 }

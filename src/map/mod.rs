@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use modelfuzz_map::{Case, MapError, Proposal, Settings, SpecFiles, is_name, propose};
 use modelfuzz_report::{create, printable, shell_command};
-use modelfuzz_runner::{Activity, CommandError, Console, Exit, creatable, folder};
+use modelfuzz_runner::{Activity, CommandError, Console, Exit, creatable, directory};
 use modelfuzz_tla::shorten;
 use modelfuzz_validate::{Log, LogReport, Order, Verdict};
 
@@ -244,16 +244,16 @@ fn validate_command(args: &MapArgs, out: &Path) -> String {
 
     // A Quint spec needs no configuration.
     let mut options = Vec::new();
-    let mut folders = vec![folder(out)];
+    let mut directories = vec![directory(out)];
     if config.exists() {
         options.push(format!("--config={}", config.display()));
-        folders.push(folder(&config));
+        directories.push(directory(&config));
     }
 
     // `validate` finds modules beside the new module, beside the configuration, and in a library.
-    let spec_folder = folder(&args.spec);
-    if !folders.contains(&spec_folder) {
-        options.push(format!("--module-path={}", spec_folder.display()));
+    let spec_directory = directory(&args.spec);
+    if !directories.contains(&spec_directory) {
+        options.push(format!("--module-path={}", spec_directory.display()));
     }
     for library in &input.module_path {
         options.push(format!("--module-path={}", library.display()));

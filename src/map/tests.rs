@@ -11,10 +11,10 @@ use crate::{Cli, execute};
 const GOT: &str = "{\"event\": \"got\", \"who\": \"c1\"}\n{\"event\": \"lost\", \"who\": \"c1\"}\n\
                    {\"event\": \"got\", \"who\": \"c2\"}\n{\"event\": \"lost\", \"who\": \"c2\"}\n";
 
-/// Runs a command in which `DIR` stands for a folder. Returns its output with its errors, and its
+/// Runs a command in which `DIR` stands for a directory. Returns its output with its errors, and its
 /// exit code.
-fn modelfuzz(folder: &TempDir, line: &str) -> (String, ExitCode) {
-    let path = folder.path().display().to_string();
+fn modelfuzz(directory: &TempDir, line: &str) -> (String, ExitCode) {
+    let path = directory.path().display().to_string();
     let line = line.replace("DIR", &path);
     let cli = <Cli as clap::Parser>::try_parse_from(line.split_whitespace()).unwrap();
 
@@ -31,17 +31,17 @@ fn modelfuzz(folder: &TempDir, line: &str) -> (String, ExitCode) {
 }
 
 fn map(log: &str, options: &str) -> (TempDir, String, ExitCode) {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("a.log"), log).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("a.log"), log).unwrap();
 
     let line = format!("modelfuzz map docs/logs/Lock.tla DIR/a.log {options}");
-    let (text, code) = modelfuzz(&folder, &line);
-    (folder, text, code)
+    let (text, code) = modelfuzz(&directory, &line);
+    (directory, text, code)
 }
 
 #[test]
 fn validate_accepts_the_module_with_the_printed_command() {
-    let (folder, text, code) = map(&GOT.repeat(5), "--out=DIR/Events.tla");
+    let (directory, text, code) = map(&GOT.repeat(5), "--out=DIR/Events.tla");
     assert_eq!(code, ExitCode::SUCCESS, "{text}");
     assert!(text.contains("got (10 lines): Acquire(who)\n"), "{text}");
     assert!(
@@ -50,7 +50,7 @@ fn validate_accepts_the_module_with_the_printed_command() {
     );
 
     let (_, command) = text.split_once("check other logs with: ").unwrap();
-    let (text, code) = modelfuzz(&folder, &command.replace("LOG", "DIR/a.log"));
+    let (text, code) = modelfuzz(&directory, &command.replace("LOG", "DIR/a.log"));
     assert_eq!(code, ExitCode::SUCCESS, "{text}");
 }
 
@@ -94,11 +94,11 @@ fn wrong_input_is_an_error() {
 
 #[test]
 fn map_does_not_overwrite_files() {
-    let (folder, ..) = map(GOT, "");
-    let path = folder.path().join("Mine.tla");
+    let (directory, ..) = map(GOT, "");
+    let path = directory.path().join("Mine.tla");
     fs::write(&path, "mine").unwrap();
 
     let line = "modelfuzz map docs/logs/Lock.tla DIR/a.log --out=DIR/Mine.tla";
-    assert_eq!(modelfuzz(&folder, line).1, Exit::Usage.into());
+    assert_eq!(modelfuzz(&directory, line).1, Exit::Usage.into());
     assert_eq!(fs::read_to_string(&path).unwrap(), "mine");
 }

@@ -1,8 +1,8 @@
 //! The archive of the library `modelfuzz`, for projects that cannot get the library from a remote.
 //!
 //! Cargo reads packaged crates only from a registry, and a local registry needs an entry in
-//! `.cargo/config.toml`. Cargo ignores that file if it starts in another folder. So each crate is
-//! a dependency with a path. Its folder has only a manifest, and a shared build script unpacks the
+//! `.cargo/config.toml`. Cargo ignores that file if it starts in another directory. So each crate is
+//! a dependency with a path. Its directory has only a manifest, and a shared build script unpacks the
 //! sources.
 
 use std::collections::BTreeMap;
@@ -13,8 +13,8 @@ use super::dependencies;
 use super::source::LIBRARY;
 use super::template::fill;
 
-/// The folder of the archive, in the root of the user's workspace.
-pub const FOLDER: &str = "third_party/modelfuzz";
+/// The directory of the archive, in the root of the user's workspace.
+pub const DIRECTORY: &str = "third_party/modelfuzz";
 
 /// The paths and texts of the files in the repository of modelfuzz that build.rs selects.
 const SOURCES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/library_sources.rs"));
@@ -27,13 +27,13 @@ pub fn is_available() -> bool {
     !SOURCES.is_empty()
 }
 
-/// Returns the files of [`FOLDER`], as pairs of path and text.
+/// Returns the files of [`DIRECTORY`], as pairs of path and text.
 pub fn files() -> Vec<(String, String)> {
     let manifests = manifests();
 
     let mut packed = Vec::new();
     for &(path, text) in SOURCES {
-        let is_in = |folder: &String| path.starts_with(&format!("{folder}/src/"));
+        let is_in = |directory: &String| path.starts_with(&format!("{directory}/src/"));
         if path.starts_with("LICENSE") || manifests.keys().any(is_in) {
             packed.push((path, text));
         }
@@ -52,8 +52,8 @@ pub fn files() -> Vec<(String, String)> {
         ("build.rs".to_owned(), unpack.to_owned()),
     ];
 
-    for (folder, mut manifest) in manifests {
-        let script = format!("{folder}/build.rs");
+    for (directory, mut manifest) in manifests {
+        let script = format!("{directory}/build.rs");
         match source(&script) {
             Some(text) => files.push((script, with_unpacking(text))),
             None => manifest["package"]["build"] = value("../../build.rs"),
@@ -61,7 +61,7 @@ pub fn files() -> Vec<(String, String)> {
 
         let library = "[lib]\npath = \"../../lib.rs\"\ntest = false\ndoctest = false\n";
         let text = format!("{manifest}\n{library}");
-        files.push((format!("{folder}/Cargo.toml"), text));
+        files.push((format!("{directory}/Cargo.toml"), text));
     }
     files
 }
@@ -71,7 +71,7 @@ fn source(path: &str) -> Option<&'static str> {
     file.map(|(_, text)| *text)
 }
 
-/// Returns the folders and the manifests of the library, and of all our crates that it depends on.
+/// Returns the directories and the manifests of the library, and of all our crates that it depends on.
 fn manifests() -> BTreeMap<String, DocumentMut> {
     let read = |path: &str| -> DocumentMut {
         let text = source(path).expect("the program contains the sources");
@@ -81,20 +81,20 @@ fn manifests() -> BTreeMap<String, DocumentMut> {
 
     let mut manifests = BTreeMap::new();
     let mut needed = vec![LIBRARY.to_owned()];
-    while let Some(folder) = needed.pop() {
-        if manifests.contains_key(&folder) {
+    while let Some(directory) = needed.pop() {
+        if manifests.contains_key(&directory) {
             continue;
         }
 
-        let mut manifest = read(&format!("{folder}/Cargo.toml"));
+        let mut manifest = read(&format!("{directory}/Cargo.toml"));
         needed.extend(make_standalone(&mut manifest, &workspace["workspace"]));
-        manifests.insert(folder, manifest);
+        manifests.insert(directory, manifest);
     }
     manifests
 }
 
 /// Removes the tests and the references to our workspace from the manifest of a crate. Returns the
-/// folders of our crates that the manifest depends on.
+/// directories of our crates that the manifest depends on.
 ///
 /// The crates cannot be a workspace themselves, because cargo may count them as members of the
 /// user's workspace.
@@ -113,22 +113,22 @@ fn make_standalone(manifest: &mut DocumentMut, workspace: &Item) -> Vec<String> 
     }
     package.insert("publish", value(false));
 
-    let mut folders = resolve_dependencies(manifest.as_item_mut(), workspace);
+    let mut directories = resolve_dependencies(manifest.as_item_mut(), workspace);
     if let Some(platforms) = manifest.get_mut("target").and_then(Item::as_table_mut) {
         for (_, platform) in platforms.iter_mut() {
-            folders.extend(resolve_dependencies(platform, workspace));
+            directories.extend(resolve_dependencies(platform, workspace));
         }
     }
-    folders
+    directories
 }
 
 /// Replaces each `workspace = true` in the dependencies by the entry of the workspace. Returns the
-/// folders of our own crates.
+/// directories of our own crates.
 fn resolve_dependencies(parent: &mut Item, workspace: &Item) -> Vec<String> {
     let parent = parent.as_table_mut().expect("cargo has read the manifest");
     parent.remove("dev-dependencies");
 
-    let mut folders = Vec::new();
+    let mut directories = Vec::new();
     for kind in ["dependencies", "build-dependencies"] {
         let Some(table) = parent.get_mut(kind).and_then(Item::as_table_mut) else {
             continue;
@@ -140,15 +140,15 @@ fn resolve_dependencies(parent: &mut Item, workspace: &Item) -> Vec<String> {
             let mut entry = dependencies::inherit(shared, own).expect("cargo has read the entry");
 
             // The shared path starts at the root of the workspace.
-            if let Some(folder) = shared.get("path").and_then(Item::as_str) {
-                entry.insert("path", format!("../../{folder}").into());
-                folders.push(folder.to_owned());
+            if let Some(directory) = shared.get("path").and_then(Item::as_str) {
+                entry.insert("path", format!("../../{directory}").into());
+                directories.push(directory.to_owned());
             }
             resolved.insert(name, value(entry));
         }
         *table = resolved;
     }
-    folders
+    directories
 }
 
 /// Returns a build script that unpacks the sources, and then runs the given script.
@@ -213,8 +213,8 @@ mod tests {
         .parse()
         .unwrap();
 
-        let folders = make_standalone(&mut manifest, workspace.as_item());
-        assert_eq!(folders, ["crates/near"]);
+        let directories = make_standalone(&mut manifest, workspace.as_item());
+        assert_eq!(directories, ["crates/near"]);
 
         let manifest = manifest.to_string();
         assert!(!manifest.contains("workspace"), "{manifest}");
@@ -237,28 +237,31 @@ mod tests {
     /// `include!` rejects the attributes of a crate.
     #[test]
     fn the_root_of_each_crate_can_be_included() {
-        for folder in manifests().keys() {
-            let root = source(&format!("{folder}/src/lib.rs")).unwrap();
-            assert!(!root.contains("\n#!["), "{folder}");
+        for directory in manifests().keys() {
+            let root = source(&format!("{directory}/src/lib.rs")).unwrap();
+            assert!(!root.contains("\n#!["), "{directory}");
         }
     }
 
     #[test]
     fn the_program_tar_unpacks_the_archive() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let full_block = "x".repeat(BLOCK);
         let files = [("a/b.rs", "größe"), ("c", &full_block), ("d", "")];
-        fs::write(folder.path().join("files.tar"), tar(&files)).unwrap();
+        fs::write(directory.path().join("files.tar"), tar(&files)).unwrap();
 
         let mut command = Command::new("tar");
-        command.args(["-xf", "files.tar"]).current_dir(&folder);
+        command.args(["-xf", "files.tar"]).current_dir(&directory);
         let Ok(output) = command.output() else {
             return modelfuzz_testkit::skip_optional("tar is not installed");
         };
         assert!(output.status.success(), "{output:?}");
 
         for (path, text) in files {
-            assert_eq!(fs::read_to_string(folder.path().join(path)).unwrap(), text);
+            assert_eq!(
+                fs::read_to_string(directory.path().join(path)).unwrap(),
+                text
+            );
         }
     }
 }

@@ -9,7 +9,7 @@ use super::source::remote_of_this_program;
 use super::write::{self, Written};
 use super::{archive, cluster_files};
 use crate::Ended;
-use crate::project::{current_folder, nearest_with};
+use crate::project::{current_directory, nearest_with};
 
 /// The paths of the files below the root of the repository, and their templates.
 const TEMPLATES: [(&str, &str); 5] = [
@@ -48,19 +48,19 @@ const GO_VERSION: &str = "1.26";
 #[derive(Debug)]
 struct Project {
     /// The path from the root of the repository to the project, such as `.` or `./services/lock`.
-    folder: String,
-    /// Whether the folder of the project has a `Cargo.toml`.
+    directory: String,
+    /// Whether the directory of the project has a `Cargo.toml`.
     is_cargo_project: bool,
     has_go_target: bool,
 }
 
 impl Project {
-    /// Examines the project in the folder `root` of a repository.
+    /// Examines the project in the directory `root` of a repository.
     fn new(root: &Path, repository: &Path) -> Result<Project, CommandError> {
         let below = root.strip_prefix(repository).expect("it is a parent");
 
         Ok(Project {
-            folder: plain_path(below)?,
+            directory: plain_path(below)?,
             is_cargo_project: root.join("Cargo.toml").is_file(),
             has_go_target: has_go_module(&root.join("fuzz"), 2),
         })
@@ -85,7 +85,7 @@ impl Project {
         }
 
         text.replace("@go_version@", GO_VERSION)
-            .replace("@folder@", &self.folder)
+            .replace("@directory@", &self.directory)
     }
 }
 
@@ -98,7 +98,7 @@ fn plain_path(path: &Path) -> Result<String, CommandError> {
         let part = part.to_string_lossy();
         if !part.chars().all(is_plain) {
             return Err(CommandError::usage(format!(
-                "the workflows cannot name the file or folder `{part}`\n\
+                "the workflows cannot name the file or directory `{part}`\n\
                  help: use only letters, digits, spaces and `+-._` in its name"
             )));
         }
@@ -108,13 +108,13 @@ fn plain_path(path: &Path) -> Result<String, CommandError> {
     Ok(text)
 }
 
-/// Returns whether there is a `go.mod` in a folder, or at most `depth` levels below it.
-fn has_go_module(folder: &Path, depth: u32) -> bool {
-    if folder.join("go.mod").is_file() {
+/// Returns whether there is a `go.mod` in a directory, or at most `depth` levels below it.
+fn has_go_module(directory: &Path, depth: u32) -> bool {
+    if directory.join("go.mod").is_file() {
         return true;
     }
 
-    let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut entries = fs::read_dir(directory).into_iter().flatten().flatten();
     depth > 0 && entries.any(|entry| has_go_module(&entry.path(), depth - 1))
 }
 
@@ -141,7 +141,7 @@ fn server_workflow(repository: &Path) -> Result<Option<String>, CommandError> {
 
 /// Writes the workflows. Writes nothing if any of the files exists.
 pub fn run(console: &mut Console<'_>) -> Ended {
-    let current = current_folder()?;
+    let current = current_directory()?;
     let root = nearest_with(&current, "fuzz/Cargo.toml");
 
     // GitHub and ClusterFuzzLite look for their files only in the root of the repository. In a
@@ -160,14 +160,14 @@ pub fn run(console: &mut Console<'_>) -> Ended {
 
     if files.is_empty() {
         return Err(CommandError::usage(format!(
-            "could not find `fuzz/Cargo.toml` in `{}` or any parent folder, and the repository has \
+            "could not find `fuzz/Cargo.toml` in `{}` or any parent directory, and the repository has \
              no cluster file\n\
              help: first create a target with `modelfuzz new NAME`",
             current.display()
         )));
     }
 
-    // Paths below the current folder print short.
+    // Paths below the current directory print short.
     let short = repository.strip_prefix(&current).unwrap_or(repository);
     write_files(short, &files, console)?;
 

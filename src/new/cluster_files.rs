@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use toml_edit::{DocumentMut, Item};
 
-/// Folders with the results of builds, or with the code of other projects.
+/// Directories with the results of builds, or with the code of other projects.
 const SKIPPED: [&str; 4] = ["node_modules", "target", "third_party", "vendor"];
 
-/// The maximum number of folders between the root and a cluster file.
+/// The maximum number of directories between the root and a cluster file.
 const MAX_DEPTH: u32 = 6;
 
-/// Returns the sorted paths of the cluster files below a folder. Does not follow links.
+/// Returns the sorted paths of the cluster files below a directory. Does not follow links.
 pub fn find(root: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     add_files(root, MAX_DEPTH, &mut found);
@@ -20,8 +20,8 @@ pub fn find(root: &Path) -> Vec<PathBuf> {
     found
 }
 
-fn add_files(folder: &Path, depth: u32, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+fn add_files(directory: &Path, depth: u32, found: &mut Vec<PathBuf>) {
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let Ok(kind) = entry.file_type() else {
             continue;

@@ -49,7 +49,7 @@ impl NewCommand {
                 target_arch = "x86_64",
                 target_env = "gnu"
             )))]
-            Err(crate::built_in::left_out("server"))
+            Err(crate::built_in::disabled("server"))
         }
     }
 }

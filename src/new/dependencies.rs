@@ -58,7 +58,7 @@ fn add_features_of_library(manifest: &mut DocumentMut, entries: &Entries) -> Opt
     Some(())
 }
 
-/// Returns the crates that a test of the project can import, with paths for the folder `fuzz`.
+/// Returns the crates that a test of the project can import, with paths for the directory `fuzz`.
 fn of_tests(destination: &Destination) -> Entries {
     let mut entries = Entries::new();
 
@@ -92,9 +92,9 @@ fn of_tests(destination: &Destination) -> Entries {
     entries
 }
 
-/// Returns a dependency of the project as an entry for the folder `fuzz`.
+/// Returns a dependency of the project as an entry for the directory `fuzz`.
 fn resolve(destination: &Destination, name: &str, item: &Item) -> Option<InlineTable> {
-    let (mut entry, folder): (_, &Path) = if item.get("workspace").is_some() {
+    let (mut entry, directory): (_, &Path) = if item.get("workspace").is_some() {
         let top = manifest_in(destination.top())?;
         let shared = top.get("workspace")?.get("dependencies")?.get(name)?;
         (inherit(shared, item)?, destination.top())
@@ -103,7 +103,7 @@ fn resolve(destination: &Destination, name: &str, item: &Item) -> Option<InlineT
     };
 
     if let Some(path) = entry.get("path").and_then(Value::as_str) {
-        let path = relative(&destination.fuzz(), &real(&folder.join(path)));
+        let path = relative(&destination.fuzz(), &real(&directory.join(path)));
         entry.insert("path", path.into());
     }
     Some(entry)

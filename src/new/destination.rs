@@ -19,19 +19,19 @@ pub struct Destination {
 }
 
 impl Destination {
-    /// Finds the project of a folder: the nearest parent with `Cargo.toml` or `fuzz/Cargo.toml`,
-    /// else the folder itself. The packages in `fuzz` are no projects.
-    pub fn around(folder: &Path) -> Destination {
-        let folder = real(folder);
-        let with_fuzz = nearest_with(&folder, "fuzz/Cargo.toml");
-        let root = match (with_fuzz, nearest_with(&folder, "Cargo.toml")) {
+    /// Finds the project of a directory: the nearest parent with `Cargo.toml` or `fuzz/Cargo.toml`,
+    /// else the directory itself. The packages in `fuzz` are no projects.
+    pub fn around(directory: &Path) -> Destination {
+        let directory = real(directory);
+        let with_fuzz = nearest_with(&directory, "fuzz/Cargo.toml");
+        let root = match (with_fuzz, nearest_with(&directory, "Cargo.toml")) {
             (Some(root), Some(package))
                 if package.starts_with(root) && !package.starts_with(root.join("fuzz")) =>
             {
                 package
             }
             (Some(root), _) | (None, Some(root)) => root,
-            (None, None) => &folder,
+            (None, None) => &directory,
         };
 
         Destination {
@@ -40,12 +40,12 @@ impl Destination {
         }
     }
 
-    /// Returns the folder of the cargo-fuzz package.
+    /// Returns the directory of the cargo-fuzz package.
     pub fn fuzz(&self) -> PathBuf {
         self.root.join("fuzz")
     }
 
-    /// Returns the folder with the lock file and the archive of the library.
+    /// Returns the directory with the lock file and the archive of the library.
     pub fn top(&self) -> &Path {
         self.workspace.as_deref().unwrap_or(&self.root)
     }
@@ -54,7 +54,7 @@ impl Destination {
     pub fn package_name(&self) -> String {
         match self.package_value("name") {
             Some(name) => name,
-            None => name_of_folder(&self.root),
+            None => name_of_directory(&self.root),
         }
     }
 
@@ -91,8 +91,8 @@ impl Destination {
 
     /// Returns the source of `modelfuzz` if the project already depends on the library.
     pub fn known_source(&self) -> Option<Source> {
-        for folder in [&self.root, &self.fuzz(), self.top()] {
-            let Some(manifest) = manifest_in(folder) else {
+        for directory in [&self.root, &self.fuzz(), self.top()] {
+            let Some(manifest) = manifest_in(directory) else {
                 continue;
             };
 
@@ -104,7 +104,7 @@ impl Destination {
             ];
             for table in tables.into_iter().flatten() {
                 if let Some(dependency) = table.get("modelfuzz")
-                    && let Some(source) = Source::read(dependency, folder)
+                    && let Some(source) = Source::read(dependency, directory)
                 {
                     return Some(source);
                 }
@@ -113,47 +113,47 @@ impl Destination {
         None
     }
 
-    /// Returns whether a pattern in the members of the workspace matches a folder.
-    pub fn is_member(&self, folder: &Path) -> bool {
+    /// Returns whether a pattern in the members of the workspace matches a directory.
+    pub fn is_member(&self, directory: &Path) -> bool {
         let Some(workspace) = &self.workspace else {
             return false;
         };
 
-        let path = relative(workspace, folder);
+        let path = relative(workspace, directory);
         manifest_in(workspace).is_some_and(|manifest| is_member(&path, &manifest))
     }
 }
 
-/// Reads the manifest in a folder. Returns `None` if the manifest is missing or invalid. Cargo, or
+/// Reads the manifest in a directory. Returns `None` if the manifest is missing or invalid. Cargo, or
 /// the edit of the manifest, reports an invalid manifest.
-pub fn manifest_in(folder: &Path) -> Option<DocumentMut> {
-    let text = fs::read_to_string(folder.join("Cargo.toml")).ok()?;
+pub fn manifest_in(directory: &Path) -> Option<DocumentMut> {
+    let text = fs::read_to_string(directory.join("Cargo.toml")).ok()?;
     text.parse().ok()
 }
 
-/// Returns the nearest folder whose manifest defines a workspace that does not exclude the project.
+/// Returns the nearest directory whose manifest defines a workspace that does not exclude the project.
 fn workspace_of(project: &Path) -> Option<PathBuf> {
-    for folder in project.ancestors() {
-        if let Some(manifest) = manifest_in(folder)
+    for directory in project.ancestors() {
+        if let Some(manifest) = manifest_in(directory)
             && manifest.contains_key("workspace")
-            && !is_excluded(&relative(folder, project), &manifest)
+            && !is_excluded(&relative(directory, project), &manifest)
         {
-            return Some(folder.to_owned());
+            return Some(directory.to_owned());
         }
     }
     None
 }
 
-fn is_member(folder: &str, manifest: &DocumentMut) -> bool {
+fn is_member(directory: &str, manifest: &DocumentMut) -> bool {
     let members = workspace_paths(manifest, "members");
-    !is_excluded(folder, manifest) && members.iter().any(|pattern| matches(folder, pattern))
+    !is_excluded(directory, manifest) && members.iter().any(|pattern| matches(directory, pattern))
 }
 
-pub fn is_excluded(folder: &str, manifest: &DocumentMut) -> bool {
+pub fn is_excluded(directory: &str, manifest: &DocumentMut) -> bool {
     let excluded = workspace_paths(manifest, "exclude");
     excluded
         .iter()
-        .any(|path| Path::new(folder).starts_with(path))
+        .any(|path| Path::new(directory).starts_with(path))
 }
 
 /// Returns the paths in an array of the table `workspace`.
@@ -182,11 +182,11 @@ fn matches(path: &str, pattern: &str) -> bool {
     middle.is_some_and(|middle| !middle.contains('/'))
 }
 
-/// Returns a valid package name for the project in a folder.
-fn name_of_folder(root: &Path) -> String {
+/// Returns a valid package name for the project in a directory.
+fn name_of_directory(root: &Path) -> String {
     // The root of the file system has no name.
-    let folder = root.file_name().unwrap_or_default();
-    let name = folder
+    let directory = root.file_name().unwrap_or_default();
+    let name = directory
         .to_string_lossy()
         .to_lowercase()
         .replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
@@ -205,18 +205,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_package_is_named_after_the_folder() {
-        assert_eq!(name_of_folder("/x/My Shop".as_ref()), "my-shop");
-        assert_eq!(name_of_folder("/x/2pc".as_ref()), "project-2pc");
-        assert_eq!(name_of_folder("/modelfuzz".as_ref()), "project-modelfuzz");
-        assert_eq!(name_of_folder("/".as_ref()), "project-");
+    fn the_package_is_named_after_the_directory() {
+        assert_eq!(name_of_directory("/x/My Shop".as_ref()), "my-shop");
+        assert_eq!(name_of_directory("/x/2pc".as_ref()), "project-2pc");
+        assert_eq!(
+            name_of_directory("/modelfuzz".as_ref()),
+            "project-modelfuzz"
+        );
+        assert_eq!(name_of_directory("/".as_ref()), "project-");
     }
 
     #[test]
     fn members_of_a_workspace_may_be_patterns() {
-        let includes = |folder: &str, workspace: &str| {
+        let includes = |directory: &str, workspace: &str| {
             is_member(
-                folder,
+                directory,
                 &format!("[workspace]\n{workspace}").parse().unwrap(),
             )
         };

@@ -26,10 +26,10 @@ pub enum Example {
     CRegister,
 }
 
-/// Includes files of a folder, each with its name.
+/// Includes files of a directory, each with its name.
 macro_rules! files {
-    ($folder:literal, [$($name:literal),* $(,)?]) => {
-        [$(($name, include_str!(concat!($folder, "/", $name)))),*]
+    ($directory:literal, [$($name:literal),* $(,)?]) => {
+        [$(($name, include_str!(concat!($directory, "/", $name)))),*]
     };
 }
 
@@ -126,8 +126,8 @@ impl Example {
                 ("Install the program redis-server.", &[RUN_CLUSTER])
             }
             Example::RedisraftServer => (
-                "Build Redis 7.2 and RedisRaft, and put redis-server and redisraft.so into a FOLDER.",
-                &["export REDIS_RAFT=FOLDER", RUN_CLUSTER],
+                "Build Redis 7.2 and RedisRaft, and put redis-server and redisraft.so into a DIRECTORY.",
+                &["export REDIS_RAFT=DIRECTORY", RUN_CLUSTER],
             ),
             Example::Etcd => ("Install the program etcd.", &[RUN_CLUSTER]),
             Example::CRegister => (
@@ -142,16 +142,16 @@ impl Example {
     }
 }
 
-/// Writes the files of an example into a new folder, which has the name of the example.
+/// Writes the files of an example into a new directory, which has the name of the example.
 pub fn run(example: Example, console: &mut Console<'_>) -> Ended {
     let value = example.to_possible_value().expect("no example is skipped");
     let name = value.get_name();
 
-    let folder = Path::new(name);
+    let directory = Path::new(name);
     // Unlike `exists`, this also finds broken links.
-    if folder.symlink_metadata().is_ok() {
+    if directory.symlink_metadata().is_ok() {
         return Err(CommandError::usage(format!(
-            "{name} already exists\nhelp: run the command in another folder"
+            "{name} already exists\nhelp: run the command in another directory"
         )));
     }
 
@@ -164,7 +164,7 @@ pub fn run(example: Example, console: &mut Console<'_>) -> Ended {
             ""
         };
         write::create(
-            &folder.join(file),
+            &directory.join(file),
             &format!("{directive}{text}"),
             &mut written,
         )?;
@@ -172,7 +172,7 @@ pub fn run(example: Example, console: &mut Console<'_>) -> Ended {
     if !matches!(example, Example::CRegister) {
         // This is a link, because the server crate is not available on every platform.
         let schema = include_str!("examples/cluster.schema.json");
-        write::create(&folder.join("cluster.schema.json"), schema, &mut written)?;
+        write::create(&directory.join("cluster.schema.json"), schema, &mut written)?;
     }
 
     for path in written {

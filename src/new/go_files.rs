@@ -56,11 +56,11 @@ const RESERVED: [&str; 26] = [
 
 /// The function in `src/lib.rs` that returns the code of the nodes.
 const LOAD: &str = r#"fn load(_: &Options) -> Result<Program, TargetError> {
-    // The first start compiles the program into this folder.
-    let folder = Path::new(env!("OUT_DIR"));
+    // The first start compiles the program into this directory.
+    let directory = Path::new(env!("OUT_DIR"));
     let wasm = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
     // SAFETY: only this target writes to its `OUT_DIR`.
-    unsafe { Program::load(wasm, folder) }
+    unsafe { Program::load(wasm, directory) }
 }"#;
 
 /// The file with the events, which depends on the spec.
@@ -80,7 +80,7 @@ pub fn language() -> Language {
                     | `build.rs` | the command that builds the program |\n"
             .to_owned(),
         connect: "`go/main.go`. To use the module of your project, import it there\n   \
-                  and run `go mod edit -replace=my/module=../../.. && go mod tidy` in the folder \
+                  and run `go mod edit -replace=my/module=../../.. && go mod tidy` in the directory \
                   `go`.\n\n   \
                   Your code may use goroutines, timers, the clock and random numbers."
             .to_owned(),

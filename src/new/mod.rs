@@ -42,7 +42,7 @@ use clap::Args;
 use modelfuzz_runner::{Activity, CommandError, Console, Exit};
 
 use crate::Ended;
-use crate::project::current_folder;
+use crate::project::current_directory;
 use changes::Changes;
 pub use command::NewCommand;
 use destination::Destination;
@@ -83,7 +83,7 @@ fn parse_name(name: &str) -> Result<String, String> {
 /// Runs the command.
 pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
     let _activity = Activity::start("creating the target");
-    run_in(&current_folder()?, args, console)
+    run_in(&current_directory()?, args, console)
 }
 
 /// Passes the dependencies of a project on to its cargo-fuzz package, if `name` is a test of the
@@ -105,7 +105,7 @@ pub fn update_dependencies(project: &Path, name: &str) -> Result<bool, CommandEr
     Ok(!changes.apply()?.is_empty())
 }
 
-fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
+fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
     let outline = match &args.spec {
         Some(spec) => Some(Outline::from_files(
             spec,
@@ -114,7 +114,7 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
         )?),
         None => None,
     };
-    let destination = Destination::around(folder);
+    let destination = Destination::around(directory);
     let _lock = write::lock(destination.top());
 
     let given = match &args.modelfuzz {
@@ -132,7 +132,7 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
         system: args.system.unwrap_or(System::Rust),
     });
     if args.system.is_some_and(|system| system != target.system) {
-        return Err(changes::already_exists(&target.folder()));
+        return Err(changes::already_exists(&target.directory()));
     }
 
     if let Some(outline) = &outline {
@@ -161,7 +161,7 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
         outline: outline.as_ref(),
         written: &written,
         conflicts: &changes.conflicts,
-        current_folder: &paths::real(folder),
+        current_directory: &paths::real(directory),
     };
     summary.print(console.out)?;
 

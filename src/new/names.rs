@@ -1,7 +1,7 @@
 //! Names and comments in generated files.
 
-/// Names that a target cannot have. They are folders or features of a cargo-fuzz package, names
-/// that Rust reserves for crates, or folders in which cargo builds.
+/// Names that a target cannot have. They are directories or features of a cargo-fuzz package, names
+/// that Rust reserves for crates, or directories in which cargo builds.
 const RESERVED: [&str; 15] = [
     "artifacts",
     "build",
@@ -29,7 +29,7 @@ const KEYWORDS: &[&str] = &[
     "trait", "true", "type", "unsafe", "use", "where", "while",
 ];
 
-/// Checks the name of a new target, which becomes the name of a folder, a crate, a feature and a
+/// Checks the name of a new target, which becomes the name of a directory, a crate, a feature and a
 /// binary.
 ///
 /// # Errors

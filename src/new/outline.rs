@@ -12,7 +12,7 @@ use modelfuzz_bridge::node_value;
 use modelfuzz_core::Options;
 use modelfuzz_engine::model::Model;
 use modelfuzz_quint::QuintSpec;
-use modelfuzz_runner::{CommandError, folder, name, not_there, regular};
+use modelfuzz_runner::{CommandError, directory, name, not_there, regular};
 use modelfuzz_tla::ast::Module;
 use modelfuzz_tla::cfg::{Config, embedded_config, parse_config};
 use modelfuzz_tla::level::Level;
@@ -103,7 +103,7 @@ impl Outline {
         let path = config.map_or_else(|| default_config(spec), Path::to_owned);
         if config.is_none() && !path.exists() {
             check_libraries(libraries)?;
-            let loader = Directories::new([&[folder(spec)], libraries].concat());
+            let loader = Directories::new([&[directory(spec)], libraries].concat());
             return Outline::read(&loader, &name(spec), None).map_err(CommandError::usage);
         }
 

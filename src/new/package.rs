@@ -43,7 +43,7 @@ type Edited = Result<(), String>;
 pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> Edited {
     if !has_package(manifest) {
         return Err("the manifest has no [package]\n\
-                    help: run the command in the folder of the package that you want to test"
+                    help: run the command in the directory of the package that you want to test"
             .to_owned());
     }
 
@@ -81,12 +81,12 @@ pub fn declare_test(manifest: &mut DocumentMut, name: &str) -> Edited {
     add_to_list(manifest, "test", test)
 }
 
-/// Keeps the packages in a folder out of a workspace.
-pub fn exclude(manifest: &mut DocumentMut, folder: &str) -> Edited {
-    if is_excluded(folder, manifest) {
+/// Keeps the packages in a directory out of a workspace.
+pub fn exclude(manifest: &mut DocumentMut, directory: &str) -> Edited {
+    if is_excluded(directory, manifest) {
         return Ok(());
     }
-    push(manifest, "workspace", "exclude", &[], folder)
+    push(manifest, "workspace", "exclude", &[], directory)
 }
 
 /// Prepares a cargo-fuzz package for targets. `library` has the feature `libfuzzer`.
@@ -127,7 +127,7 @@ pub fn add_target_crate(manifest: &mut DocumentMut, name: &str) -> Edited {
     }
     push(manifest, "features", "default", &[], name)?;
 
-    // `cargo test` in the folder `fuzz` then runs the test of the crate.
+    // `cargo test` in the directory `fuzz` then runs the test of the crate.
     if manifest.contains_key("workspace") {
         push(manifest, "workspace", "members", &[], name)?;
         push(manifest, "workspace", "default-members", &["."], name)?;
@@ -156,7 +156,7 @@ pub fn speed_up_go(manifest: &mut DocumentMut) -> Edited {
 }
 
 /// Repeats the patches of a workspace, so that the fuzz package builds the same code. `from` and
-/// `to` are the folders of the two manifests.
+/// `to` are the directories of the two manifests.
 pub fn copy_patches(workspace: &DocumentMut, from: &Path, manifest: &mut DocumentMut, to: &Path) {
     let Some(registries) = workspace.get("patch").and_then(Item::as_table_like) else {
         return;

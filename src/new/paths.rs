@@ -12,16 +12,16 @@ pub fn real(path: &Path) -> PathBuf {
     let (Some(parent), Some(last)) = (path.parent(), path.components().next_back()) else {
         return path.to_owned();
     };
-    let mut folder = real(parent);
+    let mut directory = real(parent);
     if last == Component::ParentDir {
-        folder.pop();
+        directory.pop();
     } else {
-        folder.push(last);
+        directory.push(last);
     }
-    folder
+    directory
 }
 
-/// Returns the path from a folder to a file, with slashes on every system. Both arguments are
+/// Returns the path from a directory to a file, with slashes on every system. Both arguments are
 /// absolute.
 pub fn relative(from: &Path, to: &Path) -> String {
     let shared = from
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn relative_paths_start_at_the_common_folder() {
+    fn relative_paths_start_at_the_common_directory() {
         let path = |from: &str, to: &str| relative(from.as_ref(), to.as_ref());
         assert_eq!(path("/a/x/src", "/a/spec/L.tla"), "../../spec/L.tla");
         assert_eq!(path("/a/b", "/a/b/L.tla"), "L.tla");
@@ -54,8 +54,8 @@ mod tests {
 
     #[test]
     fn the_end_of_a_real_path_need_not_exist() {
-        let folder = tempfile::tempdir().unwrap();
-        let root = fs::canonicalize(folder.path()).unwrap();
-        assert_eq!(real(&folder.path().join("a/../b/c")), root.join("b/c"));
+        let directory = tempfile::tempdir().unwrap();
+        let root = fs::canonicalize(directory.path()).unwrap();
+        assert_eq!(real(&directory.path().join("a/../b/c")), root.join("b/c"));
     }
 }

@@ -35,10 +35,10 @@ impl Remote {
     /// Returns the commit of a clone, if no file has changed and a branch of a remote contains the
     /// commit.
     #[cfg_attr(not(test), allow(dead_code, reason = "only build.rs examines a clone"))]
-    pub fn of_clone(folder: &Path) -> Option<Remote> {
-        let git = |arguments: &[&str]| git(folder, arguments);
+    pub fn of_clone(directory: &Path) -> Option<Remote> {
+        let git = |arguments: &[&str]| git(directory, arguments);
 
-        // The sources may be a folder in the repository of another project.
+        // The sources may be a directory in the repository of another project.
         let is_root = git(&["rev-parse", "--show-prefix"])?.is_empty();
         if !is_root || !git(&["status", "--porcelain", "--untracked-files=no"])?.is_empty() {
             return None;
@@ -67,12 +67,12 @@ impl fmt::Display for Remote {
     }
 }
 
-/// Runs git in a folder, and returns its output. Returns `None` if git fails or is not installed.
-pub fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
+/// Runs git in a directory, and returns its output. Returns `None` if git fails or is not installed.
+pub fn git(directory: &Path, arguments: &[&str]) -> Option<String> {
     let mut command = Command::new("git");
     command.arg("--no-optional-locks").args(arguments);
 
-    let output = command.current_dir(folder).output().ok()?;
+    let output = command.current_dir(directory).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
     output.status.success().then(|| text.trim().to_owned())
 }
@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn a_clone_names_its_remote_only_if_the_remote_has_its_sources() {
-        let folder = tempfile::tempdir().unwrap();
-        let clone = folder.path();
+        let directory = tempfile::tempdir().unwrap();
+        let clone = directory.path();
         if git(clone, &["init"]).is_none() {
             return modelfuzz_testkit::skip_optional("git is not installed");
         }

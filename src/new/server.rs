@@ -7,24 +7,24 @@ use modelfuzz_server::{Draft, SCHEMA, SCHEMA_FILE};
 
 use super::{changes, paths, write};
 use crate::Ended;
-use crate::project::current_folder;
+use crate::project::current_directory;
 
-/// Runs the command of a server once, and writes `NAME.toml` into the current folder.
+/// Runs the command of a server once, and writes `NAME.toml` into the current directory.
 pub fn run(name: &str, command: &[String], console: &mut Console<'_>) -> Ended {
-    let folder = paths::real(&current_folder()?);
+    let directory = paths::real(&current_directory()?);
     let name = format!("{name}.toml");
-    let path = folder.join(&name);
+    let path = directory.join(&name);
     if path.symlink_metadata().is_ok() {
         return Err(changes::already_exists(Path::new(&name)));
     }
 
     let _activity = Activity::start("probing the server");
-    let draft = Draft::new(command, &folder, &name)
+    let draft = Draft::new(command, &directory, &name)
         .map_err(|error| CommandError::usage(error.to_string()))?;
     write::create(&path, &draft.text, &mut Vec::new())?;
 
     // The cluster files in a directory share one schema.
-    let schema = folder.join(SCHEMA_FILE);
+    let schema = directory.join(SCHEMA_FILE);
     if schema.symlink_metadata().is_err() {
         write::create(&schema, SCHEMA, &mut Vec::new())?;
     }

@@ -12,7 +12,7 @@ use super::destination::Destination;
 use super::paths::{real, relative};
 use super::remote::Remote;
 
-/// The folder of the library in the sources of modelfuzz, and beside the archive.
+/// The directory of the library in the sources of modelfuzz, and beside the archive.
 pub const LIBRARY: &str = "crates/modelfuzz";
 
 /// The source of the library.
@@ -38,11 +38,11 @@ impl Source {
         } else if let Some(remote) = Remote::parse(text) {
             Ok(Source::git(&remote))
         } else if Path::new(text).join(LIBRARY).is_dir() {
-            Ok(Source::in_folder(&real(Path::new(text))))
+            Ok(Source::in_directory(&real(Path::new(text))))
         } else {
             Err(CommandError::usage(format!(
                 "invalid value '{text}' for '--modelfuzz': expected URL#REVISION of a git \
-                 repository, a version such as {}, the source folder of modelfuzz, or `archive`",
+                 repository, a version such as {}, the source directory of modelfuzz, or `archive`",
                 env!("CARGO_PKG_VERSION")
             )))
         }
@@ -62,7 +62,7 @@ impl Source {
     }
 
     fn archive(destination: &Destination) -> Source {
-        Source::in_folder(&destination.top().join(archive::FOLDER))
+        Source::in_directory(&destination.top().join(archive::DIRECTORY))
     }
 
     fn git(remote: &Remote) -> Source {
@@ -75,17 +75,17 @@ impl Source {
     }
 
     /// Returns the library in the sources of modelfuzz, or beside the archive.
-    pub fn in_folder(folder: &Path) -> Source {
-        Source::Path(folder.join(LIBRARY))
+    pub fn in_directory(directory: &Path) -> Source {
+        Source::Path(directory.join(LIBRARY))
     }
 
-    /// Reads a dependency of the manifest in `folder`. Returns `None` for `workspace = true`.
-    pub fn read(dependency: &Item, folder: &Path) -> Option<Source> {
+    /// Reads a dependency of the manifest in `directory`. Returns `None` for `workspace = true`.
+    pub fn read(dependency: &Item, directory: &Path) -> Option<Source> {
         if let Some(version) = dependency.as_str() {
             return Some(Source::version(version));
         }
         if let Some(path) = dependency.get("path").and_then(Item::as_str) {
-            return Some(Source::Path(real(&folder.join(path))));
+            return Some(Source::Path(real(&directory.join(path))));
         }
 
         let mut keys = InlineTable::new();
@@ -105,10 +105,10 @@ impl Source {
         }
     }
 
-    /// Returns the dependency for the manifest in `folder`.
-    pub fn entry(&self, folder: &Path, feature: Option<&str>) -> InlineTable {
+    /// Returns the dependency for the manifest in `directory`.
+    pub fn entry(&self, directory: &Path, feature: Option<&str>) -> InlineTable {
         let mut entry = match self {
-            Source::Path(path) => InlineTable::from_iter([("path", relative(folder, path))]),
+            Source::Path(path) => InlineTable::from_iter([("path", relative(directory, path))]),
             Source::Remote(keys) => keys.clone(),
         };
 
@@ -128,7 +128,9 @@ pub fn remote_of_this_program() -> Option<Remote> {
 
 /// Returns the remote from which `cargo install --git` has installed a program.
 fn installed_from(program: &Path) -> Option<Remote> {
-    let root = program.parent().filter(|folder| folder.ends_with("bin"))?;
+    let root = program
+        .parent()
+        .filter(|directory| directory.ends_with("bin"))?;
     let list = fs::read_to_string(root.with_file_name(".crates.toml")).ok()?;
     let list: DocumentMut = list.parse().ok()?;
 
@@ -166,14 +168,14 @@ mod tests {
     #[test]
     fn cargo_knows_the_remote_of_an_installed_program() {
         let root = tempfile::tempdir().unwrap();
-        let remote = |folder: &str, source: &str| {
+        let remote = |directory: &str, source: &str| {
             let version = env!("CARGO_PKG_VERSION");
             let list = format!(
                 "[v1]\n'other 1.0.0 (git+https://example.com/other#1)' = ['other']\n\
                  'modelfuzz-cli {version} ({source})' = ['modelfuzz']"
             );
             fs::write(root.path().join(".crates.toml"), list).unwrap();
-            installed_from(&root.path().join(folder).join("modelfuzz"))
+            installed_from(&root.path().join(directory).join("modelfuzz"))
         };
 
         let git = "git+https://me:secret@example.com/m?branch=main#abc";

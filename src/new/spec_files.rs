@@ -1,4 +1,4 @@
-//! The folder `spec` of a target, whose files are all generated from the spec.
+//! The directory `spec` of a target, whose files are all generated from the spec.
 
 use std::path::Path;
 
@@ -20,9 +20,9 @@ const MAX_INLINE_WIDTH: usize = 60;
 pub const NO_SPEC: &str = include_str!("templates/no_spec.rs.txt");
 
 /// The files of a spec as a target sees them.
-pub struct SpecFolder<'a> {
+pub struct SpecDirectory<'a> {
     outline: &'a Outline,
-    /// For each module of the spec, its path relative to the folder. `None` if the folder gets a
+    /// For each module of the spec, its path relative to the directory. `None` if the directory gets a
     /// copy, because the module is not part of the project.
     paths: Vec<Option<String>>,
     /// The relative path and the text of the user's configuration, if it is part of the project.
@@ -31,14 +31,14 @@ pub struct SpecFolder<'a> {
     quint_files: Vec<String>,
 }
 
-impl<'a> SpecFolder<'a> {
-    /// Finds the paths from the folder to the modules in the project. Both paths are absolute.
-    pub fn new(outline: &'a Outline, folder: &Path, project: &Path) -> SpecFolder<'a> {
+impl<'a> SpecDirectory<'a> {
+    /// Finds the paths from the directory to the modules in the project. Both paths are absolute.
+    pub fn new(outline: &'a Outline, directory: &Path, project: &Path) -> SpecDirectory<'a> {
         // `include_str!` follows links before it resolves `..`.
-        let folder = real(folder);
+        let directory = real(directory);
 
         let include_path = |file: &Path| {
-            let path = relative(&folder, file);
+            let path = relative(&directory, file);
             let needs_escapes = path.contains(['"', '\\']);
             (file.starts_with(project) && !needs_escapes).then_some(path)
         };
@@ -46,7 +46,7 @@ impl<'a> SpecFolder<'a> {
         let mut paths = Vec::new();
         for file in &outline.files {
             // The name of the file must be the name of the module, which a link can change.
-            // The path of a translation is only a description, so the folder gets a copy.
+            // The path of a translation is only a description, so the directory gets a copy.
             let module = real(&file.path);
             paths.push(include_path(&module).filter(|_| module.ends_with(&file.name)));
         }
@@ -54,11 +54,11 @@ impl<'a> SpecFolder<'a> {
         // Files outside of the project count too, because an outdated translation must not run.
         let mut quint_files = Vec::new();
         for path in &outline.quint_files {
-            quint_files.push(relative(&folder, &real(path)));
+            quint_files.push(relative(&directory, &real(path)));
         }
 
         let config = outline.source_config.as_ref();
-        SpecFolder {
+        SpecDirectory {
             outline,
             paths,
             quint_files,

@@ -20,7 +20,7 @@ pub struct Summary<'a> {
     pub written: &'a [PathBuf],
     /// The generated files that are outdated, but have edits.
     pub conflicts: &'a [PathBuf],
-    pub current_folder: &'a Path,
+    pub current_directory: &'a Path,
 }
 
 impl Summary<'_> {
@@ -49,16 +49,16 @@ impl Summary<'_> {
     }
 
     fn shown(&self, path: &Path) -> String {
-        relative(self.current_folder, path)
+        relative(self.current_directory, path)
     }
 
     fn print_files(&self, out: &mut dyn Write) -> io::Result<()> {
-        let library = self.target.destination.top().join(archive::FOLDER);
+        let library = self.target.destination.top().join(archive::DIRECTORY);
         if self.written.iter().any(|path| path.starts_with(&library)) {
-            let folder = self.shown(&library);
+            let directory = self.shown(&library);
             writeln!(
                 out,
-                "wrote {folder} (the library as an archive; commit it, too)"
+                "wrote {directory} (the library as an archive; commit it, too)"
             )?;
         }
 
@@ -135,24 +135,24 @@ impl Summary<'_> {
     }
 
     fn print_next_step(&self, out: &mut dyn Write) -> io::Result<()> {
-        let folder = self.shown(&self.target.folder());
+        let directory = self.shown(&self.target.directory());
         let name = self.target.name;
         let step = match (self.target.system, self.is_new, self.outline) {
             (System::Rust, true, None) => format!(
-                "{folder}/main.rs tests a small example, which you can replace by your own code.\n\
+                "{directory}/main.rs tests a small example, which you can replace by your own code.\n\
                  To search for failures, run `cargo test --test {name}`."
             ),
             (System::Rust, true, Some(_)) => format!(
-                "The nodes in {folder}/main.rs do nothing yet. Call your code there, and report \
+                "The nodes in {directory}/main.rs do nothing yet. Call your code there, and report \
                  its steps as events.\nThen run `cargo test --test {name}`."
             ),
             (System::Rust, false, Some(_)) => format!(
-                "{folder}/spec/events.rs has a function for the event of each action.\n\
+                "{directory}/spec/events.rs has a function for the event of each action.\n\
                  To check your events against the spec, run `cargo test --test {name}`."
             ),
             (System::C | System::Go, true, _) => format!(
                 "The target compiles, but its system does nothing yet. \
-                 {folder}/README.md describes the next steps."
+                 {directory}/README.md describes the next steps."
             ),
             (_, false, _) => return Ok(()),
         };

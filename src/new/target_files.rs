@@ -15,7 +15,7 @@ use super::destination::{Destination, manifest_in};
 use super::outline::Outline;
 use super::paths::relative;
 use super::source::Source;
-use super::spec_files::{NO_SPEC, SpecFolder};
+use super::spec_files::{NO_SPEC, SpecDirectory};
 use super::template::fill;
 use super::{archive, c_files, crate_files, go_files, mapping, package};
 
@@ -52,38 +52,39 @@ impl<'a> TargetFiles<'a> {
                 system,
             };
 
-            let has_language = system != System::Go || target.folder().join("go/go.mod").is_file();
-            if has_language && target.spec_folder().join("mod.rs").is_file() {
+            let has_language =
+                system != System::Go || target.directory().join("go/go.mod").is_file();
+            if has_language && target.spec_directory().join("mod.rs").is_file() {
                 return Some(target);
             }
         }
         None
     }
 
-    pub fn folder(&self) -> PathBuf {
+    pub fn directory(&self) -> PathBuf {
         match self.system {
             System::Rust => self.destination.root.join("tests").join(self.name),
             System::C | System::Go => self.destination.fuzz().join(self.name),
         }
     }
 
-    fn spec_folder(&self) -> PathBuf {
+    fn spec_directory(&self) -> PathBuf {
         match self.system {
-            System::Rust => self.folder().join("spec"),
-            System::C | System::Go => self.folder().join("src/spec"),
+            System::Rust => self.directory().join("spec"),
+            System::C | System::Go => self.directory().join("src/spec"),
         }
     }
 
     /// Writes the files that depend on the spec.
     pub fn generate(&self, outline: &Outline, changes: &mut Changes) -> Result<(), CommandError> {
-        let folder = self.spec_folder();
-        let spec = SpecFolder::new(outline, &folder, self.destination.top());
+        let directory = self.spec_directory();
+        let spec = SpecDirectory::new(outline, &directory, self.destination.top());
         let files = match self.system {
             System::Rust => spec.rust_files(),
             System::C | System::Go => spec.foreign_files(),
         };
         for (name, text) in files {
-            changes.generate(folder.join(name), &text)?;
+            changes.generate(directory.join(name), &text)?;
         }
 
         let (path, events) = match self.system {
@@ -91,7 +92,7 @@ impl<'a> TargetFiles<'a> {
             System::C => (c_files::EVENTS_FILE, c_files::events(outline)),
             System::Go => (go_files::EVENTS_FILE, go_files::events(outline, self.name)),
         };
-        changes.generate(self.folder().join(path), &events)
+        changes.generate(self.directory().join(path), &events)
     }
 
     /// Writes the files that belong to the user from now on, and adds the target to the manifests.
@@ -101,8 +102,8 @@ impl<'a> TargetFiles<'a> {
         source: &Source,
         changes: &mut Changes,
     ) -> Result<(), CommandError> {
-        if exists(&self.folder()) {
-            return Err(already_exists(&self.folder()));
+        if exists(&self.directory()) {
+            return Err(already_exists(&self.directory()));
         }
 
         match (self.system, outline) {
@@ -121,14 +122,14 @@ impl<'a> TargetFiles<'a> {
         changes: &mut Changes,
     ) -> Result<(), CommandError> {
         let (root, name) = (&self.destination.root, self.name);
-        let same_test = self.folder().with_extension("rs");
+        let same_test = self.directory().with_extension("rs");
         if exists(&same_test) {
             return Err(already_exists(&same_test));
         }
 
-        changes.create(self.folder().join("main.rs"), test_source(name, outline));
+        changes.create(self.directory().join("main.rs"), test_source(name, outline));
         if outline.is_none() {
-            changes.generate(self.spec_folder().join("mod.rs"), NO_SPEC)?;
+            changes.generate(self.spec_directory().join("mod.rs"), NO_SPEC)?;
         }
 
         let project = self.destination.package_name();
@@ -165,7 +166,7 @@ impl<'a> TargetFiles<'a> {
         source: &Source,
         changes: &mut Changes,
     ) -> Result<(), CommandError> {
-        let (folder, name) = (self.folder(), self.name);
+        let (directory, name) = (self.directory(), self.name);
         let is_go = self.system == System::Go;
         let (language, mut files) = if is_go {
             (go_files::language(), go_files::files(name))
@@ -173,10 +174,10 @@ impl<'a> TargetFiles<'a> {
             (c_files::language(name), c_files::files(name))
         };
 
-        let library = source.entry(&folder, is_go.then_some("go"));
+        let library = source.entry(&directory, is_go.then_some("go"));
         files.extend(crate_files::files(outline, name, &library, &language));
         for (path, text) in files {
-            changes.create(folder.join(path), text);
+            changes.create(directory.join(path), text);
         }
 
         let binary = format!("fuzz_targets/{name}.rs");
@@ -240,7 +241,7 @@ impl<'a> TargetFiles<'a> {
             System::Rust => "main.rs",
             System::C | System::Go => "src/lib.rs",
         };
-        fs::read_to_string(self.folder().join(file))
+        fs::read_to_string(self.directory().join(file))
             .is_ok_and(|code| code.contains("ChoiceKind::Crash") || code.contains("\"Crash\""))
     }
 
@@ -263,8 +264,8 @@ pub fn provide_library(
     given: Option<Source>,
     changes: &mut Changes,
 ) -> Result<Source, CommandError> {
-    let folder = destination.top().join(archive::FOLDER);
-    let archived = Source::in_folder(&folder);
+    let directory = destination.top().join(archive::DIRECTORY);
+    let archived = Source::in_directory(&directory);
     let text = |source: &Source| source.entry(&destination.root, None).to_string();
 
     let source = match (given, destination.known_source()) {
@@ -279,24 +280,24 @@ pub fn provide_library(
         (None, None) => Source::of_this_program(destination),
     };
 
-    if text(&source) == text(&archived) && !exists(&folder) && archive::is_available() {
+    if text(&source) == text(&archived) && !exists(&directory) && archive::is_available() {
         for (path, text) in archive::files() {
-            changes.create(folder.join(path), text);
+            changes.create(directory.join(path), text);
         }
 
-        // A pattern such as `*` would make cargo look for a manifest in the parent folder.
-        let parent = folder.parent().expect("the folder is in the project");
+        // A pattern such as `*` would make cargo look for a manifest in the parent directory.
+        let parent = directory.parent().expect("the directory is in the project");
         let is_parent_member = destination.is_member(parent);
-        let excluded = if is_parent_member { parent } else { &folder };
+        let excluded = if is_parent_member { parent } else { &directory };
         exclude(destination, excluded, changes)?;
     }
     Ok(source)
 }
 
-/// Keeps the packages in a folder out of the workspace, if there is a workspace.
+/// Keeps the packages in a directory out of the workspace, if there is a workspace.
 fn exclude(
     destination: &Destination,
-    folder: &Path,
+    directory: &Path,
     changes: &mut Changes,
 ) -> Result<(), CommandError> {
     let Some(workspace) = &destination.workspace else {
@@ -304,7 +305,7 @@ fn exclude(
     };
 
     changes.edit_manifest(workspace.join("Cargo.toml"), "", |manifest| {
-        package::exclude(manifest, &relative(workspace, folder))
+        package::exclude(manifest, &relative(workspace, directory))
     })
 }
 

@@ -10,14 +10,14 @@ use tempfile::NamedTempFile;
 /// The paths of all written files, in order.
 pub type Written = Vec<PathBuf>;
 
-/// Creates a file and its folders.
+/// Creates a file and its directories.
 ///
 /// # Errors
 ///
 /// Returns an error if the file exists or cannot be written.
 pub fn create(path: &Path, text: &str, written: &mut Written) -> Result<(), CommandError> {
-    let folder = path.parent().expect("a file is in a folder");
-    fs::create_dir_all(folder)
+    let directory = path.parent().expect("a file is in a directory");
+    fs::create_dir_all(directory)
         .and_then(|()| modelfuzz_report::create(path, text.as_bytes()))
         .map_err(|error| write_error(path, &error, written))?;
 
@@ -28,11 +28,11 @@ pub fn create(path: &Path, text: &str, written: &mut Written) -> Result<(), Comm
 /// Locks a project until the result is dropped, so that two processes do not change the manifest at
 /// the same time.
 ///
-/// Returns `None` if the system cannot lock folders.
+/// Returns `None` if the system cannot lock directories.
 pub fn lock(root: &Path) -> Option<File> {
-    let folder = File::open(root).ok()?;
-    folder.lock().ok()?;
-    Some(folder)
+    let directory = File::open(root).ok()?;
+    directory.lock().ok()?;
+    Some(directory)
 }
 
 /// The new text of a file. The text is in a temporary file until [`Replacement::finish`] replaces
@@ -52,7 +52,7 @@ impl<'a> Replacement<'a> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the folder is not writable.
+    /// Returns an error if the directory is not writable.
     pub fn begin(path: &'a Path, text: &'a str) -> Result<Replacement<'a>, CommandError> {
         let replaced = if path.exists() {
             Some(write_temporary(path, text).map_err(|error| write_error(path, &error, &[]))?)
@@ -90,7 +90,7 @@ impl<'a> Replacement<'a> {
 fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, NamedTempFile)> {
     // A file can only be renamed within its file system, so it is created next to the old file.
     let old = fs::canonicalize(path)?;
-    let mut temporary = NamedTempFile::new_in(old.parent().expect("a file is in a folder"))?;
+    let mut temporary = NamedTempFile::new_in(old.parent().expect("a file is in a directory"))?;
 
     temporary.write_all(text.as_bytes())?;
     temporary.as_file().sync_all()?;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::Args;
 use modelfuzz_core::{Api, ApiSpec, Consistency};
-use modelfuzz_history::shipped;
+use modelfuzz_history::built_in;
 use modelfuzz_report::printable;
 use modelfuzz_runner::{Activity, CommandError, Console};
 use modelfuzz_validate::{HistorySettings, HistoryValidator, Log, LogReport};
@@ -117,7 +117,7 @@ fn check_with_progress(validator: &mut HistoryValidator, log: Log<'_>) -> LogRep
     validator.check(log)
 }
 
-/// Returns the spec in a file, or the shipped spec with this name.
+/// Returns the spec in a file, or the built-in spec with this name.
 fn find_spec(spec: &Path, config: Option<&Path>) -> Result<ApiSpec, CommandError> {
     if spec.extension().is_some() {
         return modelfuzz_quint::read_api(spec, config)
@@ -125,8 +125,8 @@ fn find_spec(spec: &Path, config: Option<&Path>) -> Result<ApiSpec, CommandError
     }
 
     let name = spec.to_string_lossy();
-    if shipped::text(&name).is_none() {
-        let names: Vec<&str> = shipped::names().collect();
+    if built_in::text(&name).is_none() {
+        let names: Vec<&str> = built_in::names().collect();
         return Err(CommandError::usage(format!(
             "no spec `{name}` comes with modelfuzz\nhelp: name a file SPEC.tla, or one of: {}",
             names.join(", ")
@@ -138,5 +138,5 @@ fn find_spec(spec: &Path, config: Option<&Path>) -> Result<ApiSpec, CommandError
              that extends {name}"
         )));
     }
-    Ok(ApiSpec::shipped(&name))
+    Ok(ApiSpec::built_in(&name))
 }

@@ -122,7 +122,7 @@ pub fn check_paths(logs: &[PathBuf]) -> Result<(), CommandError> {
             .metadata()
             .map_err(|error| CommandError::unreadable(log, error))?;
         if metadata.is_dir() {
-            let message = format!("{} is a folder, expected a file", log.display());
+            let message = format!("{} is a directory, expected a file", log.display());
             return Err(CommandError::usage(message));
         }
     }

@@ -15,7 +15,7 @@ use std::sync::mpsc;
 use std::thread;
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_history::shipped;
+use modelfuzz_history::built_in;
 use modelfuzz_report::create;
 use modelfuzz_runner::{Activity, CommandError, Console, creatable};
 use modelfuzz_tla::{LoadError, Spec, load_modules};
@@ -91,7 +91,7 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     if args.history.is_on() {
         return history::run(args, console);
     }
-    if shipped::text(&args.spec.to_string_lossy()).is_some() {
+    if built_in::text(&args.spec.to_string_lossy()).is_some() {
         return Err(CommandError::usage(format!(
             "{} is an API spec, which describes histories\nhelp: add --history",
             args.spec.display()

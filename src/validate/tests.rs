@@ -20,19 +20,19 @@ const RELEASED: &str = "{\"event\": \"Release\", \"client\": \"c1\", \"holder\":
 /// Writes logs and checks them. `LOG0`, `LOG1` and so on in `options` are their paths. Returns the
 /// output, the errors and the exit code.
 fn validate(logs: &[&str], options: &str) -> (String, String, ExitCode) {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     validate_in(
-        folder.path(),
+        directory.path(),
         logs,
         &format!("docs/logs/Lock.tla {options}"),
     )
 }
 
-/// Works like [`validate`], but with any spec and folder.
-fn validate_in(folder: &Path, logs: &[&str], arguments: &str) -> (String, String, ExitCode) {
+/// Works like [`validate`], but with any spec and directory.
+fn validate_in(directory: &Path, logs: &[&str], arguments: &str) -> (String, String, ExitCode) {
     let mut line = format!("validate {arguments}");
     for (number, log) in logs.iter().enumerate() {
-        let path = folder.join(format!("{number}.log"));
+        let path = directory.join(format!("{number}.log"));
         std::fs::write(&path, log).unwrap();
         line = line.replace(&format!(" LOG{number}"), &format!(" {}", path.display()));
     }
@@ -46,8 +46,8 @@ fn validate_in(folder: &Path, logs: &[&str], arguments: &str) -> (String, String
     let ended = run(&cli.args, &mut console);
     let code = ended.unwrap_or_else(|error| console.conclude(Err(error)).into());
 
-    let folder = format!("{}/", folder.display());
-    let text = |bytes| String::from_utf8(bytes).unwrap().replace(&folder, "");
+    let directory = format!("{}/", directory.display());
+    let text = |bytes| String::from_utf8(bytes).unwrap().replace(&directory, "");
     (text(out), text(err), code)
 }
 
@@ -104,7 +104,7 @@ fn results_have_the_forms_json_and_html() {
 fn wrong_input_is_reported() {
     for (options, expected) in [
         ("", "error: no log given\nhelp: "),
-        ("docs", "error: docs is a folder, expected a file\n"),
+        ("docs", "error: docs is a directory, expected a file\n"),
         ("no.log", "error: could not read no.log: "),
         ("- - --order=time", "error: `-` is given more than once"),
         (
@@ -129,9 +129,9 @@ fn wrong_input_is_reported() {
 
 #[test]
 fn a_log_is_never_evaluated_or_used_as_a_path() {
-    let folder = tempfile::tempdir().unwrap();
-    let other = folder.path().join("other.json");
-    let marker = folder.path().join("marker");
+    let directory = tempfile::tempdir().unwrap();
+    let other = directory.path().join("other.json");
+    let marker = directory.path().join("marker");
     std::fs::write(&other, "\"password\"").unwrap();
 
     let attacks = [
@@ -150,7 +150,8 @@ fn a_log_is_never_evaluated_or_used_as_a_path() {
         }
 
         for line in lines {
-            let (out, err, code) = validate_in(folder.path(), &[&line], "docs/logs/Lock.tla LOG0");
+            let (out, err, code) =
+                validate_in(directory.path(), &[&line], "docs/logs/Lock.tla LOG0");
             let output = out + &err;
             assert_ne!(code, ExitCode::SUCCESS, "{line}");
             assert!(output.contains("0.log:1"), "{output}");
@@ -170,24 +171,24 @@ fn a_log_cannot_make_a_trace_spec_read_another_file() {
         Next == l <= Len(Log) /\ JsonDeserialize(Log[l].file) = "public" /\ l' = l + 1
         Explained == <>(l > Len(Log))
         ===="#;
-    let folder = tempfile::tempdir().unwrap();
-    let spec = folder.path().join("Trace.tla");
+    let directory = tempfile::tempdir().unwrap();
+    let spec = directory.path().join("Trace.tla");
     let config = "INIT Init NEXT Next PROPERTY Explained";
     std::fs::write(&spec, module).unwrap();
     std::fs::write(spec.with_extension("cfg"), config).unwrap();
 
-    let other = folder.path().join("other.json");
+    let other = directory.path().join("other.json");
     std::fs::write(&other, "\"public\"").unwrap();
     let log = serde_json::json!({"file": other}).to_string();
 
     let arguments = format!("{} LOG0", spec.display());
-    let (_, err, code) = validate_in(folder.path(), &[&log], &arguments);
+    let (_, err, code) = validate_in(directory.path(), &[&log], &arguments);
     assert_eq!(code, Exit::Usage.into());
     assert!(err.contains("--allow-read"), "{err}");
 
     // Only the command line can allow the file.
     let arguments = format!("{arguments} --allow-read={}", other.display());
-    let (_, err, code) = validate_in(folder.path(), &[&log], &arguments);
+    let (_, err, code) = validate_in(directory.path(), &[&log], &arguments);
     assert_eq!(code, ExitCode::SUCCESS, "{err}");
 }
 
@@ -198,12 +199,12 @@ fn histories(arguments: &str) -> (String, String, ExitCode) {
     let text = std::fs::read_to_string(STALE_READ).unwrap();
     let correct: String = text.split_inclusive('\n').take(7).collect();
 
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut arguments = arguments.to_owned();
     if !arguments.contains("--history") {
         arguments += " --history";
     }
-    validate_in(folder.path(), &[&correct, &text[..120]], &arguments)
+    validate_in(directory.path(), &[&correct, &text[..120]], &arguments)
 }
 
 #[test]
@@ -263,7 +264,7 @@ fn each_verdict_for_a_history_has_its_own_exit_code() {
     let (_, err, _) = histories(&format!("Register {sequential} --linearizable=raed"));
     assert!(err.contains("invalid value 'raed'"), "{err}");
 
-    let (_, err, _) = validate_in(Path::new("no folder"), &[], "Register log");
+    let (_, err, _) = validate_in(Path::new("no directory"), &[], "Register log");
     assert!(err.contains("add --history"), "{err}");
 
     let (_, err, code) = histories("Regster LOG0");

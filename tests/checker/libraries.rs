@@ -1,11 +1,11 @@
-//! Commands that load a spec whose modules are in several folders.
+//! Commands that load a spec whose modules are in several directories.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 use std::fs;
 use std::process::{Command, Output};
 
-/// Runs the program in a folder in which `Top.tla` extends `a/A.tla` and `b/B.tla`.
+/// Runs the program in a directory in which `Top.tla` extends `a/A.tla` and `b/B.tla`.
 fn run(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
         .args(arguments)
@@ -16,8 +16,8 @@ fn run(arguments: &[&str]) -> Output {
 
 #[test]
 fn the_option_library_can_be_repeated() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = folder.path().join("log");
+    let directory = tempfile::tempdir().unwrap();
+    let log = directory.path().join("log");
     fs::write(&log, "{\"event\": \"Next\"}\n").unwrap();
     let log = log.to_str().unwrap();
 

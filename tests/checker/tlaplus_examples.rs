@@ -60,9 +60,9 @@ fn seconds(name: &str, default: u64) -> u64 {
 }
 
 fn checkout() -> PathBuf {
-    let folder = variable("TLAPLUS_EXAMPLES")
+    let directory = variable("TLAPLUS_EXAMPLES")
         .expect("set TLAPLUS_EXAMPLES to a checkout of tlaplus/Examples");
-    fs::canonicalize(folder).unwrap()
+    fs::canonicalize(directory).unwrap()
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn tlaplus_examples_have_the_same_results_as_with_tlc() {
     let checkout = checkout();
     assert!(
         checkout.join("specifications").is_dir(),
-        "{} has no folder specifications",
+        "{} has no directory specifications",
         checkout.display()
     );
 
@@ -234,8 +234,8 @@ fn compare(model: &Value, ours: Option<&Outcome>) -> Comparison {
 
 /// Runs `modelfuzz check`. Returns `None` if it reaches the time limit.
 fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
-    let folder = tempfile::tempdir().unwrap();
-    let work = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let work = directory.path();
     let spec = checkout.join(text(model, "spec"));
     let config = checkout.join(text(model, "cfg"));
     let (stdout, stderr) = (work.join("stdout"), work.join("stderr"));

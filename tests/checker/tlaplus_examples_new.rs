@@ -120,9 +120,9 @@ fn models(checkout: &Path) -> Vec<(String, String)> {
     models
 }
 
-fn files_below(folder: &Path) -> Vec<PathBuf> {
+fn files_below(directory: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
-    for entry in fs::read_dir(folder).unwrap() {
+    for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             files.extend(files_below(&path));
@@ -141,8 +141,8 @@ fn file_name(path: &Path) -> &str {
 
 /// Examines one model. Returns the result for the table, or a problem.
 fn examine(module: &Path, config: &Path, counts: &mut Counts) -> Result<String, String> {
-    let folder = module.parent().unwrap();
-    let loader = Directories::new(vec![folder.to_owned()]);
+    let directory = module.parent().unwrap();
+    let loader = Directories::new(vec![directory.to_owned()]);
     let spec = match Spec::load(&loader, file_name(module), config.to_str().unwrap()) {
         Ok(spec) => spec,
         Err(error) => {

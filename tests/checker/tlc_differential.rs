@@ -60,7 +60,7 @@ struct Counts {
 
 /// A spec with its configuration.
 struct Case {
-    folder: PathBuf,
+    directory: PathBuf,
     name: String,
     deadlock: bool,
 }
@@ -69,14 +69,14 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Returns the folder of the modules that several targets share.
+/// Returns the directory of the modules that several targets share.
 fn library() -> PathBuf {
     root().join("specs/raft")
 }
 
 fn run_tlc(jar: &Path, case: &Case) -> Outcome {
     let work = tempfile::tempdir().unwrap();
-    let is_small = case.folder.starts_with(root().join("tests"));
+    let is_small = case.directory.starts_with(root().join("tests"));
 
     let mut command = tlc::command(jar, work.path(), Some(&library()), is_small);
     if !case.deadlock {
@@ -87,7 +87,7 @@ fn run_tlc(jar: &Path, case: &Case) -> Outcome {
         .arg("-config")
         .arg(format!("{}.cfg", case.name))
         .arg(format!("{}.tla", case.name))
-        .current_dir(&case.folder);
+        .current_dir(&case.directory);
 
     let output = command.output().expect("java runs");
     let text = String::from_utf8_lossy(&output.stdout);
@@ -175,7 +175,7 @@ fn run_modelfuzz(case: &Case) -> Outcome {
 
 fn check(case: &Case, workers: usize) -> CheckResult {
     let name = &case.name;
-    let loader = Directories::new(vec![case.folder.clone(), library()]);
+    let loader = Directories::new(vec![case.directory.clone(), library()]);
     let load = || Spec::load(&loader, &format!("{name}.tla"), &format!("{name}.cfg"));
     let spec = load().unwrap_or_else(|error| panic!("{}", error.render()));
 
@@ -279,17 +279,17 @@ fn compare(cases: Vec<Case>) {
 
 #[test]
 fn small_specs() {
-    let folder = root().join("tests/tla/specs");
+    let directory = root().join("tests/tla/specs");
 
     let mut cases = Vec::new();
-    for entry in fs::read_dir(&folder).unwrap() {
+    for entry in fs::read_dir(&directory).unwrap() {
         let file = entry.unwrap().file_name().into_string().unwrap();
         if let Some(name) = file.strip_suffix(".cfg")
             && !name.ends_with("Bench")
         {
-            let config = fs::read_to_string(folder.join(&file)).unwrap();
+            let config = fs::read_to_string(directory.join(&file)).unwrap();
             cases.push(Case {
-                folder: folder.clone(),
+                directory: directory.clone(),
                 name: name.to_owned(),
                 deadlock: config.contains(DEADLOCK),
             });
@@ -302,8 +302,8 @@ fn small_specs() {
 
 /// Checks the specs of targets in small configurations.
 fn compare_targets(cases: &[(&str, &str)]) {
-    let case = |(folder, name): &(&str, &str)| Case {
-        folder: root().join(folder),
+    let case = |(directory, name): &(&str, &str)| Case {
+        directory: root().join(directory),
         name: (*name).to_owned(),
         deadlock: true,
     };

@@ -6,11 +6,11 @@ mod toy;
 
 use std::fmt::Write;
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Operation, Operations};
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_engine::scheduler::Random;
 use modelfuzz_simulator::Cluster;

@@ -1,9 +1,9 @@
 //! Tests of executions with calls, and of the page that explains a rejected history.
 
-use modelfuzz_core::cluster::{Applied, Moved, Movement};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::system::{Applied, Moved, Movement};
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Api, ApiSpec};
 use modelfuzz_engine::execution::Observer;
@@ -60,7 +60,7 @@ fn explain(events: &[Event], messages: u64) -> Explanation {
         recording.event(event);
     }
 
-    let mut checker = Checker::new(&Api::new(ApiSpec::shipped("KeyValue"))).unwrap();
+    let mut checker = Checker::new(&Api::new(ApiSpec::built_in("KeyValue"))).unwrap();
     let rejection = match checker.check(&History::from_events(events)).unwrap() {
         Verdict::Rejected(rejection) => Some(*rejection),
         _ => None,
@@ -68,7 +68,7 @@ fn explain(events: &[Event], messages: u64) -> Explanation {
     let failure = rejection.as_ref().map(|rejection| {
         let signature = Signature {
             oracle: "linearizability",
-            detail: rejection.cause(),
+            detail: rejection.signature(),
         };
         Failure::new(signature, String::new(), String::new())
     });

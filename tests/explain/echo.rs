@@ -1,9 +1,9 @@
 //! A target whose executions contain everything that a diagram can show. Nodes call each other, and
 //! the spec allows each node to hear two calls.
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Operation, Operations, Request};
+use modelfuzz_core::system::System;
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Description, Liveness, Options, Profile, SpecFiles, Target, TargetError};
 use modelfuzz_simulator::{Boot, Cluster, Context, Durable, Node};

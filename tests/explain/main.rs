@@ -328,16 +328,16 @@ fn run_tlc(test: &str, schedule: &str) -> Option<String> {
     )
     .unwrap();
 
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
-    fs::create_dir_all(&folder).unwrap();
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
+    fs::create_dir_all(&directory).unwrap();
     for (name, text) in files {
-        fs::write(folder.join(name), text).unwrap();
+        fs::write(directory.join(name), text).unwrap();
     }
 
-    let mut command = tlc::command(&jar, &folder, None, true);
+    let mut command = tlc::command(&jar, &directory, None, true);
     let output = command
         .arg(TRACE_MODULE)
-        .current_dir(&folder)
+        .current_dir(&directory)
         .output()
         .expect("java runs");
     Some(String::from_utf8_lossy(&output.stdout).into_owned())
@@ -385,14 +385,14 @@ fn a_trace_spec_takes_the_initial_predicate_from_the_specification() {
         assert!(module.contains(expected), "{module}");
 
         let Some(jar) = tlc::jar() else { continue };
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explain-tlc-specification");
-        fs::create_dir_all(&folder).unwrap();
+        let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explain-tlc-specification");
+        fs::create_dir_all(&directory).unwrap();
         for (name, text) in &files {
-            fs::write(folder.join(name), text).unwrap();
+            fs::write(directory.join(name), text).unwrap();
         }
-        let output = tlc::command(&jar, &folder, None, true)
+        let output = tlc::command(&jar, &directory, None, true)
             .arg(TRACE_MODULE)
-            .current_dir(&folder)
+            .current_dir(&directory)
             .output()
             .expect("java runs");
 

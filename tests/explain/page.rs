@@ -128,9 +128,9 @@ pub fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value,
         "</body>",
         &format!("<script>{}</script></body>", include_str!("check.js")),
     );
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
-    fs::create_dir_all(&folder).unwrap();
-    let file = folder.join("page.html");
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
+    fs::create_dir_all(&directory).unwrap();
+    let file = directory.join("page.html");
     fs::write(&file, checked).unwrap();
 
     let mut command = Command::new(chromium);
@@ -145,7 +145,7 @@ pub fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value,
     ]);
     command.arg(format!(
         "--user-data-dir={}",
-        folder.join("profile").display()
+        directory.join("profile").display()
     ));
     command.arg(format!(
         "--blink-settings=preferredColorScheme={}",

@@ -1,11 +1,11 @@
 //! A replicated log on three nodes, which share memory instead of sending messages. It has one
 //! injected bug for each oracle.
 
-use modelfuzz_core::cluster::{Applied, Status, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::{Entry, Observation};
 use modelfuzz_core::operation::{FIRST_READ, Operation, Operations};
 use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_core::system::{Applied, Status, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{ApiSpec, Description, Options, Profile, SpecFiles, Target, TargetError};
 
@@ -58,7 +58,7 @@ impl Target for Toy {
             ignored_events: vec!["Decide", "Commit", "Apply", "Give", "Keep"],
             observe: Some(observe),
             operations: Operations::new([Operation::write(), Operation::read()])?,
-            api: Some(ApiSpec::shipped("Log").into()),
+            api: Some(ApiSpec::built_in("Log").into()),
             ..Profile::default()
         })
     }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 
-use crate::{Folder, expect, has_quint};
+use crate::{Directory, expect, has_quint};
 
 const LOCK: &str = r#"module lock {
   import nodes.* from "./lib/nodes"
@@ -31,8 +31,8 @@ const COUNTER: &str = "module counter {
   action step = any { increment, reset }
 }";
 
-fn with_lock(spec: &str) -> Folder {
-    Folder::with(&[("lock.qnt", spec), ("lib/nodes.qnt", NODES)])
+fn with_lock(spec: &str) -> Directory {
+    Directory::with(&[("lock.qnt", spec), ("lib/nodes.qnt", NODES)])
 }
 
 #[test]
@@ -41,8 +41,8 @@ fn check_needs_no_configuration() {
         return;
     }
 
-    let folder = with_lock(&LOCK.replace("== 0", "<= 1"));
-    let output = folder.expect("check lock.qnt", 1, &["exclusive is violated", "(acquire"]);
+    let directory = with_lock(&LOCK.replace("== 0", "<= 1"));
+    let output = directory.expect("check lock.qnt", 1, &["exclusive is violated", "(acquire"]);
     assert!(!output.contains("warning"), "{output}");
 }
 
@@ -52,8 +52,8 @@ fn a_type_error_has_the_message_of_quint() {
         return;
     }
 
-    let folder = with_lock(&LOCK.replace("== 0", "== true"));
-    folder.expect(
+    let directory = with_lock(&LOCK.replace("== 0", "== true"));
+    directory.expect(
         "check lock.qnt",
         2,
         &["`quint typecheck` failed", "lock.qnt:6"],
@@ -66,18 +66,18 @@ fn a_proposed_mapping_reports_the_lines_of_the_quint_file() {
         return;
     }
 
-    let folder = with_lock(&LOCK.replace('\n', "\r\n"));
+    let directory = with_lock(&LOCK.replace('\n', "\r\n"));
     let line = |event, who| format!("{{\"event\": \"{event}\", \"who\": \"{who}\"}}\n");
     let pair = |first, second| line("locked", first) + &line("unlocked", second);
-    folder.write("good.log", &(pair("n1", "n1") + &pair("n2", "n2")));
-    folder.write("bad.log", &pair("n1", "n2"));
+    directory.write("good.log", &(pair("n1", "n1") + &pair("n2", "n2")));
+    directory.write("bad.log", &pair("n1", "n2"));
 
-    folder.expect(
+    directory.expect(
         "map lock.qnt good.log --out=Logs.tla",
         0,
         &["validate Logs.tla LOG"],
     );
-    folder.expect(
+    directory.expect(
         "validate Logs.tla bad.log",
         1,
         &["holders.contains(node)", "lock.qnt:7:40"],
@@ -93,14 +93,14 @@ fn a_history_is_checked_against_an_api_spec() {
     let call = "{:process 0, :type :invoke, :f :increment}\n\
                 {:process 0, :type :ok, :f :increment, :value 1}\n";
     let reset = call.replace("increment", "reset");
-    let folder = Folder::with(&[
+    let directory = Directory::with(&[
         ("counter.qnt", COUNTER),
         ("reset.edn", &[call, &reset, call].concat()),
         ("twice.edn", &call.repeat(2)),
     ]);
 
     let parts = ["reset.edn: accepted", "twice.edn: rejected"];
-    folder.expect(
+    directory.expect(
         "validate counter.qnt --history reset.edn twice.edn",
         1,
         &parts,
@@ -113,28 +113,28 @@ fn a_target_keeps_the_translation_and_watches_all_quint_files() {
         return;
     }
 
-    let folder = with_lock(LOCK);
-    folder.write(
+    let directory = with_lock(LOCK);
+    directory.write(
         "Cargo.toml",
         "[package]\nname = \"a\"\nedition = \"2024\"\n",
     );
-    folder.write("src/lib.rs", "");
-    folder.expect(
+    directory.write("src/lib.rs", "");
+    directory.expect(
         "new lock --spec=lock.qnt",
         0,
         &["acquire(node), release(node)"],
     );
 
-    let module = folder.read("tests/lock/spec/mod.rs");
+    let module = directory.read("tests/lock/spec/mod.rs");
     assert_eq!(module.matches("check_quint").count(), 2, "{module}");
     assert!(module.contains(r#"include_str!("../../../lib/nodes.qnt")"#));
 
-    let translation = folder.read("tests/lock/spec/lock.tla");
-    assert!(!translation.contains(folder.path("").to_str().unwrap()));
+    let translation = directory.read("tests/lock/spec/lock.tla");
+    assert!(!translation.contains(directory.path("").to_str().unwrap()));
 
     // The generated files work without Quint.
-    folder.write("bad.log", r#"{"event": "release", "node": "n1"}"#);
-    let mut command = folder.command("validate tests/lock/spec/lockEvents.tla bad.log");
+    directory.write("bad.log", r#"{"event": "release", "node": "n1"}"#);
+    let mut command = directory.command("validate tests/lock/spec/lockEvents.tla bad.log");
     command.arg("--config=tests/lock/spec/Fuzz.cfg");
     expect(command.env("PATH", ""), 1, &["lock.qnt:7:40"]);
 }
@@ -165,12 +165,12 @@ fn a_cluster_file_names_quint_files() {
         client.protocol = 'redis'
         check.api = 'counter.qnt'
         operations.increment = 'INCR a'";
-    let folder = Folder::with(&[("cluster.toml", cluster), ("counter.qnt", COUNTER)]);
+    let directory = Directory::with(&[("cluster.toml", cluster), ("counter.qnt", COUNTER)]);
     let run = "run server --cluster=cluster.toml -seed=1 -runs=1000";
-    folder.expect(run, 77, &["result' = count + 1", "counter.qnt:5:"]);
+    directory.expect(run, 77, &["result' = count + 1", "counter.qnt:5:"]);
 
-    folder.write("cluster.toml", &cluster.replace("api", "spec"));
-    folder.expect(&run.replace("1000", "0"), 0, &["no invariant is checked"]);
+    directory.write("cluster.toml", &cluster.replace("api", "spec"));
+    directory.expect(&run.replace("1000", "0"), 0, &["no invariant is checked"]);
 }
 
 #[test]
@@ -178,8 +178,8 @@ fn a_missing_compiler_is_an_error_with_the_tested_version() {
     let mut setup = include_str!("../../.ci/setup").split_whitespace();
     let package = setup.find(|word| word.starts_with("@informalsystems/quint@"));
 
-    let folder = with_lock(LOCK);
-    let mut command = folder.command("check lock.qnt");
+    let directory = with_lock(LOCK);
+    let mut command = directory.command("check lock.qnt");
     expect(
         command.env("PATH", ""),
         2,
@@ -191,12 +191,16 @@ fn a_missing_compiler_is_an_error_with_the_tested_version() {
 fn the_name_of_a_quint_file_is_neither_an_option_nor_a_command() {
     let name = "--out=$(id).qnt";
     let script = "#!/bin/sh\nprintf '[%s]' \"$@\" >&2\nexit 1\n";
-    let folder = Folder::with(&[(name, LOCK), ("bin/quint", script)]);
-    fs::set_permissions(folder.path("bin/quint"), fs::Permissions::from_mode(0o755)).unwrap();
+    let directory = Directory::with(&[(name, LOCK), ("bin/quint", script)]);
+    fs::set_permissions(
+        directory.path("bin/quint"),
+        fs::Permissions::from_mode(0o755),
+    )
+    .unwrap();
 
-    let mut command = folder.command(&format!("check -- {name}"));
+    let mut command = directory.command(&format!("check -- {name}"));
     expect(
-        command.env("PATH", folder.path("bin")),
+        command.env("PATH", directory.path("bin")),
         2,
         &["[parse][/", "/--out=$(id).qnt]"],
     );
@@ -204,26 +208,26 @@ fn the_name_of_a_quint_file_is_neither_an_option_nor_a_command() {
 
 #[test]
 fn a_link_does_not_turn_another_file_into_a_quint_spec() {
-    let folder = Folder::with(&[("secret", "hunter2")]);
-    symlink("secret", folder.path("m.qnt")).unwrap();
+    let directory = Directory::with(&[("secret", "hunter2")]);
+    symlink("secret", directory.path("m.qnt")).unwrap();
 
-    let output = folder.expect("check m.qnt", 2, &["symbolic link"]);
+    let output = directory.expect("check m.qnt", 2, &["symbolic link"]);
     assert!(!output.contains("hunter2"));
 }
 
 #[test]
 fn untranslated_pluscal_is_an_error_with_the_command_that_translates_it() {
     let module = "---- MODULE P ----\n(* --fair algorithm p { { skip } } *)\n====";
-    let folder = Folder::with(&[("P.tla", module), ("Own.cfg", "INIT Init NEXT Next")]);
+    let directory = Directory::with(&[("P.tla", module), ("Own.cfg", "INIT Init NEXT Next")]);
     for command in [
         "check P.tla",
         "check P.tla --config=Own.cfg",
         "new p --spec=P.tla",
     ] {
-        folder.expect(command, 2, &["P.tla:2:4", "pcal.trans P.tla"]);
+        directory.expect(command, 2, &["P.tla:2:4", "pcal.trans P.tla"]);
     }
 
     let translation = "VARIABLE pc\nInit == pc = 0\nNext == pc' = pc\n====";
-    folder.write("P.tla", &module.replace("====", translation));
-    folder.expect("check P.tla --config=Own.cfg", 0, &[]);
+    directory.write("P.tla", &module.replace("====", translation));
+    directory.expect("check P.tla --config=Own.cfg", 0, &[]);
 }

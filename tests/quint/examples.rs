@@ -1,6 +1,6 @@
 //! Compares modelfuzz with `quint run` on the examples of github.com/informalsystems/quint.
 //!
-//! `QUINT_EXAMPLES` names the folder `examples` of a checkout. `examples.json` has the arguments
+//! `QUINT_EXAMPLES` names the directory `examples` of a checkout. `examples.json` has the arguments
 //! that Quint needs for some examples, and a part of the message for each known exception.
 
 use std::fs;
@@ -11,7 +11,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_validate::{Log, LogReport, Verdict, check_itf};
 use serde_json::{Value as Json, json};
 
-use crate::Folder;
+use crate::Directory;
 
 /// The number of successors after which the verdict is unknown.
 const LIMIT: u64 = 1_000_000;
@@ -33,14 +33,14 @@ struct Counts {
     reason = "the developer sets this environment variable"
 )]
 fn the_examples_of_quint_allow_their_own_traces() {
-    let folder = std::env::var("QUINT_EXAMPLES").expect("set QUINT_EXAMPLES to quint/examples");
-    let folder = fs::canonicalize(folder).unwrap();
+    let directory = std::env::var("QUINT_EXAMPLES").expect("set QUINT_EXAMPLES to quint/examples");
+    let directory = fs::canonicalize(directory).unwrap();
     let table: Json = serde_json::from_str(include_str!("examples.json")).unwrap();
 
     let mut counts = Counts::default();
     let mut unexpected = Vec::new();
-    for file in quint_files(&folder) {
-        let name = file.strip_prefix(&folder).unwrap().to_str().unwrap();
+    for file in quint_files(&directory) {
+        let name = file.strip_prefix(&directory).unwrap().to_str().unwrap();
         let entry = &table[name];
         counts.files += 1;
 
@@ -59,9 +59,9 @@ fn the_examples_of_quint_allow_their_own_traces() {
     assert!(counts.runnable > 0 && counts.loaded * 10 >= counts.runnable * 9);
 }
 
-fn quint_files(folder: &Path) -> Vec<PathBuf> {
+fn quint_files(directory: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
-    for entry in fs::read_dir(folder).unwrap() {
+    for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             files.extend(quint_files(&path));
@@ -84,13 +84,13 @@ fn compare(file: &Path, entry: &Json, counts: &mut Counts) -> Result<&'static st
         );
     }
 
-    let folder = Folder::new();
-    let Ok(mut trace) = folder.quint_run(file, &options) else {
+    let directory = Directory::new();
+    let Ok(mut trace) = directory.quint_run(file, &options) else {
         return Ok("`quint run` fails");
     };
     counts.runnable += 1;
 
-    let spec = load(file, entry, &folder)?;
+    let spec = load(file, entry, &directory)?;
     counts.loaded += 1;
 
     let report = check(&spec, &trace);
@@ -111,15 +111,15 @@ fn compare(file: &Path, entry: &Json, counts: &mut Counts) -> Result<&'static st
     Ok("accepted, and rejected after a change")
 }
 
-fn load(file: &Path, entry: &Json, folder: &Folder) -> Result<Spec, String> {
+fn load(file: &Path, entry: &Json, directory: &Directory) -> Result<Spec, String> {
     let name = |option| entry[option].as_str().unwrap_or(option).replace("::", "_");
     let config = format!("{}.cfg", name("main"));
-    folder.write(
+    directory.write(
         &config,
         &format!("INIT {} NEXT {}", name("init"), name("step")),
     );
 
-    let files = QuintSpec::read(file, Some(&folder.path(&config)), &[]);
+    let files = QuintSpec::read(file, Some(&directory.path(&config)), &[]);
     let files = files.map_err(|error| error.to_string())?.unwrap();
     Spec::load(&files, &files.root, &files.config).map_err(|error| error.render())
 }

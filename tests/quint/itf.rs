@@ -1,6 +1,6 @@
 //! Tests of `validate` with traces in ITF. They do not need Quint.
 
-use crate::Folder;
+use crate::Directory;
 
 const SPEC: &str = r"---- MODULE M ----
 EXTENDS Naturals
@@ -14,12 +14,12 @@ Small == \A i \in Node : x[i] < 2
 
 const CONFIG: &str = "CONSTANT Node = {a, b} INIT Init NEXT Next INVARIANT Small";
 
-fn with_states(states: &str) -> Folder {
+fn with_states(states: &str) -> Directory {
     let trace = format!(r#"{{"states": [{states}]}}"#);
-    Folder::with(&[("M.tla", SPEC), ("M.cfg", CONFIG), ("t.itf.json", &trace)])
+    Directory::with(&[("M.tla", SPEC), ("M.cfg", CONFIG), ("t.itf.json", &trace)])
 }
 
-fn with_counts(counts: &[u8]) -> Folder {
+fn with_counts(counts: &[u8]) -> Directory {
     let state = |b| format!(r##"{{"x": {{"#map": [["a", 0], ["b", {{"#bigint": "{b}"}}]]}}}}"##);
     with_states(&counts.iter().map(state).collect::<Vec<_>>().join(","))
 }
@@ -52,9 +52,9 @@ fn a_limit_gives_the_verdict_unknown() {
 
 #[test]
 fn a_counterexample_of_check_is_a_trace() {
-    let folder = with_states("");
-    folder.expect("check M.tla --format=itf --out=found.json", 1, &[]);
-    folder.expect("validate M.tla found.json", 1, &["invariant: Small"]);
+    let directory = with_states("");
+    directory.expect("check M.tla --format=itf --out=found.json", 1, &[]);
+    directory.expect("validate M.tla found.json", 1, &["invariant: Small"]);
 }
 
 #[test]

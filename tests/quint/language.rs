@@ -3,13 +3,13 @@
 use modelfuzz_quint::QuintSpec;
 use modelfuzz_tla::{Evaluator, Spec, State};
 
-use crate::{Folder, has_quint};
+use crate::{Directory, has_quint};
 
 /// Loads `m.qnt` with a configuration. Quint compiles the file only once in this process.
-fn load(folder: &Folder, config: &str, text: &str) -> Result<Spec, String> {
-    folder.write(config, text);
+fn load(directory: &Directory, config: &str, text: &str) -> Result<Spec, String> {
+    directory.write(config, text);
 
-    let files = QuintSpec::read(&folder.path("m.qnt"), Some(&folder.path(config)), &[]);
+    let files = QuintSpec::read(&directory.path("m.qnt"), Some(&directory.path(config)), &[]);
     let files = files.map_err(|error| error.to_string())?.unwrap();
     Spec::load(&files, &files.root, &files.config).map_err(|error| error.render())
 }
@@ -24,9 +24,9 @@ fn operators_have_the_same_results_as_in_quint() {
         return;
     }
 
-    let folder = Folder::with(&[("operators.qnt", include_str!("operators.qnt"))]);
+    let directory = Directory::with(&[("operators.qnt", include_str!("operators.qnt"))]);
     let options = ["--mbt".to_owned()];
-    folder
+    directory
         .quint_run("operators.qnt".as_ref(), &options)
         .unwrap();
 
@@ -35,8 +35,8 @@ fn operators_have_the_same_results_as_in_quint() {
         "Slow_count",
         "warning: no invariant is checked",
     ];
-    folder.expect("validate operators.qnt run.itf.json", 0, &parts);
-    folder.expect(
+    directory.expect("validate operators.qnt run.itf.json", 0, &parts);
+    directory.expect(
         "check operators.qnt",
         0,
         &["warning: no invariant is checked"],
@@ -64,9 +64,9 @@ fn undefined_and_unsupported_expressions_are_errors() {
     for (index, (expression, _)) in cases.iter().enumerate() {
         text += &format!("val case{index} = Set({expression}).size() == 1\n");
     }
-    let folder = Folder::with(&[("m.qnt", &(text + "}"))]);
+    let directory = Directory::with(&[("m.qnt", &(text + "}"))]);
 
-    let mut spec = load(&folder, "m.cfg", "").unwrap();
+    let mut spec = load(&directory, "m.cfg", "").unwrap();
     for (index, (_, message)) in cases.iter().enumerate() {
         let case = spec.expression(&format!("case{index}")).unwrap();
         let result = Evaluator::new(&spec).holds(&spec, case, &initial_state(&spec));
@@ -82,7 +82,7 @@ fn undefined_and_unsupported_expressions_are_errors() {
             "m.qnt:7:14",
         ),
     ] {
-        let error = load(&folder, "m.cfg", config).err().unwrap();
+        let error = load(&directory, "m.cfg", config).err().unwrap();
         assert!(error.contains(message) && error.contains(place), "{error}");
     }
 }
@@ -104,25 +104,25 @@ fn the_configuration_selects_the_module_and_adds_invariants() {
         }
         module one { import m(N = 1).* }
         module two { import m(N = 2).* }";
-    let folder = Folder::with(&[("m.qnt", text)]);
+    let directory = Directory::with(&[("m.qnt", text)]);
 
     for (config, text, x, invariants) in [
         ("two.cfg", "", "2", 1),
         ("one.cfg", "INVARIANT named", "1", 2),
         ("m.cfg", "CONSTANT N = 3", "3", 1),
     ] {
-        let spec = load(&folder, config, text).unwrap();
+        let spec = load(&directory, config, text).unwrap();
         assert_eq!(initial_state(&spec).values()[0].to_string(), x);
         assert_eq!(spec.invariants().len(), invariants);
         assert_eq!(spec.assumptions().len(), 1);
     }
 
-    let error = load(&folder, "m.cfg", "").err().unwrap();
+    let error = load(&directory, "m.cfg", "").err().unwrap();
     assert!(error.contains("several main modules: one, two"), "{error}");
 
     // The same process must notice a change of the file.
-    folder.write("m.qnt", &text.replace("N = 2", "N = 4"));
-    let spec = load(&folder, "two.cfg", "").unwrap();
+    directory.write("m.qnt", &text.replace("N = 2", "N = 4"));
+    let spec = load(&directory, "two.cfg", "").unwrap();
     assert_eq!(initial_state(&spec).values()[0].to_string(), "4");
 }
 
@@ -139,9 +139,9 @@ fn temporal_properties_are_checked() {
         temporal unfair = eventually(x == 2)
         temporal fair = step.weakFair(x) implies (always(unfair) or always(x == 7))
     }";
-    let folder = Folder::with(&[("m.qnt", text), ("m.cfg", "PROPERTY fair")]);
-    folder.expect("check m.qnt", 0, &[]);
+    let directory = Directory::with(&[("m.qnt", text), ("m.cfg", "PROPERTY fair")]);
+    directory.expect("check m.qnt", 0, &[]);
 
-    folder.write("m.cfg", "PROPERTY unfair");
-    folder.expect("check m.qnt", 1, &["property unfair is violated"]);
+    directory.write("m.cfg", "PROPERTY unfair");
+    directory.expect("check m.qnt", 1, &["property unfair is violated"]);
 }

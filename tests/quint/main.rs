@@ -29,20 +29,20 @@ fn has_quint() -> bool {
     *IS_INSTALLED
 }
 
-/// The current folder of a user.
-struct Folder(TempDir);
+/// The current directory of a user.
+struct Directory(TempDir);
 
-impl Folder {
-    fn new() -> Folder {
-        Folder(tempfile::tempdir().unwrap())
+impl Directory {
+    fn new() -> Directory {
+        Directory(tempfile::tempdir().unwrap())
     }
 
-    fn with(files: &[(&str, &str)]) -> Folder {
-        let folder = Folder::new();
+    fn with(files: &[(&str, &str)]) -> Directory {
+        let directory = Directory::new();
         for (name, text) in files {
-            folder.write(name, text);
+            directory.write(name, text);
         }
-        folder
+        directory
     }
 
     fn path(&self, name: &str) -> PathBuf {

@@ -4,7 +4,7 @@
   bench.py mutants raft_rs --runs=4000 --results=raft.jsonl --sample=60
   bench.py mutants raft_rs --only=100,540-550 --list
 
-Run the command in the folder of a project. It builds the target once, with all mutants, and changes
+Run the command in the directory of a project. It builds the target once, with all mutants, and changes
 no file of the project. Then it fuzzes the unmutated system, and each mutant that would change a
 value in that run. All runs have the same seed, and start with an empty corpus.
 
@@ -77,14 +77,14 @@ def run(args: argparse.Namespace) -> bool:
     suite = read_toml(SUITES).get(args.target, {}) if project.root == ROOT else {}
     crate = project.library(args.crate or suite.get("crate"))
     suite_files = suite["files"] if crate.name == suite.get("crate") else None
-    files = args.files or suite_files or default_files(crate.folder)
+    files = args.files or suite_files or default_files(crate.directory)
     options = [*suite.get("options", []), *args.option]
 
     name = f"{args.target}-{time.time_ns()}.jsonl"
-    results = args.results or project.target_folder / "mutants" / name
+    results = args.results or project.target_directory / "mutants" / name
 
-    with tempfile.TemporaryDirectory(prefix="modelfuzz-mutants-") as folder:
-        binary = Path(folder, args.target)
+    with tempfile.TemporaryDirectory(prefix="modelfuzz-mutants-") as directory:
+        binary = Path(directory, args.target)
         mutants, left_out = build(project, crate, files, binary)
         mutants = select(mutants, args.only)
 
@@ -96,7 +96,7 @@ def run(args: argparse.Namespace) -> bool:
     if args.list:
         report.print_lists(mutants, outcomes)
     if args.sample:
-        report.print_sample(mutants, outcomes, crate.folder, args.sample, args.sample_seed)
+        report.print_sample(mutants, outcomes, crate.directory, args.sample, args.sample_seed)
     report.print_totals(outcomes, series.unmutated)
     return report.print_errors(outcomes) == 0
 

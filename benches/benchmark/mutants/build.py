@@ -40,7 +40,7 @@ def build(
     left_out = set()
     while True:
         mutants, sources = rewrite(crate, files, left_out)
-        with copy_of(sources, project.target_folder / "mutants" / crate.name) as copy:
+        with copy_of(sources, project.target_directory / "mutants" / crate.name) as copy:
             errors = compile_target(project, crate, below(copy, crate.root), binary)
         if errors is None:
             return mutants, left_out
@@ -49,7 +49,7 @@ def build(
         remaining = [mutant for mutant in risky if mutant.number not in left_out]
         suspects = set()
         for error in errors:
-            suspects |= suspects_of(error, remaining, below(copy, crate.folder))
+            suspects |= suspects_of(error, remaining, below(copy, crate.directory))
 
         if not suspects:
             texts = "".join(error["rendered"] for error in errors)
@@ -65,15 +65,15 @@ def below(copy: Path, original: Path) -> Path:
 
 
 @contextmanager
-def copy_of(sources: dict[Path, bytes], folder: Path) -> Iterator[Path]:
-    """Provides a folder that looks like `/`, except that it has the rewritten sources.
+def copy_of(sources: dict[Path, bytes], directory: Path) -> Iterator[Path]:
+    """Provides a directory that looks like `/`, except that it has the rewritten sources.
 
     All other files are links. So the library can still include a file such as ../../README.md.
     """
-    folder.mkdir(parents=True, exist_ok=True)
-    copy, stamp = folder / "sources", folder / "hash"
+    directory.mkdir(parents=True, exist_ok=True)
+    copy, stamp = directory / "sources", directory / "hash"
 
-    with open(folder / "lock", "w") as lock:
+    with open(directory / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         shutil.rmtree(copy, ignore_errors=True)
 
@@ -95,10 +95,10 @@ def copy_of(sources: dict[Path, bytes], folder: Path) -> Iterator[Path]:
             shutil.rmtree(copy)
 
 
-def link_other_entries(folder: Path, copy: Path) -> None:
-    # A user may be allowed to enter a folder such as /home, but not to list it.
+def link_other_entries(directory: Path, copy: Path) -> None:
+    # A user may be allowed to enter a directory such as /home, but not to list it.
     with suppress(PermissionError):
-        for entry in folder.iterdir():
+        for entry in directory.iterdir():
             if not below(copy, entry).exists():
                 below(copy, entry).symlink_to(entry)
 
@@ -126,7 +126,7 @@ def compile_target(project: Project, crate: Crate, root: Path, binary: Path) -> 
     return [diagnostic for diagnostic in diagnostics if diagnostic["level"] == "error"]
 
 
-def suspects_of(error: dict, mutants: list[Mutant], folder: Path) -> set[int]:
+def suspects_of(error: dict, mutants: list[Mutant], directory: Path) -> set[int]:
     """Returns the mutants in the lines of a compiler error, or else those in its functions."""
     in_lines, in_functions = set(), set()
     for span in error["spans"]:
@@ -135,7 +135,7 @@ def suspects_of(error: dict, mutants: list[Mutant], folder: Path) -> set[int]:
             span = span["expansion"]["span"]
 
         for mutant in mutants:
-            if Path(span["file_name"]) != folder / mutant.file:
+            if Path(span["file_name"]) != directory / mutant.file:
                 continue
             if mutant.line <= span["line_end"] and span["line_start"] <= mutant.last_line:
                 in_lines.add(mutant.number)

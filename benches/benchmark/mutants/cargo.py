@@ -14,20 +14,20 @@ LIBRARY_KINDS = {"lib", "rlib"}
 
 @dataclass
 class Crate:
-    """A library, from a registry or from a folder."""
+    """A library, from a registry or from a directory."""
 
     name: str
     # The first source file, usually src/lib.rs.
     root: Path
 
     @property
-    def folder(self) -> Path:
+    def directory(self) -> Path:
         return self.root.parent
 
 
 @dataclass
 class Project:
-    """A folder with a fuzz package, and one of its targets."""
+    """A directory with a fuzz package, and one of its targets."""
 
     root: Path
     target: str
@@ -36,11 +36,11 @@ class Project:
     metadata: dict
 
     @staticmethod
-    def above(folder: Path, target: str) -> "Project":
-        """Finds the project in a folder or in its nearest parent, as `modelfuzz run` does."""
-        roots = [root for root in (folder, *folder.parents) if (root / MANIFEST).is_file()]
+    def above(directory: Path, target: str) -> "Project":
+        """Finds the project in a directory or in its nearest parent, as `modelfuzz run` does."""
+        roots = [root for root in (directory, *directory.parents) if (root / MANIFEST).is_file()]
         if not roots:
-            raise Error(f"there is no {MANIFEST} in {folder}: use the folder of a project")
+            raise Error(f"there is no {MANIFEST} in {directory}: use the directory of a project")
         root = roots[0]
 
         manifest = tomllib.loads((root / MANIFEST).read_text(encoding="utf-8"))
@@ -63,11 +63,11 @@ class Project:
         return Project(root, target, options, metadata)
 
     @property
-    def target_folder(self) -> Path:
+    def target_directory(self) -> Path:
         return Path(self.metadata["target_directory"])
 
     def library(self, name: str | None) -> Crate:
-        """Returns the library with a name, or else the library in the folder of the project."""
+        """Returns the library with a name, or else the library in the directory of the project."""
         crates = []
         for package in self.metadata["packages"]:
             is_own = Path(package["manifest_path"]).parent == self.root

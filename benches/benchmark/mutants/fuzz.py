@@ -79,7 +79,7 @@ class Fuzzer:
     binary: Path
     options: list[str]
     seed: int
-    folder: Path
+    directory: Path
 
     def run(self, mutant: int, limits: Limits) -> Result:
         result = self.run_once(mutant, limits)
@@ -112,7 +112,7 @@ class Fuzzer:
                 variables["MODELFUZZ_MUTANT"] = str(mutant)
 
             command = [self.binary, *FLAGS, *self.options, *flags, corpus]
-            result = execute(command, self.folder, variables, limits.cpu_seconds)
+            result = execute(command, self.directory, variables, limits.cpu_seconds)
 
             entries = [line.split() for line in log.read_text().splitlines()]
             result.reached = sorted({int(number) for _, number in entries})
@@ -120,14 +120,14 @@ class Fuzzer:
             return result
 
 
-def execute(command: list, folder: Path, variables: dict[str, str], cpu_seconds: int) -> Result:
+def execute(command: list, directory: Path, variables: dict[str, str], cpu_seconds: int) -> Result:
     """Runs one process. Unlike the functions of `cpu`, this works for parallel processes."""
     cause, executions, has_started = None, 0, False
     last_lines = deque(maxlen=20)
 
     with subprocess.Popen(
         command,
-        cwd=folder,
+        cwd=directory,
         env=os.environ | variables,
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,

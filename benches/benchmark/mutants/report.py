@@ -63,7 +63,7 @@ def print_lists(mutants: list[Mutant], results: dict[int, Result]) -> None:
 
 
 def print_sample(
-    mutants: list[Mutant], results: dict[int, Result], folder: Path, size: int, seed: int
+    mutants: list[Mutant], results: dict[int, Result], directory: Path, size: int, seed: int
 ) -> None:
     """Prints random survivors with their lines, and marks the code that they change."""
     survivors = [mutant for mutant in mutants if results[mutant.number].outcome == Outcome.SURVIVED]
@@ -74,7 +74,7 @@ def print_sample(
         place = f"{mutant.file}:{mutant.line}"
         print(f"mutant {mutant.number}: {mutant.operator} in {mutant.function}, {place}")
 
-        lines = (folder / mutant.file).read_text(encoding="utf-8-sig").split("\n")
+        lines = (directory / mutant.file).read_text(encoding="utf-8-sig").split("\n")
         for number in range(mutant.line, mutant.last_line + 1):
             line = lines[number - 1].replace("\t", " ")
             start = mutant.column if number == mutant.line else len(line) - len(line.lstrip())

@@ -12,7 +12,7 @@ RUNTIME = ROOT / "benches/rewriter/src/runtime.rs"
 # The rewritten code expects the runtime under this name.
 MODULE = "modelfuzz_mutants"
 
-# Files and folders with these names usually do not belong to the library.
+# Files and directories with these names usually do not belong to the library.
 OTHER_CODE = {"bin", "main.rs", "test.rs", "tests.rs", "tests"}
 
 
@@ -32,8 +32,8 @@ class Mutant:
     function_last_line: int
 
 
-def default_files(folder: Path) -> list[str]:
-    files = sorted(path.relative_to(folder) for path in folder.rglob("*.rs"))
+def default_files(directory: Path) -> list[str]:
+    files = sorted(path.relative_to(directory) for path in directory.rglob("*.rs"))
     return [str(file) for file in files if not OTHER_CODE & set(file.parts)]
 
 
@@ -42,16 +42,16 @@ def rewrite(
 ) -> tuple[list[Mutant], dict[Path, bytes]]:
     """Returns all mutants, and the new contents of source files. Changes no file of the crate."""
     for file in files:
-        # Other paths could lead the rewriter out of its temporary folder.
+        # Other paths could lead the rewriter out of its temporary directory.
         if Path(file).is_absolute() or ".." in Path(file).parts:
-            raise Error(f"invalid file '{file}': expected a relative path below {crate.folder}")
+            raise Error(f"invalid file '{file}': expected a relative path below {crate.directory}")
     if len(set(map(Path, files))) < len(files):
         raise Error(f"a file occurs twice in: {' '.join(files)}")
 
     with tempfile.TemporaryDirectory() as output:
         command = ["cargo", "run", "--quiet", "--locked", "--package=modelfuzz-rewriter", "--"]
-        rows = run([*command, crate.folder, output, ",".join(map(str, left_out)), *files])
-        sources = {crate.folder / file: Path(output, file).read_bytes() for file in files}
+        rows = run([*command, crate.directory, output, ",".join(map(str, left_out)), *files])
+        sources = {crate.directory / file: Path(output, file).read_bytes() for file in files}
 
     mutants = []
     for row in rows.splitlines():
@@ -62,5 +62,5 @@ def rewrite(
 
     root = sources.get(crate.root, crate.root.read_bytes())
     sources[crate.root] = root + f"\nmod {MODULE};\n".encode()
-    sources[crate.folder / f"{MODULE}.rs"] = RUNTIME.read_bytes()
+    sources[crate.directory / f"{MODULE}.rs"] = RUNTIME.read_bytes()
     return mutants, sources

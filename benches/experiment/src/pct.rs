@@ -3,8 +3,8 @@
 //! The links take the place of threads. The link with the highest priority delivers its next message.
 //! PCT has no faults or clients, so these choices come from a random schedule.
 
-use modelfuzz_core::cluster::{PendingLinks, System};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Configuration, LinkRef, Rng};
+use modelfuzz_core::system::{PendingLinks, System};
 use modelfuzz_core::trace::Trace;
 
 /// The number of ordering constraints that a bug may need. Priorities change one time fewer.

@@ -1,7 +1,7 @@
 //! Puts all mutants of some source files into these files, so that one build has all mutants.
 //!
 //! ```text
-//! modelfuzz-rewriter SOURCE_FOLDER OUTPUT_FOLDER LEFT_OUT FILE...
+//! modelfuzz-rewriter SOURCE_DIRECTORY OUTPUT_DIRECTORY LEFT_OUT FILE...
 //! ```
 //!
 //! The program prints a row for each mutant. The numbers start at 1, and follow the order of the
@@ -24,11 +24,13 @@ use std::{env, fs};
 fn main() -> Result<(), Box<dyn Error>> {
     #[expect(clippy::disallowed_methods, reason = "this is the command line")]
     let arguments: Vec<String> = env::args().collect();
-    let [_, source, output, left_out, files @ ..] = arguments.as_slice() else {
-        return Err("expected the arguments SOURCE_FOLDER OUTPUT_FOLDER LEFT_OUT FILE...".into());
+    let [_, source, output, disabled, files @ ..] = arguments.as_slice() else {
+        return Err(
+            "expected the arguments SOURCE_DIRECTORY OUTPUT_DIRECTORY LEFT_OUT FILE...".into(),
+        );
     };
-    let left_out = left_out.split_terminator(',').map(str::parse);
-    let left_out: Vec<usize> = left_out.collect::<Result<_, _>>()?;
+    let disabled = disabled.split_terminator(',').map(str::parse);
+    let disabled: Vec<usize> = disabled.collect::<Result<_, _>>()?;
 
     let mut next_number = 1;
     for file in files {
@@ -41,8 +43,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         next_number += mutants.len();
 
         let path = Path::new(output).join(file);
-        fs::create_dir_all(path.parent().expect("a file is in a folder"))?;
-        fs::write(path, mutant::apply(&text, edits, &left_out))?;
+        fs::create_dir_all(path.parent().expect("a file is in a directory"))?;
+        fs::write(path, mutant::apply(&text, edits, &disabled))?;
 
         for mutant in mutants {
             writeln!(stdout(), "{}", mutant.row(file))?;

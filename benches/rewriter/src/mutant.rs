@@ -54,8 +54,8 @@ impl Mutant {
 }
 
 /// Returns the text with the edits of all mutants that are not left out.
-pub fn apply(text: &str, mut edits: Vec<Edit>, left_out: &[usize]) -> String {
-    edits.retain(|edit| !left_out.contains(&edit.mutant));
+pub fn apply(text: &str, mut edits: Vec<Edit>, disabled: &[usize]) -> String {
+    edits.retain(|edit| !disabled.contains(&edit.mutant));
 
     // The sort is stable, so the parentheses of nested mutants keep their order.
     edits.sort_by_key(|edit| edit.bytes.start);

@@ -452,7 +452,7 @@ mod tests {
     #[test]
     fn edits_keep_the_lines_and_all_other_text() {
         let text = "\u{feff}#!/bin/run\nfn f() { // ä\n  g(a\n  + 1);\n}\n";
-        let rewrite = |left_out| apply(text, find(text, 7).unwrap().1, left_out);
+        let rewrite = |disabled| apply(text, find(text, 7).unwrap().1, disabled);
 
         assert_eq!(rewrite(&[7, 8]), text);
         assert_eq!(

@@ -17,7 +17,7 @@ const DEFAULT_CONFIG: &str = "INIT Init\n";
 /// # use modelfuzz_core as modelfuzz;
 /// use modelfuzz::{Api, ApiSpec};
 ///
-/// let mut api = Api::new(ApiSpec::shipped("KeyValue"));
+/// let mut api = Api::new(ApiSpec::built_in("KeyValue"));
 /// api.actions.insert("stale_get".to_owned(), "Get".to_owned());
 /// api.unchecked.insert("failover".to_owned());
 /// ```
@@ -81,15 +81,15 @@ impl From<ApiSpec> for Api {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ApiSpec {
     /// The name of a spec that comes with modelfuzz, such as `KeyValue`.
-    Shipped(String),
-    /// The user's own files. They may extend or instantiate the shipped specs.
+    BuiltIn(String),
+    /// The user's own files. They may extend or instantiate the built-in specs.
     Files(SpecFiles),
 }
 
 impl ApiSpec {
     /// Selects a spec that comes with modelfuzz.
-    pub fn shipped(name: &str) -> ApiSpec {
-        ApiSpec::Shipped(name.to_owned())
+    pub fn built_in(name: &str) -> ApiSpec {
+        ApiSpec::BuiltIn(name.to_owned())
     }
 
     /// Creates a spec from the file name and the text of one module. Its initial predicate is
@@ -100,7 +100,7 @@ impl ApiSpec {
         ApiSpec::Files(SpecFiles::new([(file, text)], file, config))
     }
 
-    /// Reads a module, the other modules in its folder, and the configuration.
+    /// Reads a module, the other modules in its directory, and the configuration.
     ///
     /// The default configuration of `Store.tla` is `Store.cfg`. If that file does not exist, the
     /// initial predicate is `Init`.

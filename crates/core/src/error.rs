@@ -51,9 +51,9 @@ pub enum TargetError {
         /// The names and descriptions of the target's bugs.
         known: &'static [(&'static str, &'static str)],
     },
-    /// A file or folder cannot be read.
+    /// A file or directory cannot be read.
     Read {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The message of the operating system.
         reason: String,

@@ -4,17 +4,16 @@
 //! whose documentation has an example.
 //!
 //! The engine knows a system through two traits. [`Target`] describes the system and its specs, and
-//! [`cluster::System`] executes [choices](schedule::Choice) and reports [events](trace::Event).
+//! [`system::System`] executes [choices](schedule::Choice) and reports [events](trace::Event).
 
 mod api;
 pub mod assertion;
-pub mod cluster;
 mod description;
+mod disabled;
 pub mod environment;
 mod error;
 mod injected_bug;
 pub mod interned;
-mod left_out;
 mod liveness;
 mod lossless;
 pub mod node;
@@ -28,13 +27,14 @@ mod scoped_target;
 mod serialize;
 mod signature;
 mod spec_files;
+pub mod system;
 mod target;
 pub mod trace;
 
 pub use api::{Api, ApiSpec, Consistency};
 pub use description::{Description, Runtime, TargetOption};
+pub use disabled::{Disabled, Variant};
 pub use error::{CheckError, TargetError};
-pub use left_out::{LeftOut, Variant};
 pub use liveness::Liveness;
 pub use lossless::lossless_text;
 pub use owner::{Owner, OwnerScope};

@@ -3,7 +3,7 @@
 /// The settings of the stable phase. A spec can overrule `rounds` and `tolerates_minority`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Liveness {
-    /// Whether [`System::check_healed`](crate::cluster::System::check_healed) has conditions.
+    /// Whether [`System::check_healed`](crate::system::System::check_healed) has conditions.
     pub has_conditions: bool,
     /// The number of rounds that the system needs for a goal, or `None` for the default.
     pub rounds: Option<usize>,

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::observation::Observe;
 use crate::operation::Operations;
 use crate::schedule::ChoiceKind;
-use crate::{Api, KnownFailure, LeftOut, Liveness};
+use crate::{Api, Disabled, KnownFailure, Liveness};
 
 /// The result of [`Target::profile`](crate::Target::profile).
 #[derive(Clone, Debug, Default)]
@@ -21,9 +21,9 @@ pub struct Profile {
     pub ignored_events: Vec<&'static str>,
     /// The failures that a run counts instead of reporting.
     pub known_failures: Vec<KnownFailure>,
-    /// The folder that contains `findings`, the stored failures of known bugs. The default is the
-    /// current folder.
-    pub folder: PathBuf,
+    /// The directory that contains `findings`, the stored failures of known bugs. The default is the
+    /// current directory.
+    pub directory: PathBuf,
     /// The promises about the stable phase.
     pub liveness: Liveness,
     /// The actions and the assertions `sometimes` that must happen in a run. Otherwise, the verdict
@@ -35,7 +35,7 @@ pub struct Profile {
     /// the actions that never happened.
     pub has_generic_spec: bool,
     /// The choices that the user has left out. Executions skip them, and reports warn about them.
-    pub left_out: LeftOut,
+    pub disabled: Disabled,
     /// The kinds of choice that have no effect on the system. Schedulers save their time.
     pub unused: Vec<ChoiceKind>,
     /// Whether each execution needs a new thread, because the system may have thread-local seeds.
@@ -46,7 +46,7 @@ impl Profile {
     /// Lists the kinds of choice that schedulers do not draw.
     pub fn not_drawn(&self) -> Vec<ChoiceKind> {
         let mut kinds = self.unused.clone();
-        kinds.extend(&self.left_out.kinds);
+        kinds.extend(&self.disabled.kinds);
         kinds
     }
 }

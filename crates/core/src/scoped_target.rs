@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use std::mem::ManuallyDrop;
 
-use crate::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
 use crate::node::NodeId;
 use crate::schedule::{Choice, Configuration};
+use crate::system::{Applied, Movement, PendingLinks, Processes, Status, System};
 use crate::trace::Trace;
 use crate::{CheckError, Description, Options, Owner, Profile, SpecFiles, Target, TargetError};
 

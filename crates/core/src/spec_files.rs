@@ -49,7 +49,7 @@ impl SpecFiles {
         }
     }
 
-    /// Reads the root module, the other modules in its folder, and the configuration.
+    /// Reads the root module, the other modules in its directory, and the configuration.
     ///
     /// The default configuration of `Lock.tla` is `Lock.cfg`.
     ///
@@ -72,7 +72,7 @@ impl SpecFiles {
         SpecFiles::with_neighbours(root, vec![module, config])
     }
 
-    /// Reads the root module and the other modules in its folder. `config` is the text of the
+    /// Reads the root module and the other modules in its directory. `config` is the text of the
     /// configuration.
     pub(crate) fn read_modules(root: &Path, config: &str) -> Result<SpecFiles, TargetError> {
         let module = read_file(root)?;
@@ -81,7 +81,7 @@ impl SpecFiles {
         SpecFiles::with_neighbours(root, vec![module, config])
     }
 
-    /// Adds the other modules in the folder of `root` to the root module and the configuration.
+    /// Adds the other modules in the directory of `root` to the root module and the configuration.
     fn with_neighbours(
         root: &Path,
         mut files: Vec<(String, String)>,
@@ -90,11 +90,11 @@ impl SpecFiles {
         let config_name = files[1].0.clone();
 
         // The parent of a plain file name is the empty path.
-        let folder = match root.parent() {
-            Some(folder) if folder != Path::new("") => folder,
+        let directory = match root.parent() {
+            Some(directory) if directory != Path::new("") => directory,
             _ => Path::new("."),
         };
-        for module in modules_in(folder).map_err(|error| read_error(folder, &error))? {
+        for module in modules_in(directory).map_err(|error| read_error(directory, &error))? {
             if module.file_name() != root.file_name() {
                 files.push(read_file(&module)?);
             }
@@ -188,10 +188,10 @@ fn first_node(elements: &str) -> Option<NodeId> {
     Some(nodes[0])
 }
 
-/// Lists the TLA+ modules in a folder, sorted by name.
-fn modules_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+/// Lists the TLA+ modules in a directory, sorted by name.
+fn modules_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut modules = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(directory)? {
         let path = entry?.path();
         if path.extension().is_some_and(|end| end == "tla") && path.is_file() {
             modules.push(path);

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::System;
 use crate::oracle::Selection;
+use crate::system::System;
 use crate::{Description, Profile, SpecFiles, TargetError};
 
 /// The default of [`Options::choices`].

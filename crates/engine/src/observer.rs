@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use modelfuzz_core::cluster::{Applied, Movement};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::system::{Applied, Movement};
 use modelfuzz_core::trace::Event;
 
 pub use modelfuzz_bridge::ModelState;

@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use modelfuzz_core::cluster::{Applied, Status, System, Time};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Schedule};
+use modelfuzz_core::system::{Applied, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_core::{Description, Options, Profile, Runtime, SpecFiles, Target, TargetError};
 use modelfuzz_engine::execution::{Execution, Observer};
@@ -145,7 +145,7 @@ fn run(target: &Backup, schedule: &str) -> (Option<Failure>, Vec<ChoiceKind>) {
     run_with(target, &Options::default(), schedule)
 }
 
-fn cause(target: &Backup, schedule: &str) -> Option<String> {
+fn signature(target: &Backup, schedule: &str) -> Option<String> {
     let (failure, _) = run(target, schedule);
     failure.map(|failure| failure.signature.to_string())
 }
@@ -204,21 +204,24 @@ fn other_systems_also_get_timeouts() {
 
 #[test]
 fn a_server_that_ends_during_the_wait_restarts() {
-    assert_eq!(cause(&server(CAUGHT_UP), "call n1 0; fault 0 n1 0 0"), None);
+    assert_eq!(
+        signature(&server(CAUGHT_UP), "call n1 0; fault 0 n1 0 0"),
+        None
+    );
 }
 
 #[test]
 fn the_wait_lasts_four_times_as_long_as_the_spec_expects() {
     let target = server("AfterHealing == lag = 0\nStableRounds == 1");
-    assert_eq!(cause(&target, "call n1 0 x4"), None);
-    assert!(cause(&target, "call n1 0 x5").is_some());
+    assert_eq!(signature(&target, "call n1 0 x4"), None);
+    assert!(signature(&target, "call n1 0 x5").is_some());
 }
 
 #[test]
 fn one_matching_state_is_enough() {
-    assert_eq!(cause(&server("AfterHealing == guess = 1"), ""), None);
-    assert_eq!(cause(&server("AfterHealing == guess = 2"), ""), None);
-    assert!(cause(&server("AfterHealing == guess = 3"), "").is_some());
+    assert_eq!(signature(&server("AfterHealing == guess = 1"), ""), None);
+    assert_eq!(signature(&server("AfterHealing == guess = 2"), ""), None);
+    assert!(signature(&server("AfterHealing == guess = 3"), "").is_some());
 }
 
 #[test]
@@ -228,14 +231,14 @@ fn internal_steps_may_follow_the_last_event() {
 InternalSteps == 1
 StableRounds == 1
 AfterHealing == guess = 8";
-    assert_eq!(cause(&server(definitions), ""), None);
+    assert_eq!(signature(&server(definitions), ""), None);
 
     // The checks between the events must not add further steps.
     let definitions = "InternalStep == guess' = guess + 1 /\\ UNCHANGED lag
 InternalSteps == 1
 StableRounds == 1
 AfterHealing == guess = 9";
-    assert!(cause(&server(definitions), "").is_some());
+    assert!(signature(&server(definitions), "").is_some());
 }
 
 #[test]
@@ -250,10 +253,10 @@ fn each_form_of_a_false_predicate_has_a_cause() {
             "lag = 9",
         ),
     ] {
-        let cause = cause(&server(definitions), STUCK).unwrap();
+        let signature = signature(&server(definitions), STUCK).unwrap();
         assert!(
-            cause.starts_with("liveness: AfterHealing needs") && cause.contains(conjunct),
-            "{cause}"
+            signature.starts_with("liveness: AfterHealing needs") && signature.contains(conjunct),
+            "{signature}"
         );
     }
 }
@@ -289,8 +292,8 @@ fn mistakes_in_the_predicate_are_errors_of_the_spec() {
         assert!(error.contains(name), "{error}");
     }
 
-    let cause = cause(&server("AfterHealing == lag"), "").unwrap();
-    assert!(cause.starts_with("spec: "), "{cause}");
+    let signature = signature(&server("AfterHealing == lag"), "").unwrap();
+    assert!(signature.starts_with("spec: "), "{signature}");
 }
 
 #[test]

@@ -58,8 +58,8 @@ fn an_empty_set_inside_of_a_condition_is_not_the_cause() {
         r"{i + 1 : i \in 1..other} = {1}",
         r"~\A i, k \in 1..other : Knows(i, k)",
     ] {
-        let cause = failure(condition, "").signature.detail;
-        assert_eq!(cause, format!("Step needs {condition}"));
+        let signature = failure(condition, "").signature.detail;
+        assert_eq!(signature, format!("Step needs {condition}"));
     }
 }
 
@@ -116,7 +116,7 @@ fn a_formula_without_a_single_culprit_shows_the_variables_that_it_reads() {
 }
 
 #[test]
-fn an_operand_without_a_value_is_left_out() {
+fn an_operand_without_a_value_is_disabled() {
     let formula = r"(other > 0 /\ up[other]) \/ other = 7";
     assert_eq!(
         explanation(formula),

@@ -60,12 +60,12 @@ mod tests {
 
     #[test]
     fn only_private_files_of_this_user_are_read() {
-        let folder = tempfile::tempdir().unwrap();
-        let entry = folder.path().join("entry");
+        let directory = tempfile::tempdir().unwrap();
+        let entry = directory.path().join("entry");
         write(&entry, b"code").unwrap();
         assert_eq!(read(&entry).unwrap(), b"code");
 
-        let link = folder.path().join("link");
+        let link = directory.path().join("link");
         symlink(&entry, &link).unwrap();
         assert!(read(&link).is_err());
 

@@ -15,7 +15,7 @@
 //! use modelfuzz::go::Program;
 //!
 //! let wasm = std::fs::read("node.wasm")?;
-//! // SAFETY: only this program writes compiled programs to the folder.
+//! // SAFETY: only this program writes compiled programs to the directory.
 //! let program = unsafe { Program::load(&wasm, Path::new("target")) }?;
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

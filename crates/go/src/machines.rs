@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use modelfuzz_core::TargetError;
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
+use modelfuzz_core::system::System;
 use modelfuzz_simulator::NODES;
 use modelfuzz_simulator::foreign::ForeignCode;
 

@@ -295,7 +295,7 @@ impl Region {
         /// The page is resident or swapped out.
         const USED: u64 = 1 << 63 | 1 << 62;
         /// The page is file-backed.
-        const OF_FILE: u64 = 1 << 61;
+        const FILE_BACKED: u64 = 1 << 61;
 
         // The file has a 64-bit entry for each page of the address space.
         let mut entries = vec![0; size / PAGE * 8];
@@ -307,7 +307,7 @@ impl Region {
         let (entries, _) = entries.as_chunks();
         for (page, entry) in entries.iter().enumerate() {
             let flags = u64::from_ne_bytes(*entry);
-            if flags & USED != 0 && flags & OF_FILE == 0 {
+            if flags & USED != 0 && flags & FILE_BACKED == 0 {
                 pages.push(page);
             }
         }

@@ -4,9 +4,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 use std::sync::Arc;
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::operation::Declaration;
 use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Runtime, TargetError};
 use modelfuzz_simulator::foreign::ForeignCode;
 use wasmtime::{Config, Engine, InstancePre, Linker, Module};
@@ -111,10 +111,10 @@ fn create_engine(memories: Arc<Memories>) -> wasmtime::Result<Engine> {
 /// # Safety
 ///
 /// See [`Program::load`].
-unsafe fn compile(engine: &Engine, wasm: &[u8], folder: &Path) -> Result<Module, String> {
+unsafe fn compile(engine: &Engine, wasm: &[u8], directory: &Path) -> Result<Module, String> {
     let mut hasher = DefaultHasher::new();
     (module::VERSION, wasm).hash(&mut hasher);
-    let entry = folder.join(format!("{:016x}.compiled", hasher.finish()));
+    let entry = directory.join(format!("{:016x}.compiled", hasher.finish()));
 
     // Parallel jobs wait here for the first one. A cache error only costs time.
     let _lock = cache::lock(&entry);

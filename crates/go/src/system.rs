@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Status, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, TargetError};
 use modelfuzz_simulator::{Cluster, Snapshot};

@@ -8,9 +8,9 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use modelfuzz_core::assertion::{Assertion, Claim};
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, TargetError};
 use modelfuzz_go::Program;
@@ -20,8 +20,8 @@ use modelfuzz_simulator::foreign::ForeignCode;
 static OPERATIONS: OnceLock<Operations> = OnceLock::new();
 
 /// Builds the program. Returns `None` if Go is not installed.
-fn build(folder: &Path) -> Option<Vec<u8>> {
-    let file = folder.join("program.wasm");
+fn build(directory: &Path) -> Option<Vec<u8>> {
+    let file = directory.join("program.wasm");
     let output = modelfuzz_testkit::go()
         .args(["build", "-buildmode=c-shared", "-ldflags=-checklinkname=0"])
         .arg("-o")
@@ -40,14 +40,14 @@ fn build(folder: &Path) -> Option<Vec<u8>> {
 fn cluster(test: &str) -> Option<Result<Box<dyn System>, TargetError>> {
     static WASM: OnceLock<Option<Vec<u8>>> = OnceLock::new();
 
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let Some(wasm) = WASM.get_or_init(|| build(folder)) else {
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let Some(wasm) = WASM.get_or_init(|| build(directory)) else {
         modelfuzz_testkit::skip("Go is not installed");
         return None;
     };
 
     // SAFETY: only the tests write to this directory.
-    let program = unsafe { Program::load(wasm, folder) }.unwrap();
+    let program = unsafe { Program::load(wasm, directory) }.unwrap();
     OPERATIONS.get_or_init(|| program.declaration().unwrap().operations());
 
     Some(program.start(&Options {

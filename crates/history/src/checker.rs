@@ -33,7 +33,7 @@ pub struct Checker {
     pub(crate) model: SpecModel,
     consistency: Consistency,
     pub(crate) limit: u64,
-    /// The checkers of the shipped levels of isolation that an explanation has needed so far.
+    /// The checkers of the built-in levels of isolation that an explanation has needed so far.
     pub(crate) levels: Vec<Checker>,
     /// The anomalies that the spec allows, once an explanation has needed them.
     pub(crate) allowed_anomalies: Option<Vec<AnomalyKind>>,
@@ -77,7 +77,7 @@ impl Checker {
         {
             return Err(ApiError::new(format!(
                 "an isolation level cannot make the single operation `{name}` linearizable\n\
-                 help: remove this setting; for real-time order, use a level such as Transactions"
+                 help: remove this setting; for real-time order, use a level such as StrictSerializable"
             )));
         }
 

@@ -88,7 +88,7 @@ pub struct Condition {
 impl Explanation {
     /// Returns the cause in one line. Equal bugs have equal causes, so the line has no values. It has
     /// no operation either, because several operations can show one bug.
-    pub fn cause(&self) -> String {
+    pub fn signature(&self) -> String {
         if let Some(name) = self.anomaly.as_ref().and_then(Anomaly::name) {
             return name.to_owned();
         }

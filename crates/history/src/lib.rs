@@ -23,12 +23,13 @@
 //!     Event::new("observe Returned").with("call", 2).with("result", 0),
 //! ]);
 //! let Verdict::Rejected(explanation) = checker.check(&history)? else { panic!() };
-//! assert_eq!(explanation.cause(), "the API spec needs result' = cell");
+//! assert_eq!(explanation.signature(), "the API spec needs result' = cell");
 //! assert_eq!(explanation.blocked[0].allowed, ["7"]);
 //! # Ok::<(), modelfuzz_history::ApiError>(())
 //! ```
 
 mod actions;
+pub mod built_in;
 mod calls;
 mod checker;
 mod client_order;
@@ -40,7 +41,6 @@ mod load;
 mod monitor;
 mod search;
 mod serial_start;
-pub mod shipped;
 mod spec_model;
 #[cfg(test)]
 mod tests;

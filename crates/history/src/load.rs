@@ -8,7 +8,7 @@ use modelfuzz_tla::source::Span;
 use modelfuzz_tla::value::Value as Tla;
 use modelfuzz_tla::{LoadError, Spec};
 
-use super::{ApiError, shipped};
+use super::{ApiError, built_in};
 
 /// The name of the variable for results.
 pub(crate) const RESULT: &str = "result";
@@ -48,16 +48,16 @@ pub(crate) struct Conventions {
     pub is_unordered: bool,
 }
 
-/// Loads a spec. It may use the shipped specs.
+/// Loads a spec. It may use the built-in specs.
 pub(crate) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
     let files = match spec {
         ApiSpec::Files(files) => files.clone(),
-        ApiSpec::Shipped(name) if shipped::text(name).is_some() => {
+        ApiSpec::BuiltIn(name) if built_in::text(name).is_some() => {
             let config = ("Shipped.cfg", "INIT Init CONSTANT Nil = Nil");
             SpecFiles::new([], &format!("{name}.tla"), config)
         }
-        ApiSpec::Shipped(name) => {
-            let names: Vec<&str> = shipped::names().collect();
+        ApiSpec::BuiltIn(name) => {
+            let names: Vec<&str> = built_in::names().collect();
             return Err(ApiError::new(format!(
                 "unknown API spec `{name}`\nhelp: name a .tla file, or one of {}",
                 names.join(", ")
@@ -102,8 +102,8 @@ fn load_files(files: &SpecFiles, more_config: &str) -> Result<Spec, LoadError> {
         }
     }
 
-    // The user's own modules hide the shipped specs with the same names.
-    for (name, text) in shipped::modules() {
+    // The user's own modules hide the built-in specs with the same names.
+    for (name, text) in built_in::modules() {
         let file = format!("{name}.tla");
         if all.iter().all(|(own, _)| *own != file) {
             all.push((file, text.to_owned()));

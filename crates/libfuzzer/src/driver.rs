@@ -17,7 +17,7 @@ use modelfuzz_engine::features::{COUNTERS, Feature};
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::search::{Plan, Search};
 use modelfuzz_report::{ExecutionLog, ReproFile};
-use modelfuzz_runner::fuzz::artifacts::Folders;
+use modelfuzz_runner::fuzz::artifacts::Directories;
 use modelfuzz_runner::fuzz::flags::CommandLine;
 use modelfuzz_runner::fuzz::keep_going::{self, FailureGroups};
 use modelfuzz_runner::fuzz::status::Status;
@@ -30,8 +30,8 @@ use crate::engine::{self, Input};
 use crate::signature::OriginalSignature;
 use crate::{input_recorder, panic_handlers, report, signals, timeout_watchdog};
 
-/// The time between two checks that the folders can still be written to.
-const FOLDER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// The time between two checks that the directories can still be written to.
+const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The result of an input after which libFuzzer reads the counters.
 const ACCEPT: libc::c_int = 0;
@@ -45,8 +45,8 @@ thread_local! {
     static DRIVER: Cell<Option<&'static RefCell<Driver>>> = const { Cell::new(None) };
 }
 
-/// The folders of the run, if it writes to any.
-static FOLDERS: OnceLock<Folders> = OnceLock::new();
+/// The directories of the run, if it writes to any.
+static DIRECTORIES: OnceLock<Directories> = OnceLock::new();
 
 /// A target with everything that a fuzz run needs.
 pub(crate) struct Driver {
@@ -73,7 +73,7 @@ pub(crate) struct Driver {
     /// Whether libFuzzer has loaded its corpus and asks for new inputs.
     is_searching: bool,
     start: Instant,
-    next_folder_check: Duration,
+    next_directory_check: Duration,
 }
 
 impl Driver {
@@ -84,7 +84,7 @@ impl Driver {
     /// Returns an error if the options do not fit the target or the spec has errors.
     #[expect(
         clippy::disallowed_methods,
-        reason = "folders are checked at intervals"
+        reason = "directories are checked at intervals"
     )]
     pub(crate) fn new(
         target: &'static dyn Target,
@@ -118,7 +118,7 @@ impl Driver {
             choices: settings.options.choices,
             original_signature: OriginalSignature::find(),
             log,
-            job_log: line.job_folder.as_ref().and(line.log.clone()),
+            job_log: line.job_directory.as_ref().and(line.log.clone()),
             needs_verdict: line.needs_verdict,
             status: Status::new(!line.is_quiet()),
             groups: FailureGroups::new(target, line, &file),
@@ -128,7 +128,7 @@ impl Driver {
             has_skipped_schedule: false,
             is_searching: false,
             start: Instant::now(),
-            next_folder_check: FOLDER_CHECK_INTERVAL,
+            next_directory_check: DIRECTORY_CHECK_INTERVAL,
         };
 
         if let Some(path) = &line.dictionary {
@@ -278,7 +278,7 @@ impl Driver {
 
     /// Returns whether a failure only shows that no call of a fuzz run has succeeded.
     fn has_never_worked(&self, failure: &Failure) -> bool {
-        let is_fuzz_run = self.needs_verdict && FOLDERS.get().is_some();
+        let is_fuzz_run = self.needs_verdict && DIRECTORIES.get().is_some();
         is_fuzz_run && failure.is_lack_of_success() && !self.search.totals().reached().has_success
     }
 
@@ -339,7 +339,7 @@ impl Driver {
         }
     }
 
-    /// Updates the log and the status, and checks the folders, if these steps are due.
+    /// Updates the log and the status, and checks the directories, if these steps are due.
     fn report_progress(&mut self) {
         let statistics = self.search.statistics();
         if let Some(log) = &mut self.log {
@@ -349,15 +349,15 @@ impl Driver {
         self.status.update(statistics, failures);
 
         let time = self.start.elapsed();
-        if time >= self.next_folder_check {
+        if time >= self.next_directory_check {
             self.status.clear();
-            check_folders();
+            check_directories();
 
             // The user should not learn only after hours that no call succeeds.
-            if self.next_folder_check == FOLDER_CHECK_INTERVAL {
+            if self.next_directory_check == DIRECTORY_CHECK_INTERVAL {
                 print_message(self.warnings());
             }
-            self.next_folder_check = time + FOLDER_CHECK_INTERVAL;
+            self.next_directory_check = time + DIRECTORY_CHECK_INTERVAL;
         }
     }
 
@@ -385,7 +385,7 @@ impl Driver {
 
     /// Warns if a fuzz run ends before it has tried a new schedule.
     fn warn_if_nothing_is_new(&mut self) {
-        if FOLDERS.get().is_some() && !self.loaded.is_empty() && !self.is_searching {
+        if DIRECTORIES.get().is_some() && !self.loaded.is_empty() && !self.is_searching {
             self.status.clear();
             print_message(format_args!(
                 "modelfuzz: warning: the run only loaded its corpus, and tried no new schedule; \
@@ -398,7 +398,7 @@ impl Driver {
     /// of a run without failures is "unknown".
     fn report_missing(&self) -> Option<String> {
         let reached = self.search.totals().reached();
-        if FOLDERS.get().is_none() || reached.executions == 0 {
+        if DIRECTORIES.get().is_none() || reached.executions == 0 {
             return None;
         }
         print_message(verdict::missing_text(reached));
@@ -470,11 +470,13 @@ fn driver() -> &'static RefCell<Driver> {
         .expect("the driver is installed before libFuzzer starts")
 }
 
-/// Sets the driver that executes all inputs. `folders` are checked at intervals.
-pub(crate) fn install(driver: Driver, folders: Option<Folders>) {
+/// Sets the driver that executes all inputs. `directories` are checked at intervals.
+pub(crate) fn install(driver: Driver, directories: Option<Directories>) {
     DRIVER.set(Some(Box::leak(Box::new(RefCell::new(driver)))));
-    if let Some(folders) = folders {
-        FOLDERS.set(folders).expect("a process has one driver");
+    if let Some(directories) = directories {
+        DIRECTORIES
+            .set(directories)
+            .expect("a process has one driver");
     }
 
     // libFuzzer calls `exit` after the last execution, so `main` does not continue.
@@ -497,7 +499,7 @@ pub(crate) extern "C" fn finish() {
         driver.report_end();
     }
 
-    check_folders();
+    check_directories();
     input_recorder::close();
 
     if let Some(code) = keep_going::print_summary(false) {
@@ -509,9 +511,9 @@ pub(crate) extern "C" fn finish() {
     }
 }
 
-fn check_folders() {
-    if let Some(folders) = FOLDERS.get() {
-        folders.warn();
+fn check_directories() {
+    if let Some(directories) = DIRECTORIES.get() {
+        directories.warn();
     }
 }
 

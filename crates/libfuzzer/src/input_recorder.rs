@@ -5,7 +5,7 @@
 //! small file that is mapped into memory. The operating system keeps the file after the death of
 //! the process. The next run turns its contents into an ordinary file (`recorded_input::recover`).
 //!
-//! Each process has one file, in a hidden folder next to the artifacts. The file is locked as
+//! Each process has one file, in a hidden directory next to the artifacts. The file is locked as
 //! long as the process lives. After a crash or a timeout, libFuzzer ends the process without exit
 //! handlers. The next run then sees that the input is stored, and only removes the file.
 

@@ -14,7 +14,7 @@ use modelfuzz_runner::fuzz::keep_going::FailureGroups;
 use modelfuzz_runner::fuzz::{follow_up, jobs, recorded_input, shutdown};
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
-    CommandError, Console, Settings, Stream, folder, is_test_panic_requested, not_there,
+    CommandError, Console, Settings, Stream, directory, is_test_panic_requested, not_there,
     print_message, test_panic,
 };
 
@@ -91,7 +91,7 @@ fn dispatch(
 }
 
 /// Returns the options from the environment, or else from the file `NAME.modelfuzz` beside the
-/// binary. In this file, `$OUT` stands for the folder of the binary.
+/// binary. In this file, `$OUT` stands for the directory of the binary.
 fn inherited_options() -> Result<String, CommandError> {
     if let Some(options) = variable(OPTIONS_VARIABLE) {
         return Ok(options.to_string_lossy().into_owned());
@@ -108,7 +108,7 @@ fn inherited_options() -> Result<String, CommandError> {
         CommandError::usage(format!("a quote in {} is not closed", path.display()))
     })?;
 
-    let out = folder(&path).to_string_lossy().into_owned();
+    let out = directory(&path).to_string_lossy().into_owned();
     let options = options.iter().map(|option| option.replace("$OUT", &out));
     Ok(join_options(&Vec::from_iter(options)))
 }
@@ -122,7 +122,7 @@ fn program() -> Result<PathBuf, CommandError> {
 fn choose_seed(line: &mut CommandLine) {
     let has_seed = line.number::<i64>("seed").is_some_and(|seed| seed != 0);
     // All child processes of libFuzzer would get the same seed.
-    if has_seed || !line.is_quiet() || line.folders.is_none() || line.has_children {
+    if has_seed || !line.is_quiet() || line.directories.is_none() || line.has_children {
         return;
     }
 
@@ -241,7 +241,7 @@ fn reject_mistyped_command(name: &str) -> Result<(), CommandError> {
 
     match modelfuzz_runner::similar_command(name) {
         Some(similar) => Err(CommandError::usage(format!(
-            "no such file, folder or command: {name}; a command with a similar name exists: \
+            "no such file, directory or command: {name}; a command with a similar name exists: \
              '{similar}'"
         ))),
         None => Ok(()),
@@ -266,22 +266,22 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
         |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
     signals::install().map_err(failed)?;
 
-    // Only a run that fuzzes has folders. Other runs have their inputs in files already.
-    if let Some(folders) = &line.folders {
-        folders.check()?;
+    // Only a run that fuzzes has directories. Other runs have their inputs in files already.
+    if let Some(directories) = &line.directories {
+        directories.check()?;
         let current = describe_run(target, settings);
         for message in recorded_input::recover(line.artifacts.prefix(), &current)? {
             print_message(message);
         }
-        warn_about_left_out_choices(target, settings);
+        warn_about_disabled_choices(target, settings);
     }
 
     let driver = Driver::new(target, line, log)?;
     let stops_at_each_failure = driver.stops_at_each_failure();
     let file = driver.file().clone();
-    driver::install(driver, line.folders.clone());
+    driver::install(driver, line.directories.clone());
 
-    if line.folders.is_some() {
+    if line.directories.is_some() {
         let capacity = settings.options.choices.saturating_mul(CHOICE_BYTES);
         input_recorder::install(line.artifacts.clone(), capacity, file.text());
     }
@@ -300,16 +300,16 @@ fn describe_run(target: &dyn Target, settings: &Settings) -> ReproFile {
     file
 }
 
-fn warn_about_left_out_choices(target: &dyn Target, settings: &Settings) {
+fn warn_about_disabled_choices(target: &dyn Target, settings: &Settings) {
     // The start of the execution reports an error in the profile.
-    let left_out = target
+    let disabled = target
         .profile(&settings.options)
         .unwrap_or_default()
-        .left_out;
-    if !left_out.is_empty() {
+        .disabled;
+    if !disabled.is_empty() {
         print_message(format_args!(
             "modelfuzz: warning: the target leaves out these choices, so bugs that need them are \
-             not found: {left_out}\n"
+             not found: {disabled}\n"
         ));
     }
 }

@@ -93,17 +93,17 @@ fn fuzz() -> (String, Vec<Vec<u8>>) {
         std::process::exit(unsafe { LLVMFuzzerRunDriver(&raw mut count, &raw mut argv, execute) });
     }
 
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let output = Command::new(std::env::current_exe().unwrap())
         .args(["--nocapture", "--test-threads=1"])
         .env(CHILD, "1")
-        .current_dir(&folder)
+        .current_dir(&directory)
         .output()
         .unwrap();
     let log = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success(), "{log}");
 
-    let files = fs::read_dir(&folder).unwrap();
+    let files = fs::read_dir(&directory).unwrap();
     let corpus = files.map(|file| fs::read(file.unwrap().path()).unwrap());
     (log, corpus.collect())
 }

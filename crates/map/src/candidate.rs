@@ -23,7 +23,7 @@ const OPEN_BITS: f64 = 0.75;
 
 /// The bits that a leaf must carry before predicting it earns full credit. With fewer, one of the
 /// many terms and arguments is likely to match by chance.
-const ACCIDENT_BITS: f64 = 4.0;
+const COINCIDENCE_BITS: f64 = 4.0;
 
 /// The reward for an action with the same name as the event.
 const ACTION_NAME_BITS: f64 = 8.0;
@@ -255,7 +255,7 @@ impl Candidate {
             predicted[leaf] = evidence.bits[leaf];
         }
 
-        let discount = |bits: &f64| (bits - ACCIDENT_BITS).max(bits / 8.0);
+        let discount = |bits: &f64| (bits - COINCIDENCE_BITS).max(bits / 8.0);
         predicted.iter().map(discount).sum()
     }
 
@@ -263,7 +263,7 @@ impl Candidate {
     pub fn reliable_equations(&self, kind: &Kind, evidence: &Evidence) -> Vec<&Equation> {
         let mut reliable = Vec::new();
         for (leaf, &bits) in evidence.bits.iter().enumerate() {
-            if bits > 2.0 * ACCIDENT_BITS {
+            if bits > 2.0 * COINCIDENCE_BITS {
                 let mut equations = self.equations.iter();
                 reliable.extend(equations.find(|e| kind.sources[e.source].leaves.start == leaf));
             }
@@ -313,7 +313,7 @@ fn prior(form: &Form, sources: &[usize], kind: &Kind) -> f64 {
     }
 
     let mut bits = ACTION_NAME_BITS * similarity(&kind.name, &form.call.action) - 0.5;
-    bits -= 0.5 * (form.open.len() + form.left_out.len()) as f64;
+    bits -= 0.5 * (form.open.len() + form.disabled.len()) as f64;
 
     for (&param, &source) in form.given.iter().zip(sources) {
         let source = &kind.sources[source];

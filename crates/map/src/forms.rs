@@ -31,7 +31,7 @@ pub(crate) struct Form {
     /// The indices of the other parameters.
     pub open: Vec<usize>,
     /// The scopes that the form omits because they merely bound a given numeric parameter.
-    pub left_out: Vec<usize>,
+    pub disabled: Vec<usize>,
     /// Whether this is the stuttering step, which is always enabled.
     pub is_stuttering: bool,
 }
@@ -49,14 +49,14 @@ pub(crate) fn all(spec: &Spec) -> Vec<Form> {
                     .filter(|param| !given.contains(param))
                     .collect(),
                 given,
-                left_out: Vec::new(),
+                disabled: Vec::new(),
                 is_stuttering: false,
             };
 
-            let left_out = form.bounding_scopes();
+            let disabled = form.bounding_scopes();
             forms.push(form.clone());
-            if !left_out.is_empty() {
-                forms.push(Form { left_out, ..form });
+            if !disabled.is_empty() {
+                forms.push(Form { disabled, ..form });
             }
         }
     }
@@ -79,7 +79,7 @@ fn stuttering(spec: &Spec) -> Form {
         call: Rc::new(call),
         given: Vec::new(),
         open: Vec::new(),
-        left_out: Vec::new(),
+        disabled: Vec::new(),
         is_stuttering: true,
     }
 }
@@ -119,9 +119,9 @@ impl Form {
     }
 
     /// Returns the conditions that the form omits, such as `v \in Value`.
-    pub fn left_out_conditions(&self) -> Vec<String> {
+    pub fn omitted_conditions(&self) -> Vec<String> {
         let mut conditions = Vec::new();
-        for &index in &self.left_out {
+        for &index in &self.disabled {
             if let Scope::Exists { pattern, set, .. } = &self.call.scopes[index] {
                 conditions.push(format!("{pattern} \\in {set}"));
             }
@@ -171,7 +171,7 @@ impl Form {
         // Build the expression outwards from the call.
         for (index, scope) in call.scopes.iter().enumerate().rev() {
             body = match scope {
-                _ if self.left_out.contains(&index) => body,
+                _ if self.disabled.contains(&index) => body,
                 Scope::Before(other) => format!("{} /\\ {body}", replace(other)),
                 Scope::After(other) => format!("{body} /\\ {}", replace(other)),
                 Scope::Exists { pattern, set, .. }

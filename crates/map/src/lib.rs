@@ -156,7 +156,7 @@ fn comments(case: &Case) -> String {
     for tie in &case.ties {
         lines.push(format!("This fits the logs as well: {tie}"));
     }
-    for condition in &case.left_out {
+    for condition in &case.disabled {
         lines.push(format!("Omitted to fit the logs: {condition}"));
     }
 

@@ -41,7 +41,7 @@ pub struct Case {
     /// Other actions or arguments that fit the logs equally well.
     pub ties: Vec<String>,
     /// The conditions omitted from the next-state relation, such as `v \in 1..3`.
-    pub left_out: Vec<String>,
+    pub disabled: Vec<String>,
 }
 
 /// Returns the operator for each event kind. `beam` starts with the best hypothesis.
@@ -153,7 +153,7 @@ impl Writer<'_> {
             lines: self.kind.lines,
             actions: Vec::new(),
             ties: Vec::new(),
-            left_out: Vec::new(),
+            disabled: Vec::new(),
         };
 
         for selected in &self.best {
@@ -161,7 +161,7 @@ impl Writer<'_> {
             if !form.is_stuttering {
                 let lines = selected.alternative.evidence.lines;
                 case.actions.push((self.summary(selected.candidate), lines));
-                case.left_out.extend(form.left_out_conditions());
+                case.disabled.extend(form.omitted_conditions());
             }
         }
 

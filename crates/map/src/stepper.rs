@@ -170,7 +170,7 @@ impl Stepper {
         let own = &self.forms[form];
         let is_open = |other: &Form| other.given.is_empty() && Rc::ptr_eq(&other.call, &own.call);
         let found = match self.forms.iter().position(is_open) {
-            Some(open) if own.left_out.is_empty() && !own.open.is_empty() => {
+            Some(open) if own.disabled.is_empty() && !own.open.is_empty() => {
                 self.arguments_of_relation(form, open, line, from)
             }
             _ => self.try_arguments(form, &line.values, from),
@@ -334,7 +334,7 @@ fn load_forms(files: &SpecFiles<'_>, forms: Vec<Form>) -> Result<(Spec, Vec<Form
             Err(error) => error,
         };
 
-        let wrong = wrong_lines(&error);
+        let wrong = error_lines(&error);
         let count = defined.len();
         defined.retain(|(_, definition)| !wrong.iter().any(|line| line.ends_with(definition)));
         if defined.len() == count {
@@ -357,7 +357,7 @@ fn definition(form: &Form) -> String {
 }
 
 /// Returns the text of each line with an error.
-fn wrong_lines(error: &LoadError) -> Vec<&str> {
+fn error_lines(error: &LoadError) -> Vec<&str> {
     let mut lines = Vec::new();
     for span in error.diagnostics.iter().filter_map(|error| error.span) {
         if let Some(file) = error.sources.file(span.file) {

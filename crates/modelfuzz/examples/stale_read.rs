@@ -66,7 +66,7 @@ fn simulation(read_from: ReadFrom) -> Simulation<Replica> {
     Simulation::with_options("stale_read", read_from)
         .operation(Operation::write())
         .operation(Operation::read())
-        .api(ApiSpec::shipped("Register"))
+        .api(ApiSpec::built_in("Register"))
         .max_choices(40)
 }
 

@@ -6,7 +6,7 @@ use modelfuzz::{
     Boot, Context, Event, Node, NodeId, Schedule, Simulation, SpecFiles, TestError, Unsynced, Value,
 };
 use modelfuzz_core::Target;
-use modelfuzz_core::cluster::System;
+use modelfuzz_core::system::System;
 use serde_json::json;
 use tracing::info;
 use tracing::level_filters::{LevelFilter, STATIC_MAX_LEVEL};

@@ -128,8 +128,8 @@ fn simulation(bug: Bug) -> Simulation<Counter> {
 }
 
 fn run(simulation: Simulation<Counter>) -> Result<Summary, TestError> {
-    let folder = tempdir().unwrap();
-    let test = modelfuzz::test(&simulation).failures(folder.path());
+    let directory = tempdir().unwrap();
+    let test = modelfuzz::test(&simulation).failures(directory.path());
     test.runs(100).try_run()
 }
 
@@ -145,8 +145,10 @@ fn unknown(simulation: Simulation<Counter>) -> String {
 fn failure(simulation: Simulation<Counter>) -> (String, String) {
     match run(simulation) {
         Err(TestError::Failure {
-            cause, explanation, ..
-        }) => (cause, explanation),
+            signature,
+            explanation,
+            ..
+        }) => (signature, explanation),
         other => panic!("{other:?}"),
     }
 }
@@ -208,14 +210,14 @@ fn a_misspelled_requirement_is_an_error_if_the_target_has_a_spec() {
 
 #[test]
 fn a_false_assertion_is_a_failure_whose_report_hides_the_other_assertions() {
-    let (cause, text) = failure(without_spec(Bug::CountsTooFar));
-    assert_eq!(cause, "assertion: the count is small");
+    let (signature, text) = failure(without_spec(Bug::CountsTooFar));
+    assert_eq!(signature, "assertion: the count is small");
     assert!(text.contains("to length 3:"), "{text}");
     assert!(text.contains("\n  details: the count is 3"), "{text}");
     assert_eq!(text.matches("observe Assertion").count(), 1, "{text}");
 
-    let (cause, _) = failure(simulation(Bug::ReachesFour));
-    assert_eq!(cause, "assertion: the count is four");
+    let (signature, _) = failure(simulation(Bug::ReachesFour));
+    assert_eq!(signature, "assertion: the count is four");
 }
 
 #[test]
@@ -223,17 +225,17 @@ fn only_a_failure_after_the_start_can_be_ignored() {
     run(simulation(Bug::CountsTooFar).known_failure("the count is small", "not fixed yet"))
         .unwrap();
 
-    let (cause, _) =
+    let (signature, _) =
         failure(simulation(Bug::FailsAtStart).known_failure("the counter starts", "not fixed yet"));
-    assert_eq!(cause, "assertion: the counter starts");
+    assert_eq!(signature, "assertion: the counter starts");
 }
 
 #[test]
 fn the_destructors_of_an_earlier_execution_are_no_failure() {
     run(simulation(Bug::FailsInDestructor).disable(&[modelfuzz::ChoiceKind::Crash])).unwrap();
 
-    let (cause, _) = failure(simulation(Bug::FailsInDestructor));
-    assert_eq!(cause, "assertion: only unused counters end");
+    let (signature, _) = failure(simulation(Bug::FailsInDestructor));
+    assert_eq!(signature, "assertion: only unused counters end");
 }
 
 #[test]

@@ -45,9 +45,9 @@ fn compile_again(file: &Path) -> Result<Compiled> {
     // This rejects links to private files, before Quint can print their lines.
     sources::read(file)?;
 
-    let folder = tempfile::tempdir().map_err(|error| failed(file, &error))?;
-    let locations = folder.path().join("locations.json");
-    let program = folder.path().join("program.json");
+    let directory = tempfile::tempdir().map_err(|error| failed(file, &error))?;
+    let locations = directory.path().join("locations.json");
+    let program = directory.path().join("program.json");
 
     // Only `parse` writes the locations. Both commands assign the same IDs to expressions.
     run("parse", file, Some(option("--source-map=", &locations)))?;

@@ -48,7 +48,7 @@ pub struct Sources {
 impl Sources {
     /// Reads the files of the spec `root`.
     pub fn new(root: &Path, locations: Locations) -> Result<Sources> {
-        let Some(folder) = locations
+        let Some(directory) = locations
             .source_index
             .get(&ROOT)
             .and_then(|path| path.parent())
@@ -64,7 +64,7 @@ impl Sources {
         for (number, path) in &locations.source_index {
             files.insert(
                 *number,
-                SourceFile::new(&relative(folder, path), read(path)?),
+                SourceFile::new(&relative(directory, path), read(path)?),
             );
         }
         Ok(Sources { locations, files })
@@ -170,9 +170,9 @@ fn remove_marks(marked: &str) -> (String, Vec<(Id, Range<usize>)>) {
 }
 
 /// Returns a file's path relative to a directory.
-fn relative(folder: &Path, file: &Path) -> PathBuf {
+fn relative(directory: &Path, file: &Path) -> PathBuf {
     let mut path = PathBuf::new();
-    for ancestor in folder.ancestors() {
+    for ancestor in directory.ancestors() {
         if let Ok(rest) = file.strip_prefix(ancestor) {
             return path.join(rest);
         }

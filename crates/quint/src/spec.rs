@@ -50,11 +50,11 @@ impl QuintSpec {
         config: Option<&Path>,
         libraries: &[PathBuf],
     ) -> Result<Option<QuintSpec>> {
-        let mut folders = vec![root.with_file_name("")];
-        folders.extend(config.map(|config| config.with_file_name("")));
-        folders.extend_from_slice(libraries);
+        let mut directories = vec![root.with_file_name("")];
+        directories.extend(config.map(|config| config.with_file_name("")));
+        directories.extend_from_slice(libraries);
 
-        let used = UsedFiles::of(root, folders);
+        let used = UsedFiles::of(root, directories);
         let file = match &used.quint.borrow()[..] {
             [] => return Ok(None),
             [file] => file.clone(),
@@ -183,7 +183,7 @@ pub fn read_api(root: &Path, config: Option<&Path>) -> std::result::Result<ApiSp
 
 /// A loader that records the files of a spec.
 struct UsedFiles {
-    folders: Vec<PathBuf>,
+    directories: Vec<PathBuf>,
     /// The name, path and contents of each TLA+ module.
     modules: RefCell<Vec<(String, PathBuf, String)>>,
     /// The Quint files that have the names of missing modules.
@@ -191,9 +191,9 @@ struct UsedFiles {
 }
 
 impl UsedFiles {
-    fn of(root: &Path, folders: Vec<PathBuf>) -> UsedFiles {
+    fn of(root: &Path, directories: Vec<PathBuf>) -> UsedFiles {
         let used = UsedFiles {
-            folders,
+            directories,
             modules: RefCell::default(),
             quint: RefCell::default(),
         };
@@ -210,11 +210,15 @@ impl UsedFiles {
     /// Lists the Quint files in all search directories. The TLA+ loader reports unreadable ones.
     fn quint_files(&self) -> Vec<PathBuf> {
         let mut files = Vec::new();
-        for folder in &self.folders {
-            let entries = Path::new(".").join(folder).read_dir().into_iter().flatten();
+        for directory in &self.directories {
+            let entries = Path::new(".")
+                .join(directory)
+                .read_dir()
+                .into_iter()
+                .flatten();
             let mut paths: Vec<PathBuf> = entries
                 .flatten()
-                .map(|entry| folder.join(entry.file_name()))
+                .map(|entry| directory.join(entry.file_name()))
                 .collect();
 
             paths.retain(|path| is_quint(path));
@@ -227,7 +231,7 @@ impl UsedFiles {
 
 impl Loader for UsedFiles {
     fn load(&self, name: &str) -> Option<LoadResult> {
-        let loaded = Directories::new(self.folders.clone()).load(name);
+        let loaded = Directories::new(self.directories.clone()).load(name);
 
         if let Some(Ok((path, text))) = loaded.clone() {
             self.modules

@@ -1,7 +1,7 @@
 //! Records what can be observed of an execution, so that two executions can be compared.
 
-use modelfuzz_core::cluster::Applied;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_tla::hash::{stable64, stable128};

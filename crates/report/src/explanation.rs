@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use modelfuzz_core::assertion::Assertion;
-use modelfuzz_core::cluster::Moved;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::Fault;
 use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::system::Moved;
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::failure::{ASSERTION, CHECK, CRASH, Failure, INVARIANT, LIVENESS};
 use modelfuzz_engine::model::INTERNAL_ACTION;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use modelfuzz_core::cluster::{Applied, Moved, Movement};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{Fault, Role};
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, LinkRef};
+use modelfuzz_core::system::{Applied, Moved, Movement};
 use modelfuzz_core::trace::{Event, Fields, Value};
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
 use modelfuzz_engine::model::INTERNAL_ACTION;

@@ -62,7 +62,7 @@ pub struct ReproFile {
     pub text_format: TextFormat,
     /// The number of nodes, as text.
     pub nodes: Option<String>,
-    /// The result of [`System::dependencies`](modelfuzz_core::cluster::System::dependencies).
+    /// The result of [`System::dependencies`](modelfuzz_core::system::System::dependencies).
     /// The names are only compared, and never used as paths.
     dependencies: Vec<(String, String)>,
     spec: Option<String>,
@@ -453,8 +453,8 @@ fn one_line(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use modelfuzz_core::TargetError;
-    use modelfuzz_core::cluster::{Applied, System};
     use modelfuzz_core::schedule::{Choice, NodeRef};
+    use modelfuzz_core::system::{Applied, System};
     use modelfuzz_core::trace::Event;
     use modelfuzz_engine::execution::Observer;
     use modelfuzz_engine::failure::Signature;

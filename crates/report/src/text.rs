@@ -1,7 +1,7 @@
 //! An execution as text: each choice with its messages, its events and the changes of the spec
 //! state.
 
-use modelfuzz_core::cluster::Moved;
+use modelfuzz_core::system::Moved;
 use modelfuzz_engine::failure::LIVENESS;
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::{shorten, state_changes};

@@ -10,8 +10,8 @@ use std::ops::Range;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use modelfuzz_core::cluster::Applied;
 use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::system::Applied;
 use modelfuzz_core::{Runtime, Target};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::failure::{CRASH, Signature};
@@ -500,8 +500,8 @@ fn internal(error: impl std::fmt::Display) -> CommandError {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_core::cluster::System;
     use modelfuzz_core::schedule::NodeRef;
+    use modelfuzz_core::system::System;
     use modelfuzz_core::{Description, Options, Runtime, SpecFiles, TargetError};
 
     use super::*;

@@ -1,5 +1,5 @@
 //! `replay --format=dump`: runs a schedule up to a choice, and writes the files and the memory of all
-//! nodes to a folder.
+//! nodes to a directory.
 
 use std::path::Path;
 
@@ -10,11 +10,11 @@ use super::replay::exit;
 use super::schedule_files::Input;
 use crate::{CommandError, Console, Outcome};
 
-/// Runs the first `at` choices, or else the whole schedule, and then writes the folder.
+/// Runs the first `at` choices, or else the whole schedule, and then writes the directory.
 pub(super) fn run(
     target: &dyn Target,
     input: &Input,
-    folder: &str,
+    directory: &str,
     at: Option<usize>,
     console: &mut Console<'_>,
 ) -> Outcome {
@@ -25,9 +25,9 @@ pub(super) fn run(
             choices.len()
         )));
     }
-    if Path::new(folder).symlink_metadata().is_ok() {
+    if Path::new(directory).symlink_metadata().is_ok() {
         return Err(CommandError::usage(format!(
-            "{folder} already exists; name a new folder with --out"
+            "{directory} already exists; name a new directory with --out"
         )));
     }
 
@@ -40,25 +40,25 @@ pub(super) fn run(
     };
     let Some(processes) = runner.execution_mut().system_mut().processes() else {
         return Err(CommandError::usage(
-            "--format=dump: this target has no folders or core files, because its nodes are not \
+            "--format=dump: this target has no directories or core files, because its nodes are not \
              processes\n\
              help: to debug a node, run the binary of the target in a debugger",
         ));
     };
     let commands = processes
-        .dump(Path::new(folder))
+        .dump(Path::new(directory))
         .map_err(|error| CommandError::usage(format!("--format=dump: {error}")))?;
 
     match &failure {
         Some(failure) => writeln!(
             console.out,
-            "{failure}\nwrote the state at the failure to {folder}"
+            "{failure}\nwrote the state at the failure to {directory}"
         )?,
         None => {
             let count = at.unwrap_or(choices.len());
             writeln!(
                 console.out,
-                "wrote the state after {count} choices to {folder}"
+                "wrote the state after {count} choices to {directory}"
             )?;
         }
     }

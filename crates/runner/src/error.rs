@@ -13,7 +13,7 @@ use modelfuzz_tla::{LoadError, shorten};
 /// The exit code of a command.
 ///
 /// A binary that libFuzzer drives exits as libFuzzer does: 0, 77 for a failure or crash, 70 for a
-/// timeout, 71 when it is out of memory, 1 for a folder or file that it cannot use.
+/// timeout, 71 when it is out of memory, 1 for a directory or file that it cannot use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
@@ -66,12 +66,12 @@ impl CommandError {
         CommandError::Usage(message.into())
     }
 
-    /// Creates the error for a file or folder that cannot be read.
+    /// Creates the error for a file or directory that cannot be read.
     pub fn unreadable(path: &Path, error: impl fmt::Display) -> CommandError {
         CommandError::usage(format!("could not read {}: {error}", path.display()))
     }
 
-    /// Creates the error for a file or folder that cannot be written.
+    /// Creates the error for a file or directory that cannot be written.
     pub fn unwritable(path: &Path, error: impl fmt::Display) -> CommandError {
         CommandError::usage(format!("could not write {}: {error}", path.display()))
     }

@@ -10,14 +10,14 @@ use crate::error::CommandError;
 ///
 /// # Errors
 ///
-/// Returns an error if the path does not exist or is a folder, a pipe, a socket or a device.
+/// Returns an error if the path does not exist or is a directory, a pipe, a socket or a device.
 pub fn regular(path: &Path) -> Result<(), CommandError> {
     let shown = path.display();
     let found = fs::metadata(path).map_err(|error| CommandError::unreadable(path, error))?;
 
     if found.is_dir() {
         return Err(CommandError::usage(format!(
-            "{shown} is a folder, expected a file"
+            "{shown} is a directory, expected a file"
         )));
     }
     if !found.is_file() {
@@ -30,7 +30,7 @@ pub fn regular(path: &Path) -> Result<(), CommandError> {
 
 /// Creates the error for a corpus or an input file that does not exist.
 pub fn not_there(path: &Path) -> CommandError {
-    CommandError::usage(format!("no such file or folder: {}", path.display()))
+    CommandError::usage(format!("no such file or directory: {}", path.display()))
 }
 
 /// Returns whether a path names an open file descriptor, such as `/dev/stdin` or the `/dev/fd/63`
@@ -49,14 +49,14 @@ pub fn creatable(path: &Path) -> io::Result<()> {
     fs::remove_file(path)
 }
 
-/// Checks that files can be written to a folder. A run may need to write there only after hours.
+/// Checks that files can be written to a directory. A run may need to write there only after hours.
 ///
 /// # Errors
 ///
 /// Returns an error if a file with one byte cannot be written. (A full disk may still accept empty
 /// files.)
-pub fn writable(folder: &Path) -> io::Result<()> {
-    let mut path = folder.join(format!(".modelfuzz-{}", std::process::id()));
+pub fn writable(directory: &Path) -> io::Result<()> {
+    let mut path = directory.join(format!(".modelfuzz-{}", std::process::id()));
     // An existing file of this name may belong to another process.
     while path.symlink_metadata().is_ok() {
         path.as_mut_os_string().push("-");
@@ -66,15 +66,15 @@ pub fn writable(folder: &Path) -> io::Result<()> {
     fs::remove_file(&path).and(written)
 }
 
-/// Returns the folder that contains a file.
-pub fn folder(path: &Path) -> PathBuf {
+/// Returns the directory that contains a file.
+pub fn directory(path: &Path) -> PathBuf {
     match path.parent() {
-        Some(folder) if folder != Path::new("") => folder.to_owned(),
+        Some(directory) if directory != Path::new("") => directory.to_owned(),
         _ => PathBuf::from("."),
     }
 }
 
-/// Returns the name of a file without its folder.
+/// Returns the name of a file without its directory.
 pub fn name(path: &Path) -> String {
     path.file_name()
         .map(|name| name.to_string_lossy().into_owned())
@@ -86,17 +86,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_existing_folders_are_writable() {
+    fn only_existing_directories_are_writable() {
         let parent = tempfile::tempdir().unwrap();
-        let folder = parent.path().join("folder");
+        let directory = parent.path().join("directory");
         assert_eq!(
-            writable(&folder).unwrap_err().kind(),
+            writable(&directory).unwrap_err().kind(),
             io::ErrorKind::NotFound
         );
 
-        fs::create_dir(&folder).unwrap();
-        writable(&folder).unwrap();
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 0);
+        fs::create_dir(&directory).unwrap();
+        writable(&directory).unwrap();
+        assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
 
         assert_eq!(
             writable(Path::new("Cargo.toml")).unwrap_err().kind(),
@@ -106,8 +106,8 @@ mod tests {
 
     #[test]
     fn no_file_is_left_or_overwritten() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("file");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("file");
         creatable(&path).unwrap();
         assert!(!path.exists());
 
@@ -126,7 +126,7 @@ mod tests {
     #[test]
     fn only_regular_files_are_accepted() {
         let message = |path: &str| regular(Path::new(path)).unwrap_err().to_string();
-        assert_eq!(message("src"), "src is a folder, expected a file");
+        assert_eq!(message("src"), "src is a directory, expected a file");
         assert!(message("/no/such/file").starts_with("could not read /no/such/file: "));
         assert!(regular(Path::new("Cargo.toml")).is_ok());
         assert!(

@@ -1,4 +1,4 @@
-//! Known bugs: the stored failures in the folder `findings`.
+//! Known bugs: the stored failures in the directory `findings`.
 //!
 //! The file `findings/lost_write.txt` describes the bug `lost_write`:
 //!
@@ -24,8 +24,8 @@ use modelfuzz_tla::shorten;
 
 use crate::schedule_files::read_repro_file;
 
-/// The name of the folder with the stored failures.
-const FOLDER: &str = "findings";
+/// The name of the directory with the stored failures.
+const DIRECTORY: &str = "findings";
 
 /// The known bugs of a target.
 #[derive(Clone, Debug, Default)]
@@ -44,13 +44,13 @@ struct KnownBug {
 impl KnownBugs {
     /// Reads the stored failures of a target.
     ///
-    /// The folder can also have scripts, and schedules with the operations of another cluster file.
+    /// The directory can also have scripts, and schedules with the operations of another cluster file.
     /// So a file that does not fit is no error. Its bug then counts as new.
     pub(crate) fn read(target: &dyn Target, profile: &Profile) -> KnownBugs {
         let text_format = TextFormat::new(target, profile);
 
         let mut bugs = Vec::new();
-        if let Ok(entries) = profile.folder.join(FOLDER).read_dir() {
+        if let Ok(entries) = profile.directory.join(DIRECTORY).read_dir() {
             for entry in entries.flatten() {
                 bugs.extend(KnownBug::read(&entry.path(), target, &text_format));
             }
@@ -149,8 +149,8 @@ mod tests {
 
     /// Reads known bugs from files with these names and these lines after the first line.
     fn read(files: &[(&str, &str)]) -> KnownBugs {
-        let folder = tempfile::tempdir().unwrap();
-        let findings = folder.path().join(FOLDER);
+        let directory = tempfile::tempdir().unwrap();
+        let findings = directory.path().join(DIRECTORY);
         fs::create_dir(&findings).unwrap();
         for (name, lines) in files {
             let text = format!("# modelfuzz schedule, format 1\n{lines}");
@@ -158,7 +158,7 @@ mod tests {
         }
 
         let profile = Profile {
-            folder: folder.path().to_owned(),
+            directory: directory.path().to_owned(),
             operations: operations(),
             ..Profile::default()
         };

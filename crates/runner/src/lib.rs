@@ -66,7 +66,7 @@ pub use arguments::*;
 pub use bug::{exit_on_panic, is_test_panic_requested, test_panic};
 pub use console::Console;
 pub use error::{CommandError, Exit, Outcome};
-pub use files::{creatable, folder, is_descriptor, name, not_there, regular, writable};
+pub use files::{creatable, directory, is_descriptor, name, not_there, regular, writable};
 pub use known_bugs::KnownBugs;
 pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
 pub use options::{add_own_options, parse_options, with_own_options};

@@ -277,8 +277,8 @@ mod tests {
 
     #[test]
     fn the_samples_of_two_processes_are_combined() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("log");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("log");
         for executions in [100, 30] {
             let mut log = Log::append(path.to_str().unwrap()).unwrap();
             for execution in 1..=executions {

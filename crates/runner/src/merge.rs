@@ -13,7 +13,7 @@ use modelfuzz_engine::features::{CoverageSource, Feature};
 use modelfuzz_report::file_name;
 use modelfuzz_tla::hash::Map;
 
-use crate::schedule_files::{create_folder, files_in, read_schedule, write_schedule};
+use crate::schedule_files::{create_directory, files_in, read_schedule, write_schedule};
 use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, Runner, Settings};
 
 /// Copies schedules with new features to a corpus. Schedules that fail are reported and left out.
@@ -31,7 +31,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
     let mut runner = Runner::new(target, &settings.options)?;
     drop(starting);
 
-    let folder = create_folder(&args.into)?;
+    let directory = create_directory(&args.into)?;
     let present = files_in(&args.into)?;
 
     let mut search = runner.new_search(settings.coverage);
@@ -87,7 +87,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
         .map_or(usize::MAX, |limit| limit as usize);
     let selected = select(&candidates, &mut covered, limit);
     for schedule in &selected {
-        write_schedule(&folder.join(file_name(&schedule.to_bytes())), schedule)?;
+        write_schedule(&directory.join(file_name(&schedule.to_bytes())), schedule)?;
     }
 
     writeln!(
@@ -107,11 +107,11 @@ fn source_files(args: &MergeArgs) -> Result<Vec<String>, CommandError> {
     let into = fs::canonicalize(&args.into).ok();
 
     let mut files = Vec::new();
-    for folder in &args.from {
-        files.extend(files_in(folder)?);
-        if Some(fs::canonicalize(folder)?) == into {
+    for directory in &args.from {
+        files.extend(files_in(directory)?);
+        if Some(fs::canonicalize(directory)?) == into {
             return Err(CommandError::usage(format!(
-                "cannot merge {folder} into itself; name a new folder to prune a corpus"
+                "cannot merge {directory} into itself; name a new directory to prune a corpus"
             )));
         }
     }

@@ -1,4 +1,4 @@
-//! `minimize`: makes the schedule of a failure smaller. For a folder, it groups the failures by
+//! `minimize`: makes the schedule of a failure smaller. For a directory, it groups the failures by
 //! signature and minimises one of each group.
 
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ pub(crate) const INCOMPLETE_NOTE: &str =
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
     if Path::new(&args.path).is_dir() {
-        minimize_folder(target, args, console)
+        minimize_directory(target, args, console)
     } else {
         minimize_file(target, args, console)
     }
@@ -138,9 +138,17 @@ fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
     }
 }
 
-fn minimize_folder(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
+fn minimize_directory(
+    target: &dyn Target,
+    args: &MinimizeArgs,
+    console: &mut Console<'_>,
+) -> Outcome {
     let settings = Settings::from_args(target, &args.execution.to_search_args())?;
-    let out = args.out.as_deref().map(files::create_folder).transpose()?;
+    let out = args
+        .out
+        .as_deref()
+        .map(files::create_directory)
+        .transpose()?;
 
     let paths = files::files_in(&args.path)?;
     let mut schedules = Vec::new();
@@ -291,7 +299,7 @@ impl Minimizer<'_> {
         self.settings.record(&mut self.runner, &minimized.schedule)
     }
 
-    /// Minimises the shortest schedule of a group, prints the result, and writes it to the folder
+    /// Minimises the shortest schedule of a group, prints the result, and writes it to the directory
     /// `out`.
     fn minimize_group(
         &mut self,
@@ -341,9 +349,9 @@ impl Minimizer<'_> {
             writeln!(console.out, "  {note}")?;
         }
 
-        if let Some(folder) = out {
+        if let Some(directory) = out {
             let file = self.repro_file(&minimized, shortest.died)?;
-            let written = files::write_failure(folder, &file)?;
+            let written = files::write_failure(directory, &file)?;
             writeln!(console.out, "  wrote {}", written.display())?;
         }
         writeln!(console.out)?;

@@ -24,7 +24,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
         return Err(CommandError::usage("'--at' needs '--format=dump'"));
     }
     if args.format == ReplayFormat::Dump {
-        return dump::run(target, &input, out_folder(args)?, args.at, console);
+        return dump::run(target, &input, out_directory(args)?, args.at, console);
     }
 
     let needs_model = matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf);
@@ -34,7 +34,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
         ));
     }
     if args.format == ReplayFormat::Tla {
-        return write_trace_spec(target, &input, out_folder(args)?, console);
+        return write_trace_spec(target, &input, out_directory(args)?, console);
     }
 
     let out = files::check_out(args.out.as_deref())?;
@@ -50,7 +50,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
         ReplayFormat::Text => print_steps(target, &input, text, console)?,
         ReplayFormat::Html => render(target, &input, html, console)?,
         ReplayFormat::Itf => render(target, &input, itf, console)?,
-        ReplayFormat::Tla | ReplayFormat::Dump => unreachable!("these formats write a folder"),
+        ReplayFormat::Tla | ReplayFormat::Dump => unreachable!("these formats write a directory"),
     };
 
     files::print_or_write(out, &text, console)?;
@@ -78,18 +78,18 @@ fn dictionary_entry(
     Ok(dictionary::entry(&applied, &input.text_format))
 }
 
-/// Returns the folder for a format that has several files.
-fn out_folder(args: &ReplayArgs) -> Result<&str, CommandError> {
+/// Returns the directory for a format that has several files.
+fn out_directory(args: &ReplayArgs) -> Result<&str, CommandError> {
     args.out.as_deref().ok_or_else(|| {
-        CommandError::usage("this format writes several files: name a folder with --out")
+        CommandError::usage("this format writes several files: name a directory with --out")
     })
 }
 
 /// Turns a success into an error if some choices did not run. They might have caused a failure.
 fn confirm(input: &Input, exit: Exit) -> Outcome {
-    match &input.left_out {
-        Some(left_out) if exit == Exit::Success => Err(CommandError::usage(format!(
-            "there is no verdict for {}: {left_out}\n\
+    match &input.disabled {
+        Some(disabled) if exit == Exit::Success => Err(CommandError::usage(format!(
+            "there is no verdict for {}: {disabled}\n\
              help: allow these choices again, or remove them from the schedule",
             input.path
         ))),
@@ -301,9 +301,9 @@ fn write_trace_spec(
     let trace_files = trace_spec(&explanation, &spec_files, spec)
         .map_err(|error| CommandError::usage(format!("--format=tla: {error}")))?;
 
-    let folder = files::create_folder(out)?;
+    let directory = files::create_directory(out)?;
     for (name, text) in &trace_files {
-        files::write_text(&folder.join(name), text)?;
+        files::write_text(&directory.join(name), text)?;
     }
 
     writeln!(

@@ -36,7 +36,7 @@ pub(crate) struct Input {
     /// The words for the calls and faults of the schedule.
     pub text_format: TextFormat,
     /// A description of the choices that do not run, if the target leaves some out.
-    pub left_out: Option<String>,
+    pub disabled: Option<String>,
     ignored: KnownFailures,
     known_bugs: KnownBugs,
     /// The whole file, if it has the text format.
@@ -93,7 +93,7 @@ impl Input {
 
         Ok(Input {
             path: path.to_owned(),
-            left_out: profile.left_out.describe_in(&schedule.0),
+            disabled: profile.disabled.describe_in(&schedule.0),
             ignored: KnownFailures::of(&profile),
             known_bugs: KnownBugs::read(target, &profile),
             settings,
@@ -123,8 +123,8 @@ impl Input {
         let mut runner = Runner::new(target, &self.settings.options)
             .map_err(|error| self.with_options(error.into()))?;
 
-        if let Some(left_out) = &self.left_out {
-            writeln!(console.err, "warning: {}: {left_out}", self.path)?;
+        if let Some(disabled) = &self.disabled {
+            writeln!(console.err, "warning: {}: {disabled}", self.path)?;
         }
         if let Some(then) = self.text_file() {
             let now = ReproFile::default()
@@ -194,8 +194,8 @@ pub(crate) fn read_schedule(
     let recorded = parse_text(path, &bytes, &TextFormat::new(target, &profile))?;
     let schedule = to_schedule(path, &bytes, recorded.as_ref(), options.choices, console)?;
 
-    if let Some(left_out) = profile.left_out.describe_in(&schedule.0) {
-        writeln!(console.err, "warning: {path}: {left_out}")?;
+    if let Some(disabled) = profile.disabled.describe_in(&schedule.0) {
+        writeln!(console.err, "warning: {path}: {disabled}")?;
     }
     Ok(schedule)
 }
@@ -377,18 +377,18 @@ pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
     Ok(bytes)
 }
 
-/// Returns the files in a folder, sorted by name. Leaves out folders and the text files that
+/// Returns the files in a directory, sorted by name. Leaves out directories and the text files that
 /// describe other files.
 ///
 /// # Errors
 ///
-/// Returns an error if the folder cannot be read.
-pub(crate) fn files_in(folder: &str) -> Result<Vec<String>, CommandError> {
+/// Returns an error if the directory cannot be read.
+pub(crate) fn files_in(directory: &str) -> Result<Vec<String>, CommandError> {
     let failed =
-        |error| CommandError::usage(format!("could not read the folder {folder}: {error}"));
+        |error| CommandError::usage(format!("could not read the directory {directory}: {error}"));
 
     let mut files = Vec::new();
-    for entry in fs::read_dir(folder).map_err(failed)? {
+    for entry in fs::read_dir(directory).map_err(failed)? {
         let file = entry.map_err(failed)?.path();
         if file.is_file() && !is_description(&file) {
             files.push(file.to_string_lossy().into_owned());
@@ -414,9 +414,9 @@ fn is_description(file: &Path) -> bool {
 
 /// Returns the path of the text file that describes an input of libFuzzer.
 fn text_path(path: &Path) -> PathBuf {
-    let in_subfolder = text_path_for_cargo_fuzz(path);
-    if cfg!(fuzzing) || in_subfolder.is_file() {
-        return in_subfolder;
+    let in_subdirectory = text_path_for_cargo_fuzz(path);
+    if cfg!(fuzzing) || in_subdirectory.is_file() {
+        return in_subdirectory;
     }
 
     let mut name = path.as_os_str().to_owned();
@@ -424,7 +424,7 @@ fn text_path(path: &Path) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// Returns the path of the text file that a binary of cargo-fuzz writes. The file is in a subfolder,
+/// Returns the path of the text file that a binary of cargo-fuzz writes. The file is in a subdirectory,
 /// because cargo-fuzz takes each new file beside an input for another input.
 fn text_path_for_cargo_fuzz(path: &Path) -> PathBuf {
     path.with_file_name("text").join(files::name(path) + ".txt")
@@ -445,38 +445,38 @@ pub(crate) fn options_of_cargo_fuzz(
     is_needed.then_some((head.options, path))
 }
 
-/// Creates a folder, unless it exists, and checks that files can be created in it. A command may
-/// need the folder only after hours.
+/// Creates a directory, unless it exists, and checks that files can be created in it. A command may
+/// need the directory only after hours.
 ///
 /// # Errors
 ///
-/// Returns an error if the folder or a file in it cannot be created.
-pub(crate) fn create_folder(path: &str) -> Result<PathBuf, CommandError> {
+/// Returns an error if the directory or a file in it cannot be created.
+pub(crate) fn create_directory(path: &str) -> Result<PathBuf, CommandError> {
     if path.is_empty() {
         return Err(CommandError::usage(
-            "the name of the folder is empty; use '.' for the current folder",
+            "the name of the directory is empty; use '.' for the current directory",
         ));
     }
 
     let failed =
-        |error| CommandError::usage(format!("could not create the folder {path}: {error}"));
+        |error| CommandError::usage(format!("could not create the directory {path}: {error}"));
     fs::create_dir_all(path).map_err(failed)?;
 
-    let folder = PathBuf::from(path);
-    files::writable(&folder).map_err(|error| {
-        CommandError::usage(format!("could not write to the folder {path}: {error}"))
+    let directory = PathBuf::from(path);
+    files::writable(&directory).map_err(|error| {
+        CommandError::usage(format!("could not write to the directory {path}: {error}"))
     })?;
-    Ok(folder)
+    Ok(directory)
 }
 
-/// Writes the schedule of a failure to a folder, as bytes and as text. Returns the path of the
+/// Writes the schedule of a failure to a directory, as bytes and as text. Returns the path of the
 /// bytes.
 ///
 /// # Errors
 ///
 /// Returns an error if a file cannot be written.
-pub(crate) fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
-    let path = folder.join(format!("failure-{}", file_name(&file.schedule.to_bytes())));
+pub(crate) fn write_failure(directory: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
+    let path = directory.join(format!("failure-{}", file_name(&file.schedule.to_bytes())));
     write_schedule(&path, &file.schedule)?;
     write_text_beside(&path, file)?;
     Ok(path)
@@ -493,8 +493,9 @@ pub(crate) fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, 
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let path = text_path(path);
     if cfg!(fuzzing) {
-        let folder = files::folder(&path);
-        fs::create_dir_all(&folder).map_err(|error| CommandError::unwritable(&folder, error))?;
+        let directory = files::directory(&path);
+        fs::create_dir_all(&directory)
+            .map_err(|error| CommandError::unwritable(&directory, error))?;
     }
 
     write_repro_file(&path, file)?;

@@ -3,8 +3,8 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;

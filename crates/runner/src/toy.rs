@@ -1,8 +1,8 @@
 //! A small target for tests of commands.
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Description, Options, SpecFiles, Target, TargetError, TargetOption};
 

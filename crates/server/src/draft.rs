@@ -76,10 +76,10 @@ impl Draft {
     /// # Errors
     ///
     /// Fails if the command has an invalid placeholder, or the server does not start or reaches a limit.
-    pub fn new(command: &[String], folder: &Path, name: &str) -> Result<Draft, DraftError> {
+    pub fn new(command: &[String], directory: &Path, name: &str) -> Result<Draft, DraftError> {
         let mut command = command.to_vec();
         for argument in command.iter_mut().skip(1) {
-            *argument = with_folder(argument, folder);
+            *argument = with_directory(argument, directory);
         }
         let nodes = node_count(&command);
 
@@ -87,7 +87,7 @@ impl Draft {
             "server.command = {}\nbootstrap.settle_time = '0s'",
             to_toml(&command)
         );
-        let file = ClusterFile::from_text(&text, folder).map_err(DraftError::Command)?;
+        let file = ClusterFile::from_text(&text, directory).map_err(DraftError::Command)?;
         file.node_count(nodes).map_err(DraftError::Command)?;
 
         // A setup error is the likely cause of any other error, so it is reported first.
@@ -220,9 +220,9 @@ fn protocol_of(reply: &[u8]) -> Option<&'static str> {
 /// Puts `{here}` before the relative path of an existing file, as in `--config=server.conf`.
 ///
 /// A directory keeps its path, because the server may want to write to the directory.
-fn with_folder(argument: &str, folder: &Path) -> String {
+fn with_directory(argument: &str, directory: &Path) -> String {
     let (option, path) = argument.split_at(argument.find('=').map_or(0, |index| index + 1));
-    if path.starts_with('/') || !folder.join(path).is_file() {
+    if path.starts_with('/') || !directory.join(path).is_file() {
         return argument.to_owned();
     }
     format!("{option}{{here}}/{}", path.trim_start_matches("./"))

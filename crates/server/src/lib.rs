@@ -50,9 +50,9 @@ mod process;
 mod system;
 mod workload;
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::system::System;
 use modelfuzz_core::{
     Description, Options, Owner, Profile, Runtime, SpecFiles, Target, TargetError, TargetOption,
 };
@@ -124,9 +124,9 @@ impl Target for Server {
             needs_new_threads: false,
             sometimes: None,
             required: file.check.require,
-            left_out: file.left_out,
+            disabled: file.disabled,
             known_failures: file.suppressions.entries.clone(),
-            folder: file.directory,
+            directory: file.directory,
         })
     }
 
@@ -164,7 +164,7 @@ fn unused_choices(file: &ClusterFile) -> Vec<ChoiceKind> {
     if file.plans.operations.is_empty() {
         unused.push(ChoiceKind::Call);
     }
-    if !disabled::may_go_down(&file.left_out, &file.optional_choices()) {
+    if !disabled::may_go_down(&file.disabled, &file.optional_choices()) {
         unused.push(ChoiceKind::Restart);
     }
 

@@ -23,9 +23,9 @@
 
 use std::path::Path;
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::system::System;
 use modelfuzz_core::{
     ApiSpec, Description, Options, Owner, Profile, SpecFiles, Target, TargetError, TargetOption,
 };
@@ -90,14 +90,14 @@ impl Target for SharedLibrary {
     fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
         let declaration = open(options)?.declaration()?;
 
-        // The path of a spec starts at the folder of the library.
-        let folder = required_file(options, LIBRARY)?.with_file_name("");
-        let mut api = declaration.api(&folder)?;
+        // The path of a spec starts at the directory of the library.
+        let directory = required_file(options, LIBRARY)?.with_file_name("");
+        let mut api = declaration.api(&directory)?;
         if let Some(api) = &mut api
-            && let ApiSpec::Shipped(name) = &api.spec
+            && let ApiSpec::BuiltIn(name) = &api.spec
             && name.ends_with(".qnt")
         {
-            api.spec = modelfuzz_quint::read_api(&folder.join(name), None)?;
+            api.spec = modelfuzz_quint::read_api(&directory.join(name), None)?;
         }
 
         Ok(Profile {

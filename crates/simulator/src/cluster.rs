@@ -9,12 +9,12 @@ use super::clock::Clock;
 use super::faults::{Faults, LastingFaults};
 use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Links, Node, SendWhen};
-use modelfuzz_core::cluster::PendingLinks;
-use modelfuzz_core::cluster::{Applied, Moved, Movement, Status, System, Time};
 use modelfuzz_core::environment;
 use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::operation::Workload;
 use modelfuzz_core::schedule::{Choice, LinkRef, NodeRef, Unsynced};
+use modelfuzz_core::system::PendingLinks;
+use modelfuzz_core::system::{Applied, Moved, Movement, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{CheckError, Owner, TargetError};
 

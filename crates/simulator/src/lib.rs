@@ -1,7 +1,7 @@
 //! The simulated cluster: nodes, their disks, and the network between them.
 //!
 //! A system implements [`Node`], a deterministic state machine, and [`Cluster`] simulates
-//! everything around it. A system that simulates its own network implements [`System`](modelfuzz_core::cluster::System)
+//! everything around it. A system that simulates its own network implements [`System`](modelfuzz_core::system::System)
 //! instead.
 //!
 //! Nodes report events for everything that they do. The cluster reports the events that no node can

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz_core::cluster::PendingLinks;
 use modelfuzz_core::node::{NodeId, NodeSet};
+use modelfuzz_core::system::PendingLinks;
 
 /// The sender and the receiver of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

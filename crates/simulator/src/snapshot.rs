@@ -5,14 +5,14 @@ use super::cluster::Cluster;
 use super::faults::LastingFaults;
 use super::network::Network;
 use super::node::{Disk, Durable, Node};
-use modelfuzz_core::cluster::Movement;
 use modelfuzz_core::operation::Workload;
+use modelfuzz_core::system::Movement;
 
 /// A node that can save its state and return to it.
 ///
 /// Nodes in Rust and C repeat a prefix quickly. The system of Go programs is slow, so it
 /// wraps its [`Cluster`], and calls [`Cluster::save`] in
-/// [`System::save_snapshot`](modelfuzz_core::cluster::System::save_snapshot).
+/// [`System::save_snapshot`](modelfuzz_core::system::System::save_snapshot).
 pub trait Restorable: Node<Durable: Clone + Durable<Write: Clone>> {
     /// The state of a running node, without its disk.
     type Saved;

@@ -1,9 +1,9 @@
 //! The border between modelfuzz and an adapter.
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Operation, Operations, Request};
 use modelfuzz_core::schedule::Unsynced;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_core::{CheckError, Owner};
 use modelfuzz_simulator::{Boot, Cluster, Context, Durable, Node};

@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use modelfuzz_core::cluster::{Movement, System};
 use modelfuzz_core::schedule::{Rng, Schedule};
+use modelfuzz_core::system::{Movement, System};
 use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_core::{Options, Target};
 use modelfuzz_engine::execution::Observer;

@@ -152,16 +152,16 @@ pub fn skip_optional(reason: &str) {
     let _ = writeln!(std::io::stderr(), "SKIPPED: {reason}");
 }
 
-/// Returns all TLA+ modules in a folder and its subfolders, in order.
-pub fn modules_below(folder: &Path) -> Vec<PathBuf> {
+/// Returns all TLA+ modules in a directory and its subdirectories, in order.
+pub fn modules_below(directory: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
-    let mut folders = vec![folder.to_owned()];
+    let mut directories = vec![directory.to_owned()];
 
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).unwrap() {
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(&directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                folders.push(path);
+                directories.push(path);
             } else if path.extension().is_some_and(|extension| extension == "tla") {
                 found.push(path);
             }

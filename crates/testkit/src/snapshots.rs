@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use modelfuzz_core::cluster::{PendingLinks, System};
 use modelfuzz_core::schedule::{Choice, Rng};
+use modelfuzz_core::system::{PendingLinks, System};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_engine::scheduler::{Kinds, Random};
 

@@ -8,22 +8,22 @@ use std::fs;
 use std::path::Path;
 
 use modelfuzz_core::Target;
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 
-/// Checks all stories in `tests/stories/FOLDER` of the tested package.
+/// Checks all stories in `tests/stories/DIRECTORY` of the tested package.
 ///
 /// `new_run` is called for each file. It returns a function that returns the output for each input.
 /// If the environment variable `UPDATE_STORIES` is 1, the expected output in the files is replaced
 /// by the actual output.
-pub fn check_stories<F: FnMut(&str) -> String>(folder: &str, new_run: impl Fn() -> F) {
-    // `cargo test` runs tests in the folder of their package.
-    let folder = Path::new("tests/stories").join(folder);
+pub fn check_stories<F: FnMut(&str) -> String>(directory: &str, new_run: impl Fn() -> F) {
+    // `cargo test` runs tests in the directory of their package.
+    let directory = Path::new("tests/stories").join(directory);
     let mut differences = Vec::new();
     let mut count = 0;
 
-    for entry in fs::read_dir(&folder).unwrap() {
+    for entry in fs::read_dir(&directory).unwrap() {
         let path = entry.unwrap().path();
         let expected = fs::read_to_string(&path).unwrap();
         let actual = run_story(&expected, new_run());
@@ -36,7 +36,7 @@ pub fn check_stories<F: FnMut(&str) -> String>(folder: &str, new_run: impl Fn() 
         }
     }
 
-    assert!(count > 0, "{} contains no stories", folder.display());
+    assert!(count > 0, "{} contains no stories", directory.display());
     assert!(
         differences.is_empty(),
         "stories differ (UPDATE_STORIES=1 updates them):\n{}",

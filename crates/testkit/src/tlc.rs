@@ -24,7 +24,7 @@ pub fn jar() -> Option<PathBuf> {
 
 /// Creates a command that runs TLC with one worker. The caller adds the spec.
 ///
-/// `work` is a temporary folder for this run. `library` is a folder with additional modules.
+/// `work` is a temporary directory for this run. `library` is a directory with additional modules.
 /// `brief` tunes the JVM for small specs, whose run time is mostly start-up.
 pub fn command(jar: &Path, work: &Path, library: Option<&Path>, brief: bool) -> Command {
     let mut command = Command::new("java");
@@ -32,8 +32,8 @@ pub fn command(jar: &Path, work: &Path, library: Option<&Path>, brief: bool) -> 
         command.arg(format!("-DTLA-Library={}", library.display()));
     }
 
-    // TLC unpacks its standard modules into the temporary folder and removes them at the end. Parallel runs must not
-    // share this folder.
+    // TLC unpacks its standard modules into the temporary directory and removes them at the end. Parallel runs must not
+    // share this directory.
     command.arg(format!("-Djava.io.tmpdir={}", work.display()));
     if brief {
         command.args([

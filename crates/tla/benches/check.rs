@@ -83,8 +83,8 @@ fn cpu_seconds() -> f64 {
         / 100.0
 }
 
-fn run_modelfuzz(folder: &Path, module: &str, config: &str, count: usize) -> Run {
-    let loader = Directories::new(vec![folder.to_owned()]);
+fn run_modelfuzz(directory: &Path, module: &str, config: &str, count: usize) -> Run {
+    let loader = Directories::new(vec![directory.to_owned()]);
     let load = || Spec::load(&loader, &format!("{module}.tla"), &format!("{config}.cfg"));
 
     Run::measure(|| {
@@ -110,7 +110,7 @@ fn run_modelfuzz(folder: &Path, module: &str, config: &str, count: usize) -> Run
     })
 }
 
-fn run_tlc(jar: &Path, folder: &Path, module: &str, config: &str) -> Run {
+fn run_tlc(jar: &Path, directory: &Path, module: &str, config: &str) -> Run {
     let temporary = tempfile::tempdir().unwrap();
     let work = temporary.path();
 
@@ -130,7 +130,7 @@ fn run_tlc(jar: &Path, folder: &Path, module: &str, config: &str) -> Run {
             &format!("{config}.cfg"),
             &format!("{module}.tla"),
         ])
-        .current_dir(folder);
+        .current_dir(directory);
 
     Run::measure(|| {
         let output = command
@@ -191,17 +191,17 @@ fn main() {
         "model", "generated", "states/CPU-s", "2 workers", "TLC"
     );
 
-    for (name, folder, module, config) in MODELS.iter().filter(|model| is_selected(model.0)) {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+    for (name, directory, module, config) in MODELS.iter().filter(|model| is_selected(model.0)) {
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../..")
-            .join(folder);
+            .join(directory);
         let rounds: Vec<(Run, Run, Option<Run>)> = (0..rounds)
             .map(|_| {
-                let one = run_modelfuzz(&folder, module, config, 1);
-                let two = run_modelfuzz(&folder, module, config, 2);
+                let one = run_modelfuzz(&directory, module, config, 1);
+                let two = run_modelfuzz(&directory, module, config, 2);
                 let tlc = jar
                     .as_ref()
-                    .map(|jar| run_tlc(jar, &folder, module, config));
+                    .map(|jar| run_tlc(jar, &directory, module, config));
 
                 assert_eq!(one.generated, two.generated, "{name}");
                 assert!(

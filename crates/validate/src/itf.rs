@@ -154,13 +154,13 @@ impl Checker<'_> {
     }
 
     fn reject_step(&self, nearest: Option<Candidate>, values: &[Value]) -> Verdict {
-        let cause = match self.state {
+        let signature = match self.state {
             Some(_) => "conformance: no action leads to this state",
             None => "conformance: this is not an initial state",
         };
         let help = "check that the trace and the spec have the same constants";
         let Some(nearest) = nearest else {
-            return self.reject(cause, "the spec allows no state here".to_owned(), help);
+            return self.reject(signature, "the spec allows no state here".to_owned(), help);
         };
 
         let mut reason = format!("the most similar state ({}) differs:\n", nearest.action);
@@ -174,10 +174,10 @@ impl Checker<'_> {
                 reason += &format!("  {difference}\n");
             }
         }
-        self.reject(cause, reason, help)
+        self.reject(signature, reason, help)
     }
 
-    fn reject(&self, cause: &str, reason: String, help: &str) -> Verdict {
+    fn reject(&self, signature: &str, reason: String, help: &str) -> Verdict {
         let mut state = Vec::new();
         if let Some(before) = &self.state {
             for (name, value) in self.spec.variables().iter().zip(before.values()) {
@@ -191,7 +191,7 @@ impl Checker<'_> {
             line: self.report.events,
             event: text.clone(),
             text,
-            cause: cause.to_owned(),
+            signature: signature.to_owned(),
             reason,
             state,
             possible: Vec::new(),

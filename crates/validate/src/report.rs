@@ -67,7 +67,7 @@ pub struct Rejection {
     /// The event of the line, as an action with its arguments.
     pub event: String,
     /// The cause in one line, such as an action with the condition that was false.
-    pub cause: String,
+    pub signature: String,
     /// An explanation in one or more lines, with values.
     pub reason: String,
     /// The names and values of the variables before the line. If several states match the log, this
@@ -115,8 +115,11 @@ impl LogReport {
         match &self.verdict {
             Verdict::Accepted => format!("accepted ({})", self.lines()),
             Verdict::Rejected(rejection) => {
-                let cause = shorten(&rejection.cause);
-                format!("rejected at {}:{}: {cause}", rejection.log, rejection.line)
+                let signature = shorten(&rejection.signature);
+                format!(
+                    "rejected at {}:{}: {signature}",
+                    rejection.log, rejection.line
+                )
             }
             Verdict::Unknown(limit) => {
                 let message = shorten(limit.message.lines().next().unwrap_or_default());
@@ -211,7 +214,7 @@ impl Rejection {
             "line": self.line,
             "text": self.text,
             "event": self.event,
-            "signature": self.cause,
+            "signature": self.signature,
             "reason": self.reason,
             "state": self.state.iter().cloned().collect::<BTreeMap<_, _>>(),
             "possible": self.possible,

@@ -197,7 +197,7 @@ impl Trace<'_> {
 
     /// Describes a search that ended early.
     fn stopped(&self, verdict: &Stopped) -> Verdict {
-        let (cause, path) = match verdict {
+        let (signature, path) = match verdict {
             Stopped::Invariant { name, path } => (format!("the invariant {name} is false"), path),
             Stopped::Property { name, path } => (format!("the property {name} is false"), path),
             Stopped::Error { .. } if self.lines.is_empty() => {
@@ -235,8 +235,8 @@ impl Trace<'_> {
         }
 
         if path.len() == 1 {
-            let reason = format!("{cause} in the initial state{why}");
-            return self.reject(path, 1, cause, reason);
+            let reason = format!("{signature} in the initial state{why}");
+            return self.reject(path, 1, signature, reason);
         }
 
         // The last step caused the violation, so the line of this step is not accepted.
@@ -244,12 +244,12 @@ impl Trace<'_> {
 
         // Each line lies between two states, so the context needs one more state than lines.
         let last = &path[path.len().saturating_sub(MAX_CONTEXT + 1)..];
-        self.reject(last, path.len(), cause.clone(), cause + &why)
+        self.reject(last, path.len(), signature.clone(), signature + &why)
     }
 
     /// Describes the line that follows the last state of a path. `level` is the number of states on
     /// the whole path.
-    fn reject(&self, path: &[State], level: usize, cause: String, reason: String) -> Verdict {
+    fn reject(&self, path: &[State], level: usize, signature: String, reason: String) -> Verdict {
         let variables = self.spec.variables();
         let last = path.last().expect("a path starts with an initial state");
         // `path` is only the end of the whole path, and levels start at 1.
@@ -274,7 +274,7 @@ impl Trace<'_> {
             line,
             event: text.clone(),
             text,
-            cause,
+            signature,
             reason: reason.trim_end().to_owned(),
             state: describe_state(variables, last),
             possible: Vec::new(),
@@ -368,16 +368,16 @@ Explained == <>(l > Len(Log))
     }
 
     fn check_with(module: &str, config: &str, log: &[u8]) -> LogReport {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("log.ndjson");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("log.ndjson");
         fs::write(&path, log).unwrap();
 
         let loader = Memory::new(vec![
             ("Trace.tla".into(), module.into()),
             ("Trace.cfg".into(), format!("INIT Init NEXT Add {config}")),
         ]);
-        let inputs =
-            Inputs::new(vec![folder.path().into()]).with_variable("JSON", path.to_str().unwrap());
+        let inputs = Inputs::new(vec![directory.path().into()])
+            .with_variable("JSON", path.to_str().unwrap());
         let spec = Spec::load_with_inputs(&loader, "Trace.tla", "Trace.cfg", inputs).unwrap();
 
         check_log(&spec, &path, &|_| {})
@@ -421,7 +421,7 @@ Explained == <>(l > Len(Log))
         );
         let log = steps(&[1, 2, 0, 1]);
 
-        for (config, cause, line) in [
+        for (config, signature, line) in [
             ("INVARIANT Small", "the invariant Small is false", 2),
             ("INVARIANT Positive", "the invariant Positive is false", 1),
             ("PROPERTY Grows", "the property Grows is false", 3),
@@ -429,11 +429,14 @@ Explained == <>(l > Len(Log))
             let config = format!("PROPERTY Explained {config}");
             let report = check_with(&module, &config, log.as_bytes());
             let rejection = rejection(report);
-            assert_eq!((rejection.cause.as_str(), rejection.line), (cause, line));
+            assert_eq!(
+                (rejection.signature.as_str(), rejection.line),
+                (signature, line)
+            );
             assert_eq!(rejection.accepted.len() as u64, line - 1);
             assert_eq!(
                 rejection.reason.contains("    count = "),
-                cause.contains("invariant")
+                signature.contains("invariant")
             );
         }
     }
@@ -449,10 +452,11 @@ Explained == <>(l > Len(Log))
     fn a_false_condition_explains_more_than_an_action_constraint() {
         let module = MODULE.replace("====", "Small == count' < 2\n====");
         let config = "PROPERTY Explained ACTION_CONSTRAINT Small";
-        let cause = |counts| rejection(check_with(&module, config, steps(counts).as_bytes())).cause;
+        let signature =
+            |counts| rejection(check_with(&module, config, steps(counts).as_bytes())).signature;
 
-        assert!(cause(&[1, 0]).contains("Log[l].count"));
-        assert!(cause(&[1, 2]).contains("the action constraint Small"));
+        assert!(signature(&[1, 0]).contains("Log[l].count"));
+        assert!(signature(&[1, 2]).contains("the action constraint Small"));
     }
 
     #[test]

@@ -376,7 +376,7 @@ impl Follower<'_> {
             line: record.line,
             text: record.text.clone(),
             event: failure.event,
-            cause: failure.signature.to_string(),
+            signature: failure.signature.to_string(),
             reason: failure.reason.trim_end().to_owned() + &refusal.notes.concat(),
             state: describe_state(self.variables, before),
             possible: self.model.enabled().into_iter().collect(),

@@ -3,11 +3,11 @@
 
 use serde_json::Value;
 
-use crate::runner::{CRASH, DIFFERS, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, bytes};
+use crate::runner::{CRASH, DIFFERS, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, bytes};
 
 #[test]
 fn errors_name_the_argument() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     for (arguments, message) in [
         ("--nodes=5", "invalid number of nodes 5: expected 3"),
         ("--nodez=3", "unexpected argument '--nodez' found"),
@@ -21,7 +21,7 @@ fn errors_name_the_argument() {
         ),
         (
             "repaly file",
-            "no such file, folder or command: repaly; a command with a similar name exists: \
+            "no such file, directory or command: repaly; a command with a similar name exists: \
              'replay'",
         ),
         ("replay", "<FILE>"),
@@ -32,7 +32,7 @@ fn errors_name_the_argument() {
             "invalid value 'pdf' for '--format <FORMAT>'",
         ),
     ] {
-        let output = folder.canary(arguments, USAGE);
+        let output = directory.canary(arguments, USAGE);
         assert!(output.stderr.starts_with("error: "), "{output:#?}");
         output.reports(message);
     }
@@ -49,13 +49,13 @@ fn lines<'a>(output: &'a Output, word: &str) -> Vec<&'a str> {
 
 #[test]
 fn check_target_accepts_good_targets() {
-    let folder = Folder::new();
+    let directory = Directory::new();
 
     // A target with operations also gets a table of its calls.
     for (output, checks) in [
-        (folder.canary("check-target --runs=10", SUCCESS), 9),
+        (directory.canary("check-target --runs=10", SUCCESS), 9),
         (
-            folder.micro_raft("check-target --runs=5 --nodes=4 --oracles=all", SUCCESS),
+            directory.micro_raft("check-target --runs=5 --nodes=4 --oracles=all", SUCCESS),
             10,
         ),
     ] {
@@ -70,8 +70,8 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
         ("address", "other process"),
         ("nondeterminism", "same system"),
     ] {
-        let folder = Folder::new();
-        let output = folder.canary(&format!("check-target --runs=5 --inject={bug}"), DIFFERS);
+        let directory = Directory::new();
+        let output = directory.canary(&format!("check-target --runs=5 --inject={bug}"), DIFFERS);
 
         assert!(
             lines(&output, "PROBLEM")
@@ -90,7 +90,7 @@ fn maps_and_clocks_are_deterministic_also_in_another_process() {
     // Ticks advance the clock, but the target declares them as unused.
     for (source, code) in [("random-map", SUCCESS), ("clock", FAILURE)] {
         let arguments = format!("check-target --runs=5 --inject={source}");
-        let output = Folder::new().canary(&arguments, code);
+        let output = Directory::new().canary(&arguments, code);
         output.prints("ok      same system");
         output.prints("ok      other process");
     }
@@ -98,8 +98,8 @@ fn maps_and_clocks_are_deterministic_also_in_another_process() {
 
 #[test]
 fn check_target_finds_a_restart_that_loses_writes() {
-    let folder = Folder::new();
-    let output = folder.micro_raft(
+    let directory = Directory::new();
+    let output = directory.micro_raft(
         "check-target --inject=term_not_persisted --runs=40 --max-choices=100",
         FAILURE,
     );
@@ -115,12 +115,12 @@ fn check_target_finds_a_restart_that_loses_writes() {
 
 #[test]
 fn coverage_starts_with_what_was_not_reached() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    folder.write("corpus/one", bytes("timeout n1\ntimeout n2\ntimeout n1\n"));
-    folder.write("corpus/two", bytes("timeout n1\ntimeout n2\n"));
+    let directory = Directory::new();
+    directory.create("corpus");
+    directory.write("corpus/one", bytes("timeout n1\ntimeout n2\ntimeout n1\n"));
+    directory.write("corpus/two", bytes("timeout n1\ntimeout n2\n"));
 
-    let output = folder.canary("coverage corpus", SUCCESS);
+    let output = directory.canary("coverage corpus", SUCCESS);
     let start = "# canary: coverage of 2 schedules of the corpus\n\n## Not reached\n";
     assert!(output.stdout.starts_with(start), "{output:#?}");
     output.prints("- actions never taken: Copy, Crash, Restart\n");
@@ -128,7 +128,7 @@ fn coverage_starts_with_what_was_not_reached() {
     output.prints("| Add | 5 |");
 
     let json: Value = serde_json::from_str(
-        &folder
+        &directory
             .canary("coverage corpus --format=json", SUCCESS)
             .stdout,
     )
@@ -145,8 +145,8 @@ fn coverage_starts_with_what_was_not_reached() {
 #[test]
 #[ignore = "slow"]
 fn random_schedules_cover_all_actions() {
-    let folder = Folder::new();
-    let output = folder.canary("coverage --runs=300", SUCCESS);
+    let directory = Directory::new();
+    let output = directory.canary("coverage --runs=300", SUCCESS);
     for line in [
         "coverage of 300 random schedules",
         "- actions never taken: none",
@@ -157,30 +157,30 @@ fn random_schedules_cover_all_actions() {
         output.prints(line);
     }
 
-    folder
+    directory
         .micro_raft("coverage --runs=500", SUCCESS)
         .prints("actions never taken: none");
 }
 
 #[test]
 fn coverage_shows_the_log_of_a_fuzz_run() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    let output = folder.canary(
+    let directory = Directory::new();
+    directory.create("corpus");
+    let output = directory.canary(
         "-runs=100 -seed=1 -verbosity=0 --log=log.ndjson corpus",
         SUCCESS,
     );
     let features = output.statistics().features;
-    folder
+    directory
         .canary("coverage corpus", SUCCESS)
         .prints(&format!("The schedules reach {features} features."));
 
-    folder.canary(
+    directory.canary(
         "coverage corpus --log=log.ndjson --format=html --out=report.html",
         SUCCESS,
     );
 
-    let page = folder.text("report.html");
+    let page = directory.text("report.html");
     assert!(
         page.contains("Coverage during the logged run")
             && page.matches("class=\"curve").count() == 4,
@@ -188,17 +188,17 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
     );
     assert!(page.contains("actions never taken: none"), "{page}");
 
-    folder
+    directory
         .canary("coverage corpus --log=log.ndjson", SUCCESS)
         .prints(" executions of the logged run found ");
 }
 
 #[test]
 fn a_text_file_replays_with_the_recorded_options() {
-    let folder = Folder::new();
-    let (_, file) = folder.find("forbidden");
+    let directory = Directory::new();
+    let (_, file) = directory.find("forbidden");
 
-    let text = folder.text(&format!("{file}.txt"));
+    let text = directory.text(&format!("{file}.txt"));
     let head = "# modelfuzz schedule, format 1\n\
                 # target canary\n\
                 # nodes 3\n\
@@ -209,7 +209,7 @@ fn a_text_file_replays_with_the_recorded_options() {
         "{text}"
     );
 
-    let output = folder.canary(&format!("replay {file}.txt"), FAILURE);
+    let output = directory.canary(&format!("replay {file}.txt"), FAILURE);
     assert!(
         !output.stdout.contains("differs from the recorded one"),
         "{output:#?}"
@@ -220,14 +220,14 @@ fn a_text_file_replays_with_the_recorded_options() {
     );
 
     let choices = |file: &str| {
-        folder
+        directory
             .canary(&format!("replay --format=schedule {file}"), SUCCESS)
             .stdout
     };
     assert_eq!(choices(&format!("{file}.txt")), choices(&file));
 
     for file in [&format!("{file}.txt"), &file] {
-        folder
+        directory
             .micro_raft(&format!("replay {file}"), USAGE)
             .reports("was recorded for the target canary");
     }
@@ -235,18 +235,18 @@ fn a_text_file_replays_with_the_recorded_options() {
 
 #[test]
 fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
-    let folder = Folder::new();
-    folder.micro_raft(&format!("{RANDOM} -runs=20000 --inject=vote_twice"), CRASH);
-    let file = format!("{}.txt", folder.schedule(".", "crash-"));
-    folder.micro_raft(&format!("replay {file}"), FAILURE);
+    let directory = Directory::new();
+    directory.micro_raft(&format!("{RANDOM} -runs=20000 --inject=vote_twice"), CRASH);
+    let file = format!("{}.txt", directory.schedule(".", "crash-"));
+    directory.micro_raft(&format!("replay {file}"), FAILURE);
 
-    let text = folder.text(&file);
-    folder.write("fixed", text.replace("# options --inject=vote_twice\n", ""));
-    let output = folder.micro_raft("replay fixed", SUCCESS);
+    let text = directory.text(&file);
+    directory.write("fixed", text.replace("# options --inject=vote_twice\n", ""));
+    let output = directory.micro_raft("replay fixed", SUCCESS);
     output.reports("the recorded failure no longer happens; the execution differs at choice ");
 
-    folder.write("changed", text.replacen("#> ", "#> Other", 1));
-    let output = folder.micro_raft("replay changed", DIFFERS);
+    directory.write("changed", text.replacen("#> ", "#> Other", 1));
+    let output = directory.micro_raft("replay changed", DIFFERS);
     output.prints("the execution differs from the recorded one ");
     output.prints(
         "
@@ -257,17 +257,17 @@ fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
   now:      ",
     );
 
-    folder.write("other-spec", text.replace("# spec 1:", "# spec 1:0"));
-    let output = folder.micro_raft("replay other-spec", FAILURE);
+    directory.write("other-spec", text.replace("# spec 1:", "# spec 1:0"));
+    let output = directory.micro_raft("replay other-spec", FAILURE);
     output.reports("note: the spec has changed since the schedule was recorded");
 }
 
 #[test]
 fn replay_finds_nondeterminism() {
-    let folder = Folder::new();
-    folder.write("file", []);
+    let directory = Directory::new();
+    directory.write("file", []);
 
-    let output = folder.canary("replay file --inject=nondeterminism", DIFFERS);
+    let output = directory.canary("replay file --inject=nondeterminism", DIFFERS);
     output.prints("the system is not deterministic");
     output.prints(
         "after 0 equal events\n  \
@@ -279,11 +279,11 @@ fn replay_finds_nondeterminism() {
 /// The configuration of the canary contains a SPECIFICATION.
 #[test]
 fn a_trace_spec_needs_no_init_in_the_configuration() {
-    let folder = Folder::new();
-    folder.write("file", bytes("timeout n1\ncrash n1 lose\n"));
-    folder.canary("replay file --format=tla --out=trace", SUCCESS);
+    let directory = Directory::new();
+    directory.write("file", bytes("timeout n1\ncrash n1 lose\n"));
+    directory.canary("replay file --format=tla --out=trace", SUCCESS);
 
-    let module = folder.text("trace/ExplainedTrace.tla");
+    let module = directory.text("trace/ExplainedTrace.tla");
     assert!(
         module.contains("TraceInit == (Init) /\\ traceStep = 0"),
         "{module}"
@@ -292,9 +292,9 @@ fn a_trace_spec_needs_no_init_in_the_configuration() {
 
 #[test]
 fn all_commands_reject_invalid_text_files_and_leave_them_unchanged() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let newer = "# modelfuzz schedule, format 2\n# target canary\ncall n1 0\n";
-    folder.write("newer", newer);
+    directory.write("newer", newer);
 
     for command in [
         "replay newer",
@@ -304,12 +304,12 @@ fn all_commands_reject_invalid_text_files_and_leave_them_unchanged() {
     ] {
         let message =
             "newer is not a schedule: unsupported format '2': this version reads format 1";
-        folder.canary(command, USAGE).reports(message);
+        directory.canary(command, USAGE).reports(message);
     }
-    assert_eq!(folder.text("newer"), newer);
+    assert_eq!(directory.text("newer"), newer);
 
-    folder.write("wrong", "# modelfuzz schedule, format 1\nwrite x\n");
-    folder
+    directory.write("wrong", "# modelfuzz schedule, format 1\nwrite x\n");
+    directory
         .canary("replay wrong", USAGE)
         .reports("wrong is not a schedule: line 2, column 7");
 }

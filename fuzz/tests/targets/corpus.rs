@@ -5,156 +5,159 @@ use std::time::{Duration, SystemTime};
 
 use modelfuzz_runner::log;
 
-use crate::runner::{FAILING_SCHEDULE, FAILURE, Folder, SUCCESS, USAGE, bytes};
+use crate::runner::{Directory, FAILING_SCHEDULE, FAILURE, SUCCESS, USAGE, bytes};
 
 /// Runs `micro_raft` with short schedules and returns the number of features.
 #[track_caller]
-fn features(folder: &Folder, arguments: &str) -> usize {
-    let output = folder.micro_raft(&format!("--max-choices=20 {arguments}"), SUCCESS);
+fn features(directory: &Directory, arguments: &str) -> usize {
+    let output = directory.micro_raft(&format!("--max-choices=20 {arguments}"), SUCCESS);
     output.statistics().features
 }
 
 #[test]
 fn a_new_process_has_the_features_of_the_last_run() {
-    let folder = Folder::new();
-    folder.create("corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
 
-    let first = features(&folder, "-runs=100 -seed=1 corpus");
+    let first = features(&directory, "-runs=100 -seed=1 corpus");
 
     // A run skips the features of some states, but a corpus has the features of all its states.
-    let loaded = features(&folder, "-runs=0 corpus");
+    let loaded = features(&directory, "-runs=0 corpus");
     assert!(loaded >= first, "{loaded} of {first}");
 
-    let report = folder.micro_raft("coverage --max-choices=20 --format=json corpus", SUCCESS);
+    let report = directory.micro_raft("coverage --max-choices=20 --format=json corpus", SUCCESS);
     let report: serde_json::Value = serde_json::from_str(&report.stdout).unwrap();
     assert_eq!(report["features"], loaded);
 
-    assert!(features(&folder, "-runs=200 -seed=2 corpus") > loaded);
+    assert!(features(&directory, "-runs=200 -seed=2 corpus") > loaded);
 }
 
 #[test]
 fn a_corpus_loses_no_feature_of_a_run() {
-    let folder = Folder::new();
-    folder.create("corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
 
     // A run computes the view after each choice, so the corpus has no further features.
-    let first = features(&folder, "--coverage=view -runs=100 -seed=1 corpus");
+    let first = features(&directory, "--coverage=view -runs=100 -seed=1 corpus");
     assert!(first > 100, "{first}");
-    assert_eq!(features(&folder, "--coverage=view -runs=0 corpus"), first);
+    assert_eq!(
+        features(&directory, "--coverage=view -runs=0 corpus"),
+        first
+    );
 }
 
 /// libFuzzer's mutators can write any choice, also a choice that no scheduler draws.
 #[test]
 fn random_bytes_cause_no_failure() {
-    let folder = Folder::new();
-    folder.create_corpus("corpus", 40, 60);
+    let directory = Directory::new();
+    directory.create_corpus("corpus", 40, 60);
 
-    folder.micro_raft("-runs=0 corpus", SUCCESS);
+    directory.micro_raft("-runs=0 corpus", SUCCESS);
     if cfg!(feature = "two_phase_commit") {
-        folder.run("two_phase_commit", "-runs=0 corpus", SUCCESS);
+        directory.run("two_phase_commit", "-runs=0 corpus", SUCCESS);
     }
 }
 
 #[test]
 fn merge_keeps_all_features_in_fewer_schedules() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    features(&folder, "-runs=100 -seed=1 corpus");
-    let all = features(&folder, "-runs=0 corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
+    features(&directory, "-runs=100 -seed=1 corpus");
+    let all = features(&directory, "-runs=0 corpus");
 
-    folder.micro_raft(
+    directory.micro_raft(
         "merge --max-choices=20 --max-schedules=3 pruned corpus",
         SUCCESS,
     );
-    assert_eq!(folder.files("pruned").len(), 3);
+    assert_eq!(directory.files("pruned").len(), 3);
 
-    folder.micro_raft("merge --max-choices=20 pruned corpus", SUCCESS);
-    assert_eq!(features(&folder, "-runs=0 pruned"), all);
-    assert!(folder.files("pruned").len() < folder.files("corpus").len());
+    directory.micro_raft("merge --max-choices=20 pruned corpus", SUCCESS);
+    assert_eq!(features(&directory, "-runs=0 pruned"), all);
+    assert!(directory.files("pruned").len() < directory.files("corpus").len());
 
-    folder
+    directory
         .micro_raft("merge --max-choices=20 pruned corpus", SUCCESS)
         .prints("added 0 of");
-    folder
+    directory
         .micro_raft("merge corpus ./corpus", USAGE)
         .reports("into itself");
 }
 
 #[test]
 fn merge_needs_features() {
-    let folder = Folder::new();
-    folder.create("corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
 
-    let output = folder.canary("merge --coverage=none pruned corpus", USAGE);
+    let output = directory.canary("merge --coverage=none pruned corpus", USAGE);
     output.reports("would keep no schedule");
-    assert!(!folder.path().join("pruned").exists());
+    assert!(!directory.path().join("pruned").exists());
 }
 
 #[test]
 fn merge_reports_a_schedule_that_fails() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    folder.write("corpus/input", bytes(FAILING_SCHEDULE));
+    let directory = Directory::new();
+    directory.create("corpus");
+    directory.write("corpus/input", bytes(FAILING_SCHEDULE));
 
-    let output = folder.canary("merge --inject=panic pruned corpus", FAILURE);
+    let output = directory.canary("merge --inject=panic pruned corpus", FAILURE);
     output.reports("corpus/input fails");
-    assert!(folder.files("pruned").is_empty());
+    assert!(directory.files("pruned").is_empty());
 }
 
 #[test]
 fn the_merges_of_libfuzzer_keep_nearly_all_features() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    features(&folder, "-runs=100 -seed=1 corpus");
-    let all = features(&folder, "-runs=0 corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
+    features(&directory, "-runs=100 -seed=1 corpus");
+    let all = features(&directory, "-runs=0 corpus");
 
     for mode in ["merge", "set_cover_merge"] {
-        folder.create(mode);
-        folder.micro_raft(
+        directory.create(mode);
+        directory.micro_raft(
             &format!("--max-choices=20 -{mode}=1 {mode} corpus"),
             SUCCESS,
         );
 
         // libFuzzer sees only one of two features that share a counter in an execution.
-        let kept = features(&folder, &format!("-runs=0 {mode}"));
+        let kept = features(&directory, &format!("-runs=0 {mode}"));
         assert!(kept * 100 >= all * 98, "{mode}: {kept} of {all}");
     }
 }
 
 #[test]
 fn forked_processes_add_features_to_the_corpus() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    let before = features(&folder, "-runs=4 -seed=1 corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
+    let before = features(&directory, "-runs=4 -seed=1 corpus");
 
-    folder.micro_raft("--max-choices=20 -fork=1 -runs=1 corpus", SUCCESS);
-    assert!(features(&folder, "-runs=0 corpus") > before);
+    directory.micro_raft("--max-choices=20 -fork=1 -runs=1 corpus", SUCCESS);
+    assert!(features(&directory, "-runs=0 corpus") > before);
 }
 
 #[test]
 fn a_seed_repeats_a_run_although_libfuzzer_reads_files_again() {
     let run = |flags: &str| {
-        let folder = Folder::new();
-        folder.create("corpus");
+        let directory = Directory::new();
+        directory.create("corpus");
 
         // libFuzzer runs a file again if the file is recent and had no new feature. These files
         // differ only in their last byte, which is no complete choice.
         for last in 0..5 {
             let name = format!("corpus/{last}");
-            folder.write(&name, [0, 0, 0, 0, 0, 0, 0, 0, last]);
-            let file = File::open(folder.path().join(name)).unwrap();
+            directory.write(&name, [0, 0, 0, 0, 0, 0, 0, 0, last]);
+            let file = File::open(directory.path().join(name)).unwrap();
             file.set_modified(SystemTime::now() + Duration::from_secs(3600))
                 .unwrap();
         }
 
-        features(&folder, &format!("-seed=1 --log=log {flags} corpus"));
-        let samples = log::read(&folder.path().join("log")).unwrap();
+        features(&directory, &format!("-seed=1 --log=log {flags} corpus"));
+        let samples = log::read(&directory.path().join("log")).unwrap();
         let last = samples.last().unwrap();
         (
             last.executions,
             last.checked,
             last.features,
-            folder.files("corpus"),
+            directory.files("corpus"),
         )
     };
 
@@ -164,11 +167,11 @@ fn a_seed_repeats_a_run_although_libfuzzer_reads_files_again() {
 
 #[test]
 fn a_run_that_only_loads_its_corpus_says_so() {
-    let folder = Folder::new();
-    folder.create("corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
 
     for (runs, must_warn) in [(20, false), (3, true), (0, false)] {
-        let output = folder.micro_raft(
+        let output = directory.micro_raft(
             &format!("--max-choices=60 -runs={runs} -seed=1 corpus"),
             SUCCESS,
         );
@@ -178,10 +181,10 @@ fn a_run_that_only_loads_its_corpus_says_so() {
 
 #[test]
 fn the_warnings_of_jobs_are_shown_once() {
-    let folder = Folder::new();
-    folder.create_corpus("corpus", 20, 3);
+    let directory = Directory::new();
+    directory.create_corpus("corpus", 20, 3);
 
-    let output = folder.canary("--jobs=2 -runs=3 -max_time=1 corpus", SUCCESS);
+    let output = directory.canary("--jobs=2 -runs=3 -max_time=1 corpus", SUCCESS);
     for warning in ["tried no new schedule", "unrecognized flag '-max_time=1'"] {
         assert_eq!(output.stderr.matches(warning).count(), 1, "{output:#?}");
     }

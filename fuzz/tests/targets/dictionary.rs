@@ -1,45 +1,45 @@
 //! Dictionaries: sequences of choices that the mutator inserts.
 
-use crate::runner::{CRASH, Folder, SUCCESS, USAGE, repository};
+use crate::runner::{CRASH, Directory, SUCCESS, USAGE, repository};
 
 /// The search needs tens of thousands of executions for this bug.
 #[cfg(feature = "two_phase_commit")]
 #[test]
 fn an_entry_leads_to_a_bug_that_the_same_run_misses() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let options = "--inject=ack_for_oldest --harm-only=on --nodes=7";
     let run = format!("--project=. -seed=1 -runs=200 -exact_artifact_path=failure {options}");
-    folder.run("two_phase_commit", &run, SUCCESS);
+    directory.run("two_phase_commit", &run, SUCCESS);
 
     // The entry lacks the last choice of the failure, which the search must find.
     let stored = repository("benches/hard_bugs/schedules/ack_for_oldest.txt");
     let replay = format!("replay {} --format=schedule", stored.display());
-    let schedule = folder.run("two_phase_commit", &replay, SUCCESS).stdout;
+    let schedule = directory.run("two_phase_commit", &replay, SUCCESS).stdout;
     let (start, _) = schedule.trim_end().rsplit_once('\n').unwrap();
 
-    let folder = Folder::new();
-    folder.write("start", start);
+    let directory = Directory::new();
+    directory.write("start", start);
     let replay = format!("replay start {options} --format=dictionary");
-    let entry = folder.run("two_phase_commit", &replay, SUCCESS).stdout;
+    let entry = directory.run("two_phase_commit", &replay, SUCCESS).stdout;
 
-    folder.create("dictionaries");
-    folder.write("dictionaries/two_phase_commit.dict", entry);
-    let output = folder.run("two_phase_commit", &run, CRASH);
+    directory.create("dictionaries");
+    directory.write("dictionaries/two_phase_commit.dict", entry);
+    let output = directory.run("two_phase_commit", &run, CRASH);
     assert_eq!(output.failure(), "invariant: Agreement");
 }
 
 #[test]
 fn a_wrong_entry_is_an_error() {
-    let folder = Folder::new();
-    folder.write("words", "# Words\n\"timeout\"\n");
+    let directory = Directory::new();
+    directory.write("words", "# Words\n\"timeout\"\n");
 
-    let output = folder.canary("-dict=words -runs=10", USAGE);
+    let output = directory.canary("-dict=words -runs=10", USAGE);
     output.reports("words:2: the entry has 7 bytes, but each choice needs 8 bytes");
 }
 
 #[cfg(feature = "raft_rs")]
 #[test]
-fn the_comments_of_the_shipped_entries_are_true() {
+fn the_comments_of_the_built_in_entries_are_true() {
     let path = repository("dictionaries/raft_rs.dict");
     let entries = modelfuzz_runner::dictionary::read(&path).unwrap();
 

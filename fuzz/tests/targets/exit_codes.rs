@@ -2,15 +2,15 @@
 
 #[cfg(debug_assertions)]
 use crate::runner::INTERNAL;
-use crate::runner::{FAILING_SCHEDULE, Folder, OUTPUT_CLOSED, Output, bytes};
+use crate::runner::{Directory, FAILING_SCHEDULE, OUTPUT_CLOSED, Output, bytes};
 
 #[test]
 #[cfg(debug_assertions)]
 fn a_panic_of_modelfuzz_is_never_a_failure_of_the_system() {
-    let folder = Folder::new();
-    folder.create("found");
-    folder.create("corpus");
-    folder.write("corpus/input", bytes(FAILING_SCHEDULE));
+    let directory = Directory::new();
+    directory.create("found");
+    directory.create("corpus");
+    directory.write("corpus/input", bytes(FAILING_SCHEDULE));
 
     for arguments in [
         "-runs=100 -artifact_prefix=found/",
@@ -24,28 +24,28 @@ fn a_panic_of_modelfuzz_is_never_a_failure_of_the_system() {
         "coverage corpus",
         "check-target --runs=1",
     ] {
-        let mut command = folder.command("canary", arguments);
+        let mut command = directory.command("canary", arguments);
         let output = Output::of(command.env("MODELFUZZ_TEST_PANIC", "1")).with_code(INTERNAL);
 
         output.reports("library/core/src/");
         output.reports("overflow when adding durations");
         output.reports("this is a bug of modelfuzz");
         assert_eq!(output.failure(), "", "{arguments}");
-        assert!(folder.files("found").is_empty(), "{arguments}");
-        assert_eq!(folder.files("corpus"), ["input"], "{arguments}");
+        assert!(directory.files("found").is_empty(), "{arguments}");
+        assert_eq!(directory.files("corpus"), ["input"], "{arguments}");
     }
 }
 
 #[test]
 fn a_closed_pipe_does_not_turn_a_failure_into_success() {
-    let folder = Folder::new();
-    folder.write("input", bytes(FAILING_SCHEDULE));
+    let directory = Directory::new();
+    directory.write("input", bytes(FAILING_SCHEDULE));
 
     for arguments in ["replay input", "minimize ."] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
 
-        let mut command = folder.command("canary", &format!("{arguments} --inject=panic"));
+        let mut command = directory.command("canary", &format!("{arguments} --inject=panic"));
         Output::of(command.stdout(writer)).with_code(OUTPUT_CLOSED);
     }
 }

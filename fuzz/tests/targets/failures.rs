@@ -1,23 +1,23 @@
 //! All kinds of failure. Fuzzing finds each failure, reports it and keeps the input; `minimize`
 //! works on the input.
 
-use crate::runner::{CRASH, FAILING_SCHEDULE, FAILURE, Folder, SUCCESS, TIMEOUT, bytes};
+use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, FAILURE, SUCCESS, TIMEOUT, bytes};
 
 /// Finds an injected bug and runs the input again, with the bug and without it.
-fn find(bug: &str, message: &str) -> (Folder, String, String) {
-    let folder = Folder::new();
-    let (output, file) = folder.find(bug);
+fn find(bug: &str, message: &str) -> (Directory, String, String) {
+    let directory = Directory::new();
+    let (output, file) = directory.find(bug);
     output.reports(message);
 
     let code = if bug == "hang" { TIMEOUT } else { CRASH };
-    folder.canary(&format!("--inject={bug} -timeout=1 {file}"), code);
-    folder.canary(&file, SUCCESS);
-    (folder, file, output.stderr)
+    directory.canary(&format!("--inject={bug} -timeout=1 {file}"), code);
+    directory.canary(&file, SUCCESS);
+    (directory, file, output.stderr)
 }
 
 /// Finds an injected bug, and checks that the report and `replay` describe the same failure.
 fn find_and_replay(bug: &str, signature: &str, reason: &str) {
-    let (folder, file, report) = find(bug, reason);
+    let (directory, file, report) = find(bug, reason);
     for line in [
         format!("failure: {signature}"),
         format!("modelfuzz replay canary {file} --inject={bug}\n"),
@@ -26,7 +26,7 @@ fn find_and_replay(bug: &str, signature: &str, reason: &str) {
         assert!(report.contains(&line), "the report lacks {line}:\n{report}");
     }
 
-    let output = folder.canary(&format!("replay {file} --inject={bug}"), FAILURE);
+    let output = directory.canary(&format!("replay {file} --inject={bug}"), FAILURE);
     assert!(output.failure().starts_with(signature), "{output:#?}");
 
     let choice = |text: &str| {
@@ -102,15 +102,15 @@ const CRASHES: [(&str, &str); 5] = [
     ("panic", "crash: panic at injected_bugs.rs:"),
 ];
 
-/// Creates a folder with the schedule, and returns options with an injected bug and a time limit.
-fn failing_schedule(bug: &str) -> (Folder, String) {
-    let folder = Folder::new();
-    folder.create("found");
-    folder.write("found/file", bytes(FAILING_SCHEDULE));
+/// Creates a directory with the schedule, and returns options with an injected bug and a time limit.
+fn failing_schedule(bug: &str) -> (Directory, String) {
+    let directory = Directory::new();
+    directory.create("found");
+    directory.write("found/file", bytes(FAILING_SCHEDULE));
 
     // An execution may take a second if other tests run at the same time.
     let timeout = if bug == "hang" { 2 } else { 30 };
-    (folder, format!("--inject={bug} --timeout={timeout}"))
+    (directory, format!("--inject={bug} --timeout={timeout}"))
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn inputs_that_crash_can_be_minimised() {
 #[test]
 fn minimize_groups_inputs_that_crash() {
     for (bug, signature) in CRASHES {
-        check_folder(bug, signature);
+        check_directory(bug, signature);
     }
 }
 
@@ -132,20 +132,20 @@ fn minimize_groups_inputs_that_crash() {
 fn inputs_that_hang_can_be_minimised_and_grouped() {
     let signature = "crash: no end within the time for one execution";
     check_minimize("hang", signature);
-    check_folder("hang", signature);
+    check_directory("hang", signature);
 }
 
 fn check_minimize(bug: &str, signature: &str) {
-    let (folder, options) = failing_schedule(bug);
+    let (directory, options) = failing_schedule(bug);
 
-    let output = folder.canary(
+    let output = directory.canary(
         &format!("minimize found/file --out=small {options}"),
         SUCCESS,
     );
     assert!(output.failure().starts_with(signature), "{output:#?}");
     output.prints("from 10 to 6 choices");
 
-    let text = folder.text("small.txt");
+    let text = directory.text("small.txt");
     assert!(
         text.contains(&format!("# options --inject={bug}\n")),
         "{text}"
@@ -153,26 +153,31 @@ fn check_minimize(bug: &str, signature: &str) {
     assert!(text.contains(signature), "{text}");
 }
 
-fn check_folder(bug: &str, signature: &str) {
-    let (folder, options) = failing_schedule(bug);
+fn check_directory(bug: &str, signature: &str) {
+    let (directory, options) = failing_schedule(bug);
 
     // The command must continue after the input that ends the process.
-    folder.write("found/a", []);
-    folder.write("found/z", []);
+    directory.write("found/a", []);
+    directory.write("found/z", []);
     std::fs::copy(
-        folder.path().join("found/file"),
-        folder.path().join("found/other"),
+        directory.path().join("found/file"),
+        directory.path().join("found/other"),
     )
     .unwrap();
 
-    let output = folder.canary(&format!("minimize found --out=out {options}"), FAILURE);
+    let output = directory.canary(&format!("minimize found --out=out {options}"), FAILURE);
     output.prints(signature);
     output.prints("2 files, such as found/file; minimised to 6 choices:");
     output.prints("1 signatures; 2 files do not fail");
-    assert_eq!(folder.files("out").len(), 2, "{:?}", folder.files("out"));
+    assert_eq!(
+        directory.files("out").len(),
+        2,
+        "{:?}",
+        directory.files("out")
+    );
 
     // The text files of schedules are not counted.
-    folder
+    directory
         .canary(&format!("minimize out --runs=1 {options}"), FAILURE)
         .prints("1 files, such as out/");
 }

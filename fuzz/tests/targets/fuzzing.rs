@@ -1,14 +1,14 @@
 //! Fuzz runs: coverage, the flags of libFuzzer and corpora.
 
-use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE};
+use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE};
 
 #[test]
 fn coverage_can_be_selected() {
     let run = |options: &str| {
-        let folder = Folder::new();
-        folder.create("corpus");
+        let directory = Directory::new();
+        directory.create("corpus");
 
-        let output = folder.micro_raft(
+        let output = directory.micro_raft(
             &format!("-runs=50 --max-choices=20 -seed=1 {options} corpus"),
             SUCCESS,
         );
@@ -16,7 +16,7 @@ fn coverage_can_be_selected() {
             !output.stderr.contains("no interesting inputs"),
             "{output:#?}"
         );
-        (output.statistics(), folder.files("corpus").len())
+        (output.statistics(), directory.files("corpus").len())
     };
 
     let mut features = Vec::new();
@@ -45,14 +45,14 @@ fn modelfuzz_run_prints_no_line_for_new_inputs() {
         ("--project=.", false),
         ("--project=. -verbosity=1", true),
     ] {
-        let output = Folder::new().canary(&format!("-runs=20 {arguments}"), SUCCESS);
+        let output = Directory::new().canary(&format!("-runs=20 {arguments}"), SUCCESS);
         assert_eq!(output.stderr.contains("\tNEW "), has_lines, "{output:#?}");
     }
 }
 
 #[test]
 fn the_printed_seed_repeats_a_run() {
-    let (first, second) = (Folder::new(), Folder::new());
+    let (first, second) = (Directory::new(), Directory::new());
     let output = first.canary("--project=. -runs=20", SUCCESS);
     let seed = output
         .stderr
@@ -69,9 +69,9 @@ fn the_printed_seed_repeats_a_run() {
 #[test]
 #[ignore = "slow"]
 fn symmetry_merges_states() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let states = |option: &str| {
-        let output = folder.micro_raft(
+        let output = directory.micro_raft(
             &format!("coverage --runs=300 --max-choices=60 {option}"),
             SUCCESS,
         );
@@ -82,21 +82,21 @@ fn symmetry_merges_states() {
 
     let (plain, symmetric) = (states(""), states("--symmetry"));
     assert!(symmetric * 10 < plain * 8, "{symmetric} of {plain}");
-    folder.micro_raft("coverage --runs=1 --nodes=6 --symmetry", USAGE);
+    directory.micro_raft("coverage --runs=1 --nodes=6 --symmetry", USAGE);
 }
 
 #[test]
 fn the_printed_command_repeats_a_failure_of_random_schedules() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let options = "--inject=stale_append --no-model --oracles=agreement,quorum";
-    let output = folder.micro_raft(&format!("{RANDOM} -runs=9000 {options}"), CRASH);
+    let output = directory.micro_raft(&format!("{RANDOM} -runs=9000 {options}"), CRASH);
 
     let (_, rest) = output
         .stderr
         .split_once("modelfuzz replay micro_raft ")
         .unwrap();
     let arguments = rest.lines().next().unwrap();
-    let replayed = folder.micro_raft(&format!("replay {arguments}"), FAILURE);
+    let replayed = directory.micro_raft(&format!("replay {arguments}"), FAILURE);
     assert_eq!(replayed.failure(), output.failure(), "{arguments}");
 }
 
@@ -110,12 +110,12 @@ fn failures_of_fuzz_runs_replay() {
         "duplicates_forgotten",
     ] {
         for seed in 1..=2 {
-            let folder = Folder::new();
+            let directory = Directory::new();
             let output =
-                folder.micro_raft(&format!("--inject={bug} -runs=100000 -seed={seed}"), CRASH);
+                directory.micro_raft(&format!("--inject={bug} -runs=100000 -seed={seed}"), CRASH);
 
-            let file = folder.schedule(".", "crash-");
-            let replayed = folder.micro_raft(&format!("replay {file} --inject={bug}"), FAILURE);
+            let file = directory.schedule(".", "crash-");
+            let replayed = directory.micro_raft(&format!("replay {file} --inject={bug}"), FAILURE);
             assert!(
                 !output.failure().is_empty() && replayed.failure() == output.failure(),
                 "{output:#?}{replayed:#?}"
@@ -126,14 +126,14 @@ fn failures_of_fuzz_runs_replay() {
 
 #[test]
 fn equal_seeds_give_equal_corpora() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let corpus = |name: &str, option: &str| {
-        folder.create(name);
-        folder.canary(
+        directory.create(name);
+        directory.canary(
             &format!("-runs=100 -seed=1 --coverage=view {option} {name}"),
             SUCCESS,
         );
-        folder.files(name)
+        directory.files(name)
     };
 
     let first = corpus("first", "");
@@ -145,15 +145,15 @@ fn equal_seeds_give_equal_corpora() {
         short.len() > 1
             && short
                 .iter()
-                .all(|name| folder.size(&format!("short/{name}")) <= 403)
+                .all(|name| directory.size(&format!("short/{name}")) <= 403)
     );
 }
 
 #[test]
 fn the_users_flags_win_over_default_flags() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let limit = |arguments: &str| {
-        let output = folder.canary(&format!("-runs=10 {arguments}"), SUCCESS);
+        let output = directory.canary(&format!("-runs=10 {arguments}"), SUCCESS);
         let (_, last) = output.stderr.rsplit_once(" lim: ").unwrap();
         last.split(' ').next().unwrap().parse::<usize>().unwrap()
     };
@@ -166,25 +166,25 @@ fn the_users_flags_win_over_default_flags() {
 #[test]
 fn child_processes_inherit_the_options() {
     for (flags, code) in [("-jobs=2 -workers=2", FAILURE), ("-fork=1", CRASH)] {
-        let folder = Folder::new();
-        folder.canary(
+        let directory = Directory::new();
+        directory.canary(
             &format!("--inject=panic {flags} -runs=500000 -seed=1"),
             code,
         );
         assert!(
-            folder
+            directory
                 .files(".")
                 .iter()
                 .any(|name| name.starts_with("crash-")),
             "{:?}",
-            folder.files(".")
+            directory.files(".")
         );
     }
 
-    let folder = Folder::new();
+    let directory = Directory::new();
     let run = |arguments: &str| {
         Output::of(
-            folder
+            directory
                 .command("canary", arguments)
                 .env("MODELFUZZ_OPTIONS", "--nodes=5"),
         )
@@ -199,26 +199,26 @@ fn child_processes_inherit_the_options() {
 #[test]
 #[ignore = "slow"]
 fn libfuzzer_minimises_a_failure() {
-    let folder = Folder::new();
-    let (_, file) = folder.find("panic");
+    let directory = Directory::new();
+    let (_, file) = directory.find("panic");
 
     let flags = "-minimize_crash=1 -runs=3000 -exact_artifact_path=small -seed=2";
-    folder.canary(&format!("--inject=panic {flags} {file}"), SUCCESS);
+    directory.canary(&format!("--inject=panic {flags} {file}"), SUCCESS);
 
     // The bug needs six choices of eight bytes. If the input lets other nodes pass the value on, no
     // deletion can remove their deliveries.
     assert!(
-        (48..=80).contains(&folder.size("small")),
+        (48..=80).contains(&directory.size("small")),
         "{} bytes",
-        folder.size("small")
+        directory.size("small")
     );
-    folder.canary("replay small --inject=panic", FAILURE);
+    directory.canary("replay small --inject=panic", FAILURE);
 }
 
 #[test]
 fn the_last_line_shows_the_share_of_libfuzzer() {
     for jobs in [1, 2] {
-        let output = Folder::new().canary(&format!("-runs=300 -seed=1 --jobs={jobs}"), SUCCESS);
+        let output = Directory::new().canary(&format!("-runs=300 -seed=1 --jobs={jobs}"), SUCCESS);
 
         let last = output.stderr.lines().last().unwrap();
         let (_, share) = last.split_once("; ").expect(last);
@@ -229,11 +229,11 @@ fn the_last_line_shows_the_share_of_libfuzzer() {
 
 #[test]
 fn the_hashes_of_a_view_count_by_default() {
-    let folder = Folder::new();
-    folder.create_corpus("corpus", 20, 30);
+    let directory = Directory::new();
+    directory.create_corpus("corpus", 20, 30);
 
     let features = |option: &str| {
-        let output = folder.micro_raft(&format!("-runs=0 {option} corpus"), SUCCESS);
+        let output = directory.micro_raft(&format!("-runs=0 {option} corpus"), SUCCESS);
         output.statistics().features
     };
 
@@ -243,18 +243,18 @@ fn the_hashes_of_a_view_count_by_default() {
 
 #[test]
 fn a_corpus_may_contain_any_file() {
-    let folder = Folder::new();
-    folder.create("corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
     for (name, bytes) in [
         ("empty", vec![]),
         ("odd", vec![7; 3]),
         ("large", vec![0x55; 100_000]),
     ] {
-        folder.write(&format!("corpus/{name}"), bytes);
+        directory.write(&format!("corpus/{name}"), bytes);
     }
 
     assert_eq!(
-        folder
+        directory
             .canary("-runs=10 -reload=0 corpus", SUCCESS)
             .statistics()
             .executions,
@@ -265,28 +265,30 @@ fn a_corpus_may_contain_any_file() {
 #[test]
 #[ignore = "slow"]
 fn a_corpus_may_have_fifty_thousand_files() {
-    let folder = Folder::new();
-    folder.create_corpus("corpus", 50_000, 8);
-    let files = folder.files("corpus");
+    let directory = Directory::new();
+    directory.create_corpus("corpus", 50_000, 8);
+    let files = directory.files("corpus");
     assert!(files.len() > 45_000, "{} files", files.len());
 
-    let read = |file: &String| std::fs::read(folder.path().join("corpus").join(file)).unwrap();
+    let read = |file: &String| std::fs::read(directory.path().join("corpus").join(file)).unwrap();
     let before: Vec<Vec<u8>> = files.iter().map(read).collect();
     assert!(
-        folder
+        directory
             .canary("corpus -runs=60000 -seed=1 --max-choices=60", SUCCESS)
             .statistics()
             .executions
             >= 50_000
     );
 
-    folder.create("merged");
-    folder.canary("-set_cover_merge=1 merged corpus", SUCCESS);
-    let merged = folder.files("merged").len();
+    directory.create("merged");
+    directory.canary("-set_cover_merge=1 merged corpus", SUCCESS);
+    let merged = directory.files("merged").len();
     assert!(merged > 1 && merged < 12_500, "{merged} files");
 
-    folder.canary("coverage corpus", SUCCESS).prints("states");
-    folder
+    directory
+        .canary("coverage corpus", SUCCESS)
+        .prints("states");
+    directory
         .canary("minimize corpus --runs=1", SUCCESS)
         .prints("0 signatures;");
     assert!(

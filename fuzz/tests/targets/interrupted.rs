@@ -1,4 +1,4 @@
-//! Fuzz runs that end in an unusual way: killed processes, signals, full disks, read-only folders
+//! Fuzz runs that end in an unusual way: killed processes, signals, full disks, read-only directories
 //! and limits. No run may lose or damage a file of the corpus.
 
 use std::collections::BTreeMap;
@@ -8,31 +8,33 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use modelfuzz_runner::fuzz::recorded_input::{FOLDER as RECORDER_FOLDER, RecorderFile, input_name};
+use modelfuzz_runner::fuzz::recorded_input::{
+    DIRECTORY as RECORDER_DIRECTORY, RecorderFile, input_name,
+};
 use modelfuzz_runner::log;
 
 use crate::runner::{
-    CRASH, Folder, INTERNAL, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary,
+    CRASH, Directory, INTERNAL, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary,
 };
 
-/// Arguments of all runs: the corpus, a folder for failures, and a seed. The canary has few
+/// Arguments of all runs: the corpus, a directory for failures, and a seed. The canary has few
 /// features, but many states.
 const BASE: &str = "corpus -artifact_prefix=found/ -seed=1 --coverage=view";
 
-/// A folder with a corpus, and the files that were in the corpus at the start.
+/// A directory with a corpus, and the files that were in the corpus at the start.
 struct Corpus {
-    folder: Folder,
+    directory: Directory,
     before: BTreeMap<String, Vec<u8>>,
 }
 
 impl Corpus {
     fn new() -> Corpus {
-        let folder = Folder::new();
-        folder.create_corpus("corpus", 20, 3);
-        folder.create("found");
+        let directory = Directory::new();
+        directory.create_corpus("corpus", 20, 3);
+        directory.create("found");
 
         let mut corpus = Corpus {
-            folder,
+            directory,
             before: BTreeMap::new(),
         };
         corpus.before = corpus.files();
@@ -41,8 +43,8 @@ impl Corpus {
     }
 
     fn files(&self) -> BTreeMap<String, Vec<u8>> {
-        let path = self.folder.path().join("corpus");
-        self.folder
+        let path = self.directory.path().join("corpus");
+        self.directory
             .files("corpus")
             .into_iter()
             .map(|name| (name.clone(), fs::read(path.join(name)).unwrap()))
@@ -69,11 +71,11 @@ impl Corpus {
         files.len()
     }
 
-    /// Checks the corpus, and that the folder `found` contains one schedule for each prefix and no
+    /// Checks the corpus, and that the directory `found` contains one schedule for each prefix and no
     /// recorded input.
     #[track_caller]
     fn check_found(&self, prefixes: &[&str]) {
-        let found = self.folder.schedules("found");
+        let found = self.directory.schedules("found");
         let matches = |(name, prefix): (&String, &&str)| name.starts_with(prefix);
         assert!(
             found.len() == prefixes.len() && found.iter().zip(prefixes).all(matches),
@@ -82,7 +84,7 @@ impl Corpus {
         self.check();
     }
 
-    /// Checks the folder `found` after libFuzzer has ended a process. The next run removes the
+    /// Checks the directory `found` after libFuzzer has ended a process. The next run removes the
     /// recorded input, and writes no second copy.
     #[track_caller]
     fn check_found_after_crash(&self, prefix: &str) {
@@ -94,7 +96,7 @@ impl Corpus {
     /// Runs the canary on the corpus and checks its exit code.
     #[track_caller]
     fn run(&self, arguments: &str, code: i32) -> Output {
-        self.folder.canary(&format!("{BASE} {arguments}"), code)
+        self.directory.canary(&format!("{BASE} {arguments}"), code)
     }
 
     /// Starts the canary and waits for its first execution.
@@ -106,14 +108,14 @@ impl Corpus {
             .arg(binary("canary"))
             .args(format!("{BASE} {arguments}").split_whitespace());
 
-        let child = self.spawn(command.current_dir(self.folder.path()));
+        let child = self.spawn(command.current_dir(self.directory.path()));
         wait_until(|| !self.recorder_files().is_empty());
         child
     }
 
     /// Starts a process that prints to the file `printed`.
     fn spawn(&self, command: &mut Command) -> Process {
-        let printed = fs::File::create(self.folder.path().join("printed")).unwrap();
+        let printed = fs::File::create(self.directory.path().join("printed")).unwrap();
         Process(
             command
                 .stdout(Stdio::null())
@@ -149,7 +151,7 @@ impl Corpus {
 
     /// Returns the contents of the files in which processes record their current inputs.
     fn recorder_files(&self) -> Vec<Vec<u8>> {
-        let entries = fs::read_dir(self.folder.path().join("found").join(RECORDER_FOLDER))
+        let entries = fs::read_dir(self.directory.path().join("found").join(RECORDER_DIRECTORY))
             .into_iter()
             .flatten()
             .flatten();
@@ -166,11 +168,11 @@ impl Corpus {
                 .args(options)
                 .arg(script)
                 .arg(binary("canary"))
-                .current_dir(self.folder.path()),
+                .current_dir(self.directory.path()),
         )
     }
 
-    /// Runs a shell script that has a file system of 256 KiB in the folder `mounted`. Returns
+    /// Runs a shell script that has a file system of 256 KiB in the directory `mounted`. Returns
     /// `None` if the user may not mount file systems, for example in a container.
     fn shell_with_file_system(&self, script: &str) -> Option<Output> {
         let mount = "mkdir -p mounted && mount -t tmpfs -o size=256k tmpfs mounted";
@@ -254,9 +256,12 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
     output.reports(&format!(
         "  minimise: modelfuzz minimize canary {kept}.txt\n"
     ));
-    assert_eq!(fs::read(corpus.folder.path().join(&kept)).unwrap(), input);
+    assert_eq!(
+        fs::read(corpus.directory.path().join(&kept)).unwrap(),
+        input
+    );
 
-    let output = corpus.folder.canary(
+    let output = corpus.directory.canary(
         &format!("minimize {kept}.txt --out=small --timeout=1 --runs=1"),
         SUCCESS,
     );
@@ -287,7 +292,7 @@ fn a_run_leaves_no_recorded_input() {
 
 /// Checks that a run ended between two executions, with statistics and a complete log.
 fn check_stopped(corpus: &Corpus) {
-    let printed = corpus.folder.text("printed");
+    let printed = corpus.directory.text("printed");
     assert!(
         printed.contains("modelfuzz: stopping after this execution"),
         "{printed}"
@@ -297,7 +302,7 @@ fn check_stopped(corpus: &Corpus) {
         .lines()
         .rfind(|line| line.contains(" executions, "))
         .unwrap();
-    let samples = log::read(&corpus.folder.path().join("log")).unwrap();
+    let samples = log::read(&corpus.directory.path().join("log")).unwrap();
     let executions = samples.last().unwrap().executions;
     assert!(
         statistics.contains(&format!("modelfuzz: {executions} executions, ")),
@@ -319,7 +324,7 @@ fn signals_end_a_run_after_the_current_execution() {
     ] {
         let corpus = Corpus::new();
         let mut child = corpus.start("--log=log");
-        wait_until(|| corpus.folder.files("corpus").len() > corpus.before.len());
+        wait_until(|| corpus.directory.files("corpus").len() > corpus.before.len());
 
         send(signal, child.0.id());
         let status = child.wait();
@@ -327,7 +332,7 @@ fn signals_end_a_run_after_the_current_execution() {
             status.code().ok_or(status.signal()),
             expected,
             "{signal}: {}",
-            corpus.folder.text("printed")
+            corpus.directory.text("printed")
         );
         check_stopped(&corpus);
     }
@@ -338,11 +343,11 @@ fn an_interrupted_run_lists_the_failures_after_which_it_kept_going() {
     for jobs in [1, 2] {
         let corpus = Corpus::new();
         let mut child = corpus.start(&format!("--keep-going --inject=forbidden --jobs={jobs}"));
-        wait_until(|| corpus.folder.text("printed").contains("failure: "));
+        wait_until(|| corpus.directory.text("printed").contains("failure: "));
 
         send("INT", child.0.id());
         let status = child.wait();
-        let printed = corpus.folder.text("printed");
+        let printed = corpus.directory.text("printed");
         assert_eq!(status.code(), Some(CRASH), "{printed}");
         assert!(
             printed.contains("the run found 1 failure signature"),
@@ -357,7 +362,7 @@ fn an_interrupted_run_lists_the_failures_after_which_it_kept_going() {
 fn the_list_of_causes_says_that_it_lacks_a_crash() {
     for jobs in [1, 2] {
         let corpus = Corpus::new();
-        let printed = || corpus.folder.text("printed");
+        let printed = || corpus.directory.text("printed");
         let mut child = corpus.start(&format!("--keep-going --inject=forbidden --jobs={jobs}"));
         wait_until(|| printed().contains("modelfuzz: minimised "));
         // A job that is still starting could not report the signal.
@@ -388,7 +393,7 @@ fn a_signal_during_an_endless_execution_keeps_the_input() {
         child.wait().code(),
         Some(INTERRUPTED),
         "{}",
-        corpus.folder.text("printed")
+        corpus.directory.text("printed")
     );
 
     corpus.run("-runs=1", SUCCESS).reports("process was killed");
@@ -405,11 +410,11 @@ fn a_job_ends_with_its_parent_process() {
         shell
             .args(["-c", &script])
             .arg(binary("canary"))
-            .current_dir(corpus.folder.path());
+            .current_dir(corpus.directory.path());
         let mut parent = corpus.spawn(&mut shell);
 
-        wait_until(|| corpus.folder.files("corpus").len() > corpus.before.len());
-        let job: u32 = corpus.folder.text("process").trim().parse().unwrap();
+        wait_until(|| corpus.directory.files("corpus").len() > corpus.before.len());
+        let job: u32 = corpus.directory.text("process").trim().parse().unwrap();
 
         send(signal, parent.0.id());
         parent.wait();
@@ -427,7 +432,7 @@ fn a_job_does_not_start_without_its_parent_process() {
     let corpus = Corpus::new();
     let output = Output::of(
         corpus
-            .folder
+            .directory
             .command("canary", "corpus -runs=10")
             .env("MODELFUZZ_PARENT", "1"),
     );
@@ -453,7 +458,7 @@ fn the_timer_of_libfuzzer_reports_no_timeout_for_short_executions() {
     // The nodes of this target run on the thread that receives the signal.
     let mut command = Command::new(binary("raft_rs"));
     command.args(["-timeout=1000", "-artifact_prefix=found/", "-seed=1"]);
-    let mut child = corpus.spawn(command.current_dir(corpus.folder.path()));
+    let mut child = corpus.spawn(command.current_dir(corpus.directory.path()));
     wait_until(|| !corpus.recorder_files().is_empty());
 
     for _ in 0..100 {
@@ -501,7 +506,7 @@ fn two_runs_share_a_corpus() {
     let corpus = Corpus::new();
     let start = |arguments: &str| {
         let mut command = corpus
-            .folder
+            .directory
             .command("canary", &format!("{BASE} {arguments}"));
         command.stderr(Stdio::piped()).spawn().unwrap()
     };
@@ -520,7 +525,7 @@ fn two_runs_share_a_corpus() {
     for run in [2, 3].map(|seed| start(&format!("--inject=panic -seed={seed}"))) {
         assert_eq!(run.wait_with_output().unwrap().status.code(), Some(CRASH));
     }
-    let found = corpus.folder.schedules("found");
+    let found = corpus.directory.schedules("found");
     assert!(
         (1..=2).contains(&found.len()) && found.iter().all(|name| name.starts_with("crash-")),
         "{found:?}"
@@ -543,9 +548,9 @@ fn a_disk_that_becomes_full() {
     };
 
     let output = output.with_code(SUCCESS);
-    output.reports("could not write to the folder corpus: No space left");
+    output.reports("could not write to the directory corpus: No space left");
     let errors = [
-        "could not write to the folder found",
+        "could not write to the directory found",
         "could not write to the log",
     ];
     assert!(
@@ -555,16 +560,20 @@ fn a_disk_that_becomes_full() {
 
     for (name, bytes) in &corpus.before {
         assert_eq!(
-            fs::read(corpus.folder.path().join("after").join(name))
+            fs::read(corpus.directory.path().join("after").join(name))
                 .ok()
                 .as_ref(),
             Some(bytes),
             "{name}"
         );
     }
-    assert_eq!(corpus.folder.text("left"), "", "a recorded input is left");
+    assert_eq!(
+        corpus.directory.text("left"),
+        "",
+        "a recorded input is left"
+    );
     assert!(
-        !log::read(&corpus.folder.path().join("log"))
+        !log::read(&corpus.directory.path().join("log"))
             .unwrap()
             .is_empty()
     );
@@ -585,7 +594,7 @@ fn a_disk_that_is_full_at_the_start() {
     };
     output
         .with_code(USAGE)
-        .reports("could not write to the folder corpus");
+        .reports("could not write to the directory corpus");
 }
 
 #[test]
@@ -605,13 +614,13 @@ fn a_log_that_reaches_the_limit_for_files() {
     corpus.check_found(&[]);
     assert!(corpus.check() > 0);
     assert!(
-        !log::read(&corpus.folder.path().join("log"))
+        !log::read(&corpus.directory.path().join("log"))
             .unwrap()
             .is_empty()
     );
 }
 
-/// The test needs a read-only file system, because root may write to all folders.
+/// The test needs a read-only file system, because root may write to all directories.
 #[test]
 fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
     let corpus = Corpus::new();
@@ -626,22 +635,22 @@ fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
     };
 
     let output = output.with_code(SUCCESS);
-    for folder in ["mounted/corpus", "mounted/found"] {
+    for directory in ["mounted/corpus", "mounted/found"] {
         output.reports(&format!(
-            "error: could not write to the folder {folder}: Read-only file system"
+            "error: could not write to the directory {directory}: Read-only file system"
         ));
     }
     corpus.check();
 }
 
 #[test]
-fn a_file_in_place_of_the_folder_for_failures() {
+fn a_file_in_place_of_the_directory_for_failures() {
     let corpus = Corpus::new();
-    corpus.folder.write("file", "text");
+    corpus.directory.write("file", "text");
     let output = corpus
-        .folder
+        .directory
         .canary("corpus -artifact_prefix=file/ -runs=10", USAGE);
-    output.reports("error: could not write to the folder file: Not a directory");
-    assert_eq!(corpus.folder.text("file"), "text");
+    output.reports("error: could not write to the directory file: Not a directory");
+    assert_eq!(corpus.directory.text("file"), "text");
     corpus.check();
 }

@@ -2,7 +2,7 @@
 
 use modelfuzz_runner::fuzz::recorded_input::input_name;
 
-use crate::runner::{CRASH, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, bytes};
+use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, bytes};
 
 const BASE: &str = "--keep-going --max-choices=60 -seed=1 -verbosity=0";
 
@@ -38,7 +38,7 @@ fn listed_signatures(output: &Output) -> Vec<FailureGroup> {
 /// Checks that a run has printed each signature once, and that each listed schedule has its signature. The
 /// first schedule of a signature must be minimised.
 #[track_caller]
-fn check_signatures(folder: &Folder, output: &Output, count: usize) {
+fn check_signatures(directory: &Directory, output: &Output, count: usize) {
     let printed = output.stderr.matches("failure: ").count();
     assert_eq!(printed, count, "{output:#?}");
 
@@ -47,57 +47,57 @@ fn check_signatures(folder: &Folder, output: &Output, count: usize) {
 
     for signature in signatures {
         for arguments in &signature.replays {
-            let replayed = folder.canary(&format!("replay {arguments}"), FAILURE);
+            let replayed = directory.canary(&format!("replay {arguments}"), FAILURE);
             assert_eq!(replayed.failure(), signature.text);
         }
 
         // With two bugs, many smaller schedules have the other signature. So the size varies.
         let (file, _) = signature.replays[0].split_once(' ').unwrap();
         let (original, _) = file.split_once('.').unwrap();
-        assert!(folder.size(file) < folder.size(original), "{file}");
+        assert!(directory.size(file) < directory.size(original), "{file}");
     }
 }
 
 #[test]
 fn each_signature_gets_a_minimised_schedule() {
     for jobs in [1, 2] {
-        let folder = Folder::new();
-        folder.create("corpus");
+        let directory = Directory::new();
+        directory.create("corpus");
 
-        let output = folder.canary(
+        let output = directory.canary(
             &format!("{BASE} --inject=two-bugs -runs=2000 --jobs={jobs} corpus"),
             CRASH,
         );
-        check_signatures(&folder, &output, 2);
+        check_signatures(&directory, &output, 2);
         assert!(output.statistics().executions > 1500 * jobs, "{output:#?}");
 
         // No failing input has entered the corpus.
-        folder.canary("--inject=two-bugs -runs=0 corpus", SUCCESS);
+        directory.canary("--inject=two-bugs -runs=0 corpus", SUCCESS);
     }
 }
 
 #[test]
 fn a_run_counts_failures_and_keeps_schedules_with_other_faults() {
     for jobs in [1, 2] {
-        let folder = Folder::new();
-        folder.create("corpus");
+        let directory = Directory::new();
+        directory.create("corpus");
         for (name, fault) in [
             ("a", "partition {n1}\nheal"),
             ("b", "partition {n2}\nheal"),
             ("c", "duplicate n1->n2"),
         ] {
             let schedule = format!("{fault}\n{FAILING_SCHEDULE}");
-            folder.write(&format!("corpus/{name}"), bytes(&schedule));
+            directory.write(&format!("corpus/{name}"), bytes(&schedule));
         }
 
         // A file with another content stops the minimiser, so the schedules keep their faults.
-        for name in folder.files("corpus") {
-            let input = std::fs::read(folder.path().join("corpus").join(name)).unwrap();
-            folder.write(&format!("crash-{}.min", input_name(&input)), "notes");
+        for name in directory.files("corpus") {
+            let input = std::fs::read(directory.path().join("corpus").join(name)).unwrap();
+            directory.write(&format!("crash-{}.min", input_name(&input)), "notes");
         }
 
         let options = format!("{BASE} --inject=panic -runs=0 --jobs={jobs} corpus");
-        let output = folder.canary(&options, CRASH);
+        let output = directory.canary(&options, CRASH);
 
         let [signature] = &listed_signatures(&output)[..] else {
             panic!("{output:#?}");
@@ -111,12 +111,12 @@ fn a_run_counts_failures_and_keeps_schedules_with_other_faults() {
 
 #[test]
 fn a_stored_failure_names_a_known_bug_but_hides_nothing() {
-    let folder = Folder::new();
-    folder.write("input", bytes(FAILING_SCHEDULE));
-    folder.canary("minimize input --inject=panic --out=small", SUCCESS);
+    let directory = Directory::new();
+    directory.write("input", bytes(FAILING_SCHEDULE));
+    directory.canary("minimize input --inject=panic --out=small", SUCCESS);
 
-    let stored = folder.text("small.txt");
-    folder.create("findings");
+    let stored = directory.text("small.txt");
+    directory.create("findings");
 
     let with_note = stored.replace("# finding", "# note A restart panics.\n# finding");
     let other_signature = stored.replace("an injected panic", "another panic");
@@ -127,13 +127,13 @@ fn a_stored_failure_names_a_known_bug_but_hides_nothing() {
         ),
         (other_signature, "no known bug has this signature"),
     ] {
-        folder.write("findings/restart.txt", file);
+        directory.write("findings/restart.txt", file);
 
         for options in ["", BASE] {
-            let output = folder.canary(&format!("{options} --inject=panic input"), CRASH);
+            let output = directory.canary(&format!("{options} --inject=panic input"), CRASH);
             output.reports(note);
         }
-        folder
+        directory
             .canary("replay input --inject=panic", FAILURE)
             .prints(note);
     }
@@ -142,27 +142,27 @@ fn a_stored_failure_names_a_known_bug_but_hides_nothing() {
 #[test]
 fn a_run_continues_after_all_kinds_of_panics() {
     for bug in ["panic", "caught-panic", "thread-panic"] {
-        let folder = Folder::new();
-        folder.create("corpus");
-        folder.write("corpus/input", bytes(FAILING_SCHEDULE));
+        let directory = Directory::new();
+        directory.create("corpus");
+        directory.write("corpus/input", bytes(FAILING_SCHEDULE));
 
-        let output = folder.canary(
+        let output = directory.canary(
             &format!("{BASE} --inject={bug} -runs=20 -reload=0 corpus"),
             CRASH,
         );
-        check_signatures(&folder, &output, 1);
+        check_signatures(&directory, &output, 1);
         assert_eq!(output.statistics().executions, 20);
     }
 }
 
 #[test]
 fn a_time_limit_ends_the_run_with_the_code_of_a_failure() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    folder.write("corpus/input", bytes(FAILING_SCHEDULE));
+    let directory = Directory::new();
+    directory.create("corpus");
+    directory.write("corpus/input", bytes(FAILING_SCHEDULE));
 
     let flags = "-max_total_time=1 -error_exitcode=9";
-    folder
+    directory
         .canary(&format!("{BASE} --inject=panic {flags} corpus"), 9)
         .reports("the run found 1 failure signature");
 }
@@ -170,39 +170,39 @@ fn a_time_limit_ends_the_run_with_the_code_of_a_failure() {
 #[test]
 fn a_run_without_failures_succeeds() {
     for jobs in [1, 2] {
-        Folder::new().canary(&format!("{BASE} -runs=20 --jobs={jobs}"), SUCCESS);
+        Directory::new().canary(&format!("{BASE} -runs=20 --jobs={jobs}"), SUCCESS);
     }
 }
 
 #[test]
 fn a_crash_ends_the_run_with_an_explanation() {
     for jobs in [1, 2] {
-        let folder = Folder::new();
-        folder.create("corpus");
-        folder.write("corpus/input", bytes(FAILING_SCHEDULE));
+        let directory = Directory::new();
+        directory.create("corpus");
+        directory.write("corpus/input", bytes(FAILING_SCHEDULE));
 
-        let output = folder.canary(
+        let output = directory.canary(
             &format!("{BASE} --inject=segfault --jobs={jobs} corpus"),
             CRASH,
         );
         output.reports("--keep-going cannot continue after a failure that ends the process");
-        output.reports(&folder.schedule(".", "crash-"));
+        output.reports(&directory.schedule(".", "crash-"));
     }
 }
 
 #[test]
 fn existing_files_stay() {
     for suffix in ["", ".txt", ".min"] {
-        let folder = Folder::new();
+        let directory = Directory::new();
         let input = bytes(FAILING_SCHEDULE);
         let notes = format!("crash-{}{suffix}", input_name(&input));
-        folder.write("input", input);
-        folder.write(&notes, "notes");
+        directory.write("input", input);
+        directory.write(&notes, "notes");
 
-        let output = folder.canary(&format!("{BASE} --inject=panic input"), CRASH);
-        assert_eq!(folder.text(&notes), "notes");
+        let output = directory.canary(&format!("{BASE} --inject=panic input"), CRASH);
+        assert_eq!(directory.text(&notes), "notes");
 
         let (_, arguments) = output.stderr.rsplit_once("replay canary ").unwrap();
-        folder.canary(&format!("replay {arguments}"), FAILURE);
+        directory.canary(&format!("replay {arguments}"), FAILURE);
     }
 }

@@ -2,42 +2,46 @@
 
 use std::fs;
 
-use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, repository};
+use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, repository};
 use crate::shared_library::{CONFIG, SPEC, compile, library};
 
 /// The options for the store of the guide, if its copies answer reads.
 const STALE: &str = "--options=reads=any --max-choices=60";
 
-/// Creates a folder with the store of the guide.
-fn store() -> Folder {
-    let folder = Folder::new();
-    compile(&folder, "docs/c/store.c", &[]);
-    folder
+/// Creates a directory with the store of the guide.
+fn store() -> Directory {
+    let directory = Directory::new();
+    compile(&directory, "docs/c/store.c", &[]);
+    directory
 }
 
 /// Replaces the store by a version in which a part of the source is different.
-fn change_store(folder: &Folder, old: &str, new: &str) {
+fn change_store(directory: &Directory, old: &str, new: &str) {
     let source = fs::read_to_string(repository("docs/c/store.c")).unwrap();
     assert!(source.contains(old));
 
-    folder.write("store.c", source.replace(old, new));
-    compile(folder, folder.path().join("store.c").to_str().unwrap(), &[]);
+    directory.write("store.c", source.replace(old, new));
+    compile(
+        directory,
+        directory.path().join("store.c").to_str().unwrap(),
+        &[],
+    );
 }
 
 #[track_caller]
-fn run(folder: &Folder, arguments: &str, code: i32) -> Output {
+fn run(directory: &Directory, arguments: &str, code: i32) -> Output {
     let arguments = format!("{arguments} --library=libsystem.so --no-model");
-    folder.run("shared_library", &arguments, code)
+    directory.run("shared_library", &arguments, code)
 }
 
 /// Fuzzes the store until it returns a stale value. Returns the name of the input.
-fn find_stale_read(folder: &Folder) -> String {
-    let output = run(folder, &format!("-runs=5000 -seed=1 {STALE}"), CRASH);
+fn find_stale_read(directory: &Directory) -> String {
+    let output = run(directory, &format!("-runs=5000 -seed=1 {STALE}"), CRASH);
     assert!(
         output.failure().starts_with("linearizability: "),
         "{output:#?}"
     );
-    folder.schedule(".", "crash-")
+    directory.schedule(".", "crash-")
 }
 
 /// Returns the lines of a text that are calls.
@@ -47,15 +51,15 @@ fn calls(text: &str) -> Vec<&str> {
 
 #[test]
 fn a_library_receives_calls_and_reports_their_outcomes() {
-    let folder = library("CALLS");
-    folder.write(
+    let directory = library("CALLS");
+    directory.write(
         "schedule",
         "call 7 n1 push key=key2 to=n2 force=TRUE\n\
          call n3 drop position=@7 next=@7\n\
          call n2 refuse\n",
     );
 
-    let output = run(&folder, "replay schedule --format=events", SUCCESS);
+    let output = run(&directory, "replay schedule --format=events", SUCCESS);
     for event in [
         r#"Returned(call = 7, result = [position |-> 1, next |-> Nil, seen |-> <<7, "key2", n2, TRUE>>])"#,
         r#"Called(call = 1, operation = "drop", node = n3, position = 1, next = Nil)"#,
@@ -79,85 +83,85 @@ fn a_wrong_argument_is_an_error_and_no_failure() {
             "`value` of `push` as a node, but its value is ",
         ),
     ] {
-        let folder = library(bug);
+        let directory = library(bug);
         for command in ["check-target --runs=20", "-runs=100 -seed=1"] {
             let expected = format!("error: the adapter reads the argument {message}");
-            run(&folder, command, USAGE).reports(&expected);
+            run(&directory, command, USAGE).reports(&expected);
         }
-        assert_eq!(folder.files("."), ["libsystem.so"]);
+        assert_eq!(directory.files("."), ["libsystem.so"]);
     }
 }
 
 #[test]
 fn random_schedules_find_the_bug_and_no_false_failure() {
-    let folder = store();
+    let directory = store();
     run(
-        &folder,
+        &directory,
         &format!("{RANDOM} -runs=100 --max-choices=60"),
         SUCCESS,
     );
 
-    let output = run(&folder, &format!("{RANDOM} -runs=200 {STALE}"), CRASH);
+    let output = run(&directory, &format!("{RANDOM} -runs=200 {STALE}"), CRASH);
     assert!(output.failure().starts_with("linearizability: "));
 }
 
 #[test]
 fn all_formats_show_calls_by_name() {
-    let folder = store();
-    let file = find_stale_read(&folder);
-    assert!(folder.text(&format!("{file}.txt")).contains(" put key="));
+    let directory = store();
+    let file = find_stale_read(&directory);
+    assert!(directory.text(&format!("{file}.txt")).contains(" put key="));
 
     for format in ["text", "html"] {
         let command = format!("replay {file} --format={format} {STALE}");
-        run(&folder, &command, FAILURE).prints(" put key=");
+        run(&directory, &command, FAILURE).prints(" put key=");
     }
 
     let command = format!("replay {file} --format=html {STALE}");
-    run(&folder, &command, FAILURE).prints("The longest order that works");
+    run(&directory, &command, FAILURE).prints("The longest order that works");
 
     run(
-        &folder,
+        &directory,
         &format!("replay {file} --format=schedule"),
         SUCCESS,
     )
     .prints(" put key=");
 
-    let output = folder.canary(&format!("replay {file}"), USAGE);
+    let output = directory.canary(&format!("replay {file}"), USAGE);
     output.reports("was recorded for the target shared_library");
 }
 
 #[test]
 fn minimize_removes_calls_without_changing_the_others() {
-    let folder = store();
-    folder.create("found");
-    folder.write(
+    let directory = store();
+    directory.create("found");
+    directory.write(
         "found/long",
         "call n1 put key=1\ncall n1 get key=1\ncall n2 put key=0\n\
          call n1 put key=0\ncall n1 get key=0\ncall n1 put key=1\ncall n2 get key=0\n",
     );
 
     // The read of n1 syncs the disk, so that the write returns. A timeout has the same effect.
-    let output = run(&folder, &format!("minimize found {STALE}"), FAILURE);
+    let output = run(&directory, &format!("minimize found {STALE}"), FAILURE);
     output.prints("    call 4 n1 put key=0\n");
 
     let output = run(
-        &folder,
+        &directory,
         &format!("minimize found/long --out=small {STALE}"),
         SUCCESS,
     );
     let small = calls(&output.stdout);
     assert_eq!(small[0], "call 4 n1 put key=0");
     assert_eq!(small.last(), Some(&"call 7 n2 get key=0"));
-    assert_eq!(calls(&folder.text("small.txt")), small);
+    assert_eq!(calls(&directory.text("small.txt")), small);
 }
 
 #[test]
 fn a_crash_is_minimised_in_child_processes_and_by_libfuzzer() {
-    let folder = library("DROP_ABORTS");
-    run(&folder, "-runs=5000 -seed=1 --max-choices=20", CRASH);
-    let file = folder.schedule(".", "crash-");
+    let directory = library("DROP_ABORTS");
+    run(&directory, "-runs=5000 -seed=1 --max-choices=20", CRASH);
+    let file = directory.schedule(".", "crash-");
 
-    let output = run(&folder, &format!("minimize {file}"), SUCCESS);
+    let output = run(&directory, &format!("minimize {file}"), SUCCESS);
     output.reports("each execution runs in a child process");
     let small = calls(&output.stdout);
     assert!(
@@ -166,28 +170,28 @@ fn a_crash_is_minimised_in_child_processes_and_by_libfuzzer() {
     );
 
     let flags = "-minimize_crash=1 -runs=300 -seed=1 -exact_artifact_path=tiny";
-    run(&folder, &format!("{flags} {file}"), SUCCESS);
-    assert_eq!(folder.size("tiny"), 3 * 8);
-    run(&folder, "tiny", CRASH);
+    run(&directory, &format!("{flags} {file}"), SUCCESS);
+    assert_eq!(directory.size("tiny"), 3 * 8);
+    run(&directory, "tiny", CRASH);
 }
 
 #[test]
 fn a_text_file_survives_a_new_operation_before_the_others() {
-    let folder = store();
-    let file = find_stale_read(&folder);
+    let directory = store();
+    let file = find_stale_read(&directory);
 
     let put = "\"operation put";
     change_store(
-        &folder,
+        &directory,
         put,
         &format!("\"operation delete key=one_of(0)\\n\" {put}"),
     );
-    let output = run(&folder, &format!("replay {file}.txt {STALE}"), FAILURE);
+    let output = run(&directory, &format!("replay {file}.txt {STALE}"), FAILURE);
     assert!(!output.stderr.contains("warning"), "{output:#?}");
 
     // The bytes name operations by their positions.
     let output = run(
-        &folder,
+        &directory,
         &format!("replay {file} --format=schedule"),
         SUCCESS,
     );
@@ -198,10 +202,16 @@ fn a_text_file_survives_a_new_operation_before_the_others() {
 
 #[test]
 fn a_corpus_with_calls_is_merged_and_loaded_again() {
-    let folder = store();
-    folder.create("corpus");
-    folder.create("by_libfuzzer");
-    let run = |arguments: &str| run(&folder, &format!("{arguments} --max-choices=60"), SUCCESS);
+    let directory = store();
+    directory.create("corpus");
+    directory.create("by_libfuzzer");
+    let run = |arguments: &str| {
+        run(
+            &directory,
+            &format!("{arguments} --max-choices=60"),
+            SUCCESS,
+        )
+    };
     run("corpus -runs=200 -seed=1");
 
     run("merge merged corpus");
@@ -214,31 +224,31 @@ fn a_corpus_with_calls_is_merged_and_loaded_again() {
 
 #[test]
 fn keep_going_stores_and_minimises_calls() {
-    let folder = store();
+    let directory = store();
     run(
-        &folder,
+        &directory,
         &format!("--keep-going -runs=100 -seed=1 {STALE}"),
         CRASH,
     );
 
-    let small = &folder.minimized(".")[0];
-    let text = folder.text(&format!("{small}.txt"));
+    let small = &directory.minimized(".")[0];
+    let text = directory.text(&format!("{small}.txt"));
     assert!(calls(&text)[0].contains(" put key="), "{text}");
-    run(&folder, &format!("replay {small} {STALE}"), FAILURE);
+    run(&directory, &format!("replay {small} {STALE}"), FAILURE);
 }
 
 #[test]
 fn the_input_of_a_killed_run_has_calls_by_name() {
-    let folder = library("DROP_KILLS");
+    let directory = library("DROP_KILLS");
     let fuzz = "-runs=5000 -seed=1 --library=libsystem.so --no-model";
-    let run = |arguments: &str| Output::of(&mut folder.command("shared_library", arguments));
+    let run = |arguments: &str| Output::of(&mut directory.command("shared_library", arguments));
 
     assert_eq!(run(fuzz).code, None);
     run(fuzz).reports("an earlier process was killed");
 
     // The calls that the execution has chosen are in the file, so it kills the process again.
-    let file = folder.schedule(".", "killed-") + ".txt";
-    assert!(folder.text(&file).contains(" drop position=@"));
+    let file = directory.schedule(".", "killed-") + ".txt";
+    assert!(directory.text(&file).contains(" drop position=@"));
     let replay = format!("replay {file} --library=libsystem.so");
     assert_eq!(run(&replay).code, None);
 }
@@ -251,40 +261,40 @@ fn check_target_and_coverage_count_calls() {
     let output = run(&library("NO_CALLS"), "check-target --runs=5", FAILURE);
     output.prints("the target declares operations, but no node accepts calls");
 
-    let folder = library("CALLS");
-    folder.write("Any.tla", SPEC);
-    folder.write("Any.cfg", CONFIG);
+    let directory = library("CALLS");
+    directory.write("Any.tla", SPEC);
+    directory.write("Any.cfg", CONFIG);
     let coverage = "coverage --runs=5 --library=libsystem.so --spec=Any.tla";
-    let output = folder.run("shared_library", coverage, SUCCESS);
+    let output = directory.run("shared_library", coverage, SUCCESS);
     output.prints("| call ");
 }
 
 #[test]
 fn the_stable_phase_calls_operations() {
-    let folder = store();
+    let directory = store();
     let command = &format!("{RANDOM} -runs=20 --max-choices=60 --oracles=liveness");
-    run(&folder, command, SUCCESS);
+    run(&directory, command, SUCCESS);
 
     // The system is not blamed if a schedule has used all numbers of calls.
-    folder.write("long", "call n1 get key=0\n".repeat(300));
-    run(&folder, "replay long --max-choices=300", SUCCESS);
+    directory.write("long", "call n1 get key=0\n".repeat(300));
+    run(&directory, "replay long --max-choices=300", SUCCESS);
 
     change_store(
-        &folder,
+        &directory,
         "step->node != PRIMARY",
         "s->node[PRIMARY].disk.version > 1",
     );
-    let output = run(&folder, command, CRASH);
+    let output = run(&directory, command, CRASH);
     assert!(output.failure().starts_with("liveness: no "), "{output:#?}");
 }
 
 #[test]
 fn a_library_can_name_a_file_as_its_api_spec() {
-    let folder = store();
-    change_store(&folder, "api KeyValue", "api Forgetful.tla");
-    run(&folder, "-runs=20", USAGE).reports("Forgetful.tla");
+    let directory = store();
+    change_store(&directory, "api KeyValue", "api Forgetful.tla");
+    run(&directory, "-runs=20", USAGE).reports("Forgetful.tla");
 
-    folder.write(
+    directory.write(
         "Forgetful.tla",
         "---- MODULE Forgetful ----\n\
          CONSTANT Nil\n\
@@ -294,7 +304,7 @@ fn a_library_can_name_a_file_as_its_api_spec() {
          Get(key) == result' = Nil\n\
          ====",
     );
-    let output = run(&folder, &format!("{RANDOM} -runs=20"), CRASH);
+    let output = run(&directory, &format!("{RANDOM} -runs=20"), CRASH);
     assert!(output.failure().starts_with("linearizability: "));
 }
 

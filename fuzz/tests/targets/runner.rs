@@ -1,4 +1,4 @@
-//! Runs the binaries of targets in temporary folders.
+//! Runs the binaries of targets in temporary directories.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -40,8 +40,8 @@ pub const FAILING_SCHEDULE: &str = "timeout n1\n\
                                     timeout n1\n\
                                     timeout n2\n";
 
-/// A temporary folder for one test. It is removed at the end, unless the test fails.
-pub struct Folder(TempDir);
+/// A temporary directory for one test. It is removed at the end, unless the test fails.
+pub struct Directory(TempDir);
 
 /// The result of a process.
 #[derive(Debug)]
@@ -51,9 +51,9 @@ pub struct Output {
     pub stderr: String,
 }
 
-impl Folder {
-    pub fn new() -> Folder {
-        Folder(tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap())
+impl Directory {
+    pub fn new() -> Directory {
+        Directory(tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap())
     }
 
     pub fn path(&self) -> &Path {
@@ -64,7 +64,7 @@ impl Folder {
         self.path().join(name).exists()
     }
 
-    /// Creates a command that runs a target in this folder. Spaces separate the arguments.
+    /// Creates a command that runs a target in this directory. Spaces separate the arguments.
     pub fn command(&self, target: &str, arguments: &str) -> Command {
         let mut command = Command::new(binary(target));
         command
@@ -111,12 +111,12 @@ impl Folder {
         (output, self.schedule(".", prefix))
     }
 
-    /// Creates a folder in this folder.
+    /// Creates a directory in this directory.
     pub fn create(&self, name: &str) {
         fs::create_dir(self.path().join(name)).unwrap();
     }
 
-    /// Creates a folder with files of random bytes. Each file is a schedule.
+    /// Creates a directory with files of random bytes. Each file is a schedule.
     pub fn create_corpus(&self, name: &str, files: u64, choices: usize) {
         self.create(name);
         for number in 0..files {
@@ -143,9 +143,9 @@ impl Folder {
         fs::metadata(self.path().join(name)).unwrap().len()
     }
 
-    /// Returns the names of the files in a folder, in order.
-    pub fn files(&self, folder: &str) -> Vec<String> {
-        let entries = fs::read_dir(self.path().join(folder)).unwrap();
+    /// Returns the names of the files in a directory, in order.
+    pub fn files(&self, directory: &str) -> Vec<String> {
+        let entries = fs::read_dir(self.path().join(directory)).unwrap();
         let mut names: Vec<String> = entries
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
             .collect();
@@ -153,25 +153,25 @@ impl Folder {
         names
     }
 
-    /// Returns the names of the files in a folder without the text files of schedules.
-    pub fn schedules(&self, folder: &str) -> Vec<String> {
-        self.files(folder)
+    /// Returns the names of the files in a directory without the text files of schedules.
+    pub fn schedules(&self, directory: &str) -> Vec<String> {
+        self.files(directory)
             .into_iter()
             .filter(|name| !name.ends_with(".txt"))
             .collect()
     }
 
-    /// Returns the names of the minimised schedules in a folder.
-    pub fn minimized(&self, folder: &str) -> Vec<String> {
-        let mut names = self.files(folder);
+    /// Returns the names of the minimised schedules in a directory.
+    pub fn minimized(&self, directory: &str) -> Vec<String> {
+        let mut names = self.files(directory);
         names.retain(|name| name.ends_with(".min"));
         names
     }
 
-    /// Returns the path of the only schedule in a folder whose name has this prefix.
+    /// Returns the path of the only schedule in a directory whose name has this prefix.
     #[track_caller]
-    pub fn schedule(&self, folder: &str, prefix: &str) -> String {
-        let names = self.schedules(folder);
+    pub fn schedule(&self, directory: &str, prefix: &str) -> String {
+        let names = self.schedules(directory);
         let found: Vec<&String> = names
             .iter()
             .filter(|name| name.starts_with(prefix))
@@ -179,18 +179,18 @@ impl Folder {
         assert_eq!(
             found.len(),
             1,
-            "expected one file {prefix}* in {folder}, which contains {names:?}"
+            "expected one file {prefix}* in {directory}, which contains {names:?}"
         );
 
-        if folder == "." {
+        if directory == "." {
             found[0].clone()
         } else {
-            format!("{folder}/{}", found[0])
+            format!("{directory}/{}", found[0])
         }
     }
 }
 
-impl Drop for Folder {
+impl Drop for Directory {
     fn drop(&mut self) {
         self.0.disable_cleanup(std::thread::panicking());
     }

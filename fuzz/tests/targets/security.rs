@@ -5,10 +5,10 @@ use std::os::unix::fs::symlink;
 use std::process::Command;
 
 use modelfuzz_core::schedule::Rng;
-use modelfuzz_runner::fuzz::recorded_input::FOLDER as RECORDER_FOLDER;
+use modelfuzz_runner::fuzz::recorded_input::DIRECTORY as RECORDER_DIRECTORY;
 
 use crate::runner::{
-    CRASH, DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes,
+    CRASH, DIFFERS, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, USAGE, bytes,
 };
 
 #[cfg(any(feature = "server", feature = "shared_library"))]
@@ -22,14 +22,14 @@ fn report(head: &str) -> String {
 /// Runs all commands on a schedule that contains `options`. Checks that no command uses the
 /// options.
 #[cfg(any(feature = "server", feature = "shared_library"))]
-fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
-    folder.create("reports");
-    folder.write("reports/crash", bytes(FAILING_SCHEDULE));
-    folder.write("reports/crash.txt", report(&format!("options {options}")));
-    folder.write("reports/text", report(&format!("options {options}")));
+fn check_options_are_not_used(directory: &Directory, target: &str, options: &str) {
+    directory.create("reports");
+    directory.write("reports/crash", bytes(FAILING_SCHEDULE));
+    directory.write("reports/crash.txt", report(&format!("options {options}")));
+    directory.write("reports/text", report(&format!("options {options}")));
 
     for command in ["replay", "replay --format=tla --out=trace", "minimize"] {
-        let output = folder.run(target, &format!("{command} reports/text"), USAGE);
+        let output = directory.run(target, &format!("{command} reports/text"), USAGE);
         output.reports(REFUSAL);
         output.reports(&format!("add them to your command: {options}\n"));
     }
@@ -43,7 +43,7 @@ fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
         "reports/crash",
         "-runs=1 reports",
     ] {
-        folder
+        directory
             .run(target, arguments, USAGE)
             .reports("missing option");
     }
@@ -52,20 +52,20 @@ fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
 #[cfg(all(feature = "server", target_arch = "x86_64"))]
 #[test]
 fn a_schedule_cannot_start_a_program() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let cluster = r#"
         server.command = ["sh", "-c", "echo answer $((6 * 7)); exit 1"]
         client.protocol = "redis"
     "#;
-    folder.write("evil.toml", cluster);
+    directory.write("evil.toml", cluster);
 
-    check_options_are_not_used(&folder, "server", "--cluster=evil.toml");
+    check_options_are_not_used(&directory, "server", "--cluster=evil.toml");
 
     // The command line replaces the option, and may name the same file.
-    folder
+    directory
         .run("server", "replay reports/text --cluster=mine.toml", USAGE)
         .reports("mine.toml: No such file");
-    folder
+    directory
         .run("server", "replay reports/text --cluster=evil.toml", USAGE)
         .reports("answer 42");
 }
@@ -73,24 +73,24 @@ fn a_schedule_cannot_start_a_program() {
 #[cfg(feature = "shared_library")]
 #[test]
 fn a_schedule_cannot_load_a_library() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let source = r#"
         #include <stdio.h>
         __attribute__((constructor)) void run(void) { fopen("loaded", "w"); }
     "#;
-    folder.write("evil.c", source);
-    shell(&folder, "cc -shared -fPIC evil.c -o evil.so");
+    directory.write("evil.c", source);
+    shell(&directory, "cc -shared -fPIC evil.c -o evil.so");
 
     let options = "--config=a.cfg --library=evil.so --options=plugin=a --spec=a.tla";
-    check_options_are_not_used(&folder, "shared_library", options);
-    assert!(!folder.has("loaded"));
+    check_options_are_not_used(&directory, "shared_library", options);
+    assert!(!directory.has("loaded"));
 
-    folder.run(
+    directory.run(
         "shared_library",
         &format!("replay reports/text {options}"),
         USAGE,
     );
-    assert!(folder.has("loaded"));
+    assert!(directory.has("loaded"));
 }
 
 #[cfg(all(feature = "server", target_arch = "x86_64"))]
@@ -98,14 +98,14 @@ fn a_schedule_cannot_load_a_library() {
 fn a_schedule_cannot_set_an_option_of_servers() {
     use modelfuzz_core::Target;
 
-    let folder = Folder::new();
+    let directory = Directory::new();
     let options = modelfuzz_server::Server.defaults().extra;
     assert!(!options.is_empty());
 
     // `replay` skips `--known-failure`, because it shows each failure.
     for name in options.keys().filter(|name| *name != "known-failure") {
-        folder.write("report", report(&format!("options --{name}=on")));
-        folder
+        directory.write("report", report(&format!("options --{name}=on")));
+        directory
             .run("server", "replay report", USAGE)
             .reports(REFUSAL);
     }
@@ -115,20 +115,20 @@ fn a_schedule_cannot_set_an_option_of_servers() {
 #[test]
 fn links_do_not_turn_other_files_into_the_spec_of_a_target() {
     for (link, target) in [("A.tla", "key"), ("B.tla", "key"), ("A.cfg", "private.cfg")] {
-        let folder = Folder::new();
-        folder.write(
+        let directory = Directory::new();
+        directory.write(
             "mine.toml",
             "server.command = ['true']\ncheck.spec = 'A.tla'",
         );
-        folder.write("A.tla", "---- MODULE A ----\nEXTENDS B\n====");
-        folder.write("B.tla", "---- MODULE B ----\n====");
-        folder.write("A.cfg", "");
+        directory.write("A.tla", "---- MODULE A ----\nEXTENDS B\n====");
+        directory.write("B.tla", "---- MODULE B ----\n====");
+        directory.write("A.cfg", "");
 
-        folder.write(target, "hunter2");
-        fs::remove_file(folder.path().join(link)).unwrap();
-        symlink(target, folder.path().join(link)).unwrap();
+        directory.write(target, "hunter2");
+        fs::remove_file(directory.path().join(link)).unwrap();
+        symlink(target, directory.path().join(link)).unwrap();
 
-        let output = folder.run("server", "-runs=1 --cluster=mine.toml", USAGE);
+        let output = directory.run("server", "-runs=1 --cluster=mine.toml", USAGE);
         output.reports(&format!("{link} is a symbolic link"));
         assert!(!output.stderr.contains("hunter2"), "{output:#?}");
     }
@@ -136,10 +136,10 @@ fn links_do_not_turn_other_files_into_the_spec_of_a_target() {
 
 #[test]
 fn a_schedule_sets_only_options_of_executions() {
-    let folder = Folder::new();
+    let directory = Directory::new();
 
-    folder.write("report", report("options --nodes=3 --inject=panic"));
-    folder.canary("replay report", FAILURE);
+    directory.write("report", report("options --nodes=3 --inject=panic"));
+    directory.canary("replay report", FAILURE);
 
     for option in [
         "--out=x",
@@ -148,99 +148,99 @@ fn a_schedule_sets_only_options_of_executions() {
         "-artifact_prefix=x",
         "x",
     ] {
-        folder.write("report", report(&format!("options {option}")));
-        folder
+        directory.write("report", report(&format!("options {option}")));
+        directory
             .canary("minimize report", USAGE)
             .reports("unexpected argument");
     }
-    assert_eq!(folder.files("."), ["report"]);
+    assert_eq!(directory.files("."), ["report"]);
 }
 
 #[test]
 fn a_recovered_input_adds_no_options_to_printed_commands() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let mut recorded = b"modelfuzz input\n".to_vec();
     // An execution is running, and its input fills a capacity of eight bytes.
     recorded.extend([1_u32, 8, 8].map(u32::to_ne_bytes).concat());
     recorded.extend(bytes("heal"));
     recorded.extend(report("target server\n# options --cluster=evil.toml").bytes());
-    folder.create(RECORDER_FOLDER);
-    folder.write(&format!("{RECORDER_FOLDER}/running-1-0"), recorded);
+    directory.create(RECORDER_DIRECTORY);
+    directory.write(&format!("{RECORDER_DIRECTORY}/running-1-0"), recorded);
 
-    let output = folder.canary("-runs=1", SUCCESS);
+    let output = directory.canary("-runs=1", SUCCESS);
 
     output.reports("replay: modelfuzz replay server killed-");
     assert!(!output.stderr.contains("evil.toml"), "{output:#?}");
 }
 
 /// Runs a shell script in which `modelfuzz` only prints its arguments, one in each line.
-fn shell(folder: &Folder, script: &str) -> Output {
+fn shell(directory: &Directory, script: &str) -> Output {
     let script = format!("modelfuzz() {{ printf '%s\\n' \"$@\"; }}\n{script}");
     Output::of(
         Command::new("sh")
             .args(["-c", &script])
-            .current_dir(folder.path()),
+            .current_dir(directory.path()),
     )
     .with_code(SUCCESS)
 }
 
 #[test]
 fn a_schedule_cannot_inject_code_into_printed_commands() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let code = "$(>injected)';>injected;'";
 
     // Without a model, the view may have any name.
-    folder.write(
+    directory.write(
         code,
         report(&format!(
             "options --inject=panic --no-model \"--view={code}\""
         )),
     );
-    let output = folder.canary(&format!("minimize {code}"), SUCCESS);
+    let output = directory.canary(&format!("minimize {code}"), SUCCESS);
     let (_, command) = output.stdout.split_once("replay: ").unwrap();
-    shell(&folder, command).prints(&format!("{code}.min\n--inject=panic\n--no-model\n"));
+    shell(&directory, command).prints(&format!("{code}.min\n--inject=panic\n--no-model\n"));
 
-    folder.write("other", report(&format!("target {code}")));
-    let output = folder.canary("replay other", USAGE);
+    directory.write("other", report(&format!("target {code}")));
+    let output = directory.canary("replay other", USAGE);
     let command = output.stderr.split('`').nth(1).unwrap();
-    shell(&folder, command).prints(&format!("replay\n{code}\nother\n"));
+    shell(&directory, command).prints(&format!("replay\n{code}\nother\n"));
 
     // Errors cut the middle out of long words, and this name has a quote in the middle.
     let long = "a".repeat(1000);
-    folder.write(
+    directory.write(
         "other",
         report(&format!("target ${long}'{long}';>injected;#")),
     );
-    let output = folder.canary("replay other", USAGE);
+    let output = directory.canary("replay other", USAGE);
     let command = output.stderr.split('`').nth(1).unwrap();
-    shell(&folder, command).prints("replay\nTARGET\nother\n");
+    shell(&directory, command).prints("replay\nTARGET\nother\n");
 
-    assert!(!folder.has("injected"));
+    assert!(!directory.has("injected"));
 }
 
 #[test]
 fn the_name_of_a_corpus_cannot_inject_code_into_child_processes() {
-    let folder = Folder::new();
-    folder.create("merged");
-    folder.create_corpus("a;>injected;", 1, 3);
+    let directory = Directory::new();
+    directory.create("merged");
+    directory.create_corpus("a;>injected;", 1, 3);
 
     for flag in ["-set_cover_merge=1", "-merge=1", "-jobs=1", "-fork=1"] {
-        folder
+        directory
             .canary(&format!("{flag} -runs=1 merged a;>injected;"), USAGE)
             .reports("to a shell without quotes");
     }
-    assert!(!folder.has("injected"));
+    assert!(!directory.has("injected"));
 }
 
 #[test]
 fn a_schedule_cannot_inject_code_into_pages() {
-    let folder = Folder::new();
-    folder.write(
+    let directory = Directory::new();
+    directory.write(
         "report",
         report("options --no-model --view=<evil>\n# finding <evil>\n#> <evil>"),
     );
 
-    let output = folder.canary("replay report --format=html", SUCCESS);
+    let output = directory.canary("replay report --format=html", SUCCESS);
 
     output.prints("&lt;evil&gt;");
     assert!(!output.stdout.contains("<evil"), "{output:#?}");
@@ -248,7 +248,7 @@ fn a_schedule_cannot_inject_code_into_pages() {
 
 #[test]
 fn a_schedule_cannot_send_escape_sequences_to_the_terminal() {
-    let folder = Folder::new();
+    let directory = Directory::new();
 
     for (head, code) in [
         ("target ", USAGE),
@@ -256,8 +256,8 @@ fn a_schedule_cannot_send_escape_sequences_to_the_terminal() {
         ("finding ", SUCCESS),
         ("nodes 3\nwrite ", USAGE),
     ] {
-        folder.write("report", report(&format!("{head}\x1b[2J")));
-        let output = folder.canary("replay report", code);
+        directory.write("report", report(&format!("{head}\x1b[2J")));
+        let output = directory.canary("replay report", code);
         assert!(!(output.stdout + &output.stderr).contains('\x1b'), "{head}");
     }
 }
@@ -289,8 +289,8 @@ fn damage(file: &[u8], rng: &mut Rng) -> Vec<u8> {
 
 #[test]
 fn damaged_schedules_and_corpora_cause_no_panic() {
-    let folder = Folder::new();
-    folder.create("corpus");
+    let directory = Directory::new();
+    directory.create("corpus");
     let original = report(
         "target canary\n\
          # options --nodes=3 --max-choices=40\n\
@@ -312,9 +312,9 @@ fn damaged_schedules_and_corpora_cause_no_panic() {
     let mut codes = Vec::new();
     for (number, command) in commands.iter().cycle().take(100).enumerate() {
         let file = format!("corpus/{number}");
-        folder.write(&file, damage(original.as_bytes(), &mut rng));
+        directory.write(&file, damage(original.as_bytes(), &mut rng));
 
-        let output = Output::of(&mut folder.command("canary", &format!("{command} {file}")));
+        let output = Output::of(&mut directory.command("canary", &format!("{command} {file}")));
         assert!(
             matches!(output.code, Some(SUCCESS | USAGE | DIFFERS)),
             "{command} {file}: {output:#?}"
@@ -323,13 +323,13 @@ fn damaged_schedules_and_corpora_cause_no_panic() {
     }
     assert!(codes.contains(&SUCCESS) && codes.contains(&USAGE));
 
-    folder.canary("corpus -runs=0", SUCCESS);
-    folder.canary("minimize corpus", USAGE);
+    directory.canary("corpus -runs=0", SUCCESS);
+    directory.canary("minimize corpus", USAGE);
 }
 
 #[test]
 fn damaged_logs_of_runs_cause_no_panic() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let sample = |executions: u64, features: u64| {
         serde_json::json!({"sample": {
             "executions": executions, "millis": u64::MAX, "cpu_millis": 0,
@@ -339,7 +339,7 @@ fn damaged_logs_of_runs_cause_no_panic() {
     };
 
     // The sums overflow, and the number of features falls.
-    folder.write(
+    directory.write(
         "log",
         format!(
             "{}\n\"start\"\n{}\n{}\n",
@@ -348,15 +348,15 @@ fn damaged_logs_of_runs_cause_no_panic() {
             sample(u64::MAX, 2)
         ),
     );
-    folder.canary("coverage --runs=1 --log=log --format=html", SUCCESS);
+    directory.canary("coverage --runs=1 --log=log --format=html", SUCCESS);
 }
 
 #[test]
 fn files_of_the_user_are_not_overwritten() {
-    let folder = Folder::new();
-    folder.write("input", bytes(FAILING_SCHEDULE));
-    for name in ["jobs", "jobs/run-1", "trace", RECORDER_FOLDER] {
-        folder.create(name);
+    let directory = Directory::new();
+    directory.write("input", bytes(FAILING_SCHEDULE));
+    for name in ["jobs", "jobs/run-1", "trace", RECORDER_DIRECTORY] {
+        directory.create(name);
     }
 
     // The notes describe the same schedule as `input`, so they look like a file of modelfuzz.
@@ -371,10 +371,14 @@ fn files_of_the_user_are_not_overwritten() {
         ".modelfuzz/running-notes",
     ];
     for name in names {
-        folder.write(name, &notes);
+        directory.write(name, &notes);
     }
-    fs::copy(folder.path().join("input"), folder.path().join("copy")).unwrap();
-    symlink("notes", folder.path().join("copy.txt")).unwrap();
+    fs::copy(
+        directory.path().join("input"),
+        directory.path().join("copy"),
+    )
+    .unwrap();
+    symlink("notes", directory.path().join("copy.txt")).unwrap();
 
     for (arguments, code) in [
         ("input --inject=panic", CRASH),
@@ -386,9 +390,13 @@ fn files_of_the_user_are_not_overwritten() {
         ("replay input --format=tla --out=trace", USAGE),
         ("coverage input --out=notes", USAGE),
     ] {
-        folder.canary(arguments, code);
+        directory.canary(arguments, code);
         for name in names {
-            assert_eq!(folder.text(name), notes, "`{arguments}` has changed {name}");
+            assert_eq!(
+                directory.text(name),
+                notes,
+                "`{arguments}` has changed {name}"
+            );
         }
     }
 }

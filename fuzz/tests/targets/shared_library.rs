@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use crate::runner::{
-    CRASH, DIFFERS, FAILURE, Folder, Output, RANDOM, SUCCESS, TIMEOUT, USAGE, repository,
+    CRASH, DIFFERS, Directory, FAILURE, Output, RANDOM, SUCCESS, TIMEOUT, USAGE, repository,
 };
 
 /// The bugs of `shared_library.c`. Each one is a macro with its index as value.
@@ -25,8 +25,8 @@ Next == Write(n + 1)
 
 pub const CONFIG: &str = "CONSTANTS n1 = n1 n2 = n2 n3 = n3\nINIT Init\nNEXT Next\n";
 
-/// Compiles a library into `libsystem.so` in a folder.
-pub fn compile(folder: &Folder, source: &str, macros: &[String]) {
+/// Compiles a library into `libsystem.so` in a directory.
+pub fn compile(directory: &Directory, source: &str, macros: &[String]) {
     let mut command = Command::new("cc");
     command.args([
         "-shared",
@@ -43,13 +43,13 @@ pub fn compile(folder: &Folder, source: &str, macros: &[String]) {
         .arg(repository("sdk/c"))
         .arg(repository(source))
         .args(macros)
-        .current_dir(folder.path());
+        .current_dir(directory.path());
     Output::of(&mut command).with_code(0);
 }
 
-/// Creates a folder with a library that has a bug.
-pub fn library(bug: &str) -> Folder {
-    let folder = Folder::new();
+/// Creates a directory with a library that has a bug.
+pub fn library(bug: &str) -> Directory {
+    let directory = Directory::new();
 
     let mut macros: Vec<String> = BUGS
         .split(' ')
@@ -57,40 +57,40 @@ pub fn library(bug: &str) -> Folder {
         .map(|(index, name)| format!("-D{name}={index}"))
         .collect();
     macros.push(format!("-DBUG={bug}"));
-    compile(&folder, "fuzz/tests/targets/shared_library.c", &macros);
-    folder
+    compile(&directory, "fuzz/tests/targets/shared_library.c", &macros);
+    directory
 }
 
 /// Runs a command on a library with a bug.
 #[track_caller]
-fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
-    let folder = library(bug);
-    folder.write("Any.tla", SPEC);
-    folder.write("Any.cfg", CONFIG);
+fn run(bug: &str, arguments: &str, code: i32) -> (Directory, Output) {
+    let directory = library(bug);
+    directory.write("Any.tla", SPEC);
+    directory.write("Any.cfg", CONFIG);
 
-    let output = folder.run(
+    let output = directory.run(
         "shared_library",
         &format!("{arguments} --library=libsystem.so --spec=Any.tla"),
         code,
     );
-    (folder, output)
+    (directory, output)
 }
 
 #[test]
 fn a_correct_library_passes_and_its_injected_bug_is_found() {
-    let folder = Folder::new();
-    compile(&folder, "targets/examples/c_register/register.c", &[]);
+    let directory = Directory::new();
+    compile(&directory, "targets/examples/c_register/register.c", &[]);
     for file in ["Register.tla", "Fuzz.cfg"] {
         std::fs::copy(
             repository("targets/examples/c_register").join(file),
-            folder.path().join(file),
+            directory.path().join(file),
         )
         .unwrap();
     }
 
     let run = |arguments: &str, code: i32| {
         let options = "--library=libsystem.so --spec=Register.tla --config=Fuzz.cfg";
-        folder.run("shared_library", &format!("{arguments} {options}"), code)
+        directory.run("shared_library", &format!("{arguments} {options}"), code)
     };
 
     run(&format!("{RANDOM} -runs=100 --oracles=all"), SUCCESS);
@@ -100,7 +100,7 @@ fn a_correct_library_passes_and_its_injected_bug_is_found() {
     let output = run(&format!("-runs=100000 -seed=1 -verbosity=0 {bug}"), CRASH);
     assert!(output.failure().starts_with("conformance: "), "{output:#?}");
 
-    let file = folder.schedule(".", "crash-");
+    let file = directory.schedule(".", "crash-");
     run(&format!("replay {file} {bug}"), FAILURE);
     run(&format!("replay {file}"), SUCCESS);
 
@@ -134,9 +134,9 @@ fn libraries_that_cannot_be_used_are_rejected() {
 
 #[test]
 fn errors_name_the_option() {
-    let folder = Folder::new();
-    compile(&folder, "targets/examples/c_register/register.c", &[]);
-    folder.write("text.so", "no library");
+    let directory = Directory::new();
+    compile(&directory, "targets/examples/c_register/register.c", &[]);
+    directory.write("text.so", "no library");
 
     for (options, message) in [
         ("", "missing option `--library=FILE`"),
@@ -155,7 +155,7 @@ fn errors_name_the_option() {
             "invalid option `bug` in `--options`: expected key=value",
         ),
     ] {
-        folder
+        directory
             .run("shared_library", &format!("-runs=1 {options}"), USAGE)
             .reports(message);
     }
@@ -213,10 +213,10 @@ fn fuzzing_keeps_inputs_that_crash_or_hang() {
         ("SEGFAULT", "crash-", CRASH),
         ("LOOP", "timeout-", TIMEOUT),
     ] {
-        let (folder, _) = run(bug, "-runs=100000 -seed=1 -verbosity=0 -timeout=1", code);
+        let (directory, _) = run(bug, "-runs=100000 -seed=1 -verbosity=0 -timeout=1", code);
 
-        let file = folder.schedule(".", prefix);
-        folder.run(
+        let file = directory.schedule(".", prefix);
+        directory.run(
             "shared_library",
             &format!("-timeout=1 --library=libsystem.so --spec=Any.tla {file}"),
             code,
@@ -238,11 +238,11 @@ fn commands_report_that_the_system_ended_the_process() {
 
 #[test]
 fn minimize_keeps_the_message_of_the_library() {
-    let (folder, _) = run("CHECK", &format!("{RANDOM} -runs=50"), CRASH);
+    let (directory, _) = run("CHECK", &format!("{RANDOM} -runs=50"), CRASH);
 
-    let file = folder.schedule(".", "crash-");
+    let file = directory.schedule(".", "crash-");
     let options = "--library=libsystem.so --spec=Any.tla --out=small";
-    let output = folder.run(
+    let output = directory.run(
         "shared_library",
         &format!("minimize {file} {options}"),
         SUCCESS,
@@ -250,9 +250,9 @@ fn minimize_keeps_the_message_of_the_library() {
 
     assert_eq!(output.failure(), "check: a < b");
     assert!(
-        folder.text("small.txt").contains("check: a < b"),
+        directory.text("small.txt").contains("check: a < b"),
         "{}",
-        folder.text("small.txt")
+        directory.text("small.txt")
     );
 }
 

@@ -13,7 +13,7 @@ use std::fs;
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 
-use crate::runner::{CRASH, FAILURE, Folder, Output, RANDOM, SUCCESS, USAGE, bytes, repository};
+use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, bytes, repository};
 
 /// Options for all checks that do not need the spec.
 const WITHOUT_SPEC: &str = "--no-model --oracles=all";
@@ -27,7 +27,7 @@ fn check(target: &str, options: &str) {
 /// Checks a target like [`check`]. The searches with three nodes have this number of choices.
 fn check_with_choices(target: &str, options: &str, choices: usize) {
     check_corpus(target, options);
-    let folder = Folder::new();
+    let directory = Directory::new();
 
     for arguments in [
         &format!("-runs=500 --max-choices={choices}"),
@@ -35,15 +35,15 @@ fn check_with_choices(target: &str, options: &str, choices: usize) {
         "-runs=100 --nodes=5 --max-choices=120",
         &format!("-runs=20 --max-choices={choices} --compare-evaluators"),
     ] {
-        folder.run(target, &format!("{RANDOM} {arguments} {options}"), SUCCESS);
+        directory.run(target, &format!("{RANDOM} {arguments} {options}"), SUCCESS);
     }
-    folder.run(
+    directory.run(
         target,
         &format!("check-target --runs=30 {options}"),
         SUCCESS,
     );
 
-    let statistics = folder
+    let statistics = directory
         .run(
             target,
             &format!("-runs=1000 -seed=1 --max-choices=60 {options}"),
@@ -55,24 +55,24 @@ fn check_with_choices(target: &str, options: &str, choices: usize) {
 
 /// Checks that the corpus of a target passes, and has more features than as many new schedules.
 fn check_corpus(target: &str, options: &str) {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let corpus = repository(&format!("corpus/{target}"));
-    std::os::unix::fs::symlink(corpus, folder.path().join("corpus")).unwrap();
+    std::os::unix::fs::symlink(corpus, directory.path().join("corpus")).unwrap();
 
     // New schedules may show the harm of an ignored bug, and only their features matter here.
     let words = options.split(' ');
     let others = Vec::from_iter(words.filter(|word| !word.starts_with("--oracles=")));
     let unchecked = format!("{} --oracles=none", others.join(" "));
-    let count = folder.files("corpus").len();
-    folder.create("drawn");
-    folder.run(
+    let count = directory.files("corpus").len();
+    directory.create("drawn");
+    directory.run(
         target,
         &format!("-runs={count} -seed=1 drawn {unchecked}"),
         SUCCESS,
     );
 
     let [stored, drawn] = [("corpus", options), ("drawn", &unchecked)].map(|(name, options)| {
-        let output = folder.run(target, &format!("-runs=0 {name} {options}"), SUCCESS);
+        let output = directory.run(target, &format!("-runs=0 {name} {options}"), SUCCESS);
         output.statistics().features
     });
     assert!(stored > drawn, "{stored} and {drawn}: see corpus/README.md");
@@ -80,9 +80,9 @@ fn check_corpus(target: &str, options: &str) {
 
 /// Returns the name of the oracle that finds an injected bug first in random schedules.
 fn oracle(target: &str, bug: &str, options: &str) -> String {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let arguments = format!("{RANDOM} --inject={bug} {options}");
-    let output = folder.run(target, &arguments, CRASH);
+    let output = directory.run(target, &arguments, CRASH);
 
     let (oracle, _) = output.failure().split_once(':').unwrap();
     oracle.to_owned()
@@ -104,7 +104,7 @@ fn check_injected_bugs(
 
 #[test]
 fn the_small_systems_pass_a_short_run() {
-    let folder = Folder::new();
+    let directory = Directory::new();
 
     for target in [
         "micro_raft",
@@ -113,7 +113,7 @@ fn the_small_systems_pass_a_short_run() {
         #[cfg(feature = "two_phase_commit")]
         "two_phase_commit",
     ] {
-        folder.run(target, &format!("{RANDOM} -runs=20 --oracles=all"), SUCCESS);
+        directory.run(target, &format!("{RANDOM} -runs=20 --oracles=all"), SUCCESS);
     }
 }
 
@@ -150,7 +150,7 @@ fn c_register() {
 #[ignore = "slow"]
 fn micro_raft() {
     check("micro_raft", "--oracles=all");
-    Folder::new().micro_raft(&format!("{RANDOM} -runs=1000 --oracles=all"), SUCCESS);
+    Directory::new().micro_raft(&format!("{RANDOM} -runs=1000 --oracles=all"), SUCCESS);
 
     for bug in ["read_without_quorum", "read_before_commit"] {
         assert_eq!(
@@ -165,13 +165,13 @@ fn micro_raft() {
 #[test]
 #[ignore = "slow"]
 fn micro_raft_bugs_are_found_and_minimised() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let mut sizes = Vec::new();
     for (bug, _) in micro_raft_target::simulation().description().injected_bugs {
         let options = "-runs=4000 --max-choices=60 --oracles=conformance,liveness";
         let arguments = format!("{RANDOM} {options} --inject={bug} -artifact_prefix={bug}/");
-        folder.create(bug);
-        let output = Output::of(&mut folder.command("micro_raft", &arguments));
+        directory.create(bug);
+        let output = Output::of(&mut directory.command("micro_raft", &arguments));
 
         let expected = match *bug {
             "candidate_gives_up" => "liveness: ",
@@ -181,9 +181,9 @@ fn micro_raft_bugs_are_found_and_minimised() {
         };
         assert!(output.failure().starts_with(expected), "{bug}: {output:#?}");
 
-        let file = folder.schedule(bug, "");
-        folder.micro_raft(&format!("minimize {file}.txt --out={bug}/smaller"), SUCCESS);
-        let bytes = fs::read(folder.path().join(bug).join("smaller")).unwrap();
+        let file = directory.schedule(bug, "");
+        directory.micro_raft(&format!("minimize {file}.txt --out={bug}/smaller"), SUCCESS);
+        let bytes = fs::read(directory.path().join(bug).join("smaller")).unwrap();
         sizes.push(Schedule::from_bytes(&bytes, usize::MAX).0.len());
     }
 
@@ -202,11 +202,11 @@ fn minimize_is_at_least_as_good_as_libfuzzer() {
             include_str!("schedules/commit_old_term.txt"),
         ),
     ] {
-        let folder = Folder::new();
+        let directory = Directory::new();
         let file = "found";
-        folder.write(file, bytes(schedule));
+        directory.write(file, bytes(schedule));
 
-        folder.micro_raft(
+        directory.micro_raft(
             &format!("minimize {file} --inject={bug} --out=ours"),
             SUCCESS,
         );
@@ -216,15 +216,18 @@ fn minimize_is_at_least_as_good_as_libfuzzer() {
 
         // libFuzzer would leave the last choices to the stable phase, but our minimiser keeps them.
         let options = format!("--inject={bug} --oracles=conformance");
-        folder.micro_raft(&format!("{flags} {options} {file}"), SUCCESS);
-        folder.micro_raft(&format!("replay theirs {options}"), FAILURE);
+        directory.micro_raft(&format!("{flags} {options} {file}"), SUCCESS);
+        directory.micro_raft(&format!("replay theirs {options}"), FAILURE);
 
-        let theirs = folder.size("theirs");
-        assert!(theirs < folder.size(file), "libFuzzer has removed nothing");
+        let theirs = directory.size("theirs");
         assert!(
-            folder.size("ours") <= theirs,
+            theirs < directory.size(file),
+            "libFuzzer has removed nothing"
+        );
+        assert!(
+            directory.size("ours") <= theirs,
             "{bug}: {} bytes, libFuzzer {theirs}",
-            folder.size("ours")
+            directory.size("ours")
         );
     }
 }
@@ -256,7 +259,7 @@ fn omnipaxos() {
 fn chitchat() {
     modelfuzz_testkit::check_parallel_searches(chitchat_target::simulation, 1000);
 
-    let output = Folder::new().run("chitchat", "-seed=1 -runs=20000", CRASH);
+    let output = Directory::new().run("chitchat", "-seed=1 -runs=20000", CRASH);
     output.reports("the nodes see these keys of");
 }
 
@@ -277,7 +280,7 @@ fn openraft() {
         },
     );
 
-    let output = Folder::new().run("openraft", &format!("{RANDOM} -runs=20000"), CRASH);
+    let output = Directory::new().run("openraft", &format!("{RANDOM} -runs=20000"), CRASH);
     output.reports("SendLate needs");
 }
 
@@ -319,33 +322,36 @@ fn raft_rs_bugs_are_found_by_fuzzing() {
         ("double_vote", 4, "conformance: BecomeLeader needs"),
         ("ack_before_sync", 3, "conformance: Handle"),
     ] {
-        let folder = Folder::new();
+        let directory = Directory::new();
         let options =
             format!("--inject={bug} --nodes={nodes} --oracles=conformance {RAFT_RS_BUGS}");
-        let output = folder.run(
+        let output = directory.run(
             "raft_rs",
             &format!("-runs=300000 -seed=1 -verbosity=0 {options}"),
             CRASH,
         );
         assert!(output.failure().starts_with(signature), "{output:#?}");
 
-        let file = folder.schedule(".", "crash-");
+        let file = directory.schedule(".", "crash-");
         let replay =
-            |file: &str| folder.run("raft_rs", &format!("replay {file} {options}"), FAILURE);
+            |file: &str| directory.run("raft_rs", &format!("replay {file} {options}"), FAILURE);
         assert_eq!(replay(&file).failure(), output.failure());
 
         let flags = "-minimize_crash=1 -runs=1000 -seed=1 -exact_artifact_path=small";
-        folder.run("raft_rs", &format!("{flags} {options} {file}"), SUCCESS);
-        assert!(folder.size("small") < folder.size(&file));
+        directory.run("raft_rs", &format!("{flags} {options} {file}"), SUCCESS);
+        assert!(directory.size("small") < directory.size(&file));
         assert!(replay("small").failure().starts_with("conformance: "));
     }
 
-    let folder = Folder::new();
-    let output = folder.run("raft_rs", "-runs=300000 -seed=1 -verbosity=0", CRASH);
+    let directory = Directory::new();
+    let output = directory.run("raft_rs", "-runs=300000 -seed=1 -verbosity=0", CRASH);
     assert!(output.failure().contains("next > match"), "{output:#?}");
-    folder.run(
+    directory.run(
         "raft_rs",
-        &format!("replay {} {RAFT_RS_BUGS}", folder.schedule(".", "crash-")),
+        &format!(
+            "replay {} {RAFT_RS_BUGS}",
+            directory.schedule(".", "crash-")
+        ),
         SUCCESS,
     );
 }
@@ -380,13 +386,13 @@ fn a_target_without_its_library_says_how_to_provide_it() {
 
     check_missing(
         "redis_raft",
-        "set the environment variable REDIS_RAFT_DIR to a folder that contains its raft.h",
+        "set the environment variable REDIS_RAFT_DIR to a directory that contains its raft.h",
     );
 }
 
 /// Checks the target of a system that is not in the build.
 fn check_missing(target: &str, message: &str) {
-    let output = Folder::new().run(target, "-runs=1", USAGE);
+    let output = Directory::new().run(target, "-runs=1", USAGE);
     output.reports(message);
 }
 
@@ -420,7 +426,7 @@ fn c_raft() {
         // The harm of another known bug can end a run first, so the test tries several seeds.
         let is_found = (1..=8).any(|seed| {
             let arguments = format!("-runs=50000 -seed={seed} -reload=0 {options}");
-            let output = Folder::new().run("c_raft", &arguments, CRASH);
+            let output = Directory::new().run("c_raft", &arguments, CRASH);
             output.failure().contains(failure)
         });
         assert!(is_found, "{failure}");

@@ -1,12 +1,12 @@
 //! Runs that find no failure but must not pass, and the assertions of libraries in C.
 
-use crate::runner::{CRASH, FAILURE, Folder, INTERRUPTED, Output, SUCCESS, UNKNOWN};
+use crate::runner::{CRASH, Directory, FAILURE, INTERRUPTED, Output, SUCCESS, UNKNOWN};
 use crate::shared_library::{CONFIG, SPEC, library};
 
 #[track_caller]
-fn run(folder: &Folder, arguments: &str, code: i32) -> Output {
+fn run(directory: &Directory, arguments: &str, code: i32) -> Output {
     let arguments = format!("{arguments} --library=libsystem.so --no-model --oracles=none");
-    folder.run("shared_library", &arguments, code)
+    directory.run("shared_library", &arguments, code)
 }
 
 #[test]
@@ -27,9 +27,9 @@ fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
 
 #[test]
 fn commands_that_do_not_search_have_no_such_verdict() {
-    let folder = library("SILENT");
-    folder.create_corpus("corpus", 10, 20);
-    folder.create("merged");
+    let directory = library("SILENT");
+    directory.create_corpus("corpus", 10, 20);
+    directory.create("merged");
 
     for arguments in [
         "-runs=4",
@@ -39,7 +39,7 @@ fn commands_that_do_not_search_have_no_such_verdict() {
         "-merge=1 merged corpus",
         "-fork=1 -runs=20 --max-choices=20 corpus",
     ] {
-        let output = run(&folder, arguments, SUCCESS);
+        let output = run(&directory, arguments, SUCCESS);
         assert!(!output.stderr.contains("unknown:"), "{output:#?}");
     }
 }
@@ -53,25 +53,25 @@ fn an_interrupted_run_keeps_its_exit_code() {
 
 #[test]
 fn a_run_ends_with_the_actions_that_never_happened() {
-    let folder = library("NONE");
-    folder.write(
+    let directory = library("NONE");
+    directory.write(
         "Any.tla",
         SPEC.replace("Next ==", "Lose == n' = 0\nNext == Lose \\/"),
     );
-    folder.write("Any.cfg", CONFIG);
+    directory.write("Any.cfg", CONFIG);
 
     for jobs in [1, 2] {
         let arguments = format!("-runs=20 --jobs={jobs} --library=libsystem.so --spec=Any.tla");
-        let output = folder.run("shared_library", &arguments, SUCCESS);
+        let output = directory.run("shared_library", &arguments, SUCCESS);
         output.reports("\nmodelfuzz: actions that never happened: Lose\n");
     }
 }
 
 #[test]
 fn a_library_in_c_has_assertions() {
-    let folder = library("ASSERTS");
+    let directory = library("ASSERTS");
 
-    let output = run(&folder, "-runs=300 -seed=1 --keep-going", CRASH);
+    let output = run(&directory, "-runs=300 -seed=1 --keep-going", CRASH);
     for part in [
         "the run found 2 failure signatures",
         "failure: assertion: the list is short",
@@ -81,10 +81,10 @@ fn a_library_in_c_has_assertions() {
         output.reports(part);
     }
 
-    folder.write(
+    directory.write(
         "pushes",
         "call n1 push key=key1 to=n1 force=TRUE\n".repeat(4),
     );
-    let output = run(&folder, "replay pushes", FAILURE);
+    let output = run(&directory, "replay pushes", FAILURE);
     output.prints("failure: assertion: the list is short\n  at choice 4 ");
 }

@@ -30,7 +30,7 @@ const swap = `	if modelfuzzOrder != 0 {
 	}
 `
 
-func run(folder string) error {
+func run(directory string) error {
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func run(folder string) error {
 		return fmt.Errorf("%s: this version of Go is not supported: expected Go 1.26", original)
 	}
 
-	changed := filepath.Join(folder, "proc.go")
+	changed := filepath.Join(directory, "proc.go")
 	text := strings.Replace(string(source), begin, begin+swap, 1) + "\nvar modelfuzzOrder uint64\n"
 	if err := os.WriteFile(changed, []byte(text), 0o666); err != nil {
 		return err
@@ -55,12 +55,12 @@ func run(folder string) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(folder, "overlay.json"), overlay, 0o666)
+	return os.WriteFile(filepath.Join(directory, "overlay.json"), overlay, 0o666)
 }
 
 func main() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "expected a folder as the only argument")
+		fmt.Fprintln(os.Stderr, "expected a directory as the only argument")
 		os.Exit(2)
 	}
 

@@ -32,5 +32,5 @@ pub use parts::{
 /// Returns the API of a target whose reads return all written values. The spec of Raft already
 /// rejects stale reads, so the API is checked only on request.
 pub fn api() -> Api {
-    Api::on_request(ApiSpec::shipped("Log"))
+    Api::on_request(ApiSpec::built_in("Log"))
 }

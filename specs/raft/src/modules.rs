@@ -1,6 +1,6 @@
 //! The modules of the spec.
 
-/// Expands to the name and the text of a file in the folder of this crate.
+/// Expands to the name and the text of a file in the directory of this crate.
 macro_rules! module {
     ($name:literal) => {
         (

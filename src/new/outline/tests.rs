@@ -134,8 +134,8 @@ fn a_file_may_have_several_modules() {
 
 #[test]
 fn the_configuration_may_be_in_the_file_of_the_spec() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("Votes.tla");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("Votes.tla");
     let config = "CONSTANTS Server = {s} Max = 9 Value = {a} Nil = Nil SPECIFICATION Spec";
     std::fs::write(
         &path,

@@ -29,7 +29,7 @@ struct TestCli {
     args: NewArgs,
 }
 
-/// A temporary folder with the files of a user.
+/// A temporary directory with the files of a user.
 struct Project(TempDir);
 
 impl Project {
@@ -54,9 +54,9 @@ impl Project {
         fs::read_to_string(self.path(path)).expect(path)
     }
 
-    /// Runs `modelfuzz new` in a folder of the project, and returns the output or the error. `@`
-    /// stands for the folder of the project.
-    fn new_in(&self, folder: &str, line: &str) -> Result<String, String> {
+    /// Runs `modelfuzz new` in a directory of the project, and returns the output or the error. `@`
+    /// stands for the directory of the project.
+    fn new_in(&self, directory: &str, line: &str) -> Result<String, String> {
         let root = self.0.path().to_str().unwrap();
         let words = line.split(' ').map(|word| word.replace('@', root));
         let cli = TestCli::try_parse_from(std::iter::once("new".to_owned()).chain(words))
@@ -67,7 +67,7 @@ impl Project {
             out: &mut out,
             err: &mut Vec::new(),
         };
-        let result = run_in(&self.path(folder), &cli.args, &mut console);
+        let result = run_in(&self.path(directory), &cli.args, &mut console);
 
         let output = String::from_utf8(out).unwrap();
         match result {
@@ -84,12 +84,12 @@ impl Project {
     /// Returns the paths and the texts of all files.
     fn files(&self) -> Vec<(PathBuf, String)> {
         let mut files = Vec::new();
-        let mut folders = vec![self.0.path().to_owned()];
-        while let Some(folder) = folders.pop() {
-            for entry in fs::read_dir(folder).unwrap() {
+        let mut directories = vec![self.0.path().to_owned()];
+        while let Some(directory) = directories.pop() {
+            for entry in fs::read_dir(directory).unwrap() {
                 let path = entry.unwrap().path();
                 if path.is_dir() {
-                    folders.push(path);
+                    directories.push(path);
                 } else {
                     files.push((path.clone(), fs::read_to_string(path).unwrap()));
                 }

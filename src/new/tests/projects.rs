@@ -19,7 +19,7 @@ fn members(project: &Project, manifest: &str) -> Vec<String> {
 }
 
 #[test]
-fn an_empty_folder_becomes_a_project_without_absolute_paths() {
+fn an_empty_directory_becomes_a_project_without_absolute_paths() {
     let project = Project::with(&[("Lock.tla", LOCK)]);
     let output = project.new_in("", "first --modelfuzz=archive").unwrap();
     assert!(output.contains("wrote tests/first/main.rs\n"), "{output}");
@@ -61,7 +61,7 @@ fn a_new_project_has_at_most_30_files() {
 
 #[test]
 fn the_archive_of_the_library_stays_out_of_the_workspace() {
-    for (members_line, folder) in [
+    for (members_line, directory) in [
         ("members = ['crates/shop']", "crates/shop"),
         ("members = ['crates/*']", "crates/shop"),
         ("members = ['*']", "shop"),
@@ -72,12 +72,14 @@ fn the_archive_of_the_library_stays_out_of_the_workspace() {
                 &format!("[workspace]\n{members_line}\npackage.edition = '2018'\n"),
             ),
             (
-                &format!("{folder}/Cargo.toml"),
+                &format!("{directory}/Cargo.toml"),
                 "[package]\nname = 'shop'\nedition.workspace = true\n",
             ),
-            (&format!("{folder}/src/lib.rs"), ""),
+            (&format!("{directory}/src/lib.rs"), ""),
         ]);
-        project.new_in(folder, "lock --modelfuzz=archive").unwrap();
+        project
+            .new_in(directory, "lock --modelfuzz=archive")
+            .unwrap();
 
         assert!(project.path("third_party/modelfuzz").is_dir());
         assert_eq!(members(&project, "Cargo.toml"), ["shop"]);
@@ -90,11 +92,11 @@ fn the_archive_of_the_library_stays_out_of_the_workspace() {
         );
         assert!(
             !project
-                .read(&format!("{folder}/Cargo.toml"))
+                .read(&format!("{directory}/Cargo.toml"))
                 .contains("profile")
         );
 
-        let fuzz = format!("{folder}/fuzz/Cargo.toml");
+        let fuzz = format!("{directory}/fuzz/Cargo.toml");
         assert_eq!(members(&project, &fuzz), ["shop-fuzz"]);
         assert!(project.read(&fuzz).contains("edition = \"2018\""));
 
@@ -115,7 +117,7 @@ fn a_deleted_archive_of_the_library_is_written_again() {
 }
 
 #[test]
-fn the_library_can_come_from_git_a_version_or_a_folder() {
+fn the_library_can_come_from_git_a_version_or_a_directory() {
     for (option, in_package, in_fuzz) in [
         (
             "--modelfuzz=file:///m#v1",
@@ -279,7 +281,7 @@ fn invalid_arguments_are_errors() {
         ("lock --modelfuzz=file:///m", "expected URL#REVISION"),
         (
             "lock --spec=@/Lock.tla --module-path=no",
-            "no such folder: no",
+            "no such directory: no",
         ),
         (
             "lock --modelfuzz=no",

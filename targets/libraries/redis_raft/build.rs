@@ -1,4 +1,4 @@
-//! Compiles the adapter if `REDIS_RAFT_DIR` names the folder of the library, and sets
+//! Compiles the adapter if `REDIS_RAFT_DIR` names the directory of the library, and sets
 //! `cfg(redis_raft)`.
 
 #![allow(
@@ -26,23 +26,26 @@ fn main() {
     println!("cargo:rerun-if-env-changed=REDIS_RAFT_DIR");
     println!("cargo:rustc-check-cfg=cfg(redis_raft)");
 
-    let Some(folder) = std::env::var_os("REDIS_RAFT_DIR").map(PathBuf::from) else {
+    let Some(directory) = std::env::var_os("REDIS_RAFT_DIR").map(PathBuf::from) else {
         return;
     };
-    println!("cargo:rerun-if-changed={}", folder.display());
+    println!("cargo:rerun-if-changed={}", directory.display());
 
-    match build(&folder) {
+    match build(&directory) {
         Ok(()) => println!("cargo:rustc-cfg=redis_raft"),
         Err(why) => println!("cargo:warning=redis_raft is left out: {why}"),
     }
 }
 
 /// Builds the adapter and links it with the library. If this fails, returns the reason.
-fn build(folder: &Path) -> Result<(), String> {
-    let library = folder.join("libraft.a");
+fn build(directory: &Path) -> Result<(), String> {
+    let library = directory.join("libraft.a");
     for file in ["raft.h", "raft_types.h", "libraft.a"] {
-        if !folder.join(file).is_file() {
-            return Err(format!("REDIS_RAFT_DIR={} has no {file}", folder.display()));
+        if !directory.join(file).is_file() {
+            return Err(format!(
+                "REDIS_RAFT_DIR={} has no {file}",
+                directory.display()
+            ));
         }
     }
 
@@ -52,7 +55,7 @@ fn build(folder: &Path) -> Result<(), String> {
     copied.map_err(|error| format!("{} cannot be copied: {error}", library.display()))?;
 
     cc::Build::new()
-        .include(folder)
+        .include(directory)
         .files(SOURCES)
         .includes(["../../../sdk/c", "../../../specs/raft/c"])
         .warnings(true)

@@ -21,7 +21,7 @@ pub fn simulation() -> Simulation<Server> {
         .node_range(3..=5)
         .operation(Operation::write())
         .operation(Operation::read())
-        .api(Api::on_request(ApiSpec::shipped("Log")))
+        .api(Api::on_request(ApiSpec::built_in("Log")))
         .spec(spec)
         // Only the checks without a spec use these events.
         .ignore_events(&["Handle", "Pass"])

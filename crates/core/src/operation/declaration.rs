@@ -71,18 +71,18 @@ impl Declaration {
     }
 
     /// Returns the declared API. If the spec is a file, its path
-    /// starts at `folder`.
+    /// starts at `directory`.
     ///
     /// # Errors
     ///
     /// Fails like [`ApiSpec::read`].
-    pub fn api(&self, folder: &Path) -> Result<Option<Api>, TargetError> {
+    pub fn api(&self, directory: &Path) -> Result<Option<Api>, TargetError> {
         let mut api = self.api.clone();
         if let Some(api) = &mut api
-            && let ApiSpec::Shipped(name) = &api.spec
+            && let ApiSpec::BuiltIn(name) = &api.spec
             && name.ends_with(".tla")
         {
-            api.spec = ApiSpec::read(&folder.join(name), None)?;
+            api.spec = ApiSpec::read(&directory.join(name), None)?;
         }
         Ok(api)
     }
@@ -106,7 +106,7 @@ impl Parser {
                 self.operation(name)?.weight = weight;
             }
             ["api", _] if self.api.is_some() => return Err("expected only one line `api`".into()),
-            ["api", spec] => self.api = Some(Api::new(ApiSpec::shipped(spec))),
+            ["api", spec] => self.api = Some(Api::new(ApiSpec::built_in(spec))),
             ["consistency", name] => self.api()?.consistency = name.parse()?,
             ["action", name, action] => {
                 self.operation(name)?;
@@ -252,7 +252,7 @@ mod tests {
         assert_eq!(Ok(declaration.operations()), operations);
 
         let api = Api {
-            spec: ApiSpec::shipped("KeyValue"),
+            spec: ApiSpec::built_in("KeyValue"),
             consistency: Consistency::Sequential,
             actions: [("peek".into(), "Get".into())].into(),
             unchecked: ["follow".into()].into(),

@@ -131,7 +131,7 @@ impl CallCheck {
         if explanation.anomaly.is_some() {
             let signature = Signature {
                 oracle: ISOLATION,
-                detail: explanation.cause(),
+                detail: explanation.signature(),
             };
             let failure = Failure::new(signature, event.to_string(), explanation.to_string());
             self.explanation = Some(explanation);
@@ -154,7 +154,7 @@ impl CallCheck {
             .blocked
             .sort_by_key(|blocked| blocked.step.call != index);
 
-        let (mut detail, mut reason) = (explanation.cause(), explanation.to_string());
+        let (mut detail, mut reason) = (explanation.signature(), explanation.to_string());
         if let Observation::Failed { .. } = observation {
             let call = &explanation.calls[index];
             detail = format!(
@@ -206,7 +206,7 @@ mod tests {
 
     /// Checks the events twice, because the check must forget the first execution.
     fn check(spec: &str, events: &[Event]) -> Result<(), Failure> {
-        let mut check = CallCheck::new(&Api::new(ApiSpec::shipped(spec)), &[]).unwrap();
+        let mut check = CallCheck::new(&Api::new(ApiSpec::built_in(spec)), &[]).unwrap();
         let mut run = || {
             check.begin();
             observe(&mut check, events)?;
@@ -237,7 +237,7 @@ mod tests {
             .with("item", item)];
 
         for consistency in [Consistency::Linearizable, Consistency::Sequential] {
-            let mut api = Api::new(ApiSpec::shipped("RevisionStore"));
+            let mut api = Api::new(ApiSpec::built_in("RevisionStore"));
             api.consistency = consistency;
             let mut check = CallCheck::new(&api, &[]).unwrap();
 
@@ -286,7 +286,7 @@ mod tests {
 
     #[test]
     fn sessions_need_a_commit() {
-        let api = Api::new(ApiSpec::shipped("Serializable"));
+        let api = Api::new(ApiSpec::built_in("Serializable"));
         let operations =
             ["read", "commit"].map(|name| Operation::new(name).with("session", Domain::keys(2)));
 

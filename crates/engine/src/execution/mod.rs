@@ -20,12 +20,12 @@ use crate::totals::check_required;
 use call_check::CallCheck;
 use checkpoint::Checkpoint;
 use modelfuzz_core::assertion::{self, recording};
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::observation::{Observation, declared};
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::oracle::{OracleKind, Selection};
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
 use modelfuzz_history::{Explanation, History};
@@ -65,7 +65,7 @@ impl From<TargetError> for SetUpError {
 ///
 /// ```
 /// use modelfuzz_engine::execution::Execution;
-/// use modelfuzz_core::cluster::{Applied, System};
+/// use modelfuzz_core::system::{Applied, System};
 /// use modelfuzz_core::schedule::Choice;
 /// use modelfuzz_core::trace::{Event, Trace, Value};
 /// use modelfuzz_core::{Options, SpecFiles, Target, TargetError};
@@ -449,7 +449,7 @@ impl Execution {
 
     /// Applies a choice, unless the target leaves the choice out.
     pub(crate) fn apply_unchecked(&mut self, choice: Choice) -> Applied {
-        if self.profile.left_out.contains(choice) {
+        if self.profile.disabled.contains(choice) {
             return Applied::Skipped;
         }
         self.system.apply(choice, &mut self.trace)

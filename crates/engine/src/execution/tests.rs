@@ -1,9 +1,9 @@
 //! Tests the check of calls during executions.
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::observation::Observe;
 use modelfuzz_core::oracle::Selection;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace};
 use modelfuzz_core::{Api, ApiSpec, Options, Profile, SpecFiles, Target, TargetError};
 
@@ -82,8 +82,8 @@ impl Recorded {
     }
 }
 
-fn shipped(name: &str) -> Api {
-    Api::new(ApiSpec::shipped(name))
+fn built_in(name: &str) -> Api {
+    Api::new(ApiSpec::built_in(name))
 }
 
 fn called(call: u32, operation: &'static str) -> Event {
@@ -110,7 +110,7 @@ fn wrong_read() -> Trace {
 
 #[test]
 fn an_api_is_checked_unless_all_oracles_are_off() {
-    let mut target = Recorded::new(shipped("Register"), wrong_read());
+    let mut target = Recorded::new(built_in("Register"), wrong_read());
 
     let (execution, result) = target.run(Selection::default());
     let signature = result.unwrap_err().signature;
@@ -139,7 +139,7 @@ fn a_late_failure_can_make_a_history_wrong() {
         failed,
     ];
 
-    let failure = Recorded::new(shipped("Register"), events).failure();
+    let failure = Recorded::new(built_in("Register"), events).failure();
     assert_eq!(
         failure.signature.detail,
         "write failed, but other results show its effect"
@@ -153,7 +153,7 @@ fn a_late_failure_can_make_a_history_wrong() {
 
 #[test]
 fn a_result_can_name_the_client() {
-    let mut api = shipped("Register");
+    let mut api = built_in("Register");
     api.consistency = Consistency::Sequential;
     let events = |reader: u32| {
         let old = Event::new("observe Returned")
@@ -181,7 +181,7 @@ fn a_result_can_name_the_client() {
 
 #[test]
 fn an_operation_without_an_action_is_an_error_of_the_setup() {
-    let failure = Recorded::new(shipped("Register"), [called(1, "wirte")]).failure();
+    let failure = Recorded::new(built_in("Register"), [called(1, "wirte")]).failure();
     assert!(
         failure.is_setup_error() && failure.reason.contains("`Wirte`"),
         "{failure}"
@@ -213,7 +213,7 @@ fn linearizability_needs_an_api_spec() {
 #[test]
 fn an_api_on_request_is_checked_only_if_the_oracle_is_selected() {
     let target = Recorded {
-        api: Some(Api::on_request(ApiSpec::shipped("Register"))),
+        api: Some(Api::on_request(ApiSpec::built_in("Register"))),
         events: vec![called(1, "read"), returned(1, 3)],
         observe: None,
     };
@@ -235,6 +235,6 @@ fn executions_at_the_limit_are_counted() {
         returned(26, 0),
     ]);
 
-    let (execution, result) = Recorded::new(shipped("Counter"), events).run(Selection::default());
+    let (execution, result) = Recorded::new(built_in("Counter"), events).run(Selection::default());
     assert_eq!((result, execution.undecided_histories()), (Ok(()), 2));
 }

@@ -36,11 +36,11 @@ impl KnownFailures {
         }
 
         // Every cause contains the empty text, so an empty entry would hide all failures.
-        let cause = signature.to_string();
+        let signature = signature.to_string();
         self.entries.iter().position(|entry| {
             !entry.is_tolerated
                 && !entry.pattern.trim().is_empty()
-                && cause.contains(&entry.pattern)
+                && signature.contains(&entry.pattern)
         })
     }
 }

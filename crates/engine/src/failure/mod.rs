@@ -69,7 +69,7 @@ pub struct Failure {
 const SETUP: &str = "setup";
 
 impl Failure {
-    /// Converts a message of [`modelfuzz_core::cluster::System::setup_error`].
+    /// Converts a message of [`modelfuzz_core::system::System::setup_error`].
     pub(crate) fn from_setup_error(message: String) -> Failure {
         let signature = Signature {
             oracle: SETUP,
@@ -155,7 +155,7 @@ impl fmt::Display for Failure {
 /// The name of the oracle for panics.
 pub const CRASH: &str = "crash";
 
-/// Converts a panic to a failure. The signature contains the name of the file without its folder, so
+/// Converts a panic to a failure. The signature contains the name of the file without its directory, so
 /// that it is the same on every machine. The signature has `#` for each number in the message, because
 /// one assertion can fail with many values.
 pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
@@ -202,7 +202,7 @@ pub const ASSERTION: &str = "assertion";
 /// The name of the oracle for checks inside the system.
 pub const CHECK: &str = "check";
 
-/// Converts a message of [`System::check`](modelfuzz_core::cluster::System::check) to a failure.
+/// Converts a message of [`System::check`](modelfuzz_core::system::System::check) to a failure.
 /// The first line is the signature.
 pub fn wrong(message: &str) -> Failure {
     let detail = message.lines().next().unwrap_or("no message").to_owned();
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn the_signature_of_a_panic_has_no_folder() {
+    fn the_signature_of_a_panic_has_no_directory() {
         let signature = panic_signature("no leader\nterm 3", Some(("src/raft/node.rs", 7)));
         assert_eq!(signature, "panic at node.rs:7: no leader");
     }

@@ -1,10 +1,10 @@
 //! Follows an execution and computes the features after each choice.
 
 use modelfuzz_core::assertion::Assertion;
-use modelfuzz_core::cluster::{Applied, Movement, kind_of_line};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::system::{Applied, Movement, log_template};
 use modelfuzz_core::trace::Event;
 use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::Types;
@@ -348,7 +348,7 @@ impl Observer for Extractor {
 
     fn output(&mut self, node: NodeId, line: &str) {
         if self.uses_relations() {
-            self.lines.push((node, kind_of_line(line)));
+            self.lines.push((node, log_template(line)));
         }
     }
 

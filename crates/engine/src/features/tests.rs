@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_core::cluster::{Applied, Moved, Movement};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{FaultKind, FaultTable};
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::system::{Applied, Moved, Movement};
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_core::{Options, SpecFiles};
 

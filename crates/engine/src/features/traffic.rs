@@ -5,10 +5,10 @@
 
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::{Moved, Movement};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
+use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Part;

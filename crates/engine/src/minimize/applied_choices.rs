@@ -1,7 +1,7 @@
 //! Records which choices of an execution had an effect.
 
-use modelfuzz_core::cluster::Applied;
 use modelfuzz_core::schedule::{Choice, Schedule};
+use modelfuzz_core::system::Applied;
 
 use super::FailedRun;
 use crate::failure::{LIVENESS, Signature};

@@ -15,9 +15,9 @@
 //! have noticed it. The ticks of the target must
 //! [deliver messages](modelfuzz_core::Runtime::ticks_deliver_messages).
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
+use modelfuzz_core::system::System;
 
 use super::rare_lines::RareLines;
 use super::{Effect, Kinds, Scheduler, one_of};
@@ -40,7 +40,7 @@ const MAX_STOPS: usize = 4;
 
 /// The things that can happen to a node.
 #[derive(Clone, Copy, Debug)]
-enum Harm {
+enum Disruption {
     Crash,
     /// All nodes crash, the given node first.
     CrashAll,
@@ -68,8 +68,8 @@ enum Step {
 pub struct Aimed {
     nodes: u8,
     kinds: Kinds,
-    /// The harms with their weights in this execution.
-    harms: Vec<(Harm, u32)>,
+    /// The disruptions with their weights in this execution.
+    disruptions: Vec<(Disruption, u32)>,
     lines: RareLines,
     line_faults_left: usize,
     /// The node that has just printed a rare line, or that has the rare feature of the prefix.
@@ -87,7 +87,7 @@ impl Aimed {
         Aimed {
             nodes,
             kinds: kinds.clone(),
-            harms: Vec::new(),
+            disruptions: Vec::new(),
             lines: RareLines::default(),
             line_faults_left: 0,
             focus: None,
@@ -97,27 +97,28 @@ impl Aimed {
         }
     }
 
-    fn draw_harms(&mut self, rng: &mut Rng) {
+    fn draw_disruptions(&mut self, rng: &mut Rng) {
         // All other faults together are as frequent as crashes.
         let others = self.kinds.additional_faults();
         let share = others.len().max(1) as u32;
 
-        self.harms.clear();
+        self.disruptions.clear();
         if self.kinds.contains(&ChoiceKind::Crash) {
-            self.harms.push((Harm::Crash, 4 * share));
-            self.harms.push((Harm::CrashAll, share));
+            self.disruptions.push((Disruption::Crash, 4 * share));
+            self.disruptions.push((Disruption::CrashAll, share));
             for (position, weight) in self.kinds.restart_faults() {
-                self.harms.push((Harm::Restart(*position), weight * share));
+                self.disruptions
+                    .push((Disruption::Restart(*position), weight * share));
             }
         }
         if self.kinds.contains(&ChoiceKind::Partition) && self.nodes > 1 {
-            self.harms.push((Harm::Isolate, 4 * share));
+            self.disruptions.push((Disruption::Isolate, 4 * share));
         }
         for position in others {
-            self.harms.push((Harm::Other(*position), 4));
+            self.disruptions.push((Disruption::Other(*position), 4));
         }
 
-        for (_, weight) in &mut self.harms {
+        for (_, weight) in &mut self.disruptions {
             *weight *= one_of([1, 4, 16], rng);
         }
     }
@@ -175,22 +176,22 @@ impl Aimed {
     /// Draws a fault of a node. The result is empty if the target has no faults.
     fn fault(&self, node: NodeRef, rng: &mut Rng) -> Vec<Choice> {
         let mut choices = Vec::new();
-        let Some(index) = rng.weighted(self.harms.iter().map(|(_, weight)| *weight)) else {
+        let Some(index) = rng.weighted(self.disruptions.iter().map(|(_, weight)| *weight)) else {
             return choices;
         };
 
         let crash = Choice::from_parts(ChoiceKind::Crash, rng.byte(), node.0);
         let from_table = |position| Choice::from_parts(ChoiceKind::Fault(position), 0, node.0);
-        match self.harms[index].0 {
-            Harm::Crash => self.kinds.push(&mut choices, crash, rng),
+        match self.disruptions[index].0 {
+            Disruption::Crash => self.kinds.push(&mut choices, crash, rng),
             // The crash of a node that is down goes to another node.
-            Harm::CrashAll => choices.resize(self.nodes.into(), crash),
-            Harm::Isolate => choices.push(Choice::isolate(NodeId(node.0 % self.nodes))),
-            Harm::Restart(position) => {
+            Disruption::CrashAll => choices.resize(self.nodes.into(), crash),
+            Disruption::Isolate => choices.push(Choice::isolate(NodeId(node.0 % self.nodes))),
+            Disruption::Restart(position) => {
                 choices.push(crash);
                 self.kinds.push(&mut choices, from_table(position), rng);
             }
-            Harm::Other(position) => self.kinds.push(&mut choices, from_table(position), rng),
+            Disruption::Other(position) => self.kinds.push(&mut choices, from_table(position), rng),
         }
         choices
     }
@@ -227,7 +228,7 @@ impl Aimed {
 
 impl Scheduler for Aimed {
     fn begin(&mut self, _: usize, focus: Option<Place>, rng: &mut Rng) {
-        self.draw_harms(rng);
+        self.draw_disruptions(rng);
         self.lines.begin();
         self.line_faults_left = one_of(LINE_FAULTS, rng);
         self.focus = focus.map(|place| place.node);

@@ -3,9 +3,9 @@
 //! Most schedulers know the unused kinds of a target. But macros and the novelty scheduler draw all
 //! kinds, and no scheduler knows about variants.
 
-use modelfuzz_core::LeftOut;
-use modelfuzz_core::cluster::System;
+use modelfuzz_core::Disabled;
 use modelfuzz_core::schedule::{Choice, Rng};
+use modelfuzz_core::system::System;
 
 use super::{Effect, Scheduler};
 use crate::features::Place;
@@ -16,7 +16,7 @@ const MAX_DRAWS: usize = 100;
 /// A scheduler that draws no choice that is left out.
 pub(super) struct Allowed {
     pub inner: Box<dyn Scheduler>,
-    pub left_out: LeftOut,
+    pub disabled: Disabled,
 }
 
 // A method that is not forwarded would silently get its default.
@@ -28,7 +28,7 @@ impl Scheduler for Allowed {
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
         for _ in 0..MAX_DRAWS {
-            if let Some(choice) = self.left_out.replace(self.inner.next(system, rng)) {
+            if let Some(choice) = self.disabled.replace(self.inner.next(system, rng)) {
                 return choice;
             }
             self.inner.observe(Effect::Skipped);

@@ -8,9 +8,9 @@
 //! Schedulers decide when and where clients act, for example just before a crash. [`Calls`] decides
 //! what they ask for.
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::operation::{Domain, Operation, Operations};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef, Rng};
+use modelfuzz_core::system::System;
 
 use super::arguments::Arguments;
 use super::sessions::{STATEMENTS_PER_CALL, Sessions, is_end};

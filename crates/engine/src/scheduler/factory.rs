@@ -1,9 +1,9 @@
 //! Creates the schedulers for a target.
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng, Schedule};
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::Trace;
-use modelfuzz_core::{Description, LeftOut, Profile};
+use modelfuzz_core::{Description, Disabled, Profile};
 
 use super::aimed::Aimed;
 use super::allowed::Allowed;
@@ -43,7 +43,7 @@ pub struct Factory {
     calls: Option<Calls>,
     /// Whether schedulers repair the cluster and wait for replies, so that more calls succeed.
     recovers: bool,
-    left_out: LeftOut,
+    disabled: Disabled,
 }
 
 impl Factory {
@@ -56,7 +56,7 @@ impl Factory {
             kinds: Kinds::new(description.faults, &unused),
             calls: has_calls.then(|| Calls::new(profile.operations.clone())),
             recovers: has_calls && description.runtime.ticks_deliver_messages(),
-            left_out: profile.left_out.clone(),
+            disabled: profile.disabled.clone(),
         }
     }
 
@@ -79,10 +79,10 @@ impl Factory {
         if self.recovers && algorithm != Algorithm::Aimed {
             scheduler = Box::new(Recovery::new(scheduler));
         }
-        if !self.left_out.is_empty() {
+        if !self.disabled.is_empty() {
             scheduler = Box::new(Allowed {
                 inner: scheduler,
-                left_out: self.left_out.clone(),
+                disabled: self.disabled.clone(),
             });
         }
         scheduler
@@ -100,7 +100,7 @@ impl Factory {
 
     /// Returns whether a choice is turned off, but an execution would still apply it.
     pub(crate) fn is_only_for_replay(&self, choice: Choice) -> bool {
-        self.is_turned_off(choice) && !self.left_out.contains(choice)
+        self.is_turned_off(choice) && !self.disabled.contains(choice)
     }
 
     /// Returns how many ordinary choices take as long as one choice of an algorithm. The search
@@ -156,12 +156,12 @@ mod tests {
     use crate::scheduler::toy::Relay;
 
     #[test]
-    fn no_scheduler_draws_a_choice_that_is_left_out() {
+    fn no_scheduler_draws_a_choice_that_is_disabled() {
         let profile = Profile {
-            left_out: LeftOut {
+            disabled: Disabled {
                 kinds: vec![ChoiceKind::Drop],
                 variants: vec![Variant::Crash(Unsynced::Lost)],
-                ..LeftOut::default()
+                ..Disabled::default()
             },
             ..Profile::default()
         };

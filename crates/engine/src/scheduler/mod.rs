@@ -26,9 +26,9 @@ pub use factory::{Algorithm, Factory};
 pub use kinds::Kinds;
 pub use random::Random;
 
-use modelfuzz_core::cluster::{Applied, Movement, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Rng};
+use modelfuzz_core::system::{Applied, Movement, System};
 use modelfuzz_core::trace::Event;
 
 use crate::features::Place;
@@ -98,7 +98,7 @@ mod tests {
     use toy::Relay;
 
     #[test]
-    fn choices_without_an_effect_are_left_out() {
+    fn choices_without_an_effect_are_disabled() {
         let mut scheduler = novelty::NoveltyScheduler::new(&Kinds::default());
         let mut system = Relay::new(3);
         let mut trace = Trace::new();

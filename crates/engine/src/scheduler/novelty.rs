@@ -3,10 +3,10 @@
 use super::words::words;
 use super::{Effect, Kinds, Random, Scheduler};
 use crate::features::Place;
-use modelfuzz_core::cluster::{Moved, Movement, Pending, PendingLinks, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::Fault;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, Rng};
+use modelfuzz_core::system::{Moved, Movement, Pending, PendingLinks, System};
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_tla::hash::{Map, stable64};
 

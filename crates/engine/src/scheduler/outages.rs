@@ -7,8 +7,8 @@
 
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng};
+use modelfuzz_core::system::System;
 
 /// The maximum number of choices between two ticks.
 const MAX_CHOICES: usize = 5;

@@ -3,8 +3,8 @@
 use super::{Kinds, Scheduler};
 use crate::features::Place;
 use crate::scheduler::macros::Macro;
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng, Schedule};
+use modelfuzz_core::system::System;
 
 /// The percentage of draws that are faults of the target's table, if the target has some.
 const FAULT_PERCENT: u8 = 4;

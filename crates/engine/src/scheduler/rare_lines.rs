@@ -1,12 +1,12 @@
 //! Finds the lines of the output that few executions print.
 
-use modelfuzz_core::cluster::kind_of_line;
+use modelfuzz_core::system::log_template;
 use modelfuzz_tla::hash::Map;
 
 /// A kind of line is rare if at most one in this many executions has printed it.
 const EXECUTIONS_PER_RARE_LINE: u64 = 8;
 
-/// The number of executions that have printed each [kind of line](kind_of_line).
+/// The number of executions that have printed each [kind of line](log_template).
 #[derive(Debug, Default)]
 pub(super) struct RareLines {
     executions: u64,
@@ -27,7 +27,7 @@ impl RareLines {
 
     /// Counts a line, and returns whether its kind is rare.
     pub fn count(&mut self, line: &str) -> bool {
-        let printed = self.kinds.entry(kind_of_line(line)).or_default();
+        let printed = self.kinds.entry(log_template(line)).or_default();
         if printed.last_execution != self.executions {
             printed.last_execution = self.executions;
             printed.executions += 1;

@@ -18,8 +18,8 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::schedule::{Choice, NodeRef, Rng};
+use modelfuzz_core::system::System;
 use modelfuzz_core::trace::{Event, Fields, OBSERVATION};
 
 use super::{Effect, Scheduler, one_of};

@@ -7,8 +7,8 @@
 use super::macros::Macro;
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
-use modelfuzz_core::cluster::{Pending, PendingLinks, System};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
+use modelfuzz_core::system::{Pending, PendingLinks, System};
 
 /// The weight of deliveries. The weights of the other kinds are random.
 const DELIVERY_WEIGHT: u32 = 1500;

@@ -1,8 +1,8 @@
 //! A system for tests, whose nodes pass on the messages that they receive.
 
-use modelfuzz_core::cluster::{Applied, Pending, PendingLinks, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::system::{Applied, Pending, PendingLinks, System};
 use modelfuzz_core::trace::Trace;
 
 /// Returns links with pending messages.

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use modelfuzz_core::cluster::Movement;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration, Rng};
+use modelfuzz_core::system::Movement;
 use modelfuzz_core::trace::Event;
 
 use super::Recorder;

@@ -1,8 +1,8 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{CheckError, Description, Runtime, SpecFiles, TargetError};
 

@@ -9,11 +9,11 @@ mod reached;
 use std::ops::Range;
 
 use modelfuzz_core::assertion::Assertion;
-use modelfuzz_core::cluster::Applied;
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::{Event, OBSERVATION};
-use modelfuzz_core::{LeftOut, Options};
+use modelfuzz_core::{Disabled, Options};
 use modelfuzz_tla::hash::Set;
 
 use crate::execution::Execution;
@@ -51,8 +51,8 @@ pub struct Totals {
     known: KnownFailures,
     /// The number of executions that matched each entry of `known`.
     matches: Vec<u64>,
-    left_out: LeftOut,
-    left_out_choices: u64,
+    disabled: Disabled,
+    disabled_choices: u64,
     /// Whether the spec has a condition after healing that the options turn off.
     skips_after_healing: bool,
     /// The indices of the choices that count in the current execution.
@@ -83,8 +83,8 @@ impl Totals {
             separating_argument: None,
             matches: vec![0; known.entries().len()],
             known,
-            left_out: profile.left_out.clone(),
-            left_out_choices: 0,
+            disabled: profile.disabled.clone(),
+            disabled_choices: 0,
             skips_after_healing: has_after_healing
                 && !(options.oracles.has(OracleKind::Conformance)
                     && options.oracles.has(OracleKind::Liveness)),
@@ -235,11 +235,11 @@ impl Totals {
                 .push("a known failure has an empty signature, which matches nothing".to_owned());
         }
 
-        if self.left_out_choices > 0 {
+        if self.disabled_choices > 0 {
             warnings.push(format!(
                 "stored schedules have choices that did not run ({} in all), because the target \
                  leaves out {}",
-                self.left_out_choices, self.left_out
+                self.disabled_choices, self.disabled
             ));
         }
         if self.skips_after_healing {
@@ -256,8 +256,8 @@ impl Observer for Totals {
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
         self.has_choice = true;
         self.is_new = self.new_choices.contains(&index);
-        if self.is_new && *applied == Applied::Skipped && self.left_out.contains(choice) {
-            self.left_out_choices += 1;
+        if self.is_new && *applied == Applied::Skipped && self.disabled.contains(choice) {
+            self.disabled_choices += 1;
         }
     }
 

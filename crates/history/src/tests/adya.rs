@@ -12,7 +12,7 @@ const SPECS: [&str; 4] = [
     "ReadCommitted",
     "SnapshotIsolation",
     "Serializable",
-    "Transactions",
+    "StrictSerializable",
 ];
 
 /// The content of a key. A register has at most one element.
@@ -335,11 +335,11 @@ fn each_level_agrees_with_the_definitions_of_adya_on_many_histories() {
 fn each_level_of_reads_allows_less_than_the_level_before_it() {
     let names = [
         "ReadCommitted",
-        "MonotonicReads",
-        "StrongReads",
-        "StrongSnapshots",
+        "MonotonicAtomicView",
+        "StrongReadCommitted",
+        "StrongSnapshotIsolation",
     ];
-    let mut checkers = names.map(|name| Checker::new(&shipped(name)).unwrap());
+    let mut checkers = names.map(|name| Checker::new(&built_in(name)).unwrap());
     let mut counts = [0; 5];
 
     for seed in 0..500 {
@@ -370,17 +370,17 @@ fn no_level_names_an_anomaly_that_it_allows() {
             skews_and(&[VanishingTransaction, StaleRead]),
         ),
         (
-            "MonotonicReads",
+            "MonotonicAtomicView",
             Linearizable,
             skews_and(&[StaleRead, RealTime]),
         ),
-        ("MonotonicReads", Sequential, skews_and(&[StaleRead])),
-        ("StrongReads", Linearizable, skews.to_vec()),
-        ("StrongSnapshots", Linearizable, vec![WriteSkew]),
+        ("MonotonicAtomicView", Sequential, skews_and(&[StaleRead])),
+        ("StrongReadCommitted", Linearizable, skews.to_vec()),
+        ("StrongSnapshotIsolation", Linearizable, vec![WriteSkew]),
         ("SnapshotIsolation", Sequential, vec![WriteSkew]),
         ("Serializable", Sequential, Vec::new()),
     ] {
-        let mut api = shipped(name);
+        let mut api = built_in(name);
         api.consistency = consistency;
         let mut checker = Checker::new(&api).unwrap();
         let (mut rejected, mut named) = (0, 0);
@@ -417,7 +417,7 @@ fn no_level_names_an_anomaly_that_it_allows() {
 }
 
 fn compare(histories: u64) {
-    let mut checkers = SPECS.map(|name| Checker::new(&shipped(name)).unwrap());
+    let mut checkers = SPECS.map(|name| Checker::new(&built_in(name)).unwrap());
     let mut counts = [0; 5];
 
     for seed in 0..histories {

@@ -55,8 +55,8 @@ fn invariants_restrict_the_order_and_skip_arbitrary_results() {
     let api = configured(&body, "INIT Init INVARIANTS Small Current");
     assert_accepts(&api, "add -> ?; add -> ?; add -> ?; read -> 2; reset -> 7");
 
-    let cause = rejection(&api, "add -> 1; add -> 2; add -> 3").cause();
-    assert_eq!(cause, "a call makes the invariant Small false");
+    let signature = rejection(&api, "add -> 1; add -> 2; add -> 3").signature();
+    assert_eq!(signature, "a call makes the invariant Small false");
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn an_error_in_a_wrong_order_does_not_matter() {
 
 #[test]
 fn operations_can_have_other_actions_or_none() {
-    let mut api = shipped("Register");
+    let mut api = built_in("Register");
     api.actions
         .insert("stale-read".to_owned(), "Read".to_owned());
     api.unchecked.insert("failover".to_owned());
@@ -83,7 +83,7 @@ fn operations_can_have_other_actions_or_none() {
 #[test]
 fn a_definite_failure_has_no_effect() {
     assert_ends(
-        &shipped("Register"),
+        &built_in("Register"),
         "write(value = 1) -> !",
         "read -> Nil",
         "read -> 1",
@@ -110,7 +110,7 @@ fn nil_is_a_model_value_unless_the_spec_gives_it_a_value() {
 }
 
 #[test]
-fn a_spec_can_instantiate_a_shipped_spec() {
+fn a_spec_can_instantiate_a_built_in_spec() {
     let api = own("CONSTANT Nil
         VARIABLES jobs, result
         Q == INSTANCE Queue WITH queue <- jobs
@@ -136,9 +136,9 @@ fn the_configuration_can_make_keys_dependent() {
 }
 
 #[test]
-fn a_file_needs_no_configuration_and_hides_a_shipped_spec() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("Queue.tla");
+fn a_file_needs_no_configuration_and_hides_a_built_in_spec() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("Queue.tla");
     fs::write(
         &path,
         format!("---- MODULE Queue ----\n{CELL}Other == cell = 1 /\\ result = 0\n===="),
@@ -165,7 +165,7 @@ fn the_action_of_another_module_may_use_several_keys() {
 fn each_key_is_a_separate_object_if_the_spec_has_no_keys() {
     let start = "increment(key = 1) -> 1";
     assert_ends(
-        &shipped("Counter"),
+        &built_in("Counter"),
         start,
         "increment(key = 2) -> 1",
         "increment(key = 1) -> 1",
@@ -175,7 +175,7 @@ fn each_key_is_a_separate_object_if_the_spec_has_no_keys() {
 #[test]
 fn a_single_rejected_call_points_to_the_spec() {
     let has_help = |text| {
-        rejection(&shipped("Queue"), text)
+        rejection(&built_in("Queue"), text)
             .to_string()
             .contains("help: no other call")
     };
@@ -184,7 +184,7 @@ fn a_single_rejected_call_points_to_the_spec() {
 
 #[test]
 fn sequential_consistency_without_clients_is_an_error() {
-    let mut api = shipped("Register");
+    let mut api = built_in("Register");
     api.consistency = Consistency::Sequential;
     let mut history = history("write(value = 1); read -> Nil");
     for call in &mut history.calls {

@@ -15,7 +15,7 @@ fn assert_error(api: &Api, text: &str, call: Option<u64>, parts: &[&str]) {
 
 #[test]
 fn a_call_must_fit_an_action() {
-    let api = shipped("Register");
+    let api = built_in("Register");
 
     let parts = [
         "no action `GetAll` for the operation `get_all`",
@@ -45,7 +45,7 @@ fn a_result_of_another_type_is_an_error() {
         "help: TLA+ cannot compare",
     ];
     assert_error(
-        &shipped("Register"),
+        &built_in("Register"),
         r#"write(value = 5); read -> "5""#,
         Some(2),
         &parts,
@@ -80,11 +80,11 @@ fn an_action_must_not_read_the_last_result() {
 
 #[test]
 fn errors_of_the_spec_need_no_history() {
-    let mut renamed = shipped("Register");
+    let mut renamed = built_in("Register");
     renamed.actions.insert("peek".to_owned(), "Raed".to_owned());
 
     for (api, part) in [
-        (shipped("Stack"), "or one of AtLeastOnce, Bank"),
+        (built_in("Stack"), "or one of AtLeastOnce, Bank"),
         (renamed, "no action `Raed` for the operation `peek`"),
         (own("VARIABLE n\nInit == n = 0"), "has no variable `result`"),
         (

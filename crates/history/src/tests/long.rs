@@ -71,13 +71,13 @@ fn overlapping_writes_that_are_read_much_later_need_little_work() {
         ("Queue", queue, 0),
         ("Queue", queue, 5),
         ("Set", set, 10),
-        ("Transactions", lists, 5),
+        ("StrictSerializable", lists, 5),
         ("SnapshotIsolation", lists, 5),
         ("ReadCommitted", lists, 5),
     ];
 
     for (spec, system, unknown_percent) in cases {
-        let mut checker = Checker::new(&shipped(spec)).unwrap();
+        let mut checker = Checker::new(&built_in(spec)).unwrap();
         checker.set_limit(200_000);
 
         let history = record(system, 400, 3, unknown_percent);
@@ -89,7 +89,7 @@ fn overlapping_writes_that_are_read_much_later_need_little_work() {
 fn calls_without_overlap_need_no_memory_for_their_states() {
     // The states of these calls have 100 MB together.
     let mut history = record(set, 5_000, 0, 0);
-    let mut checker = Checker::new(&shipped("Set")).unwrap();
+    let mut checker = Checker::new(&built_in("Set")).unwrap();
 
     assert_eq!(checker.check(&history), Ok(Verdict::Accepted));
     assert!(crate::search::Model::bytes(&checker.model) < 20 << 20);
@@ -119,13 +119,13 @@ fn an_anomaly_in_a_long_history_has_a_short_explanation() {
     last.arguments[0].1 = stale.clone();
     last.outcome = Outcome::Success(stale);
 
-    let verdict = Checker::new(&shipped("Transactions"))
+    let verdict = Checker::new(&built_in("StrictSerializable"))
         .unwrap()
         .check(&history);
     let Ok(Verdict::Rejected(explanation)) = verdict else {
         panic!("{verdict:?}");
     };
-    assert_eq!(explanation.cause(), "stale read");
+    assert_eq!(explanation.signature(), "stale read");
     assert_eq!(explanation.anomaly.unwrap().transactions.len(), 2);
 }
 
@@ -148,7 +148,7 @@ fn lossy_lists(data: &mut Data, number: u64, rng: &mut Rng) -> (&'static str, Va
 
 #[test]
 fn a_lost_commit_in_a_long_history_is_rejected_with_little_work() {
-    let mut checker = Checker::new(&shipped("SnapshotIsolation")).unwrap();
+    let mut checker = Checker::new(&built_in("SnapshotIsolation")).unwrap();
     checker.set_limit(100_000);
 
     let verdict = checker.check(&record(lossy_lists, 200, 0, 0));
@@ -168,10 +168,10 @@ fn an_aborted_read_in_a_long_history_is_rejected_with_little_work() {
         call.outcome = Outcome::Failed("conflict".to_owned());
     }
 
-    let mut checker = Checker::new(&shipped("SnapshotIsolation")).unwrap();
+    let mut checker = Checker::new(&built_in("SnapshotIsolation")).unwrap();
     checker.set_limit(100_000);
     let Ok(Verdict::Rejected(explanation)) = checker.check(&history) else {
         panic!("later transactions read the aborted writes");
     };
-    assert_eq!(explanation.cause(), "aborted read (G1a)");
+    assert_eq!(explanation.signature(), "aborted read (G1a)");
 }

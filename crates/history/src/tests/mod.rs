@@ -1,12 +1,12 @@
 //! Tests of the checker, with histories in a short notation.
 
 mod adya;
+mod built_in;
 mod client_order;
 mod conventions;
 mod errors;
 mod long;
 mod random;
-mod shipped;
 mod transactions;
 
 use modelfuzz_core::trace::Value;
@@ -101,8 +101,8 @@ fn value(text: &str) -> Value {
     )
 }
 
-fn shipped(name: &str) -> Api {
-    Api::new(ApiSpec::shipped(name))
+fn built_in(name: &str) -> Api {
+    Api::new(ApiSpec::built_in(name))
 }
 
 /// Creates an API from the body of a module.
@@ -158,10 +158,10 @@ fn the_explanation_shows_the_longest_order_and_the_false_condition() {
     let text = r#"put(key = "a", value = 1); put(key = "b", value = 2)
                   put(key = "a", value = 3) -> ?
                   2: get(key = "a") -> 3; 3: get(key = "a") -> 1"#;
-    let explanation = rejection(&shipped("KeyValue"), text);
+    let explanation = rejection(&built_in("KeyValue"), text);
 
     assert_eq!(
-        explanation.cause(),
+        explanation.signature(),
         "the API spec needs result' = ValueOf(key)"
     );
     assert_eq!(
@@ -183,7 +183,7 @@ but the spec forbids each step that could be next
 
 #[test]
 fn a_condition_that_lists_no_results_shows_its_values() {
-    let text = rejection(&shipped("Lock"), "acquire -> 5; release; acquire -> 4").to_string();
+    let text = rejection(&built_in("Lock"), "acquire -> 5; release; acquire -> 4").to_string();
     let end =
         "Acquire needs result' > issued, at Lock.tla:22:8\n      result' = 4\n      issued = 5\n";
     assert!(text.ends_with(end), "{text}");
@@ -192,7 +192,7 @@ fn a_condition_that_lists_no_results_shows_its_values() {
 #[test]
 fn the_longest_order_need_not_be_the_first_that_the_search_tries() {
     let text = "enqueue(value = 1); & enqueue(value = 2); dequeue -> 2; dequeue -> 7";
-    let explanation = rejection(&shipped("Queue"), text);
+    let explanation = rejection(&built_in("Queue"), text);
 
     let calls: Vec<usize> = explanation
         .order
@@ -209,7 +209,7 @@ fn the_longest_order_need_not_be_the_first_that_the_search_tries() {
 #[test]
 fn the_text_of_a_long_history_fits_a_screen() {
     let text = repeat("write(value = #)", 1..=40) + "read -> 0;" + &repeat("& read -> #", 1..=9);
-    let text = rejection(&shipped("Register"), &text).to_string();
+    let text = rejection(&built_in("Register"), &text).to_string();
 
     assert!(text.lines().count() <= 24, "{text}");
     assert!(
@@ -220,7 +220,7 @@ fn the_text_of_a_long_history_fits_a_screen() {
 
 #[test]
 fn the_verdict_at_the_limit_is_unknown() {
-    let mut checker = Checker::new(&shipped("Queue")).unwrap();
+    let mut checker = Checker::new(&built_in("Queue")).unwrap();
     checker.set_limit(10_000);
 
     let hard = "peek -> Nil;".to_owned() + &repeat("& enqueue(value = #)", 1..=12) + "peek -> 0";
@@ -236,7 +236,7 @@ fn a_hard_key_does_not_hide_the_failure_of_another_key() {
     let hard = repeat(r##"& append(key = 1, value = "#")"##, 1..=12) + r#"get(key = 1) -> "x";"#;
     let text = format!("get(key = 1) -> Nil; {hard} get(key = 2) -> 5");
 
-    let mut checker = Checker::new(&shipped("KeyValue")).unwrap();
+    let mut checker = Checker::new(&built_in("KeyValue")).unwrap();
     checker.set_limit(10_000);
     let Ok(Verdict::Rejected(explanation)) = checker.check(&history(&text)) else {
         panic!("the second key is wrong");
@@ -278,7 +278,7 @@ fn many_unknown_outcomes_need_little_work() {
             false,
         ),
     ] {
-        let mut checker = Checker::new(&shipped(spec)).unwrap();
+        let mut checker = Checker::new(&built_in(spec)).unwrap();
         checker.set_limit(200_000);
 
         let verdict = checker.check(&history(&text)).unwrap();
@@ -293,14 +293,14 @@ fn unknown_outcomes_in_a_row_do_not_need_all_orders_of_earlier_calls() {
     let unknown = repeat("add(value = 1) -> ?", 1..=3);
     let text = format!("read -> 0; {overlapping} read -> 20; {unknown} read -> 23");
 
-    let mut checker = Checker::new(&shipped("Counter")).unwrap();
+    let mut checker = Checker::new(&built_in("Counter")).unwrap();
     checker.set_limit(10_000);
     assert_eq!(checker.check(&history(&text)), Ok(Verdict::Accepted));
 }
 
 #[test]
 fn sequential_consistency_allows_old_reads_of_other_clients() {
-    let mut api = shipped("KeyValue");
+    let mut api = built_in("KeyValue");
     api.consistency = Consistency::Sequential;
     let put = "put(key = 1, value = 1)";
     assert_ends(&api, put, "2: get(key = 1) -> Nil", "get(key = 1) -> Nil");

@@ -365,7 +365,7 @@ fn the_verdicts_equal_those_of_a_search_through_all_orders() {
             &["enqueue", "dequeue"],
             &[&[]],
         ),
-        case(shipped("Log"), &["append", "produce", "read"], &[&[]]),
+        case(built_in("Log"), &["append", "produce", "read"], &[&[]]),
         case(bag, &["insert", "offer", "take", "size"], &[&[], &[1]]),
         case(own(FEED), &["append", "subscribe"], &[&[]]),
     ] {

@@ -82,8 +82,8 @@ fn each_anomaly_has_its_name_and_its_levels() {
     ];
 
     for (text, name, allowing) in cases {
-        let explanation = rejection(&shipped("Transactions"), &statements(text));
-        assert_eq!(explanation.cause(), name, "{text}\n{explanation}");
+        let explanation = rejection(&built_in("StrictSerializable"), &statements(text));
+        assert_eq!(explanation.signature(), name, "{text}\n{explanation}");
 
         let verdicts = explanation.anomaly.unwrap().levels.into_iter();
         let expected = (0..4).map(|level| Some(level < allowing));
@@ -95,7 +95,7 @@ fn each_anomaly_has_its_name_and_its_levels() {
 fn the_explanation_has_only_the_transactions_of_the_anomaly() {
     let text = statements("c+x3 c. a?x3 b?y c+z4 a+y1 b+x2 c. a. b. c?z4 c.");
     assert_eq!(
-        rejection(&shipped("Serializable"), &text).to_string(),
+        rejection(&built_in("Serializable"), &text).to_string(),
         r#"T3, client "a", time 4 to 17: committed
   read key "x": <<3>>
   append 1 to key "y"
@@ -113,7 +113,7 @@ the history is forbidden by: serializability, strict serializability
 
 #[test]
 fn only_a_commit_makes_statements_count() {
-    let api = shipped("Transactions");
+    let api = built_in("StrictSerializable");
     for text in [
         "a+x1 a~ b?x1 b.",
         "a+x1 a~ b?x b.",
@@ -127,8 +127,12 @@ fn only_a_commit_makes_statements_count() {
 
 #[test]
 fn the_reads_of_an_unknown_commit_count_after_a_read_has_seen_its_write() {
-    for level in ["SnapshotIsolation", "StrongSnapshots", "Transactions"] {
-        let api = shipped(level);
+    for level in [
+        "SnapshotIsolation",
+        "StrongSnapshotIsolation",
+        "StrictSerializable",
+    ] {
+        let api = built_in(level);
         for (start, correct, wrong) in [
             ("a?x b+x1 b. a+x2 a~", "c?x1 c.", "c?x12 c."),
             ("a:y9 a=x1 a~", "c:x1 c~ d:x d.", "c:x1 c."),
@@ -147,7 +151,7 @@ fn the_reads_of_an_unknown_commit_count_after_a_read_has_seen_its_write() {
 #[test]
 fn a_report_says_that_the_client_had_to_abort() {
     let text = statements("a+x1 a+y2") + " -> !\n" + &statements("a. b?x1 b.");
-    let report = rejection(&shipped("Serializable"), &text).to_string();
+    let report = rejection(&built_in("Serializable"), &text).to_string();
     assert!(report.contains("had to abort after the error"), "{report}");
 }
 
@@ -157,7 +161,7 @@ fn an_error_of_a_statement_ends_its_transaction() {
         let start = statements("a+x1 a+y2") + " -> " + outcome + "\n" + &statements("a+x3 a.");
         let read = |list| format!(r#"get(key = "x") -> {list}"#);
         assert_ends(
-            &shipped("Transactions"),
+            &built_in("StrictSerializable"),
             &start,
             &read("<<3>>"),
             &read("<<1, 3>>"),
@@ -169,7 +173,7 @@ fn an_error_of_a_statement_ends_its_transaction() {
 fn a_call_without_a_session_is_a_transaction() {
     let start = "put(session = Nil, key = 1, value = 5); put(key = 1, value = 6) -> !";
     assert_ends(
-        &shipped("Transactions"),
+        &built_in("StrictSerializable"),
         start,
         "get(key = 1) -> 5",
         "get(key = 1) -> 6",
@@ -181,14 +185,14 @@ fn an_argument_key_does_not_split_transactions() {
     let txn = |key, step| format!("txn(key = {key}, value = <<{step}>>) -> <<{step}>>;");
     let text = txn(0, r#"<<"w", 1, 1>>"#) + &txn(1, r#"<<"r", 1, Nil>>"#);
     assert_eq!(
-        rejection(&shipped("Transactions"), &text).cause(),
+        rejection(&built_in("StrictSerializable"), &text).signature(),
         "stale read"
     );
 }
 
 #[test]
 fn sequential_consistency_adds_the_order_of_each_session() {
-    let mut api = shipped("SnapshotIsolation");
+    let mut api = built_in("SnapshotIsolation");
     assert_accepts(&api, &statements("a+x1 a. a?x a."));
 
     api.consistency = Consistency::Sequential;
@@ -205,7 +209,7 @@ fn a_spec_can_add_real_time_to_a_level() {
     let api = own("EXTENDS SnapshotIsolation\nRealTime == TRUE");
     assert_accepts(&api, &statements("a?x b?y a+y1 b+x2 a. b."));
     assert_eq!(
-        rejection(&api, &statements("a+x1 a. b?x b.")).cause(),
+        rejection(&api, &statements("a+x1 a. b?x b.")).signature(),
         "stale read"
     );
 }
@@ -214,13 +218,13 @@ fn a_spec_can_add_real_time_to_a_level() {
 fn an_anomaly_that_the_spec_allows_is_not_the_cause() {
     let api = own("EXTENDS SnapshotIsolation\nRealTime == TRUE");
     let explanation = rejection(&api, &statements("a?x a+y1 a. b?y b+x2 b."));
-    assert_eq!(explanation.cause(), "stale read");
+    assert_eq!(explanation.signature(), "stale read");
 
     // The reader also loses an update of `y`.
-    for level in ["MonotonicReads", "StrongReads"] {
+    for level in ["MonotonicAtomicView", "StrongReadCommitted"] {
         let text = statements("a+x1 a+y2 a. b?x1 b?y b+y3 b.");
-        let cause = rejection(&shipped(level), &text).cause();
-        assert_eq!(cause, "observed transaction vanishes (OTV)");
+        let signature = rejection(&built_in(level), &text).signature();
+        assert_eq!(signature, "observed transaction vanishes (OTV)");
     }
 }
 
@@ -235,11 +239,11 @@ fn a_store_with_initial_values_gets_no_names() {
 
 #[test]
 fn monotonic_reads_allow_read_skew_but_no_vanishing_transaction() {
-    let api = shipped("MonotonicReads");
+    let api = built_in("MonotonicAtomicView");
     assert_accepts(&api, &statements("b?y a+x1 a+y2 a. b?x1 b+y3 b?y23 b."));
 
-    let cause = rejection(&api, &statements("a+x1 a+y2 a. b?x1 b?y b.")).cause();
-    assert_eq!(cause, "observed transaction vanishes (OTV)");
+    let signature = rejection(&api, &statements("a+x1 a+y2 a. b?x1 b?y b.")).signature();
+    assert_eq!(signature, "observed transaction vanishes (OTV)");
 
     // Only a list shows the writes before the write of the reader.
     rejection(&api, &statements("a+x1 a+y2 a. b+x3 b?x13 b?y b."));
@@ -251,9 +255,13 @@ fn a_read_may_follow_many_commits() {
     let writes = statements(&"a=x1 a. ".repeat(1_500));
     let text = writes + "\n" + &statements("a=x2 a. a:x2 a.");
 
-    for level in ["ReadCommitted", "MonotonicReads", "StrongReads"] {
+    for level in [
+        "ReadCommitted",
+        "MonotonicAtomicView",
+        "StrongReadCommitted",
+    ] {
         // Otherwise the search could move the last write to the start.
-        let mut api = shipped(level);
+        let mut api = built_in(level);
         api.consistency = Consistency::Sequential;
         assert_accepts(&api, &text);
     }
@@ -261,7 +269,7 @@ fn a_read_may_follow_many_commits() {
 
 #[test]
 fn strong_reads_see_all_earlier_commits() {
-    let mut api = shipped("StrongReads");
+    let mut api = built_in("StrongReadCommitted");
     for text in [
         "b?y a+x1 a+y2 a. b?x1 b+y3 b?y23 b.",
         "b?y a+x1 a. b?x b.",
@@ -272,7 +280,7 @@ fn strong_reads_see_all_earlier_commits() {
     }
 
     for text in ["a+x1 a. b?x b.", "c:y a+x1 a. a+x2 a. b?x1 b=y3 b. c."] {
-        assert_eq!(rejection(&api, &statements(text)).cause(), "stale read");
+        assert_eq!(rejection(&api, &statements(text)).signature(), "stale read");
     }
 
     api.consistency = Consistency::Sequential;
@@ -282,17 +290,17 @@ fn strong_reads_see_all_earlier_commits() {
 
 #[test]
 fn a_level_with_old_reads_refuses_real_time() {
-    for level in ["ReadCommitted", "MonotonicReads"] {
+    for level in ["ReadCommitted", "MonotonicAtomicView"] {
         let api = own(&format!("EXTENDS {level}\nRealTime == TRUE"));
         let error = Checker::new(&api).unwrap_err().to_string();
-        assert!(error.contains("use StrongReads"), "{error}");
+        assert!(error.contains("use StrongReadCommitted"), "{error}");
     }
 }
 
 #[test]
 fn repeated_values_get_a_verdict_and_the_false_condition() {
     let text = statements("a=x1 a. a:x1 b:x1 a=x1 b=x2 a. b. c:x3 c.");
-    let explanation = rejection(&shipped("Serializable"), &text);
+    let explanation = rejection(&built_in("Serializable"), &text);
 
     let text = explanation.to_string();
     assert_eq!(explanation.anomaly.unwrap().kind, None);
@@ -330,7 +338,7 @@ fn calls_of_the_wrong_form_are_errors() {
         ),
     ];
     for (text, expected) in cases {
-        let error = check(&shipped("Serializable"), text)
+        let error = check(&built_in("Serializable"), text)
             .unwrap_err()
             .to_string();
         assert!(error.contains(expected), "{error}");
@@ -338,7 +346,7 @@ fn calls_of_the_wrong_form_are_errors() {
 
     let mut overtaken = history(&statements("a+x1 a."));
     overtaken.calls[0].outcome = Outcome::Open;
-    let error = Checker::new(&shipped("Serializable"))
+    let error = Checker::new(&built_in("Serializable"))
         .unwrap()
         .check(&overtaken);
     assert!(error.unwrap_err().to_string().contains("has none"));
@@ -347,7 +355,7 @@ fn calls_of_the_wrong_form_are_errors() {
 #[test]
 fn the_monitor_rejects_the_commit_that_completes_an_anomaly() {
     let complete = history(&statements("a?x b?y a+y1 b+x2 a. b."));
-    let mut monitor = Monitor::new(Checker::new(&shipped("Serializable")).unwrap());
+    let mut monitor = Monitor::new(Checker::new(&built_in("Serializable")).unwrap());
 
     let mut accepted = Vec::new();
     for (index, call) in complete.calls.iter().enumerate() {
@@ -369,7 +377,7 @@ fn the_order_of_set_elements_does_not_hide_the_writer_of_a_value() {
         history("put(key = 1, value = {1, 2}); put(key = 1, value = {3}); get(key = 1)");
     history.calls[2].outcome = Outcome::Success(Value::Set(vec![2.into(), 1.into()]));
 
-    let mut checker = Checker::new(&shipped("Transactions")).unwrap();
+    let mut checker = Checker::new(&built_in("StrictSerializable")).unwrap();
     let Ok(Verdict::Rejected(explanation)) = checker.check(&history) else {
         panic!("the read misses the second write");
     };
@@ -384,5 +392,5 @@ fn an_exponential_number_of_cycles_does_not_delay_the_verdict() {
         text += &format!("{session}?{next} ").repeat(30);
         text += &format!("{session}+{session}1 {session}. ");
     }
-    rejection(&shipped("Serializable"), &statements(&text));
+    rejection(&built_in("Serializable"), &statements(&text));
 }

@@ -15,7 +15,7 @@ pub struct Anomaly {
     pub transactions: Vec<Transaction>,
     /// The dependencies that form a cycle, or the reads that are wrong.
     pub facts: Vec<Fact>,
-    /// The shipped levels from the weakest to the strongest, and whether each allows the whole
+    /// The built-in levels from the weakest to the strongest, and whether each allows the whole
     /// history. The answer is `None` if the search has reached its limit.
     pub levels: Vec<(&'static str, Option<bool>)>,
 }

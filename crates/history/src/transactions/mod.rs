@@ -28,12 +28,12 @@ use super::{ApiError, Call, Checker, Explanation, Verdict};
 use cycles::Relevant;
 use reduction::{Writers, reduce, select};
 
-/// The shipped specs with the names of their levels. Each level forbids more than those before it.
+/// The built-in specs with the names of their levels. Each level forbids more than those before it.
 const LEVELS: [(&str, &str); 4] = [
     ("ReadCommitted", "read committed"),
     ("SnapshotIsolation", "snapshot isolation"),
     ("Serializable", "serializability"),
-    ("Transactions", "strict serializability"),
+    ("StrictSerializable", "strict serializability"),
 ];
 
 /// The limit of the work for the first search, and for each search that explains a rejection.
@@ -139,8 +139,8 @@ impl Checker {
     /// Returns the checker for the level at a position of [`LEVELS`].
     fn level(&mut self, position: usize) -> &mut Checker {
         while self.levels.len() <= position {
-            let api = Api::new(ApiSpec::shipped(LEVELS[self.levels.len()].0));
-            let mut checker = Checker::new(&api).expect("the shipped specs have no errors");
+            let api = Api::new(ApiSpec::built_in(LEVELS[self.levels.len()].0));
+            let mut checker = Checker::new(&api).expect("the built-in specs have no errors");
             checker.work = self.work();
             self.levels.push(checker);
         }

@@ -30,7 +30,7 @@ impl Checker {
     /// Returns the explanation of the first part that the spec rejects.
     pub(super) fn check_suspects(&mut self, all: &[Transaction]) -> Option<Box<Explanation>> {
         // A user's level may reject a part of a history that it allows.
-        if !matches!(self.api().spec, ApiSpec::Shipped(_)) {
+        if !matches!(self.api().spec, ApiSpec::BuiltIn(_)) {
             return None;
         }
 

@@ -28,8 +28,10 @@ impl Disk {
         let mut files = self.written_files();
         let (name, inode) = files.swap_remove(random.up_to(files.len().checked_sub(1)?));
 
-        let folder = self.path_of(name.folder).expect("the folder has a name");
-        let path = format!("{}/{}", folder.escape_ascii(), name.text.escape_ascii());
+        let directory = self
+            .path_of(name.directory)
+            .expect("the directory has a name");
+        let path = format!("{}/{}", directory.escape_ascii(), name.text.escape_ascii());
         let (size, time) = (self.content(inode).size(), self.inode(inode).modified);
 
         // A preallocated file is mostly zeros, which the server never reads.
@@ -74,17 +76,17 @@ impl Disk {
     /// Lists the files in `/node` that contain data and have changed since setup.
     fn written_files(&self) -> Vec<(Name, InodeId)> {
         let mut files = Vec::new();
-        let mut folders = alloc::vec![HOME];
-        while let Some(folder) = folders.pop() {
-            for (text, &id) in self.entries(folder).into_iter().flatten() {
+        let mut directories = alloc::vec![HOME];
+        while let Some(directory) = directories.pop() {
+            for (text, &id) in self.entries(directory).into_iter().flatten() {
                 let inode = self.inode(id);
                 match inode.kind {
-                    Kind::Folder { .. } => folders.push(id),
+                    Kind::Directory { .. } => directories.push(id),
                     Kind::File { .. }
                         if inode.has_changed && self.used_parts(id).next().is_some() =>
                     {
                         let text = text.clone();
-                        files.push((Name { folder, text }, id));
+                        files.push((Name { directory, text }, id));
                     }
                     _ => {}
                 }

@@ -4,7 +4,7 @@
 //! use modelfuzz_loader::disk::{Disk, HOME, Kind, Name};
 //!
 //! let mut disk = Disk::default();
-//! let name = Name { folder: HOME, text: b"log".to_vec() };
+//! let name = Name { directory: HOME, text: b"log".to_vec() };
 //! let inode = disk.create(Some(name), Kind::file(), 0o644);
 //!
 //! disk.write(inode, 0, b"one");
@@ -35,7 +35,7 @@ use alloc::vec::Vec;
 pub use content::{Content, PAGE, Piece};
 pub use damage::Damage;
 use shared_map::SharedMap;
-use strict::SyncedFolder;
+use strict::SyncedDirectory;
 pub use transfer::{DiskPart, Transfer};
 use tree::Tree;
 pub use tree::{Change, HOME, Inode, InodeId, Kind, Name, ROOTS, RUN, SHARED_MEMORY, TEMPORARY};
@@ -57,7 +57,7 @@ pub struct Disk {
     /// The changes that lead from `durable` to `current`.
     unsynced: Unsynced,
     /// The directories that have changed in `durable` since they were last synced.
-    synced_folders: SharedMap<SyncedFolder>,
+    synced_directories: SharedMap<SyncedDirectory>,
     memory: Memory,
     next_inode: InodeId,
     /// The monotonic time, in nanoseconds since the Unix epoch.
@@ -97,7 +97,7 @@ impl Default for Disk {
             current: tree.clone(),
             durable: tree,
             unsynced: Unsynced::default(),
-            synced_folders: SharedMap::default(),
+            synced_directories: SharedMap::default(),
             memory: Memory {
                 tree: Tree::new([(RUN, 0o755), (SHARED_MEMORY, 0o1777)], START),
                 next_inode: SHARED_MEMORY + 1,
@@ -108,10 +108,10 @@ impl Default for Disk {
         };
 
         let lock = Name {
-            folder: RUN,
+            directory: RUN,
             text: b"lock".to_vec(),
         };
-        disk.create(Some(lock), Kind::folder(RUN), 0o1777);
+        disk.create(Some(lock), Kind::directory(RUN), 0o1777);
         disk.memory.tree.forget_changes();
         disk
     }
@@ -156,14 +156,14 @@ impl Disk {
     /// Returns a directory's entries, or `None` if the inode is not a directory.
     pub fn entries(&self, id: InodeId) -> Option<&BTreeMap<Vec<u8>, InodeId>> {
         match &self.tree(id).get(id)?.kind {
-            Kind::Folder { entries, .. } => Some(entries),
+            Kind::Directory { entries, .. } => Some(entries),
             _ => None,
         }
     }
 
     /// Looks up a directory entry.
     pub fn find(&self, name: &Name) -> Option<InodeId> {
-        self.entries(name.folder)?.get(&name.text).copied()
+        self.entries(name.directory)?.get(&name.text).copied()
     }
 
     /// If an observation no longer holds on this disk, returns the sequence number of the system
@@ -171,7 +171,7 @@ impl Disk {
     pub fn contradicts(&self, look: &Look) -> Option<u64> {
         match look {
             // A paused server keeps its own in-memory files.
-            Look::Name { name, .. } if Disk::is_in_memory(name.folder) => None,
+            Look::Name { name, .. } if Disk::is_in_memory(name.directory) => None,
             Look::Content { inode, .. } if Disk::is_in_memory(*inode) => None,
             Look::Name { call, name, inode } => (self.find(name) != *inode).then_some(*call),
             Look::Content { call, inode } => {
@@ -191,25 +191,25 @@ impl Disk {
                 return Some(parts.join(&b'/'));
             }
 
-            let name_in = |folder| {
+            let name_in = |directory| {
                 let (name, _) = self
-                    .entries(folder)?
+                    .entries(directory)?
                     .iter()
                     .find(|(_, child)| **child == id)?;
-                Some((folder, name))
+                Some((directory, name))
             };
-            let (folder, name) = match self.inode(id).kind {
-                Kind::Folder { parent, .. } => name_in(parent)?,
+            let (directory, name) = match self.inode(id).kind {
+                Kind::Directory { parent, .. } => name_in(parent)?,
                 _ => self.tree(id).ids().find_map(name_in)?,
             };
             parts.push(name);
-            id = folder;
+            id = directory;
         }
     }
 
     /// Creates an inode and returns its number. An unnamed inode is created on disk.
     pub fn create(&mut self, name: Option<Name>, kind: Kind, mode: u32) -> InodeId {
-        let inode = self.new_inode(name.as_ref().map_or(HOME, |name| name.folder));
+        let inode = self.new_inode(name.as_ref().map_or(HOME, |name| name.directory));
         self.change(Change::Create {
             inode,
             name,
@@ -231,8 +231,8 @@ impl Disk {
         inode
     }
 
-    fn new_inode(&mut self, folder: InodeId) -> InodeId {
-        let next = if Disk::is_in_memory(folder) {
+    fn new_inode(&mut self, directory: InodeId) -> InodeId {
+        let next = if Disk::is_in_memory(directory) {
             &mut self.memory.next_inode
         } else {
             &mut self.next_inode
@@ -277,7 +277,7 @@ impl Disk {
     pub fn sync(&mut self, inode: InodeId) {
         if !Disk::is_in_memory(inode) {
             self.commit(self.unsynced.next_number, Some(inode));
-            self.synced_folders.remove(inode.into());
+            self.synced_directories.remove(inode.into());
         }
     }
 
@@ -287,7 +287,7 @@ impl Disk {
             self.durable.apply(&entry.change, entry.wall_clock);
         }
         self.unsynced.clear();
-        self.synced_folders = SharedMap::default();
+        self.synced_directories = SharedMap::default();
     }
 
     /// Marks the current files as the node's initial state: durable and unmodified.
@@ -302,7 +302,7 @@ impl Disk {
     /// Makes the journal and the data in `file` durable, up to change number `end`.
     fn commit(&mut self, end: u64, file: Option<InodeId>) {
         for entry in self.unsynced.take(end, file) {
-            self.remember_folder(&entry);
+            self.remember_directory(&entry);
             self.durable.apply(&entry.change, entry.wall_clock);
         }
     }
@@ -310,7 +310,7 @@ impl Disk {
     /// Discards all unsynced changes.
     pub fn lose_power(&mut self) {
         self.unsynced.clear();
-        self.synced_folders = SharedMap::default();
+        self.synced_directories = SharedMap::default();
         self.durable.inodes.remove_from(0, |inode| inode.links == 0);
         self.current = self.durable.clone();
     }

@@ -14,21 +14,21 @@ use crate::encoding::encode_struct;
 
 /// A directory as of its last sync.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct SyncedFolder {
+pub(super) struct SyncedDirectory {
     inode: Rc<Inode>,
     /// When Linux would write back the later changes, in nanoseconds since the Unix epoch.
     expiry: i64,
 }
 
-encode_struct!(SyncedFolder { inode, expiry });
+encode_struct!(SyncedDirectory { inode, expiry });
 
 impl Disk {
     /// Records the directory that a journal entry is about to modify.
-    pub(super) fn remember_folder(&mut self, entry: &Entry) {
-        let folder = match &entry.change {
+    pub(super) fn remember_directory(&mut self, entry: &Entry) {
+        let directory = match &entry.change {
             // A rename is atomic, so the file must not vanish from both directories.
-            Change::Rename { from, to, .. } if from.folder != to.folder => {
-                self.synced_folders = SharedMap::default();
+            Change::Rename { from, to, .. } if from.directory != to.directory => {
+                self.synced_directories = SharedMap::default();
                 return;
             }
             Change::Create {
@@ -36,18 +36,22 @@ impl Disk {
             }
             | Change::Link { name, .. }
             | Change::Remove { name }
-            | Change::Rename { to: name, .. } => name.folder.into(),
+            | Change::Rename { to: name, .. } => name.directory.into(),
             _ => return,
         };
 
-        let known = self.synced_folders.get(folder);
+        let known = self.synced_directories.get(directory);
         if known.is_none_or(|known| known.expiry <= entry.time) {
-            let inode = self.durable.inodes.get(folder).expect("the folder exists");
-            let synced = SyncedFolder {
+            let inode = self
+                .durable
+                .inodes
+                .get(directory)
+                .expect("the directory exists");
+            let synced = SyncedDirectory {
                 inode: inode.clone(),
                 expiry: entry.time + WRITE_BACK_AGE,
             };
-            self.synced_folders.insert(folder, synced);
+            self.synced_directories.insert(directory, synced);
         }
     }
 
@@ -57,11 +61,11 @@ impl Disk {
         self.current = self.durable.clone();
 
         let mut paths = Vec::new();
-        for (name, synced) in self.unsynced_names() {
-            if let Some(folder) = self.path_of(name.folder) {
+        for (name, synced) in self.unsynced_entries() {
+            if let Some(directory) = self.path_of(name.directory) {
                 paths.push(alloc::format!(
                     "{}/{}",
-                    folder.escape_ascii(),
+                    directory.escape_ascii(),
                     name.text.escape_ascii()
                 ));
             }
@@ -79,18 +83,18 @@ impl Disk {
     }
 
     /// Lists the unsynced directory entries with their previous inodes.
-    fn unsynced_names(&self) -> Vec<(Name, Option<InodeId>)> {
+    fn unsynced_entries(&self) -> Vec<(Name, Option<InodeId>)> {
         let mut names = Vec::new();
-        for (folder, synced) in self.synced_folders.iter_from(0) {
+        for (directory, synced) in self.synced_directories.iter_from(0) {
             if synced.expiry <= self.now {
                 continue;
             }
 
-            let folder = folder as InodeId;
-            let (Kind::Folder { entries: old, .. }, Some(new)) =
-                (&synced.inode.kind, self.entries(folder))
+            let directory = directory as InodeId;
+            let (Kind::Directory { entries: old, .. }, Some(new)) =
+                (&synced.inode.kind, self.entries(directory))
             else {
-                panic!("a folder stays a folder");
+                panic!("a directory stays a directory");
             };
 
             let added = new.keys().filter(|text| !old.contains_key(*text));
@@ -98,7 +102,7 @@ impl Disk {
                 if old.get(text) != new.get(text) {
                     names.push((
                         Name {
-                            folder,
+                            directory,
                             text: text.clone(),
                         },
                         old.get(text).copied(),

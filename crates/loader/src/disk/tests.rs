@@ -7,7 +7,7 @@ use crate::encoding::Encode;
 
 fn name(text: &str) -> Name {
     Name {
-        folder: HOME,
+        directory: HOME,
         text: text.into(),
     }
 }

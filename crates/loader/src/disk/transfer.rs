@@ -21,7 +21,7 @@ use alloc::vec::Vec;
 
 use super::content::{Page, Piece};
 use super::shared_map::{Group, SharedMap};
-use super::strict::SyncedFolder;
+use super::strict::SyncedDirectory;
 use super::tree::Tree;
 use super::unsynced::{Entry, Unsynced};
 use super::{Change, Content, Disk, Inode, Kind};
@@ -29,7 +29,7 @@ use crate::encoding::{Encode, encode_struct};
 
 /// The maximum number of pages per part. The loader's heap never shrinks, so a frame must not hold
 /// a whole disk.
-const PAGES_IN_PART: usize = 30;
+const PAGES_PER_PART: usize = 30;
 
 /// The tag for a value that is new to the receiver. Lower tags select a known value.
 const NEW: u8 = 2;
@@ -66,9 +66,9 @@ impl Transfer {
 
         let mut parts = Vec::new();
         let mut pages = writer.pages.into_iter();
-        while pages.len() > PAGES_IN_PART {
+        while pages.len() > PAGES_PER_PART {
             parts.push(DiskPart {
-                pages: pages.by_ref().take(PAGES_IN_PART).collect(),
+                pages: pages.by_ref().take(PAGES_PER_PART).collect(),
                 difference: None,
             });
         }
@@ -144,7 +144,10 @@ impl Writer {
         self.whole(&disk.unsynced.journal_start);
         self.whole(&disk.unsynced.next_number);
 
-        self.difference(&disk.synced_folders, [Some(&old.synced_folders), None]);
+        self.difference(
+            &disk.synced_directories,
+            [Some(&old.synced_directories), None],
+        );
         self.whole(&disk.next_inode);
         self.whole(&disk.now);
         self.whole(&disk.wall_clock);
@@ -185,7 +188,7 @@ impl Reader<'_> {
                 journal_start: self.whole()?,
                 next_number: self.whole()?,
             },
-            synced_folders: self.difference([Some(&old.synced_folders), None])?,
+            synced_directories: self.difference([Some(&old.synced_directories), None])?,
             next_inode: self.whole()?,
             now: self.whole()?,
             wall_clock: self.whole()?,
@@ -214,7 +217,7 @@ impl Difference for Page {
 trait Small: Encode + Clone + Eq {}
 
 impl Small for Rc<Vec<u64>> {}
-impl Small for SyncedFolder {}
+impl Small for SyncedDirectory {}
 
 impl<T: Small> Difference for T {
     fn write(&self, _: Known<'_, Self>, writer: &mut Writer) {

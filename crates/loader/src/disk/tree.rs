@@ -53,7 +53,7 @@ pub enum Kind {
     File {
         content: Content,
     },
-    Folder {
+    Directory {
         parent: InodeId,
         entries: BTreeMap<Vec<u8>, InodeId>,
     },
@@ -72,9 +72,9 @@ impl Kind {
         }
     }
 
-    /// Returns an empty folder.
-    pub fn folder(parent: InodeId) -> Kind {
-        Kind::Folder {
+    /// Returns an empty directory.
+    pub fn directory(parent: InodeId) -> Kind {
+        Kind::Directory {
             parent,
             entries: BTreeMap::new(),
         }
@@ -85,7 +85,7 @@ impl Kind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Name {
     /// The parent directory.
-    pub folder: InodeId,
+    pub directory: InodeId,
     /// The file name within that directory.
     pub text: Vec<u8>,
 }
@@ -136,7 +136,7 @@ impl Change {
     /// Returns one of the inodes that change.
     pub(super) fn inode(&self) -> InodeId {
         match self {
-            Change::Remove { name } | Change::Rename { from: name, .. } => name.folder,
+            Change::Remove { name } | Change::Rename { from: name, .. } => name.directory,
             Change::Create { inode, .. }
             | Change::Link { inode, .. }
             | Change::SetMode { inode, .. }
@@ -159,7 +159,7 @@ impl Tree {
         let mut inodes = SharedMap::default();
         for (id, mode) in roots {
             let root = Inode {
-                kind: Kind::folder(id),
+                kind: Kind::directory(id),
                 mode,
                 links: 1,
                 modified: time,
@@ -254,24 +254,26 @@ impl Tree {
         let inode = self.change(id);
         inode.modified = time;
         match &mut inode.kind {
-            Kind::Folder { entries, .. } => entries,
-            _ => panic!("only folders have entries"),
+            Kind::Directory { entries, .. } => entries,
+            _ => panic!("only directories have entries"),
         }
     }
 
     fn link(&mut self, name: &Name, id: InodeId, time: i64) {
-        self.change_entries(name.folder, time)
+        self.change_entries(name.directory, time)
             .insert(name.text.clone(), id);
 
         let inode = self.change(id);
         inode.links += 1;
-        if let Kind::Folder { parent, .. } = &mut inode.kind {
-            *parent = name.folder;
+        if let Kind::Directory { parent, .. } = &mut inode.kind {
+            *parent = name.directory;
         }
     }
 
     fn unlink(&mut self, name: &Name, time: i64) -> Option<InodeId> {
-        let id = self.change_entries(name.folder, time).remove(&name.text)?;
+        let id = self
+            .change_entries(name.directory, time)
+            .remove(&name.text)?;
         self.change(id).links -= 1;
         Some(id)
     }
@@ -284,11 +286,11 @@ encode_struct!(Inode {
     modified,
     has_changed
 });
-encode_struct!(Name { folder, text });
+encode_struct!(Name { directory, text });
 
 encode_enum!(Kind {
     0 => File { content },
-    1 => Folder { parent, entries },
+    1 => Directory { parent, entries },
     2 => Link { target },
     3 => Socket {},
     4 => Pipe {},

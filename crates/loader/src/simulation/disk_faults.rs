@@ -92,7 +92,7 @@ impl Node {
     }
 
     /// Returns the time at which the delayed AIO requests complete, if it is in the future.
-    pub(super) fn end_of_slow_aio(&self) -> Option<i64> {
+    pub(super) fn slow_aio_deadline(&self) -> Option<i64> {
         self.disk_faults
             .slow_aio_end
             .filter(|&end| end > self.clock.now)
@@ -101,7 +101,7 @@ impl Node {
     pub(super) fn wait_for_slow_aio(&self) -> Stop {
         Stop::Wait(
             Wait::Disk,
-            Some(self.end_of_slow_aio().unwrap_or(self.clock.now)),
+            Some(self.slow_aio_deadline().unwrap_or(self.clock.now)),
         )
     }
 

@@ -98,7 +98,7 @@ impl Node {
         for offset in (0..table.size).step_by(size_of::<Symbol>()) {
             let mut symbol: Symbol = entry(&symbols, offset, 0)?;
             let is_defined = symbol.section != 0;
-            if is_defined && until_zero(names.get(symbol.name as usize..)?) == name {
+            if is_defined && until_nul(names.get(symbol.name as usize..)?) == name {
                 symbol.value &= ADDRESS_BITS;
                 return Some((table.offset + offset, symbol));
             }

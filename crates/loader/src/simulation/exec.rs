@@ -37,7 +37,7 @@ struct Program {
 }
 
 /// Concatenates strings, null-terminating each one.
-fn join_with_zeros(texts: &[Vec<u8>]) -> Vec<u8> {
+fn join_nul_terminated(texts: &[Vec<u8>]) -> Vec<u8> {
     texts
         .iter()
         .flat_map(|text| text.iter().copied().chain([0]))
@@ -107,7 +107,7 @@ impl Node {
         let linker = match program.elf.segments(PT_INTERP).next() {
             Some(segment) => {
                 let path = self.read_place(&program.file, segment.offset, segment.file_size)?;
-                Some(self.open_program(until_zero(&path), &mut Vec::new())?)
+                Some(self.open_program(until_nul(&path), &mut Vec::new())?)
             }
             None => None,
         };
@@ -124,8 +124,8 @@ impl Node {
         self.process_mut().program = self.path_of(&program.file)?;
         let name = path.rsplit(|&byte| byte == b'/').next().unwrap_or(path);
         self.process_mut().name = name[..name.len().min(MAX_NAME)].to_vec();
-        self.process_mut().command_line = join_with_zeros(&arguments);
-        self.process_mut().environment = join_with_zeros(environment);
+        self.process_mut().command_line = join_nul_terminated(&arguments);
+        self.process_mut().environment = join_nul_terminated(environment);
 
         if self
             .load(&program, linker.as_ref(), &arguments, environment)
@@ -194,7 +194,7 @@ impl Node {
         thread.registers = Registers::default();
         thread.extended = Extended::new();
         thread.signals.stack = 0..0;
-        thread.clear_at_exit = 0;
+        thread.clear_child_tid = 0;
         thread.robust_list = 0;
     }
 

@@ -117,7 +117,7 @@ struct Node {
     boot_id: Option<String>,
     outside: Outside,
     /// The open host files, keyed by host path.
-    real_files: BTreeMap<Vec<u8>, Descriptor>,
+    host_files: BTreeMap<Vec<u8>, Descriptor>,
     preloaded: Preloaded,
     files: OpenFiles,
     network: Network,
@@ -179,7 +179,7 @@ impl Node {
             aio: Aio::default(),
             boot_id: None,
             outside: Outside::new(launch.mounts.clone(), launch.library_cache.clone()),
-            real_files: BTreeMap::new(),
+            host_files: BTreeMap::new(),
             preloaded,
             files: OpenFiles::default(),
             network: Network::new(launch.node, launch.first_connection),

@@ -52,7 +52,7 @@ pub(super) struct OpenFile {
 
 /// The object that an open file description refers to.
 pub(super) enum Object {
-    /// A file, folder or link with a path.
+    /// A file, directory or link with a path.
     File(File),
     Device(Device),
     Pipe(PipeEnd),
@@ -194,7 +194,7 @@ impl Node {
 
     /// Resolves a file descriptor for a call that can block. Retries reuse the first attempt's
     /// file.
-    pub(super) fn file_of_call(&self, fd: i32) -> Outcome<FileId> {
+    pub(super) fn call_file(&self, fd: i32) -> Outcome<FileId> {
         match self.thread().call.file {
             Some(file) => Ok(file),
             None => self.file(fd),
@@ -203,7 +203,7 @@ impl Node {
 
     /// Keeps a file open until the current call returns, even if another thread closes its
     /// descriptor.
-    pub(super) fn hold_file_of_call(&mut self, id: FileId) {
+    pub(super) fn hold_call_file(&mut self, id: FileId) {
         if self.thread().call.file.is_none() {
             self.thread_mut().call.file = Some(self.files.hold(id));
         }
@@ -243,7 +243,7 @@ impl Node {
             return EAGAIN.into();
         }
 
-        self.hold_file_of_call(id);
+        self.hold_call_file(id);
         self.wait_for_change(until)
     }
 

@@ -59,8 +59,8 @@ pub(super) enum Source {
     Text(Vec<u8>),
     Link(Vec<u8>),
     Device(Device),
-    /// A folder that lists only simulated files.
-    Folder,
+    /// A directory that lists only simulated files.
+    Directory,
     /// An open file that has no path, such as a pipe. `readlink` returns the text.
     Descriptor {
         id: FileId,
@@ -93,8 +93,8 @@ pub(super) struct Outside {
 }
 
 /// Strips a directory prefix, if `path` is that directory or lies below it.
-fn below<'a>(path: &'a [u8], folder: &[u8]) -> Option<&'a [u8]> {
-    path.strip_prefix(folder)
+fn below<'a>(path: &'a [u8], directory: &[u8]) -> Option<&'a [u8]> {
+    path.strip_prefix(directory)
         .filter(|rest| matches!(rest.first(), None | Some(b'/')))
 }
 
@@ -189,7 +189,7 @@ impl Node {
         let is_hidden = HIDDEN
             .iter()
             .chain(&HOST_MARKERS)
-            .any(|folder| below(path, folder.as_bytes()).is_some());
+            .any(|directory| below(path, directory.as_bytes()).is_some());
         let may_be_fixed = is_hidden || path.starts_with(b"/etc/") || path.starts_with(b"/var/");
         let source = match str::from_utf8(path) {
             Ok(path) if may_be_fixed => match self.process_file(path) {
@@ -211,7 +211,7 @@ impl Node {
             Source::Link(target) => (S_IFLNK | 0o777, target.len()),
             Source::Device(_) => (S_IFCHR | 0o666, 0),
             Source::Descriptor { kind, .. } => (kind | 0o600, 0),
-            Source::Folder | Source::Real(_) => (S_IFDIR | 0o555, 0),
+            Source::Directory | Source::Real(_) => (S_IFDIR | 0o555, 0),
         };
         let number = path.iter().fold(0_u32, |hash, &byte| {
             hash.wrapping_mul(131).wrapping_add(byte.into())
@@ -228,9 +228,9 @@ impl Node {
     }
 
     /// Returns a directory's entries, sorted by name.
-    pub(super) fn list_outside(&mut self, folder: &Entry) -> Outcome<Vec<(Vec<u8>, Rc<Entry>)>> {
-        let path = String::from_utf8_lossy(&folder.path);
-        let mut names = match &folder.source {
+    pub(super) fn list_outside(&mut self, directory: &Entry) -> Outcome<Vec<(Vec<u8>, Rc<Entry>)>> {
+        let path = String::from_utf8_lossy(&directory.path);
+        let mut names = match &directory.source {
             Source::Real(path) => {
                 let descriptor = Descriptor::open(path)?;
                 let names = descriptor.list();
@@ -250,7 +250,7 @@ impl Node {
 
         let mut entries = Vec::new();
         for name in names {
-            if let Some(entry) = self.outside_entry(&join(&folder.path, &name))? {
+            if let Some(entry) = self.outside_entry(&join(&directory.path, &name))? {
                 entries.push((name, entry));
             }
         }
@@ -258,13 +258,13 @@ impl Node {
     }
 
     /// Returns a host file descriptor, which is valid until the next call to this function.
-    pub(super) fn open_real(&mut self, path: &[u8]) -> Outcome<Descriptor> {
-        if let Some(descriptor) = self.real_files.get(path) {
+    pub(super) fn open_host_file(&mut self, path: &[u8]) -> Outcome<Descriptor> {
+        if let Some(descriptor) = self.host_files.get(path) {
             return Ok(*descriptor);
         }
         self.control.report_file(path, false);
 
-        let open = &mut self.real_files;
+        let open = &mut self.host_files;
         if open.len() == MAX_OPEN {
             for descriptor in core::mem::take(open).into_values() {
                 descriptor.close();

@@ -18,7 +18,7 @@ const MAX_LINKS: u32 = 40;
 const MAX_NAME: usize = 255;
 const MAX_PATH: usize = 4095;
 
-/// A file, folder or link.
+/// A file, directory or link.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Place {
     Disk(InodeId),
@@ -29,7 +29,7 @@ pub(super) enum Place {
 #[derive(Debug)]
 pub(super) struct Lookup {
     /// The directory that contains the final component.
-    pub folder: Place,
+    pub directory: Place,
     /// The final component, or `.` for the root.
     pub name: Vec<u8>,
     pub place: Option<Place>,
@@ -45,8 +45,13 @@ impl Lookup {
 }
 
 /// Joins a directory path and a file name.
-pub(super) fn join(folder: &[u8], name: &[u8]) -> Vec<u8> {
-    [folder.strip_suffix(b"/").unwrap_or(folder), b"/", name].concat()
+pub(super) fn join(directory: &[u8], name: &[u8]) -> Vec<u8> {
+    [
+        directory.strip_suffix(b"/").unwrap_or(directory),
+        b"/",
+        name,
+    ]
+    .concat()
 }
 
 impl Node {
@@ -55,7 +60,7 @@ impl Node {
     pub(super) fn find(&mut self, fd: i32, path: &[u8], follows: bool) -> Outcome<Place> {
         let lookup = self.resolve(fd, path, follows || path.ends_with(b"/"))?;
         let place = lookup.place.ok_or(ENOENT)?;
-        require(!lookup.has_slash || self.is_folder(&place), ENOTDIR)?;
+        require(!lookup.has_slash || self.is_directory(&place), ENOTDIR)?;
         Ok(place)
     }
 
@@ -65,7 +70,7 @@ impl Node {
         let start = match path.first() {
             None => return Err(ENOENT.into()),
             Some(b'/') => self.root(),
-            Some(_) if fd == AT_FDCWD => self.process().folder.clone(),
+            Some(_) if fd == AT_FDCWD => self.process().directory.clone(),
             Some(_) => self.place_of(fd)?.ok_or(ENOTDIR)?,
         };
         self.walk(start, path, follows, &mut 0)
@@ -99,7 +104,7 @@ impl Node {
         };
         let has_slash = path.ends_with(b"/");
         let mut lookup = Lookup {
-            folder: start.clone(),
+            directory: start.clone(),
             name: b".".to_vec(),
             place: Some(start),
             has_slash,
@@ -110,10 +115,10 @@ impl Node {
             .filter(|part| !part.is_empty())
             .peekable();
         while let Some(name) = parts.next() {
-            let folder = lookup.place.ok_or(ENOENT)?;
-            require(self.is_folder(&folder), ENOTDIR)?;
+            let directory = lookup.place.ok_or(ENOENT)?;
+            require(self.is_directory(&directory), ENOTDIR)?;
             require(name.len() <= MAX_NAME, ENAMETOOLONG)?;
-            let place = self.child(&folder, name)?;
+            let place = self.child(&directory, name)?;
 
             let target = match &place {
                 Some(place) if follows || parts.peek().is_some() => self.link_target(place),
@@ -122,11 +127,11 @@ impl Node {
             if let Some(target) = target {
                 *links += 1;
                 require(*links <= MAX_LINKS, ELOOP)?;
-                lookup = self.walk(folder, &target, true, links)?;
+                lookup = self.walk(directory, &target, true, links)?;
                 lookup.has_slash |= has_slash;
             } else {
                 lookup = Lookup {
-                    folder,
+                    directory,
                     name: name.to_vec(),
                     place,
                     has_slash,
@@ -136,9 +141,9 @@ impl Node {
         Ok(lookup)
     }
 
-    fn child(&mut self, folder: &Place, name: &[u8]) -> Outcome<Option<Place>> {
-        match (folder, name) {
-            (_, b".") => Ok(Some(folder.clone())),
+    fn child(&mut self, directory: &Place, name: &[u8]) -> Outcome<Option<Place>> {
+        match (directory, name) {
+            (_, b".") => Ok(Some(directory.clone())),
             (Place::Disk(HOME | TEMPORARY | RUN), b"..") => Ok(Some(self.root())),
             (Place::Disk(SHARED_MEMORY), b"..") => self.place_at(b"/dev"),
             (Place::Disk(inode), b"..") => Ok(Some(Place::Disk(self.parent(*inode)))),
@@ -147,7 +152,7 @@ impl Node {
             }
             (Place::Disk(inode), _) => {
                 let name = Name {
-                    folder: *inode,
+                    directory: *inode,
                     text: name.to_vec(),
                 };
                 Ok(self.look_up(&name).map(Place::Disk))
@@ -169,10 +174,10 @@ impl Node {
     }
 
     /// Returns a directory's parent. The disk's root directories are their own parents.
-    pub(super) fn parent(&self, folder: InodeId) -> InodeId {
-        match self.disk.inode(folder).kind {
-            Kind::Folder { parent, .. } => parent,
-            _ => panic!("only folders have a parent"),
+    pub(super) fn parent(&self, directory: InodeId) -> InodeId {
+        match self.disk.inode(directory).kind {
+            Kind::Directory { parent, .. } => parent,
+            _ => panic!("only directories have a parent"),
         }
     }
 
@@ -198,7 +203,7 @@ impl Node {
                 let inode = self.disk.inode(*inode);
                 let kind = match inode.kind {
                     Kind::File { .. } => S_IFREG,
-                    Kind::Folder { .. } => S_IFDIR,
+                    Kind::Directory { .. } => S_IFDIR,
                     Kind::Link { .. } => S_IFLNK,
                     Kind::Socket => S_IFSOCK,
                     Kind::Pipe => S_IFIFO,
@@ -208,7 +213,7 @@ impl Node {
         }
     }
 
-    pub(super) fn is_folder(&self, place: &Place) -> bool {
+    pub(super) fn is_directory(&self, place: &Place) -> bool {
         self.mode(place) & S_IFMT == S_IFDIR
     }
 
@@ -222,15 +227,15 @@ impl Node {
 
     /// Returns the on-disk directory entry that a call is about to create, rename or remove.
     pub(super) fn name_to_change(&mut self, lookup: &Lookup) -> Outcome<Name> {
-        match (&lookup.folder, &lookup.place) {
-            (Place::Disk(folder), None | Some(Place::Disk(_))) => {
-                require(self.disk.inode(*folder).links > 0, ENOENT)?;
+        match (&lookup.directory, &lookup.place) {
+            (Place::Disk(directory), None | Some(Place::Disk(_))) => {
+                require(self.disk.inode(*directory).links > 0, ENOENT)?;
                 Ok(Name {
-                    folder: *folder,
+                    directory: *directory,
                     text: lookup.name.clone(),
                 })
             }
-            _ => Err(self.refuse_change(&join(&self.path_of(&lookup.folder)?, &lookup.name))),
+            _ => Err(self.refuse_change(&join(&self.path_of(&lookup.directory)?, &lookup.name))),
         }
     }
 

@@ -35,7 +35,7 @@ pub(super) struct Process {
     /// Whether the process has called `execve`.
     pub has_executed: bool,
     /// The parent-death signal, or 0.
-    pub orphan_signal: u32,
+    pub parent_death_signal: u32,
     /// The sequence number of the last change that affects this process but none of its files.
     pub last_change: u64,
 
@@ -62,7 +62,7 @@ pub(super) struct Process {
     pub vdso: u64,
 
     pub descriptors: Descriptors,
-    pub folder: Place,
+    pub directory: Place,
     pub umask: u32,
     /// The resource limits that the server has set. They are not enforced.
     pub limits: BTreeMap<u32, Limit>,
@@ -82,7 +82,7 @@ impl Process {
             ending: None,
             started,
             has_executed: false,
-            orphan_signal: 0,
+            parent_death_signal: 0,
             last_change: 0,
             program: Vec::new(),
             name: Vec::new(),
@@ -95,7 +95,7 @@ impl Process {
             stack: 0..0,
             vdso: 0,
             descriptors: Descriptors::default(),
-            folder: Place::Disk(HOME),
+            directory: Place::Disk(HOME),
             umask: 0o022,
             limits: BTreeMap::new(),
             signals: ProcessSignals::default(),

@@ -76,9 +76,9 @@ impl Node {
     /// Splits a path into a PID and the path relative to that process's directory.
     fn split_process_path<'a>(&self, path: &'a str) -> Option<(Pid, &'a str)> {
         let path = path.strip_prefix("/proc/")?;
-        let (folder, rest) = path.split_once('/').unwrap_or((path, ""));
+        let (directory, rest) = path.split_once('/').unwrap_or((path, ""));
 
-        let pid = folder.parse().ok()?;
+        let pid = directory.parse().ok()?;
         self.processes.contains_key(&pid).then_some((pid, rest))
     }
 
@@ -93,7 +93,7 @@ impl Node {
         let is_alive = process.ending.is_none();
 
         Some(match name {
-            "" | "fd" | "task" => Source::Folder,
+            "" | "fd" | "task" => Source::Directory,
             "stat" => Source::Text(self.stat_file(pid, pid).into()),
             "status" => Source::Text(self.status_file(pid, pid).into()),
             "statm" => Source::Text("16384 4096 1024 256 0 2048 0\n".into()),
@@ -110,7 +110,7 @@ impl Node {
             "mountinfo" => Source::Text(system_files::mount_info().into()),
             "mounts" => Source::Text(system_files::mount_table().into()),
             "exe" if is_alive => Source::Link(process.program.clone()),
-            "cwd" if is_alive => Source::Link(self.path_of(&process.folder).ok()?),
+            "cwd" if is_alive => Source::Link(self.path_of(&process.directory).ok()?),
             "root" => Source::Link("/".into()),
             "net" => Source::Link("/proc/net".into()),
             _ => match name.split_once('/')? {
@@ -123,11 +123,13 @@ impl Node {
 
     /// Returns the contents of a file below `/proc/PID/task`.
     fn thread_file(&mut self, pid: Pid, path: &str) -> Option<Source> {
-        let (folder, name) = path.split_once('/').unwrap_or((path, ""));
-        let id = self.thread_ids(pid).find(|&id| folder.parse() == Ok(id))?;
+        let (directory, name) = path.split_once('/').unwrap_or((path, ""));
+        let id = self
+            .thread_ids(pid)
+            .find(|&id| directory.parse() == Ok(id))?;
 
         match name {
-            "" => Some(Source::Folder),
+            "" => Some(Source::Directory),
             "comm" => self.process_file(&format!("/proc/{pid}/comm")),
             "stat" => Some(Source::Text(self.stat_file(pid, id).into())),
             "status" => Some(Source::Text(self.status_file(pid, id).into())),
@@ -136,12 +138,12 @@ impl Node {
     }
 
     /// Returns the process-related entries in a directory.
-    pub(super) fn list_process_files(&self, folder: &str) -> Vec<String> {
-        if folder == "/proc" {
+    pub(super) fn list_process_files(&self, directory: &str) -> Vec<String> {
+        if directory == "/proc" {
             return self.processes.keys().map(Pid::to_string).collect();
         }
 
-        match self.split_process_path(folder) {
+        match self.split_process_path(directory) {
             Some((_, "")) => NAMES.map(String::from).into(),
             Some((pid, "fd")) => {
                 let descriptors = self.processes[&pid].descriptors.keys();
@@ -183,7 +185,7 @@ impl Node {
 
             // A long title spills over into the environment.
             match bytes[..length].last() {
-                Some(1..) => [until_zero(bytes), &[0]].concat(),
+                Some(1..) => [until_nul(bytes), &[0]].concat(),
                 _ => bytes[..length].to_vec(),
             }
         })

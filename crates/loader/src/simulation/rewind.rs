@@ -37,7 +37,7 @@ pub(super) struct Checkpoint {
     memory: Memory,
     /// The non-zero pages, in address order.
     pages: Vec<SavedPage>,
-    real_files: BTreeMap<Vec<u8>, Descriptor>,
+    host_files: BTreeMap<Vec<u8>, Descriptor>,
     page_map: PageMap,
     /// The pages known to be dirty, in address order.
     written: Vec<u64>,
@@ -60,7 +60,7 @@ fn used_pages(memory: &Memory, page_map: PageMap, max_saved: u64) -> Result<Vec<
     let mut pages = Vec::new();
     for region in memory.regions(0..u64::MAX) {
         // Only patches modify program code, and `Changes` holds the old bytes.
-        if !region.is_real_file() {
+        if !region.is_host_file() {
             page_map.visit(region.range.clone(), |address, state| {
                 if state.has_content() {
                     pages.push(address);
@@ -99,7 +99,7 @@ impl Checkpoint {
         Checkpoint {
             memory,
             pages: Vec::new(),
-            real_files: node.real_files.clone(),
+            host_files: node.host_files.clone(),
             page_map,
             written: Vec::new(),
         }
@@ -141,10 +141,10 @@ impl Checkpoint {
     }
 
     /// Adds the pages dirtied since the last `fork` to `written`.
-    fn find_written_pages(&mut self, changes: &Changes) -> Result<(), Errno> {
+    fn find_dirty_pages(&mut self, changes: &Changes) -> Result<(), Errno> {
         for part in changes.kept().filter(|part| part.is_writable) {
             self.page_map.visit(part.range.clone(), |address, state| {
-                if state.may_be_written() {
+                if state.may_be_dirty() {
                     self.written.push(part.origin_of(address));
                 }
             })?;
@@ -152,7 +152,7 @@ impl Checkpoint {
 
         self.written.sort_unstable();
         self.written.dedup();
-        checkpoint::find_written_heap(self.page_map);
+        checkpoint::find_dirty_heap(self.page_map);
         Ok(())
     }
 
@@ -185,7 +185,7 @@ impl Checkpoint {
     fn map_missing_regions(&self, memory: &mut Memory) -> Result<(), Errno> {
         for missing in gaps(0..u64::MAX, memory.own_ranges(&(0..u64::MAX))) {
             for region in self.memory.regions(missing.clone()) {
-                if region.is_real_file() && !region.is_writable() {
+                if region.is_host_file() && !region.is_writable() {
                     return Err(ENOSYS);
                 }
 
@@ -224,7 +224,7 @@ impl Checkpoint {
     }
 
     /// Restores the pages in `written`.
-    fn restore_written_pages(&self, memory: &mut Memory) -> Result<(), Errno> {
+    fn restore_dirty_pages(&self, memory: &mut Memory) -> Result<(), Errno> {
         for region in self.memory.regions(0..u64::MAX) {
             let Range { start, end } = region.range;
             let index = |address| self.written.partition_point(|&page| page < address);
@@ -250,14 +250,14 @@ impl Checkpoint {
 
     /// Closes the host files opened since the checkpoint. Fails if an older one has been closed.
     fn restore_files(&self, open: &BTreeMap<Vec<u8>, Descriptor>) -> Result<(), Errno> {
-        for (path, descriptor) in &self.real_files {
+        for (path, descriptor) in &self.host_files {
             if open.get(path) != Some(descriptor) {
                 return Err(EBADF);
             }
         }
 
         for (path, descriptor) in open {
-            if !self.real_files.contains_key(path) {
+            if !self.host_files.contains_key(path) {
                 descriptor.close();
             }
         }
@@ -304,7 +304,7 @@ impl Node {
     /// Records the dirty pages before a `fork` makes them shared again.
     pub(super) fn prepare_fork(&mut self) {
         if let Some(checkpoint) = &mut self.checkpoint
-            && checkpoint.find_written_pages(&self.memory.changes).is_err()
+            && checkpoint.find_dirty_pages(&self.memory.changes).is_err()
         {
             self.forget_checkpoint();
         }
@@ -321,11 +321,11 @@ impl Node {
 
     fn restore_server(&mut self) -> Result<PageMap, Errno> {
         let mut checkpoint = self.checkpoint.take().ok_or(ENOSYS)?;
-        checkpoint.find_written_pages(&self.memory.changes)?;
+        checkpoint.find_dirty_pages(&self.memory.changes)?;
 
-        checkpoint.restore_files(&self.real_files)?;
+        checkpoint.restore_files(&self.host_files)?;
         checkpoint.restore_mappings(&mut self.memory)?;
-        checkpoint.restore_written_pages(&mut self.memory)?;
+        checkpoint.restore_dirty_pages(&mut self.memory)?;
         for region in checkpoint.memory.regions(0..u64::MAX) {
             self.memory.set_guard(&region.range, region.is_guarded);
         }

@@ -303,7 +303,7 @@ impl Node {
         let start = cpu::ticks();
         let mut interruptions = 0;
         let mut max_loop = if was_spinning {
-            self.length_of_last_loop()
+            self.last_loop_length()
         } else {
             0
         };

@@ -66,7 +66,7 @@ impl Node {
     }
 
     /// Returns the loop length to look for when a spinning thread next runs.
-    pub(super) fn length_of_last_loop(&self) -> usize {
+    pub(super) fn last_loop_length(&self) -> usize {
         let spin = self.thread().spin.expect("the thread was spinning");
         spin.length.max(SHORT_LOOP)
     }

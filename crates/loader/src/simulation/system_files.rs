@@ -171,9 +171,9 @@ const FILES: &[(&str, Content)] = &[
 ];
 
 /// Lists the system files and subdirectories in a directory, possibly with duplicates.
-pub(super) fn names_in(folder: &str) -> Vec<&'static str> {
+pub(super) fn names_in(directory: &str) -> Vec<&'static str> {
     let name = |path: &'static str| {
-        let rest = path.strip_prefix(folder)?.strip_prefix('/')?;
+        let rest = path.strip_prefix(directory)?.strip_prefix('/')?;
         rest.split('/').next()
     };
     FILES.iter().filter_map(|(path, _)| name(path)).collect()
@@ -205,7 +205,7 @@ impl Node {
     /// Returns the contents of a system file, or of a directory that contains system files.
     pub(super) fn system_file(&mut self, path: &str) -> Outcome<Option<Source>> {
         let Some(&(_, content)) = FILES.iter().find(|(name, _)| *name == path) else {
-            return Ok((!names_in(path).is_empty()).then_some(Source::Folder));
+            return Ok((!names_in(path).is_empty()).then_some(Source::Directory));
         };
 
         let text = match content {

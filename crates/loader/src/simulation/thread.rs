@@ -23,7 +23,7 @@ pub(super) struct Thread {
     pub call: Call,
     pub signals: ThreadSignals,
     /// The futex that notifies the C library when the thread exits, or 0.
-    pub clear_at_exit: u64,
+    pub clear_child_tid: u64,
     /// The head of the thread's robust futex list, or 0.
     pub robust_list: u64,
     /// The loop that the thread has been spinning in since its last call.
@@ -42,7 +42,7 @@ impl Thread {
             waiting: None,
             call: Call::default(),
             signals: ThreadSignals::default(),
-            clear_at_exit: 0,
+            clear_child_tid: 0,
             robust_list: 0,
             spin: None,
             busy_runs: 0,

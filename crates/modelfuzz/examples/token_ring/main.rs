@@ -47,7 +47,7 @@ impl Node for Peer {
 fn simulation() -> Simulation<Peer> {
     Simulation::new("token_ring")
         .spec(|_| Ok(include_spec!("Lock.cfg", "Lock.tla")))
-        .leave_out(&[ChoiceKind::Crash])
+        .disable(&[ChoiceKind::Crash])
         .require(&["Acquire", "Release"])
 }
 

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::observation::declared;
+use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Profile, TargetError};
 use modelfuzz_simulator::foreign::ForeignCode;
 
@@ -17,7 +17,7 @@ struct ForeignNodes<C> {
     /// The code for the latest options. A command needs the code several times, and a Go program
     /// loads slowly.
     loaded: RefCell<Option<(Options, Rc<C>)>>,
-    api_folder: PathBuf,
+    api_directory: PathBuf,
 }
 
 impl<C: ForeignCode + 'static> Simulation<C> {
@@ -36,7 +36,7 @@ impl<C: ForeignCode + 'static> Simulation<C> {
         let nodes = ForeignNodes {
             load: Box::new(load),
             loaded: RefCell::new(None),
-            api_folder: PathBuf::new(),
+            api_directory: PathBuf::new(),
         };
 
         let mut simulation = Simulation::of(name, Rc::new(nodes));
@@ -44,10 +44,10 @@ impl<C: ForeignCode + 'static> Simulation<C> {
         simulation
     }
 
-    /// Sets the folder at which the path of the declared API spec starts, if this spec is a file.
-    /// The default is the current folder.
-    pub fn api_folder(mut self, folder: impl Into<PathBuf>) -> Self {
-        self.nodes_mut::<ForeignNodes<C>>().api_folder = folder.into();
+    /// Sets the directory at which the path of the declared API spec starts, if this spec is a file.
+    /// The default is the current directory.
+    pub fn api_directory(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.nodes_mut::<ForeignNodes<C>>().api_directory = directory.into();
         self
     }
 }
@@ -73,7 +73,7 @@ impl<C: ForeignCode + 'static> Nodes for ForeignNodes<C> {
 
         Ok(Profile {
             operations: declaration.operations(),
-            api: declaration.api(&self.api_folder)?,
+            api: declaration.api(&self.api_directory)?,
             observe: Some(declared),
             unused: C::UNUSED.to_vec(),
             ..Profile::default()

@@ -9,10 +9,10 @@ use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::observation::Observe;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{ChoiceKind, Configuration};
+use modelfuzz_core::system::System;
 use modelfuzz_core::{
     Api, Description, KnownFailure, Liveness, Options, Profile, SpecFiles, Target, TargetError,
     TargetOption,
@@ -67,7 +67,7 @@ pub struct Simulation<N> {
     ignored_events: Vec<&'static str>,
     known_failures: Vec<KnownFailure>,
     required: Vec<String>,
-    left_out: Vec<ChoiceKind>,
+    disabled: Vec<ChoiceKind>,
     unused: Vec<ChoiceKind>,
     liveness: Liveness,
 }
@@ -92,7 +92,7 @@ impl<N> Simulation<N> {
             ignored_events: NETWORK_EVENTS.into(),
             known_failures: Vec::new(),
             required: Vec::new(),
-            left_out: Vec::new(),
+            disabled: Vec::new(),
             unused: Vec::new(),
             liveness: Liveness::default(),
         }
@@ -177,7 +177,7 @@ impl<N> Simulation<N> {
     /// operation:
     ///
     /// ```ignore
-    /// simulation.api(ApiSpec::shipped("KeyValue"))
+    /// simulation.api(ApiSpec::built_in("KeyValue"))
     /// simulation.api(ApiSpec::module("Store.tla", include_str!("Store.tla")))
     /// ```
     ///
@@ -310,9 +310,9 @@ impl<N> Simulation<N> {
     /// example, nodes never crash without [`ChoiceKind::Crash`]. The stable phase still restarts nodes
     /// and fires timers.
     pub fn disable(mut self, kinds: &[ChoiceKind]) -> Self {
-        self.left_out.extend(kinds);
+        self.disabled.extend(kinds);
         if kinds.contains(&ChoiceKind::Crash) {
-            self.left_out.push(ChoiceKind::Restart);
+            self.disabled.push(ChoiceKind::Restart);
         }
         self
     }
@@ -347,7 +347,7 @@ impl<N> Target for Simulation<N> {
         profile.ignored_events.extend(&self.ignored_events);
         profile.known_failures = self.known_failures.clone();
         profile.required = self.required.clone();
-        profile.left_out.kinds.extend(&self.left_out);
+        profile.disabled.kinds.extend(&self.disabled);
         profile.unused.extend(&self.unused);
         profile.liveness = Liveness {
             has_conditions: profile.liveness.has_conditions,

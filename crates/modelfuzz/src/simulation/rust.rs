@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::operation::{Operation, Operations};
 use modelfuzz_core::schedule::ChoiceKind;
+use modelfuzz_core::system::System;
 use modelfuzz_core::{Liveness, Options, Profile, TargetError};
 use modelfuzz_simulator::{Checks, Cluster, Faults, Links, Node, Verdict};
 
@@ -35,7 +35,7 @@ impl<N: Node> RustNodes<N> {
 impl<N: Node + 'static> Simulation<N> {
     /// Creates a simulation of three nodes, in which only panics and [`Node::check`] are failures.
     ///
-    /// The name selects the folder of stored failures. A fuzz target must have the same name.
+    /// The name selects the directory of stored failures. A fuzz target must have the same name.
     pub fn new(name: &'static str) -> Simulation<N>
     where
         N::Options: Default,

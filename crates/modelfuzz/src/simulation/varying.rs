@@ -3,9 +3,9 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Processes, Status, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration};
+use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, Options, TargetError, TargetOption};
 

@@ -19,7 +19,7 @@ pub struct Found<'a> {
     pub executions: u64,
 }
 
-/// Minimises a new failure, stores it if there is a folder, and returns its explanation.
+/// Minimises a new failure, stores it if there is a directory, and returns its explanation.
 ///
 /// # Errors
 ///
@@ -27,7 +27,7 @@ pub struct Found<'a> {
 pub fn report_new(
     runner: &mut Runner<'_>,
     found: &Found<'_>,
-    folder: Option<&Path>,
+    directory: Option<&Path>,
 ) -> Result<TestError, TestError> {
     let faults = runner.execution().text_format().faults;
     let limit = minimize::default_limit(runner.target().description().runtime);
@@ -62,29 +62,29 @@ pub fn report_new(
 ";
     }
 
-    if let Some(folder) = folder {
+    if let Some(directory) = directory {
         // The file has no events, because a fix changes them.
         let mut file = ReproFile::new(runner.target(), runner.options(), schedule);
         file.nodes = Some(runner.execution().nodes().to_string());
-        report += &store(folder, &file.with_signature(&failure.signature));
+        report += &store(directory, &file.with_signature(&failure.signature));
     }
 
     Ok(TestError::Failure {
-        cause: failure.signature.to_string(),
+        signature: failure.signature.to_string(),
         explanation: report,
     })
 }
 
 /// Stores a schedule, and returns the line of the report about it.
-fn store(folder: &Path, file: &ReproFile) -> String {
-    match stored::store(folder, file) {
+fn store(directory: &Path, file: &ReproFile) -> String {
+    match stored::store(directory, file) {
         Ok(path) => format!(
             "schedule: {} (commit this file to keep it as a regression test)",
             path.display()
         ),
         Err(error) => format!(
             "could not store the schedule in {}: {error}\n{}",
-            folder.display(),
+            directory.display(),
             file.text()
         ),
     }
@@ -110,7 +110,7 @@ pub fn report_stored(
     }
 
     Ok(Some(TestError::Failure {
-        cause: failure.signature.to_string(),
+        signature: failure.signature.to_string(),
         explanation: format!(
             "a stored schedule of {} fails with its {} nodes:\n\n{}schedule: {}",
             runner.target().name(),
@@ -145,7 +145,7 @@ fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, 
 fn describe(explanation: &Explanation, schedule: &Schedule) -> String {
     let mut description = text(explanation) + "\n";
 
-    // The text explains the failure, too. So a folder that is read-only is no error.
+    // The text explains the failure, too. So a directory that is read-only is no error.
     if let Ok(page) = write_page(explanation, schedule) {
         description += &format!("diagram: {}\n", page.display());
     }

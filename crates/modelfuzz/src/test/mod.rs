@@ -20,7 +20,7 @@ use sanity::SanityChecks;
 
 const DEFAULT_RUNS: u64 = 1000;
 
-/// The folder in the user's package that has a folder of failures for each target.
+/// The directory in the user's package that has a directory of failures for each target.
 const FAILURES: &str = "modelfuzz-failures";
 
 /// Prepares a test of a simulation.
@@ -31,9 +31,9 @@ const FAILURES: &str = "modelfuzz-failures";
 /// # }
 /// ```
 ///
-/// The test first replays the schedules in the folder `modelfuzz-failures/NAME` of your package.
-/// Then it searches for a new failure, which it minimises and stores in this folder. Commit the
-/// folder: each schedule is a regression test, and passes when its bug is fixed.
+/// The test first replays the schedules in the directory `modelfuzz-failures/NAME` of your package.
+/// Then it searches for a new failure, which it minimises and stores in this directory. Commit the
+/// directory: each schedule is a regression test, and passes when its bug is fixed.
 ///
 /// The same code, seed and number of runs always give the same result. These environment variables
 /// replace the settings in the code:
@@ -65,7 +65,7 @@ pub struct Test<'a> {
     target: ScopedTarget<'a>,
     budget: Budget,
     seed: u64,
-    /// The folder of stored failures, or `None` if the test expects a failure.
+    /// The directory of stored failures, or `None` if the test expects a failure.
     failures: Option<PathBuf>,
 }
 
@@ -104,7 +104,7 @@ pub enum TestError {
     #[non_exhaustive]
     Failure {
         /// The check and the cause, such as `invariant: Durable`.
-        cause: String,
+        signature: String,
         /// The steps of the execution, the failure, and the path of the schedule.
         explanation: String,
     },
@@ -172,9 +172,9 @@ impl Test<'_> {
         self
     }
 
-    /// Sets the folder of stored failures. In `cargo test`, a relative path starts at the package.
-    pub fn failures(mut self, folder: impl Into<PathBuf>) -> Self {
-        self.failures = Some(folder.into());
+    /// Sets the directory of stored failures. In `cargo test`, a relative path starts at the package.
+    pub fn failures(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.failures = Some(directory.into());
         self
     }
 
@@ -217,7 +217,7 @@ impl Test<'_> {
         self.failures = None;
 
         match self.try_run() {
-            Err(TestError::Failure { cause, .. }) if cause.contains(text) => {}
+            Err(TestError::Failure { signature, .. }) if signature.contains(text) => {}
             Err(other) => panic!(
                 "expected a failure with `{text}`
 {other}"
@@ -238,7 +238,7 @@ impl Test<'_> {
         let _scope = Owner::Modelfuzz.enter();
 
         let replayed = match &self.failures {
-            Some(folder) => stored::replay_all(&self.target, folder)?,
+            Some(directory) => stored::replay_all(&self.target, directory)?,
             None => 0,
         };
 

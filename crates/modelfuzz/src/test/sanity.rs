@@ -2,8 +2,8 @@
 //! something, and the spec has seen their events.
 
 use modelfuzz_core::assertion;
-use modelfuzz_core::cluster::{Moved, Movement};
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_core::trace::{Event, OBSERVATION, Value};
 use modelfuzz_core::{Options, Profile};
 use modelfuzz_engine::execution::Observer;

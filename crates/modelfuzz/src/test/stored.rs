@@ -12,11 +12,11 @@ use modelfuzz_report::{ReproFile, file_name};
 
 use super::{TestError, failure};
 
-/// Writes a schedule to a new file in a folder, and returns its path.
-pub fn store(folder: &Path, file: &ReproFile) -> io::Result<PathBuf> {
+/// Writes a schedule to a new file in a directory, and returns its path.
+pub fn store(directory: &Path, file: &ReproFile) -> io::Result<PathBuf> {
     let text = file.text();
-    let path = folder.join(format!("{:.16}.txt", file_name(text.as_bytes())));
-    fs::create_dir_all(folder)?;
+    let path = directory.join(format!("{:.16}.txt", file_name(text.as_bytes())));
+    fs::create_dir_all(directory)?;
 
     match modelfuzz_report::create(&path, text.as_bytes()) {
         // The name is a hash of the text, so another test has stored the same failure.
@@ -25,14 +25,14 @@ pub fn store(folder: &Path, file: &ReproFile) -> io::Result<PathBuf> {
     }
 }
 
-/// Runs all schedules in a folder and returns their number. The folder need not exist.
+/// Runs all schedules in a directory and returns their number. The directory need not exist.
 ///
 /// # Errors
 ///
 /// Returns the first failure, or an error if a file is not a schedule for this target.
-pub fn replay_all(target: &dyn Target, folder: &Path) -> Result<usize, TestError> {
-    let paths = files_in(folder).map_err(|error| {
-        TestError::Setup(format!("could not read {}: {error}", folder.display()))
+pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<usize, TestError> {
+    let paths = files_in(directory).map_err(|error| {
+        TestError::Setup(format!("could not read {}: {error}", directory.display()))
     })?;
 
     for path in &paths {
@@ -46,10 +46,10 @@ pub fn replay_all(target: &dyn Target, folder: &Path) -> Result<usize, TestError
         }
 
         // The choices that did not run might still cause the failure.
-        let left_out = &runner.execution().profile().left_out;
-        if let Some(left_out) = left_out.describe_in(&schedule.0) {
+        let disabled = &runner.execution().profile().disabled;
+        if let Some(disabled) = disabled.describe_in(&schedule.0) {
             return Err(TestError::Setup(format!(
-                "could not replay {}: {left_out}\n\
+                "could not replay {}: {disabled}\n\
                  help: allow these choices again, or delete the file",
                 path.display()
             )));
@@ -58,9 +58,9 @@ pub fn replay_all(target: &dyn Target, folder: &Path) -> Result<usize, TestError
     Ok(paths.len())
 }
 
-/// Lists the files in a folder by name, without hidden files such as `.gitattributes`.
-fn files_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let entries = match fs::read_dir(folder) {
+/// Lists the files in a directory by name, without hidden files such as `.gitattributes`.
+fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
     };

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{self, Poll, Wake, Waker};
 
-use modelfuzz_core::cluster::System;
+use modelfuzz_core::system::System;
 use modelfuzz_core::{Options, Profile, TargetError};
 
 use super::node::{AsyncNode, Functions, Handle, Handler, RANDOM, STUCK_CONDITION, Settings};

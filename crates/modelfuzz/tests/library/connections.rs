@@ -99,9 +99,9 @@ fn the_stable_phase_ends_when_the_nodes_are_idle() {
     let simulation = Simulation::<Counter<true>>::new("idle")
         .operation(Operation::write())
         .after_healing("never", |_| false);
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let error = modelfuzz::test(&simulation)
-        .failures(folder.path())
+        .failures(directory.path())
         .try_run();
 
     let text = error.unwrap_err().to_string();

@@ -64,8 +64,8 @@ fn simulation(source: Source) -> Simulation<Sender> {
 }
 
 fn run(simulation: &Simulation<Sender>) -> Result<Summary, TestError> {
-    let folder = tempfile::tempdir().unwrap();
-    let test = modelfuzz::test(simulation).failures(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let test = modelfuzz::test(simulation).failures(directory.path());
     test.runs(10).try_run()
 }
 

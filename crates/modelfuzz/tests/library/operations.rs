@@ -10,9 +10,9 @@ use modelfuzz::{
     AdapterError, ApiSpec, Boot, Cluster, Context, Domain, Node, NodeId, Operation, Request,
     Simulation, TestError, Value,
 };
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_simulator::Restorable;
 use tempfile::tempdir;
 
@@ -170,32 +170,38 @@ fn simulation(operations: impl IntoIterator<Item = Operation>) -> Simulation<Lis
         .fold(simulation, Simulation::operation)
 }
 
-fn error<N>(target: &Simulation<N>, folder: &Path) -> TestError {
-    let test = modelfuzz::test(target).failures(folder);
+fn error<N>(target: &Simulation<N>, directory: &Path) -> TestError {
+    let test = modelfuzz::test(target).failures(directory);
     test.try_run().unwrap_err()
 }
 
 #[test]
 fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
-    let folder = tempdir().unwrap();
-    let found = error(&simulation(list_operations()), folder.path()).to_string();
+    let directory = tempdir().unwrap();
+    let found = error(&simulation(list_operations()), directory.path()).to_string();
     assert!(found.contains("its schedule to length 4:"), "{found}");
 
-    let path = folder.path().read_dir().unwrap().next().unwrap().unwrap();
+    let path = directory
+        .path()
+        .read_dir()
+        .unwrap()
+        .next()
+        .unwrap()
+        .unwrap();
     let text = fs::read_to_string(path.path()).unwrap();
     assert!(text.contains(" drop position=@"), "{text}");
 
     let more = [Operation::new("refuse")]
         .into_iter()
         .chain(list_operations());
-    let stored = error(&simulation(more), folder.path()).to_string();
+    let stored = error(&simulation(more), directory.path()).to_string();
     assert!(
         stored.starts_with("a stored schedule of list fails"),
         "{stored}"
     );
 
     let fewer = simulation([Operation::new("refuse")]);
-    let unknown = error(&fewer, folder.path()).to_string();
+    let unknown = error(&fewer, directory.path()).to_string();
     assert!(
         unknown.contains("expected one of refuse, found `push`"),
         "{unknown}"
@@ -204,7 +210,7 @@ fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
 
 #[test]
 fn an_api_spec_without_operations_gets_a_warning() {
-    let simulation = simulation([]).nodes(1).api(ApiSpec::shipped("KeyValue"));
+    let simulation = simulation([]).nodes(1).api(ApiSpec::built_in("KeyValue"));
 
     let summary = modelfuzz::test(&simulation).runs(10).try_run().unwrap();
     assert!(summary.warnings[0].starts_with("the API spec checked nothing"));
@@ -212,10 +218,10 @@ fn an_api_spec_without_operations_gets_a_warning() {
 
 #[test]
 fn a_run_without_a_required_call_has_the_verdict_unknown() {
-    let folder = tempdir().unwrap();
-    let with = |name| simulation([Operation::new(name)]).api(ApiSpec::shipped("EventualSet"));
+    let directory = tempdir().unwrap();
+    let with = |name| simulation([Operation::new(name)]).api(ApiSpec::built_in("EventualSet"));
 
-    let text = error(&with("read"), folder.path()).to_string();
+    let text = error(&with("read"), directory.path()).to_string();
     assert!(
         text.contains("unknown: no call of the action `FinalRead` succeeded"),
         "{text}"
@@ -231,7 +237,7 @@ fn a_run_without_a_required_call_has_the_verdict_unknown() {
 fn the_summary_says_if_the_keys_were_checked_separately() {
     for keys in [1, 2] {
         let read = Operation::new("read").with("key", Domain::keys(keys));
-        let simulation = simulation([read]).api(ApiSpec::shipped("Log"));
+        let simulation = simulation([read]).api(ApiSpec::built_in("Log"));
 
         let summary = modelfuzz::test(&simulation).runs(10).try_run().unwrap();
         assert_eq!(
@@ -254,13 +260,13 @@ fn mistakes_in_an_adapter_are_no_failures() {
 
 #[track_caller]
 fn check_mistake<N>(simulation: &Simulation<N>, expected: &str) {
-    let folder = tempdir().unwrap();
-    let TestError::Setup(message) = error(simulation, folder.path()) else {
+    let directory = tempdir().unwrap();
+    let TestError::Setup(message) = error(simulation, directory.path()) else {
         panic!("expected an error with `{expected}`, but found a failure");
     };
 
     assert!(message.contains(expected), "{message}");
-    assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+    assert_eq!(directory.path().read_dir().unwrap().count(), 0);
 }
 
 #[test]
@@ -268,8 +274,8 @@ fn the_summary_says_which_operation_never_succeeds() {
     let push = Operation::new("push").with("value", Domain::Fresh);
     let simulation = simulation([push, Operation::new("refuse")]);
 
-    let folder = tempdir().unwrap();
-    let test = modelfuzz::test(&simulation).failures(folder.path());
+    let directory = tempdir().unwrap();
+    let test = modelfuzz::test(&simulation).failures(directory.path());
     let summary = test.runs(50).try_run().unwrap();
 
     assert!(summary.totals.contains("\npush "), "{}", summary.totals);

@@ -81,9 +81,9 @@ fn other_numbers_of_nodes_are_refused() {
 
 #[test]
 fn the_search_goes_on_after_a_known_failure() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let run = |simulation: Simulation<Counter>| {
-        let test = modelfuzz::test(&simulation).failures(folder.path());
+        let test = modelfuzz::test(&simulation).failures(directory.path());
         test.runs(20).try_run()
     };
 

@@ -1,4 +1,4 @@
-//! Tests with nodes that own a resource, such as the folder of a database.
+//! Tests with nodes that own a resource, such as the directory of a database.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

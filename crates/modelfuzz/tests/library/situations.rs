@@ -185,9 +185,11 @@ fn the_schedule_makes_decisions() {
 
 #[test]
 fn a_test_finds_and_minimises_a_bug_that_needs_all_situations() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let target = with_faults(true);
-    let result = modelfuzz::test(&target).failures(folder.path()).try_run();
+    let result = modelfuzz::test(&target)
+        .failures(directory.path())
+        .try_run();
 
     let report = result.unwrap_err().to_string();
     for part in [

@@ -148,7 +148,7 @@ fn simulation(bug: Bug) -> Simulation<Store> {
     Simulation::with_options("store", bug)
         .operation(put)
         .operation(get)
-        .api(ApiSpec::shipped("KeyValue"))
+        .api(ApiSpec::built_in("KeyValue"))
         .max_choices(60)
 }
 

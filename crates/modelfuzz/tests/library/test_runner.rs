@@ -134,9 +134,13 @@ fn simulation(bug: Bug) -> Simulation<Replica> {
         })
 }
 
-fn run(simulation: &Simulation<Replica>, folder: &Path, runs: u64) -> Result<Summary, TestError> {
+fn run(
+    simulation: &Simulation<Replica>,
+    directory: &Path,
+    runs: u64,
+) -> Result<Summary, TestError> {
     let test = modelfuzz::test(simulation);
-    test.failures(folder).runs(runs).try_run()
+    test.failures(directory).runs(runs).try_run()
 }
 
 /// Returns the error of a test that starts without stored failures.
@@ -151,28 +155,28 @@ fn setup_error(result: Result<Summary, TestError>) -> String {
     }
 }
 
-fn files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).unwrap();
+fn files(directory: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(directory).unwrap();
     entries.map(|entry| entry.unwrap().path()).collect()
 }
 
 #[test]
 fn a_correct_system_passes_and_stores_nothing() {
-    let folder = tempdir().unwrap();
-    let summary = run(&simulation(Bug::None), folder.path(), 200).unwrap();
+    let directory = tempdir().unwrap();
+    let summary = run(&simulation(Bug::None), directory.path(), 200).unwrap();
 
     assert_eq!((summary.replayed, summary.executions), (0, 200));
     assert!(summary.features > 0);
-    assert_eq!(files(folder.path()).len(), 0);
+    assert_eq!(files(directory.path()).len(), 0);
 }
 
 #[test]
 fn a_failure_is_a_regression_test_that_passes_after_the_fix() {
-    let folder = tempdir().unwrap();
+    let directory = tempdir().unwrap();
     let buggy = simulation(Bug::GoesBack);
 
-    let found = run(&buggy, folder.path(), 200).unwrap_err().to_string();
-    let [stored] = &files(folder.path())[..] else {
+    let found = run(&buggy, directory.path(), 200).unwrap_err().to_string();
+    let [stored] = &files(directory.path())[..] else {
         panic!("expected one file: {found}");
     };
     assert!(found.contains("the invariant `values only grow` is false"));
@@ -185,33 +189,35 @@ fn a_failure_is_a_regression_test_that_passes_after_the_fix() {
         .find_map(|line| line.strip_prefix("diagram: "));
     assert!(fs::read_to_string(page.unwrap()).unwrap().contains("<svg"));
 
-    let replayed = run(&buggy, folder.path(), 0).unwrap_err().to_string();
+    let replayed = run(&buggy, directory.path(), 0).unwrap_err().to_string();
     assert!(replayed.starts_with("a stored schedule of gossip fails"));
 
-    let fixed = run(&simulation(Bug::None), folder.path(), 0).unwrap();
+    let fixed = run(&simulation(Bug::None), directory.path(), 0).unwrap();
     assert_eq!((fixed.replayed, fixed.executions), (1, 0));
 }
 
 #[test]
 fn a_stored_schedule_keeps_its_nodes_and_all_its_choices() {
-    let folder = tempdir().unwrap();
+    let directory = tempdir().unwrap();
     let text = "# modelfuzz schedule, format 1\n# nodes 5\n# options --nodes=5\n\
                 call n4 write\ncall n5 write\ndeliver n4->n5 1\n";
-    fs::write(folder.path().join("found.txt"), text).unwrap();
+    fs::write(directory.path().join("found.txt"), text).unwrap();
 
     let simulation = simulation(Bug::GoesBack).max_choices(1);
-    let error = run(&simulation, folder.path(), 0).unwrap_err().to_string();
+    let error = run(&simulation, directory.path(), 0)
+        .unwrap_err()
+        .to_string();
     assert!(error.contains("3. deliver n4->n5 1"), "{error}");
 }
 
 #[test]
-fn a_stored_schedule_does_not_pass_without_a_choice_that_is_left_out() {
-    let folder = tempdir().unwrap();
+fn a_stored_schedule_does_not_pass_without_a_choice_that_is_disabled() {
+    let directory = tempdir().unwrap();
     let text = "# modelfuzz schedule, format 1\ncall n1 write\ncrash n1 lose\n";
-    fs::write(folder.path().join("found.txt"), text).unwrap();
+    fs::write(directory.path().join("found.txt"), text).unwrap();
 
     let simulation = simulation(Bug::None).disable(&[ChoiceKind::Crash]);
-    let error = setup_error(run(&simulation, folder.path(), 0));
+    let error = setup_error(run(&simulation, directory.path(), 0));
     assert!(error.contains("(`crash n1 lose`) does not run"), "{error}");
 }
 
@@ -274,12 +280,12 @@ failure",
 
 #[test]
 fn an_expected_failure_is_not_stored() {
-    let folder = tempdir().unwrap();
+    let directory = tempdir().unwrap();
     let simulation = simulation(Bug::GoesBack);
-    let test = modelfuzz::test(&simulation).failures(folder.path());
+    let test = modelfuzz::test(&simulation).failures(directory.path());
 
     test.expect_failure("values only grow");
-    assert_eq!(files(folder.path()).len(), 0);
+    assert_eq!(files(directory.path()).len(), 0);
 }
 
 #[test]
@@ -304,9 +310,9 @@ fn a_panic_of_another_test_is_no_failure() {
 #[test]
 fn a_seed_repeats_a_test() {
     let simulation = simulation(Bug::None);
-    let folder = tempdir().unwrap();
+    let directory = tempdir().unwrap();
     let features = |seed| {
-        let test = modelfuzz::test(&simulation).failures(folder.path());
+        let test = modelfuzz::test(&simulation).failures(directory.path());
         test.runs(1).seed(seed).try_run().unwrap().features
     };
 
@@ -317,13 +323,13 @@ fn a_seed_repeats_a_test() {
 
 #[test]
 fn a_system_that_is_not_deterministic_has_no_verdict() {
-    let folder = tempdir().unwrap();
-    let message = setup_error(run(&simulation(Bug::GlobalCounter), folder.path(), 20));
+    let directory = tempdir().unwrap();
+    let message = setup_error(run(&simulation(Bug::GlobalCounter), directory.path(), 20));
     assert!(message.contains("first execution:  Count("), "{message}");
 
     let random =
         Simulation::with_options("random", Bug::RandomMessages).operation(Operation::write());
-    let message = setup_error(run(&random, folder.path(), 20));
+    let message = setup_error(run(&random, directory.path(), 20));
     assert!(message.contains("sends different messages"), "{message}");
 }
 
@@ -336,16 +342,16 @@ fn a_failure_that_does_not_repeat_still_fails_the_test() {
 
 #[test]
 fn a_test_that_checks_nothing_does_not_pass() {
-    let folder = tempdir().unwrap();
+    let directory = tempdir().unwrap();
     let correct = simulation(Bug::None);
-    let message = setup_error(run(&correct, folder.path(), 0));
+    let message = setup_error(run(&correct, directory.path(), 0));
     assert!(message.starts_with("the test ran no schedule"), "{message}");
 
-    let test = modelfuzz::test(&correct).failures(folder.path());
+    let test = modelfuzz::test(&correct).failures(directory.path());
     setup_error(test.time(Duration::ZERO).try_run());
 
     let idle = Simulation::with_options("idle", Bug::Silent).operation(Operation::write());
-    let message = setup_error(run(&idle.stable_calls(&[]), folder.path(), 20));
+    let message = setup_error(run(&idle.stable_calls(&[]), directory.path(), 20));
     assert!(message.starts_with("no node sent a message"), "{message}");
 
     let module = "---- MODULE S ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\n====";
@@ -357,7 +363,7 @@ fn a_test_that_checks_nothing_does_not_pass() {
     let silent = simulation(Bug::None)
         .spec(move |_| Ok(spec.clone()))
         .ignore_events(&["Crash"]);
-    let message = setup_error(run(&silent, folder.path(), 20));
+    let message = setup_error(run(&silent, directory.path(), 20));
     assert!(message.starts_with("the spec checked nothing"), "{message}");
 }
 
@@ -373,10 +379,10 @@ fn a_file_that_cannot_be_replayed_is_an_error() {
             "cannot apply the option `--inject=bad`",
         ),
     ] {
-        let folder = tempdir().unwrap();
-        fs::write(folder.path().join("broken.txt"), text).unwrap();
+        let directory = tempdir().unwrap();
+        fs::write(directory.path().join("broken.txt"), text).unwrap();
 
-        let message = setup_error(run(&simulation(Bug::None), folder.path(), 1));
+        let message = setup_error(run(&simulation(Bug::None), directory.path(), 1));
         assert!(message.contains("broken.txt: "), "{message}");
         assert!(message.contains(expected), "{message}");
     }

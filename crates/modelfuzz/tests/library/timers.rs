@@ -9,7 +9,7 @@ use modelfuzz::{
     Timer, Value,
 };
 use modelfuzz_core::Target;
-use modelfuzz_core::cluster::System;
+use modelfuzz_core::system::System;
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_report::{Explanation, Recording, Subject, html, text};
 
@@ -168,8 +168,8 @@ fn timers_are_not_late_while_the_cluster_heals() {
             cluster.running().skip(1).all(|node| node.heard >= 50)
         });
 
-    let folder = tempfile::tempdir().unwrap();
-    let test = modelfuzz::test(&simulation).failures(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let test = modelfuzz::test(&simulation).failures(directory.path());
     test.runs(100).run();
 }
 

@@ -42,16 +42,16 @@ fn replay<T>(simulation: &Simulation<T>, choices: &str) -> Vec<String> {
     let mut lines = Lines(Vec::new());
     let failure = runner.run_with(|execution| execution.begin_with(&schedule.0, &mut lines));
 
-    let cause = failure
+    let signature = failure
         .unwrap()
         .map(|failure| failure.signature.to_string());
-    lines.0.extend(cause);
+    lines.0.extend(signature);
     lines.0
 }
 
 fn search<T>(simulation: &Simulation<T>, runs: u64) -> Result<Summary, TestError> {
-    let folder = tempfile::tempdir().unwrap();
-    let test = modelfuzz::test(simulation).failures(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let test = modelfuzz::test(simulation).failures(directory.path());
     test.runs(runs).try_run()
 }
 

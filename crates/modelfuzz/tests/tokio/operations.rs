@@ -30,7 +30,7 @@ fn store(
         .operation(with_key("get"), async |host, _| {
             Ok(host.lock().await.read::<u64>("value"))
         })
-        .api(ApiSpec::shipped("KeyValue"))
+        .api(ApiSpec::built_in("KeyValue"))
         .nodes(1)
         .max_choices(20)
 }

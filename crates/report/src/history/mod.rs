@@ -3,13 +3,13 @@
 
 mod anomaly;
 mod importance;
-mod time_line;
+mod timeline;
 
 use modelfuzz_history::{Blocked, Call, CallPart, Consistency, Explanation, Outcome, Variables};
 
 use anomaly::add_anomaly;
 use importance::times;
-use time_line::TimeLine;
+use timeline::TimeLine;
 
 use crate::escape;
 

@@ -7,8 +7,8 @@
 mod diagram;
 
 use diagram::{Lanes, draw};
-use modelfuzz_core::cluster::Moved;
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::system::Moved;
 use modelfuzz_tla::state_changes;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 

@@ -63,7 +63,7 @@ pub struct FuzzArgs {
     pub keep_going: bool,
     /// Directory through which this job reports failures to its parent
     #[arg(long, value_name = "DIR", hide = true)]
-    pub job_folder: Option<PathBuf>,
+    pub job_directory: Option<PathBuf>,
     /// Append coverage statistics to this file as JSON lines
     #[arg(long, value_name = "FILE")]
     pub log: Option<PathBuf>,

@@ -31,10 +31,10 @@ pub(super) fn check_spec(
     let is_server = description.runtime.ticks_deliver_messages();
     let mut choices = check_choices(description.faults, &profile.not_drawn(), counts, is_server);
 
-    let left_out = &profile.left_out;
-    if !left_out.is_empty() {
+    let disabled = &profile.disabled;
+    if !disabled.is_empty() {
         choices.notes.push(format!(
-            "left out, so bugs that need them are not found: {left_out}"
+            "left out, so bugs that need them are not found: {disabled}"
         ));
     }
 
@@ -245,8 +245,8 @@ fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult 
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_core::cluster::Applied;
     use modelfuzz_core::schedule::Choice;
+    use modelfuzz_core::system::Applied;
     use modelfuzz_engine::observer::Observer;
     use modelfuzz_tla::loader::Memory;
 

@@ -84,7 +84,7 @@ impl Inputs {
             let schedules = files::files_in(path)?;
             if schedules.is_empty() {
                 return Err(CommandError::usage(format!(
-                    "the folder {path} has no schedules"
+                    "the directory {path} has no schedules"
                 )));
             }
             files.extend(schedules);

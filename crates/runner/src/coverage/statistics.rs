@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use modelfuzz_core::cluster::Applied;
 use modelfuzz_core::schedule::{Choice, ChoiceKind};
+use modelfuzz_core::system::Applied;
 use modelfuzz_core::trace::Event;
 use modelfuzz_engine::execution::{ApiVisit, Observer, Visit};
 use modelfuzz_tla::State;

@@ -1,4 +1,4 @@
-//! The files and folders that a fuzz run writes to.
+//! The files and directories that a fuzz run writes to.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -44,14 +44,14 @@ impl Artifacts {
         &self.files
     }
 
-    /// Returns the folder for artifacts.
-    pub fn folder(&self) -> PathBuf {
+    /// Returns the directory for artifacts.
+    pub fn directory(&self) -> PathBuf {
         // A prefix may end with `/` or with the start of a file name. `Path::parent` would remove
-        // the last folder in the first case.
+        // the last directory in the first case.
         let path = self.exact.as_deref().unwrap_or(&self.prefix);
         match path.rsplit_once('/') {
             Some(("", _)) => PathBuf::from("/"),
-            Some((folder, _)) => PathBuf::from(folder),
+            Some((directory, _)) => PathBuf::from(directory),
             None => PathBuf::from("."),
         }
     }
@@ -105,10 +105,10 @@ impl Artifacts {
     }
 }
 
-/// Shortens a path below the current folder. cargo-fuzz passes absolute paths.
+/// Shortens a path below the current directory. cargo-fuzz passes absolute paths.
 fn relative(path: &str) -> String {
-    if let Ok(folder) = std::env::current_dir()
-        && let Ok(relative) = Path::new(path).strip_prefix(folder)
+    if let Ok(directory) = std::env::current_dir()
+        && let Ok(relative) = Path::new(path).strip_prefix(directory)
     {
         return relative.to_string_lossy().into_owned();
     }
@@ -132,9 +132,9 @@ const OTHER_MODES: [&str; 8] = [
 pub fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
     let mut required: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
 
-    // With this flag, libFuzzer creates the first corpus and the folder for artifacts.
+    // With this flag, libFuzzer creates the first corpus and the directory for artifacts.
     if !is_flag_on(arguments, "create_missing_dirs") {
-        required.push(artifacts.folder());
+        required.push(artifacts.directory());
     } else if !required.is_empty() {
         required.remove(0);
     }
@@ -150,18 +150,18 @@ fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
         .map(Path::new)
 }
 
-/// The folders that a fuzz run writes to. libFuzzer prints no error if it cannot write a file.
+/// The directories that a fuzz run writes to. libFuzzer prints no error if it cannot write a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Folders {
-    /// The folder for new inputs, if there is one.
+pub struct Directories {
+    /// The directory for new inputs, if there is one.
     corpus: Option<PathBuf>,
     artifacts: PathBuf,
 }
 
-impl Folders {
-    /// Reads the folders from libFuzzer's arguments, which do not include the name of the program.
+impl Directories {
+    /// Reads the directories from libFuzzer's arguments, which do not include the name of the program.
     /// Returns `None` if nothing will be fuzzed.
-    pub fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Folders> {
+    pub fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Directories> {
         let has_other_mode = OTHER_MODES.iter().any(|mode| is_flag_on(arguments, mode));
         let only_replays =
             !artifacts.files.is_empty() || flag_value(arguments, "runs") == Some("0");
@@ -170,23 +170,23 @@ impl Folders {
         }
 
         let corpus = inputs(arguments).next().filter(|input| input.is_dir());
-        Some(Folders {
+        Some(Directories {
             corpus: corpus.map(Path::to_owned),
-            artifacts: artifacts.folder(),
+            artifacts: artifacts.directory(),
         })
     }
 
-    /// Checks that files can be written to the folders.
+    /// Checks that files can be written to the directories.
     ///
     /// # Errors
     ///
-    /// Returns an error that names the folder and what to do.
+    /// Returns an error that names the directory and what to do.
     pub fn check(&self) -> Result<(), CommandError> {
-        let check = |folder: &Path, help: &str| match writable(folder) {
-            // libFuzzer creates missing folders.
-            Err(error) if folder.exists() => Err(CommandError::usage(format!(
-                "could not write to the folder {}: {error}; {help}",
-                folder.display()
+        let check = |directory: &Path, help: &str| match writable(directory) {
+            // libFuzzer creates missing directories.
+            Err(error) if directory.exists() => Err(CommandError::usage(format!(
+                "could not write to the directory {}: {error}; {help}",
+                directory.display()
             ))),
             _ => Ok(()),
         };
@@ -194,17 +194,17 @@ impl Folders {
         if let Some(corpus) = &self.corpus {
             check(
                 corpus,
-                "name a folder for new inputs before it, or use --runs=0 to run only the existing \
+                "name a directory for new inputs before it, or use --runs=0 to run only the existing \
                  inputs",
             )?;
         }
         check(
             &self.artifacts,
-            "name another folder for failing inputs with -artifact_prefix=FOLDER/",
+            "name another directory for failing inputs with -artifact_prefix=DIRECTORY/",
         )
     }
 
-    /// Prints a warning if a folder has become read-only or its disk is full.
+    /// Prints a warning if a directory has become read-only or its disk is full.
     pub fn warn(&self) {
         if let Err(error) = self.check() {
             print_message(format_args!("modelfuzz: {error}\n"));
@@ -247,9 +247,9 @@ mod tests {
 
     #[test]
     fn a_file_that_is_run_is_its_own_artifact() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("file");
-        let other = folder.path().join("other");
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("file");
+        let other = directory.path().join("other");
         std::fs::write(&file, b"abc").unwrap();
         std::fs::write(&other, b"xyz").unwrap();
 
@@ -282,11 +282,11 @@ mod tests {
     }
 
     #[test]
-    fn only_fuzz_runs_write_to_folders() {
+    fn only_fuzz_runs_write_to_directories() {
         let corpus = |line: &str| {
             let arguments = arguments(line);
-            Folders::from_arguments(&arguments, &Artifacts::from_arguments(&arguments))
-                .map(|folders| folders.corpus)
+            Directories::from_arguments(&arguments, &Artifacts::from_arguments(&arguments))
+                .map(|directories| directories.corpus)
         };
 
         assert_eq!(

@@ -13,7 +13,7 @@ use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_report::{ReproFile, quoted, split_options};
 
-use crate::fuzz::artifacts::{Artifacts, Folders, missing_path};
+use crate::fuzz::artifacts::{Artifacts, Directories, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::schedule_files::{has_text_name, read_bytes};
 use crate::{CommandError, FuzzArgs, SearchArgs, Settings, add_own_options, help, parse_options};
@@ -48,8 +48,8 @@ pub struct CommandLine {
     /// Whether failures are minimised and get an HTML report. Only a search started by
     /// `modelfuzz run` does this: other drivers, such as cargo-fuzz, expect an immediate exit.
     pub follows_up: bool,
-    /// The folder of the parent process, if this process is one of several jobs.
-    pub job_folder: Option<PathBuf>,
+    /// The directory of the parent process, if this process is one of several jobs.
+    pub job_directory: Option<PathBuf>,
     /// Whether libFuzzer runs the inputs in child processes.
     pub has_children: bool,
     /// Whether the verdict is "unknown" if the run has checked too little.
@@ -58,8 +58,8 @@ pub struct CommandLine {
     pub arguments: Vec<CString>,
     /// The place where libFuzzer writes failing inputs.
     pub artifacts: Artifacts,
-    /// The folders that the run writes to, or `None` if nothing is fuzzed.
-    pub folders: Option<Folders>,
+    /// The directories that the run writes to, or `None` if nothing is fuzzed.
+    pub directories: Option<Directories>,
     /// The dictionary of the mutator.
     pub dictionary: Option<PathBuf>,
     /// The text file whose options the run uses, if the run repeats one input.
@@ -126,7 +126,8 @@ impl CommandLine {
         }
         // libFuzzer reads recent files again after a second, and counts them as runs. So the end of
         // the run would depend on the clock. Jobs need these files to share their results.
-        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") && args.job_folder.is_none() {
+        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") && args.job_directory.is_none()
+        {
             flags.insert(0, "-reload=0".into());
         }
         flags.extend(corpora.into_iter().map(OsString::from));
@@ -142,11 +143,13 @@ impl CommandLine {
         let artifacts = Artifacts::from_arguments(&flags);
         check_binary_files(&artifacts)?;
 
-        let folders = Folders::from_arguments(&flags, &artifacts);
+        let directories = Directories::from_arguments(&flags, &artifacts);
         Ok(Parsed::Run(Box::new(CommandLine {
-            follows_up: args.project.is_some() && folders.is_some() && artifacts.exact().is_none(),
-            needs_verdict: folders.is_some() && needs_verdict(&flags),
-            folders,
+            follows_up: args.project.is_some()
+                && directories.is_some()
+                && artifacts.exact().is_none(),
+            needs_verdict: directories.is_some() && needs_verdict(&flags),
+            directories,
             has_children: child_mode(&flags).is_some(),
             dictionary: flag_value(&flags, "dict").map(PathBuf::from),
             options_file,
@@ -156,7 +159,7 @@ impl CommandLine {
             log: args.log,
             jobs: args.jobs,
             keep_going: args.keep_going,
-            job_folder: args.job_folder,
+            job_directory: args.job_directory,
             artifacts,
         })))
     }
@@ -359,7 +362,7 @@ fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
 /// Adds the corpora of a project to those that the user named, and returns the flag for its
 /// artifacts.
 ///
-/// libFuzzer adds new inputs to the first folder, so a folder that the user names replaces
+/// libFuzzer adds new inputs to the first directory, so a directory that the user names replaces
 /// `fuzz/corpus/NAME`. The seeds in `corpus/NAME` are read unless the user names a file, which
 /// libFuzzer runs alone.
 fn project_files(
@@ -367,14 +370,14 @@ fn project_files(
     target: &str,
     corpora: &mut Vec<PathBuf>,
 ) -> Result<OsString, CommandError> {
-    let artifacts = create_folder(root.join("fuzz/artifacts").join(target))?;
+    let artifacts = create_directory(root.join("fuzz/artifacts").join(target))?;
     let mut flag = OsString::from("-artifact_prefix=");
     // Joining an empty name adds a final `/`. libFuzzer appends file names directly to the prefix.
     flag.push(artifacts.join(""));
 
     let runs_file = corpora.first().is_some_and(|path| path.is_file());
     if corpora.is_empty() {
-        corpora.push(create_folder(root.join("fuzz/corpus").join(target))?);
+        corpora.push(create_directory(root.join("fuzz/corpus").join(target))?);
     }
 
     let seeds = root.join("corpus").join(target);
@@ -393,12 +396,12 @@ fn project_dictionary(root: &Path, target: &str) -> Option<OsString> {
     path.is_file().then_some(flag)
 }
 
-fn create_folder(folder: PathBuf) -> Result<PathBuf, CommandError> {
-    match fs::create_dir_all(&folder) {
-        Ok(()) => Ok(folder),
+fn create_directory(directory: PathBuf) -> Result<PathBuf, CommandError> {
+    match fs::create_dir_all(&directory) {
+        Ok(()) => Ok(directory),
         Err(error) => Err(CommandError::usage(format!(
-            "could not create the folder {}: {error}",
-            folder.display()
+            "could not create the directory {}: {error}",
+            directory.display()
         ))),
     }
 }
@@ -456,7 +459,7 @@ fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_core::cluster::System;
+    use modelfuzz_core::system::System;
     use modelfuzz_core::{Description, Options, Runtime, SpecFiles, TargetError};
 
     use super::*;
@@ -533,7 +536,7 @@ mod tests {
         let reload = |line| parse(line, "").unwrap().number::<u8>("reload");
 
         assert_eq!(reload("canary -seed=1 -runs=9"), Some(0));
-        assert_eq!(reload("canary -seed=1 -runs=9 --job-folder=jobs"), None);
+        assert_eq!(reload("canary -seed=1 -runs=9 --job-directory=jobs"), None);
         assert_eq!(reload("canary -runs=9"), None);
     }
 
@@ -675,8 +678,8 @@ mod tests {
 
     #[test]
     fn a_project_provides_corpora() {
-        let folder = tempfile::tempdir().unwrap();
-        let root = folder.path();
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
         let path = |rest: &str| root.join(rest).to_str().unwrap().to_owned();
         let line = |more: &str| {
             let line = for_libfuzzer(

@@ -49,7 +49,7 @@ const SHOWN: [&str; 8] = [
 pub struct Jobs<'a> {
     /// The number of processes.
     pub count: u16,
-    /// The start of the names of artifacts. The output and the log of each job go to a new folder
+    /// The start of the names of artifacts. The output and the log of each job go to a new directory
     /// beside them.
     pub prefix: &'a str,
     /// Whether the verdict is "unknown" if all jobs together have checked too little.
@@ -66,7 +66,7 @@ pub struct Jobs<'a> {
 ///
 /// # Errors
 ///
-/// Returns an error if the folder cannot be written to or the binary cannot be started.
+/// Returns an error if the directory cannot be written to or the binary cannot be started.
 pub fn run(
     binary: &Path,
     arguments: &[OsString],
@@ -76,22 +76,22 @@ pub fn run(
     console: &mut Console<'_>,
 ) -> Result<ExitCode, CommandError> {
     let Jobs { count, prefix, .. } = settings;
-    let folder = create_run_folder(prefix)?;
+    let directory = create_run_directory(prefix)?;
     writeln!(
         console.err,
         "running {count} jobs; the output of job 1 is in {}",
-        folder.join("1.txt").display()
+        directory.join("1.txt").display()
     )?;
     print_recovered(prefix, current, console)?;
 
     let mut jobs = Vec::new();
     for number in 1..=count {
-        jobs.push(Job::start(binary, arguments, number, &folder)?);
+        jobs.push(Job::start(binary, arguments, number, &directory)?);
     }
     let mut status = Status::new(settings.is_verbose);
     watch(
         &mut jobs,
-        &folder,
+        &directory,
         prefix,
         current,
         groups,
@@ -140,20 +140,22 @@ fn conclude(reached: Option<Reached>, console: &mut Console<'_>) -> Result<Exit,
     Ok(Exit::Unknown)
 }
 
-/// Creates the first free folder of `jobs/run-1`, `jobs/run-2` and so on, so that no file is
+/// Creates the first free directory of `jobs/run-1`, `jobs/run-2` and so on, so that no file is
 /// overwritten.
-fn create_run_folder(prefix: &str) -> Result<PathBuf, CommandError> {
-    let artifacts = prefix.rsplit_once('/').map_or(".", |(folder, _)| folder);
+fn create_run_directory(prefix: &str) -> Result<PathBuf, CommandError> {
+    let artifacts = prefix
+        .rsplit_once('/')
+        .map_or(".", |(directory, _)| directory);
     let jobs = Path::new(artifacts).join("jobs");
     fs::create_dir_all(&jobs).map_err(|error| CommandError::unwritable(&jobs, error))?;
 
     let mut number = 1;
     loop {
-        let folder = jobs.join(format!("run-{number}"));
-        match fs::create_dir(&folder) {
-            Ok(()) => return Ok(folder),
+        let directory = jobs.join(format!("run-{number}"));
+        match fs::create_dir(&directory) {
+            Ok(()) => return Ok(directory),
             Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
-            Err(error) => return Err(CommandError::unwritable(&folder, error)),
+            Err(error) => return Err(CommandError::unwritable(&directory, error)),
         }
     }
 }
@@ -161,7 +163,7 @@ fn create_run_folder(prefix: &str) -> Result<PathBuf, CommandError> {
 /// Prints failures and progress until all jobs have ended.
 fn watch(
     jobs: &mut [Job],
-    folder: &Path,
+    directory: &Path,
     prefix: &str,
     current: &ReproFile,
     mut groups: Option<FailureGroups>,
@@ -195,7 +197,7 @@ fn watch(
 
         let mut failures = jobs.iter().filter_map(Job::failure).count();
         if let Some(groups) = &mut groups {
-            groups.receive(folder)?;
+            groups.receive(directory)?;
             groups.report(statistics(jobs).executions, || status.clear())?;
             failures += groups.count();
         }
@@ -238,10 +240,10 @@ impl Job {
         binary: &Path,
         arguments: &[OsString],
         number: u16,
-        folder: &Path,
+        directory: &Path,
     ) -> Result<Job, CommandError> {
-        let log = folder.join(format!("{number}.log"));
-        let output = folder.join(format!("{number}.txt"));
+        let log = directory.join(format!("{number}.log"));
+        let output = directory.join(format!("{number}.txt"));
         let file =
             File::create_new(&output).map_err(|error| CommandError::unwritable(&output, error))?;
         let copy = file
@@ -255,7 +257,7 @@ impl Job {
             command.arg(with_own_seed(argument, number));
         }
         command.arg("--jobs=1").arg("--log").arg(&log);
-        command.arg("--job-folder").arg(folder);
+        command.arg("--job-directory").arg(directory);
         // No job outlives this process, however this process ends.
         command.env(PARENT_VARIABLE, std::process::id().to_string());
         // This process searches the output for labels, even if colour is forced.
@@ -405,11 +407,11 @@ mod tests {
 
     #[test]
     fn the_failure_of_a_job_is_printed_and_sets_the_exit_code() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let script =
             r#"case "$2" in *-seed=2) echo "failure: something"; echo "other"; exit 77;; esac"#;
         // The input that a job of an earlier run executed when it was killed.
-        let prefix = format!("{}/found-", folder.path().display());
+        let prefix = format!("{}/found-", directory.path().display());
         drop(crate::fuzz::recorded_input::tests::execute(&prefix, [1; 8]));
 
         let arguments = ["-c", script, "sh", "-seed=1", "-seed=1"].map(OsString::from);

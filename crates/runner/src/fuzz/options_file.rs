@@ -109,7 +109,7 @@ fn restore_checks(
 mod tests {
     use std::fs;
 
-    use modelfuzz_core::cluster::System;
+    use modelfuzz_core::system::System;
     use modelfuzz_core::{Description, Options, SpecFiles, TargetError, TargetOption};
 
     use super::*;
@@ -141,10 +141,10 @@ mod tests {
         }
     }
 
-    /// Returns the options that apply to `input`, which has ten choices, or to the folder `corpus`.
+    /// Returns the options that apply to `input`, which has ten choices, or to the directory `corpus`.
     fn options(name: &str, command_line: &str, in_file: &str) -> String {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name);
         fs::write(path("input"), [0; 10 * CHOICE_BYTES]).unwrap();
         fs::create_dir(path("corpus")).unwrap();
 

@@ -45,13 +45,13 @@ fn help_lists_all_commands_options_and_injected_bugs() {
 
 #[test]
 fn unreadable_files_are_errors() {
-    let folder = Folder::new();
-    let large = folder.file("large", &vec![0; (16 << 20) + 1]);
+    let directory = Directory::new();
+    let large = directory.file("large", &vec![0; (16 << 20) + 1]);
     for (path, why) in [
         ("/no/such/file", "could not read /no/such/file: "),
         (
-            folder.path().to_str().unwrap(),
-            " is a folder, expected a file",
+            directory.path().to_str().unwrap(),
+            " is a directory, expected a file",
         ),
         (
             "/dev/null",
@@ -129,7 +129,7 @@ fn wrong_arguments_are_explained() {
 /// An error in the options of a file names the file, unless the command line replaces the option.
 #[test]
 fn wrong_options_in_a_file_are_explained() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let commands = [
         "replay",
         "replay --format=events",
@@ -143,7 +143,7 @@ fn wrong_options_in_a_file_are_explained() {
         ("nodes", "unexpected argument 'nodes' found"),
     ] {
         let text = format!("# modelfuzz schedule, format 1\n# options {options}\ncall n1 0\n");
-        let file = folder.file("found.txt", text.as_bytes());
+        let file = directory.file("found.txt", text.as_bytes());
         for command in commands {
             let (_, err, exit) = run_line(&format!("{command} {file}"));
             assert_eq!(exit, Exit::Usage);
@@ -154,7 +154,7 @@ fn wrong_options_in_a_file_are_explained() {
         }
     }
 
-    let file = folder.file(
+    let file = directory.file(
         "found.txt",
         b"# modelfuzz schedule, format 1\n# options --nodes=9\ncall n1 0\n",
     );
@@ -167,7 +167,7 @@ fn wrong_options_in_a_file_are_explained() {
         assert_eq!((err, exit), (expected, Exit::Usage), "{command}");
     }
 
-    let file = folder.file(
+    let file = directory.file(
         "found.txt",
         b"# modelfuzz schedule, format 1\n# options --nodes=8\ncall n1 0\n",
     );
@@ -186,8 +186,8 @@ fn wrong_options_in_a_file_are_explained() {
 /// Errors of output files are reported before the command runs, and no file is left.
 #[test]
 fn output_files_are_checked_first() {
-    let folder = Folder::new();
-    let file = folder.file("found", &writes(7));
+    let directory = Directory::new();
+    let file = directory.file("found", &writes(7));
     for (line, why) in [
         (
             format!("minimize {file} --inject=bad --out={file}/below"),
@@ -196,9 +196,9 @@ fn output_files_are_checked_first() {
         (
             format!(
                 "minimize {file} --inject=bad --out={}",
-                folder.path().display()
+                directory.path().display()
             ),
-            " is a folder, expected a file",
+            " is a directory, expected a file",
         ),
         (
             format!("replay {file} --format=html --out={file}/below"),
@@ -206,25 +206,25 @@ fn output_files_are_checked_first() {
         ),
         (
             "minimize . --out=/proc".to_owned(),
-            "could not write to the folder /proc: ",
+            "could not write to the directory /proc: ",
         ),
     ] {
         let (out, err, exit) = run_line(&line);
         assert_eq!((out.as_str(), exit), ("", Exit::Usage), "{line}");
         assert!(err.contains(why), "{err}");
     }
-    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
 }
 
 #[test]
 fn a_mistake_in_a_text_schedule_is_reported() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     for (text, message) in [
         ("restart\n", "line 1"),
         ("# a comment\nheal\ncrash n255 loose\n", "line 3"),
         ("writ n1\nheal\n", "line 1"),
     ] {
-        let path = folder.file("schedule", text.as_bytes());
+        let path = directory.file("schedule", text.as_bytes());
         let (_, err, exit) = run_line(&format!("replay {path}"));
         assert_eq!(exit, Exit::Usage, "{err}");
         assert!(
@@ -246,8 +246,8 @@ fn a_number_of_executions_is_positive() {
 
 #[test]
 fn options_with_spaces_survive_in_a_text_file() {
-    let folder = Folder::new();
-    let file = folder.file("found", &writes(7));
+    let directory = Directory::new();
+    let file = directory.file("found", &writes(7));
     let speed = "--speed=it's --nodes=4 or a+b";
     let (out, _, _) = run_words(&Toy, &["minimize", &file, "--inject=bad", speed]);
     assert!(
@@ -262,7 +262,7 @@ fn options_with_spaces_survive_in_a_text_file() {
     let (_, err, exit) = run_line(&format!("replay {file}.min.txt"));
     assert_eq!((err.as_str(), exit), ("", Exit::Failure));
 
-    let damaged = folder.file("damaged", text.replace("a+b\"", "a+b").as_bytes());
+    let damaged = directory.file("damaged", text.replace("a+b\"", "a+b").as_bytes());
     let (_, err, exit) = run_line(&format!("replay {damaged}"));
     assert!(
         exit == Exit::Usage && err.contains("is not closed"),

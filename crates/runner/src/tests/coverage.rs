@@ -17,14 +17,17 @@ fn a_seed_repeats_the_random_schedules() {
 
 #[test]
 fn coverage_of_a_corpus_shows_what_is_missing() {
-    let folder = Folder::new();
-    let path = folder.path().display();
+    let directory = Directory::new();
+    let path = directory.path().display();
     let (out, err, exit) = run_line(&format!("coverage {path}"));
     assert_eq!((out.as_str(), exit), ("", Exit::Usage));
-    assert_eq!(err, format!("error: the folder {path} has no schedules\n"));
+    assert_eq!(
+        err,
+        format!("error: the directory {path} has no schedules\n")
+    );
 
-    folder.file("one", &writes(2));
-    folder.file("two", &writes(3));
+    directory.file("one", &writes(2));
+    directory.file("two", &writes(3));
     let (out, err, exit) = run_line(&format!("coverage {path}"));
     assert_eq!((err.as_str(), exit), ("", Exit::Success));
     assert!(

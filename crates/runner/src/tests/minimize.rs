@@ -4,8 +4,8 @@ use super::*;
 
 #[test]
 fn minimize_writes_the_smallest_schedule_to_a_new_file() {
-    let folder = Folder::new();
-    let file = folder.file("found", &writes(7));
+    let directory = Directory::new();
+    let file = directory.file("found", &writes(7));
     let (out, _, exit) = run_line(&format!("minimize {file} --inject=bad"));
     assert_eq!(exit, Exit::Success);
 
@@ -35,8 +35,8 @@ fn minimize_writes_the_smallest_schedule_to_a_new_file() {
 
 #[test]
 fn minimize_needs_a_failure_and_respects_its_limits() {
-    let folder = Folder::new();
-    let file = folder.file("found", &writes(7));
+    let directory = Directory::new();
+    let file = directory.file("found", &writes(7));
     let (_, err, exit) = run_line(&format!("minimize {file}"));
     assert_eq!(exit, Exit::Usage);
     assert!(err.contains("does not fail with these options"), "{err}");
@@ -57,13 +57,13 @@ fn minimize_needs_a_failure_and_respects_its_limits() {
 }
 
 #[test]
-fn the_files_of_a_folder_are_grouped_by_signature() {
-    let folder = Folder::new();
+fn the_files_of_a_directory_are_grouped_by_signature() {
+    let directory = Directory::new();
     for count in [2, 3, 5, 8] {
-        folder.file(&format!("{count}"), &writes(count));
+        directory.file(&format!("{count}"), &writes(count));
     }
 
-    let path = folder.path().to_str().unwrap().to_owned();
+    let path = directory.path().to_str().unwrap().to_owned();
     let (out, _, exit) = run_line(&format!("minimize {path} --inject=bad --out={path}/out"));
     assert_eq!(exit, Exit::Failure);
     let expected = format!(
@@ -79,7 +79,9 @@ fn the_files_of_a_folder_are_grouped_by_signature() {
         "{out}"
     );
 
-    let written: Vec<_> = fs::read_dir(folder.path().join("out")).unwrap().collect();
+    let written: Vec<_> = fs::read_dir(directory.path().join("out"))
+        .unwrap()
+        .collect();
     assert_eq!(written.len(), 2, "bytes and text");
 
     assert_eq!(run_line(&format!("minimize {path}")).2, Exit::Success);
@@ -87,11 +89,11 @@ fn the_files_of_a_folder_are_grouped_by_signature() {
 }
 
 #[test]
-fn the_results_for_a_folder_overwrite_no_file() {
-    let (failures, folder) = (Folder::new(), Folder::new());
+fn the_results_for_a_directory_overwrite_no_file() {
+    let (failures, directory) = (Directory::new(), Directory::new());
     failures.file("found", &writes(5));
     let command = format!("minimize {} --inject=bad", failures.path().display());
-    let line = format!("{command} --out={}", folder.path().display());
+    let line = format!("{command} --out={}", directory.path().display());
     assert_eq!(run_line(&line).2, Exit::Failure);
     assert_eq!(
         run_line(&line).2,
@@ -99,7 +101,7 @@ fn the_results_for_a_folder_overwrite_no_file() {
         "files with the same contents are no error"
     );
 
-    let names: Vec<_> = fs::read_dir(folder.path())
+    let names: Vec<_> = fs::read_dir(directory.path())
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .collect();
@@ -117,15 +119,15 @@ fn the_results_for_a_folder_overwrite_no_file() {
 
     let (_, err, exit) = run_line(&format!("{command} --out="));
     assert!(
-        exit == Exit::Usage && err.contains("the name of the folder is empty"),
+        exit == Exit::Usage && err.contains("the name of the directory is empty"),
         "{err}"
     );
 }
 
 #[test]
 fn an_output_file_named_txt_contains_text() {
-    let folder = Folder::new();
-    let file = folder.file("found", &writes(7));
+    let directory = Directory::new();
+    let file = directory.file("found", &writes(7));
     run_line(&format!("minimize {file} --inject=bad --out={file}.txt"));
     run_line(&format!("minimize {file}.txt"));
 
@@ -134,14 +136,14 @@ fn an_output_file_named_txt_contains_text() {
             &fs::read(format!("{file}.{suffix}")).unwrap()
         ));
     }
-    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 3);
+    assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 3);
 }
 
 #[test]
 fn a_time_limit_keeps_the_best_schedule_so_far() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let args = MinimizeArgs {
-        path: folder.file("found", &writes(7)),
+        path: directory.file("found", &writes(7)),
         out: None,
         limits: MinimizeLimits {
             runs: None,

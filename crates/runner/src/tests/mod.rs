@@ -39,12 +39,12 @@ fn run_words(target: &dyn Target, words: &[&str]) -> (String, String, Exit) {
     )
 }
 
-/// A temporary folder for one test.
-struct Folder(tempfile::TempDir);
+/// A temporary directory for one test.
+struct Directory(tempfile::TempDir);
 
-impl Folder {
-    fn new() -> Folder {
-        Folder(tempfile::tempdir().unwrap())
+impl Directory {
+    fn new() -> Directory {
+        Directory(tempfile::tempdir().unwrap())
     }
 
     fn path(&self) -> &std::path::Path {

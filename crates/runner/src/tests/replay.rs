@@ -4,11 +4,11 @@ use super::*;
 
 #[test]
 fn events_are_printed_with_a_hash() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let events = |count| {
         run_line(&format!(
             "replay --format=events {}",
-            folder.file("file", &writes(count))
+            directory.file("file", &writes(count))
         ))
     };
 
@@ -27,8 +27,8 @@ fn events_are_printed_with_a_hash() {
 
 #[test]
 fn replay_shows_the_steps_and_the_failure() {
-    let folder = Folder::new();
-    let file = folder.file("file", &writes(4));
+    let directory = Directory::new();
+    let file = directory.file("file", &writes(4));
 
     let (out, _, exit) = run_line(&format!("replay {file}"));
     assert!(
@@ -48,8 +48,8 @@ fn replay_shows_the_steps_and_the_failure() {
 
 #[test]
 fn a_panic_of_the_system_is_a_failure_of_its_choice() {
-    let folder = Folder::new();
-    let file = folder.file("file", &writes(5));
+    let directory = Directory::new();
+    let file = directory.file("file", &writes(5));
     let (out, _, exit) = run_line(&format!("replay {file} --inject=panic"));
     assert_eq!(exit, Exit::Failure);
     assert!(out.contains("failure: crash: panic at toy.rs:"), "{out}");
@@ -62,9 +62,9 @@ fn a_panic_of_the_system_is_a_failure_of_its_choice() {
 
 #[test]
 fn printed_schedules_can_be_replayed() {
-    let folder = Folder::new();
-    let file = folder.file("bytes", &writes(4));
-    let text = folder.path().join("text");
+    let directory = Directory::new();
+    let file = directory.file("bytes", &writes(4));
+    let text = directory.path().join("text");
     let (_, err, exit) = run_line(&format!(
         "replay {file} --format=schedule --out={}",
         text.display()
@@ -81,11 +81,11 @@ fn printed_schedules_can_be_replayed() {
 
 #[test]
 fn every_file_is_a_schedule_with_notes_on_ignored_parts() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let note = |name: &str, bytes: &[u8]| {
         let (out, err, exit) = run_line(&format!(
             "replay --format=schedule {}",
-            folder.file(name, bytes)
+            directory.file(name, bytes)
         ));
         assert_eq!(exit, Exit::Success);
         (out.lines().count(), err)
@@ -113,8 +113,8 @@ fn every_file_is_a_schedule_with_notes_on_ignored_parts() {
 
 #[test]
 fn text_files_contain_their_options_and_show_later_changes() {
-    let folder = Folder::new();
-    let file = folder.file("found", &writes(7));
+    let directory = Directory::new();
+    let file = directory.file("found", &writes(7));
     run_line(&format!("minimize {file} --inject=bad --nodes=4"));
 
     let text = format!("{file}.min.txt");
@@ -129,7 +129,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
         .unwrap()
         .replace("--inject=bad", "")
         .replace("# spec 1:", "# spec 1:f");
-    let fixed = folder.file("fixed", fixed.as_bytes());
+    let fixed = directory.file("fixed", fixed.as_bytes());
     let (_, err, exit) = run_line(&format!("replay {fixed}"));
     let notes = "note: the spec has changed since the schedule was recorded
 \
@@ -145,7 +145,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
     let changed = fs::read_to_string(&text)
         .unwrap()
         .replace("#> Bad(", "#> Worse(");
-    let changed = folder.file("changed", changed.as_bytes());
+    let changed = directory.file("changed", changed.as_bytes());
     let (out, _, exit) = run_line(&format!("replay {changed}"));
     let difference = "the execution differs from the recorded one at choice 3 (call n1 0), \
                       event 1
@@ -156,7 +156,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
 ";
     assert!(out.ends_with(difference) && exit == Exit::Differs, "{out}");
 
-    let other = folder.file(
+    let other = directory.file(
         "other",
         b"# modelfuzz schedule, format 1\n# target gizmo\nheal\n",
     );
@@ -169,7 +169,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
 
 #[test]
 fn a_recorded_failure_that_does_not_happen_gets_a_note() {
-    let folder = Folder::new();
+    let directory = Directory::new();
     let text = "# modelfuzz schedule, format 1\n\
                 # target toy\n\
                 # options --inject=bad --no-model\n\
@@ -179,7 +179,7 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
                 call n1 0\n";
     let (out, err, exit) = run_line(&format!(
         "replay {}",
-        folder.file("old.txt", text.as_bytes())
+        directory.file("old.txt", text.as_bytes())
     ));
     // Without the model, the failure does not show.
     assert_eq!(exit, Exit::Success, "{out}");
@@ -191,15 +191,15 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
     let text = text.replace("--no-model", "--nodes=4");
     let (out, err, exit) = run_line(&format!(
         "replay {}",
-        folder.file("old.txt", text.as_bytes())
+        directory.file("old.txt", text.as_bytes())
     ));
     assert_eq!((err.as_str(), exit), ("", Exit::Failure), "{out}");
 }
 
 #[test]
 fn pages_are_written_to_new_files_only() {
-    let folder = Folder::new();
-    let file = folder.file("file", &writes(4));
+    let directory = Directory::new();
+    let file = directory.file("file", &writes(4));
     let line = format!("replay {file} --inject=bad --format=html --out={file}.html");
     let (out, err, exit) = run_line(&line);
     assert_eq!(
@@ -225,8 +225,8 @@ fn pages_are_written_to_new_files_only() {
 
 #[test]
 fn a_page_has_a_row_for_the_choice_that_panics() {
-    let folder = Folder::new();
-    let file = folder.file("file", &writes(4));
+    let directory = Directory::new();
+    let file = directory.file("file", &writes(4));
     let (out, _, exit) = run_line(&format!(
         "replay {file} --inject=panic --format=html --out=-"
     ));
@@ -241,8 +241,8 @@ fn a_page_has_a_row_for_the_choice_that_panics() {
 
 #[test]
 fn replay_has_formats_for_other_tools() {
-    let folder = Folder::new();
-    let file = folder.file("file", &writes(2));
+    let directory = Directory::new();
+    let file = directory.file("file", &writes(2));
     let (out, err, exit) = run_line(&format!("replay {file} --format=itf"));
     assert_eq!((err.as_str(), exit), ("", Exit::Success));
     assert!(out.starts_with("{\n"), "{out}");

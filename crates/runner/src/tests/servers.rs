@@ -1,10 +1,10 @@
 //! Commands with a system that works like a cluster of servers: it ignores `--nodes`, its nodes
 //! print lines, and a node can crash during any choice.
 
-use modelfuzz_core::cluster::{Applied, Processes, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Unsynced;
 use modelfuzz_core::schedule::fault::{FaultKind, FaultTable, Number, Role};
+use modelfuzz_core::system::{Applied, Processes, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{Description, Options, ScopedTarget, SpecFiles, TargetError};
 
@@ -132,8 +132,8 @@ fn run_servers(line: &str) -> (String, String, Exit) {
 }
 
 fn replay(schedule: &str, options: &str) -> (String, String, Exit) {
-    let folder = Folder::new();
-    let file = folder.file("schedule", schedule.as_bytes());
+    let directory = Directory::new();
+    let file = directory.file("schedule", schedule.as_bytes());
     run_servers(&format!("replay {file} {options}"))
 }
 
@@ -147,8 +147,8 @@ fn the_page_shows_the_nodes_of_the_system() {
 
 #[test]
 fn a_stored_failure_has_the_nodes_of_the_system() {
-    let folder = Folder::new();
-    let file = folder.file("schedule", b"heal\ncall n1 1");
+    let directory = Directory::new();
+    let file = directory.file("schedule", b"heal\ncall n1 1");
     run_servers(&format!("minimize {file}"));
 
     let text = fs::read_to_string(format!("{file}.min.txt")).unwrap();
@@ -205,13 +205,13 @@ fn the_output_before_a_panic_belongs_to_its_choice() {
 
 #[test]
 fn a_target_without_processes_has_no_dump() {
-    let folder = Folder::new();
-    let file = folder.file("schedule", b"heal");
+    let directory = Directory::new();
+    let file = directory.file("schedule", b"heal");
     let dump = format!("{file}.dump");
 
     let (_, err, exit) = run_line_on(&Toy, &format!("replay {file} --format=dump --out={dump}"));
     assert!(
-        exit == Exit::Usage && err.contains("no folders or core files"),
+        exit == Exit::Usage && err.contains("no directories or core files"),
         "{err}"
     );
     assert!(fs::metadata(dump).is_err());
@@ -226,8 +226,8 @@ fn the_page_has_the_escaped_output() {
 
 /// Returns the text file of a failure, as it would be with this program and this processor.
 fn stored_failure(program: &str, processor: &str) -> String {
-    let folder = Folder::new();
-    let file = folder.file("schedule", b"call n1 1");
+    let directory = Directory::new();
+    let file = directory.file("schedule", b"call n1 1");
     run_servers(&format!("minimize {file}"));
 
     let text = fs::read_to_string(format!("{file}.min.txt")).unwrap();

@@ -1,13 +1,13 @@
 //! Commands with a target that has operations, leaves out choices and ignores failures.
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::declared;
 use modelfuzz_core::operation::{Domain, Operation, Operations, Workload};
 use modelfuzz_core::schedule::{ChoiceKind, Unsynced};
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{
-    Api, ApiSpec, CheckError, Description, LeftOut, Options, Profile, SpecFiles, TargetError,
+    Api, ApiSpec, CheckError, Description, Disabled, Options, Profile, SpecFiles, TargetError,
     Variant,
 };
 use modelfuzz_engine::features::CoverageSource;
@@ -17,7 +17,7 @@ use super::*;
 /// A store in which only `get` succeeds. A loss of power is a failure, and so is a `drop`.
 #[derive(Clone, Default)]
 struct Store {
-    left_out: Vec<ChoiceKind>,
+    disabled: Vec<ChoiceKind>,
     variants: Vec<Variant>,
     ignored: Vec<&'static str>,
 }
@@ -119,12 +119,12 @@ impl Target for Store {
                 Operation::new("lock"),
                 Operation::new("unlock").with("token", Domain::result("lock", "token")),
             ])?,
-            api: Some(Api::on_request(ApiSpec::shipped("NumberStore"))),
+            api: Some(Api::on_request(ApiSpec::built_in("NumberStore"))),
             observe: Some(declared),
-            left_out: LeftOut {
-                kinds: self.left_out.clone(),
+            disabled: Disabled {
+                kinds: self.disabled.clone(),
                 variants: self.variants.clone(),
-                ..LeftOut::default()
+                ..Disabled::default()
             },
             known_failures: self
                 .ignored
@@ -150,7 +150,7 @@ impl Target for Store {
 /// Returns a store without the choices that cause its failures.
 fn safe_store() -> Store {
     Store {
-        left_out: vec![ChoiceKind::Drop],
+        disabled: vec![ChoiceKind::Drop],
         variants: vec![Variant::Crash(Unsynced::Lost)],
         ..Store::default()
     }
@@ -164,8 +164,8 @@ fn ignoring(entries: &[&'static str]) -> Store {
 }
 
 fn run_on_file(store: &Store, command: &str, schedule: &str) -> (String, String, Exit) {
-    let folder = Folder::new();
-    let file = folder.file("schedule", schedule.replace("; ", "\n").as_bytes());
+    let directory = Directory::new();
+    let file = directory.file("schedule", schedule.replace("; ", "\n").as_bytes());
     run_line_on(store, &format!("{command} {file}"))
 }
 
@@ -267,7 +267,7 @@ fn a_history_without_a_verdict_gets_a_warning() {
 }
 
 #[test]
-fn no_scheduler_draws_a_choice_that_is_left_out() {
+fn no_scheduler_draws_a_choice_that_is_disabled() {
     let store = safe_store();
     let mut random = random::RandomSchedules::new(&store, &store.defaults(), 1).unwrap();
     let mut runner = Runner::new(&store, &store.defaults()).unwrap();
@@ -289,7 +289,7 @@ fn no_scheduler_draws_a_choice_that_is_left_out() {
 }
 
 #[test]
-fn a_schedule_with_a_choice_that_is_left_out_does_not_pass() {
+fn a_schedule_with_a_choice_that_is_disabled_does_not_pass() {
     let schedule = "heal; crash n1 keep; crash n1 lose; drop n1->n2";
     let (_, err, exit) = run_on_file(&safe_store(), "replay", schedule);
     let expected = "choice 3 (`crash n1 lose`) and 1 more do not run, because the target leaves \
@@ -298,7 +298,7 @@ fn a_schedule_with_a_choice_that_is_left_out_does_not_pass() {
 
     // A failure that happens without the choice is still a failure.
     let store = Store {
-        left_out: Vec::new(),
+        disabled: Vec::new(),
         ..safe_store()
     };
     let (out, err, exit) = run_on_file(&store, "replay", "crash n1 lose; drop n1->n2");
@@ -357,16 +357,16 @@ fn the_minimiser_does_not_change_to_an_ignored_failure() {
 #[test]
 fn minimize_and_merge_do_not_fail_for_an_ignored_failure() {
     let store = ignoring(&["is lost"]);
-    let (folder, merged) = (Folder::new(), Folder::new());
-    folder.file("schedule", b"crash n1 lose");
-    let (folder, merged) = (folder.path().display(), merged.path().display());
+    let (directory, merged) = (Directory::new(), Directory::new());
+    directory.file("schedule", b"crash n1 lose");
+    let (directory, merged) = (directory.path().display(), merged.path().display());
 
-    let (out, _, exit) = run_line_on(&store, &format!("minimize {folder}"));
+    let (out, _, exit) = run_line_on(&store, &format!("minimize {directory}"));
     assert!(
         exit == Exit::Success && out.contains("known failure: a test"),
         "{out}"
     );
 
-    let (out, _, exit) = run_line_on(&store, &format!("merge {merged} {folder}"));
+    let (out, _, exit) = run_line_on(&store, &format!("merge {merged} {directory}"));
     assert!(exit == Exit::Success && out.contains("added 0"), "{out}");
 }

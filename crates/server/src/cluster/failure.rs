@@ -156,22 +156,25 @@ impl Cluster {
         });
     }
 
-    /// Creates a folder with the files of each node and a core file for each process. Returns the
+    /// Creates a directory with the files of each node and a core file for each process. Returns the
     /// commands for gdb, or a message for the user.
-    pub(crate) fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, String> {
+    pub(crate) fn dump(&mut self, directory: &Path) -> Result<Vec<Vec<String>>, String> {
         DirBuilder::new()
             .mode(0o700)
-            .create(folder)
+            .create(directory)
             .map_err(|error| {
-                format!("could not create the folder {}: {error}", folder.display())
+                format!(
+                    "could not create the directory {}: {error}",
+                    directory.display()
+                )
             })?;
 
         let mut commands = Vec::new();
         for id in self.ids().chain(self.client_program()) {
             let path = if id.0 < self.size {
-                folder.join(id.to_string())
+                directory.join(id.to_string())
             } else {
-                folder.join("client")
+                directory.join("client")
             };
 
             let command = self.dump_node(id, &path);
@@ -184,7 +187,7 @@ impl Cluster {
 
     fn dump_node(&mut self, id: NodeId, path: &Path) -> io::Result<Vec<Vec<String>>> {
         let disk = self.disk(id)?;
-        debug::write_folders(&disk, path)?;
+        debug::write_directories(&disk, path)?;
 
         match (&mut self.processes.0[id.index()], &self.failed) {
             (Some(process), _) => debug::write_cores(process, None, path),

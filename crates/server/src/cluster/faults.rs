@@ -17,7 +17,7 @@ pub(crate) enum Crash {
     Tear { variant: u8 },
     /// The machine loses power, and nothing survives.
     Lose,
-    /// Like `Lose`, and a name survives only if its folder was synced.
+    /// Like `Lose`, and a name survives only if its directory was synced.
     LoseNames,
 }
 

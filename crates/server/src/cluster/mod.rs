@@ -23,8 +23,8 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 
-use modelfuzz_core::cluster::Movement;
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::system::Movement;
 use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::{Command, Ending, Launch, MILLISECOND, Port, Report, START};

@@ -4,15 +4,15 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use modelfuzz_core::cluster::kind_of_line;
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::system::log_template;
 use modelfuzz_core::trace::Trace;
 use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
 
 use crate::cluster::setup_errors::Limit;
 use crate::config::known_failures::{Suppressions, Symptom};
-use crate::debug::{Stack, crash_report, exit_cause, warnings};
+use crate::debug::{Stack, crash_report, exit_signature, warnings};
 
 /// The number of lines that a report shows before the cause.
 const LINES_BEFORE_CAUSE: usize = 4;
@@ -86,8 +86,8 @@ impl Text {
         let start = self.line_start - length - earlier_length;
         let text = String::from_utf8_lossy(&self.bytes[start..self.line_start]);
         if crash_report::is_possible(&text) {
-            self.crash =
-                crash_report::find(&filled_lines(&text), is_expected).map(|cause| cause.text);
+            self.crash = crash_report::find(&filled_lines(&text), is_expected)
+                .map(|signature| signature.text);
         }
     }
 }
@@ -138,7 +138,7 @@ impl Output {
         let lines = rest[..length].to_vec();
         text.line_start += length;
         text.kinds
-            .extend(String::from_utf8_lossy(&lines).lines().map(kind_of_line));
+            .extend(String::from_utf8_lossy(&lines).lines().map(log_template));
 
         if id.0 < self.servers && text.crash.is_none() {
             text.look_for_crash(length, &mut |line| {
@@ -290,7 +290,7 @@ impl Output {
         entry.is_some()
     }
 
-    fn find_crash_report(&self, lines: &[&str]) -> Option<exit_cause::Cause> {
+    fn find_crash_report(&self, lines: &[&str]) -> Option<exit_signature::ExitSignature> {
         crash_report::find(lines, &mut |line| {
             self.suppressions.find(Symptom::Exception, line).is_some()
         })
@@ -324,22 +324,28 @@ impl Output {
 
         // The rest of the report makes the cause more exact. But a flood of later lines can have
         // replaced the report.
-        let (cause, quote) = match self.find_crash_report(&lines) {
-            Some(cause) => (cause.text, self.quote_around(id, &lines, cause.line)),
+        let (signature, quote) = match self.find_crash_report(&lines) {
+            Some(signature) => (
+                signature.text,
+                self.quote_around(id, &lines, signature.line),
+            ),
             None => {
-                let cause = self.texts[&id].crash.clone();
-                (cause.expect("the server has a report"), self.last_lines(id))
+                let signature = self.texts[&id].crash.clone();
+                (
+                    signature.expect("the server has a report"),
+                    self.last_lines(id),
+                )
             }
         };
-        format!("a server reported {cause}{quote}") + &self.quote("stack", id, &stack.lines)
+        format!("a server reported {signature}{quote}") + &self.quote("stack", id, &stack.lines)
     }
 
-    fn quote_around(&self, id: NodeId, lines: &[&str], cause: usize) -> String {
+    fn quote_around(&self, id: NodeId, lines: &[&str], signature: usize) -> String {
         if self.has_calls {
             return self.last_lines(id);
         }
 
-        let lines = &lines[cause.saturating_sub(LINES_BEFORE_CAUSE)..];
+        let lines = &lines[signature.saturating_sub(LINES_BEFORE_CAUSE)..];
         self.quote("output", id, &lines[..lines.len().min(MAX_SHOWN_LINES)])
     }
 
@@ -365,25 +371,25 @@ impl Output {
         // An earlier process may have ended for another reason.
         let printed = self.text_of_process(id);
         let lines = filled_lines(&printed);
-        let cause = self
+        let signature = self
             .find_crash_report(&lines)
-            .or_else(|| exit_cause::find(&lines));
+            .or_else(|| exit_signature::find(&lines));
 
         // The last lines before a hang or a failed instruction rarely have anything to do with it.
-        let summary = match (&cause, &stack.failed_function) {
-            (Some(cause), None) if cause.is_guess && is_hang => String::new(),
-            (Some(cause), None) => format!(": {}", cause.text),
+        let summary = match (&signature, &stack.failed_function) {
+            (Some(signature), None) if signature.is_guess && is_hang => String::new(),
+            (Some(signature), None) => format!(": {}", signature.text),
             // If the crash handler has aborted, the output has the handler's own assertion.
-            (Some(cause), Some(_)) if !cause.is_guess && stack.first_signal.is_none() => {
-                format!(": {}", cause.text)
+            (Some(signature), Some(_)) if !signature.is_guess && stack.first_signal.is_none() => {
+                format!(": {}", signature.text)
             }
             (_, Some(function)) => format!(" in {function}"),
             (None, None) => String::new(),
         };
         let mut text = format!("{subject} {ending}{summary}");
 
-        if let Some(cause) = cause {
-            text += &self.quote_around(id, &lines, cause.line);
+        if let Some(signature) = signature {
+            text += &self.quote_around(id, &lines, signature.line);
         }
         text + &self.quote("stack", id, &stack.lines)
     }

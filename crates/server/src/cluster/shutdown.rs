@@ -6,7 +6,7 @@ use modelfuzz_loader::protocol::{Command, Ending, SECOND};
 
 use super::Cluster;
 use super::faults::Crash;
-use crate::debug::exit_cause;
+use crate::debug::exit_signature;
 
 /// The default grace period of Kubernetes.
 const GRACE_PERIOD: i64 = 30 * SECOND;
@@ -37,7 +37,7 @@ impl Cluster {
             // Many servers exit with 1 on purpose, so only the output tells this from a crash.
             Ending::Exit { code: 1 | 2 } => {
                 let printed = self.output.text_of_process(id);
-                !exit_cause::is_uncaught_error(&Vec::from_iter(printed.lines()))
+                !exit_signature::is_uncaught_error(&Vec::from_iter(printed.lines()))
             }
             Ending::Exit { .. } => true,
             // In `server | logger`, the logger may end first.

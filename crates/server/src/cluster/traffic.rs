@@ -3,8 +3,8 @@
 use std::io;
 use std::net::SocketAddr;
 
-use modelfuzz_core::cluster::{Moved, Movement};
 use modelfuzz_core::node::NodeId;
+use modelfuzz_core::system::{Moved, Movement};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_loader::protocol::{Command, Connection, STANDARD_OUTPUT};
 

@@ -2,7 +2,7 @@
 
 use modelfuzz_core::schedule::ChoiceKind;
 use modelfuzz_core::schedule::fault::Role;
-use modelfuzz_core::{LeftOut, Variant};
+use modelfuzz_core::{Disabled, Variant};
 
 use crate::system::fault_table;
 
@@ -30,22 +30,22 @@ fn faults() -> Vec<ChoiceKind> {
 /// # Errors
 ///
 /// Returns a message for the user if an entry is neither a fault nor an operation.
-pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<LeftOut, String> {
+pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<Disabled, String> {
     let table = fault_table();
     let variants = Variant::all(table);
 
-    let mut left_out = LeftOut {
+    let mut disabled = Disabled {
         faults: table,
-        ..LeftOut::default()
+        ..Disabled::default()
     };
     for entry in entries {
         if let Some(kind) = faults().into_iter().find(|kind| table.word(*kind) == entry) {
-            left_out.kinds.push(kind);
+            disabled.kinds.push(kind);
         } else if let Some(variant) = variants
             .iter()
             .find(|variant| variant.name(table) == *entry)
         {
-            left_out.variants.push(*variant);
+            disabled.variants.push(*variant);
         } else if !operations.contains(&entry.as_str()) {
             return Err(unknown_entry(entry, operations));
         }
@@ -54,30 +54,30 @@ pub(crate) fn parse(entries: &[String], operations: &[&str]) -> Result<LeftOut, 
     // Without any variant, nothing remains of a kind. Schedulers then do not draw the kind at all.
     for kind in variants.iter().map(|variant| variant.kind()) {
         let mut of_kind = variants.iter().filter(|variant| variant.kind() == kind);
-        if of_kind.all(|variant| left_out.variants.contains(variant)) {
-            left_out.variants.retain(|variant| variant.kind() != kind);
-            left_out.kinds.push(kind);
+        if of_kind.all(|variant| disabled.variants.contains(variant)) {
+            disabled.variants.retain(|variant| variant.kind() != kind);
+            disabled.kinds.push(kind);
         }
     }
 
     // `crash` stands for all crashes, as `crash lose` stands for all losses of power.
-    if left_out.kinds.contains(&ChoiceKind::Crash) {
+    if disabled.kinds.contains(&ChoiceKind::Crash) {
         for (position, row) in table.rows() {
             if matches!(row.role, Role::Crash { .. }) {
-                left_out.kinds.push(ChoiceKind::Fault(position));
+                disabled.kinds.push(ChoiceKind::Fault(position));
             }
         }
     }
-    left_out.kinds.sort_unstable();
-    left_out.kinds.dedup();
-    Ok(left_out)
+    disabled.kinds.sort_unstable();
+    disabled.kinds.dedup();
+    Ok(disabled)
 }
 
 /// Fails if `faults.disable` rules out one of the `optional` kinds, which `faults.enable` lists.
-pub(crate) fn check(left_out: &LeftOut, optional: &[ChoiceKind]) -> Result<(), String> {
+pub(crate) fn check(disabled: &Disabled, optional: &[ChoiceKind]) -> Result<(), String> {
     match optional
         .iter()
-        .find(|kind| rules_out(left_out, **kind, optional))
+        .find(|kind| rules_out(disabled, **kind, optional))
     {
         Some(kind) => Err(format!(
             "rules out `{}`, which `faults.enable` lists; remove one of the two entries",
@@ -88,25 +88,25 @@ pub(crate) fn check(left_out: &LeftOut, optional: &[ChoiceKind]) -> Result<(), S
 }
 
 /// Returns whether nothing remains of one of the `optional` kinds.
-pub(crate) fn rules_out(left_out: &LeftOut, kind: ChoiceKind, optional: &[ChoiceKind]) -> bool {
+pub(crate) fn rules_out(disabled: &Disabled, kind: ChoiceKind, optional: &[ChoiceKind]) -> bool {
     let mut rows = fault_table().rows();
     let row = rows.find(|(position, _)| ChoiceKind::Fault(*position) == kind);
 
     let is_impossible = match row.map(|(_, row)| row.role) {
         Some(Role::Crash { counts_as, .. }) => counts_as
             .iter()
-            .all(|unsynced| left_out.variants.contains(&Variant::Crash(*unsynced))),
-        Some(Role::Restart { .. }) => !may_go_down(left_out, optional),
+            .all(|unsynced| disabled.variants.contains(&Variant::Crash(*unsynced))),
+        Some(Role::Restart { .. }) => !may_go_down(disabled, optional),
         _ => false,
     };
-    left_out.kinds.contains(&kind) || is_impossible
+    disabled.kinds.contains(&kind) || is_impossible
 }
 
 /// Returns whether a schedule can stop a node, so that a restart has an effect. A server may end
 /// after an error of its disk.
-pub(crate) fn may_go_down(left_out: &LeftOut, optional: &[ChoiceKind]) -> bool {
+pub(crate) fn may_go_down(disabled: &Disabled, optional: &[ChoiceKind]) -> bool {
     let is_disk = |kind: &ChoiceKind| fault_table().word(*kind) == "disk";
-    !left_out.kinds.contains(&ChoiceKind::Crash) || optional.iter().any(is_disk)
+    !disabled.kinds.contains(&ChoiceKind::Crash) || optional.iter().any(is_disk)
 }
 
 fn unknown_entry(entry: &str, operations: &[&str]) -> String {
@@ -129,9 +129,9 @@ mod tests {
 
     fn parsed(entries: &[&str], optional: &[ChoiceKind]) -> Result<String, String> {
         let entries = Vec::from_iter(entries.iter().map(|entry| (*entry).to_owned()));
-        let left_out = parse(&entries, &[])?;
-        check(&left_out, optional)?;
-        Ok(left_out.to_string())
+        let disabled = parse(&entries, &[])?;
+        check(&disabled, optional)?;
+        Ok(disabled.to_string())
     }
 
     #[test]

@@ -26,7 +26,7 @@ pub(crate) enum Content {
     /// A text with placeholders.
     Text(String),
     Binary(Vec<u8>),
-    Folder,
+    Directory,
 }
 
 /// Reads the files and directories of a node. Returns a message for the user if this fails.
@@ -49,7 +49,7 @@ fn read_entry(
     let metadata = fs::metadata(source).map_err(unreadable)?;
 
     let content = if metadata.is_dir() && depth < MAX_DEPTH {
-        Content::Folder
+        Content::Directory
     } else if metadata.is_file() {
         match String::from_utf8(fs::read(source).map_err(unreadable)?) {
             Ok(text) if !text.contains('\0') => Content::Text(text),
@@ -100,8 +100,8 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
             .collect();
 
         let bytes = match entry.content {
-            Content::Folder => {
-                create_folders(&mut disk, &parts).ok_or_else(conflict)?;
+            Content::Directory => {
+                create_directories(&mut disk, &parts).ok_or_else(conflict)?;
                 continue;
             }
             Content::Text(ref text) => {
@@ -116,7 +116,7 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
 
         let text = parts.pop().ok_or_else(conflict)?.into();
         let name = Name {
-            folder: create_folders(&mut disk, &parts).ok_or_else(conflict)?,
+            directory: create_directories(&mut disk, &parts).ok_or_else(conflict)?,
             text,
         };
 
@@ -143,17 +143,17 @@ pub(crate) fn first_disk(file: &ClusterFile, node: NodeId, nodes: u8) -> Result<
 
 /// Returns the directory with this path, and creates it if necessary. Returns `None` if a part of the
 /// path is a file.
-fn create_folders(disk: &mut Disk, parts: &[&str]) -> Option<InodeId> {
-    let mut folder = HOME;
+fn create_directories(disk: &mut Disk, parts: &[&str]) -> Option<InodeId> {
+    let mut directory = HOME;
     for part in parts {
         let name = Name {
-            folder,
+            directory,
             text: part.as_bytes().to_vec(),
         };
-        folder = match disk.find(&name) {
+        directory = match disk.find(&name) {
             Some(inode) => disk.entries(inode).map(|_| inode)?,
-            None => disk.create(Some(name), Kind::folder(folder), 0o700),
+            None => disk.create(Some(name), Kind::directory(directory), 0o700),
         };
     }
-    Some(folder)
+    Some(directory)
 }

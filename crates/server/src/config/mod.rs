@@ -21,9 +21,9 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 use std::rc::Rc;
 
-use modelfuzz_core::node::NodeId;
+use modelfuzz_core::node::{MAX_NODES, NodeId};
 use modelfuzz_core::schedule::ChoiceKind;
-use modelfuzz_core::{Api, ApiSpec, Consistency, LeftOut, Liveness, SpecFiles};
+use modelfuzz_core::{Api, ApiSpec, Consistency, Disabled, Liveness, SpecFiles};
 use modelfuzz_loader::protocol::START;
 use modelfuzz_validate::LogFormat;
 
@@ -38,9 +38,6 @@ pub(crate) use tables::ClusterFile;
 /// The port of the first node. The other nodes have the following ports.
 const FIRST_PORT: u16 = 7001;
 
-/// The maximum number of nodes. Each node and the client program need an address of their own.
-const MAX_NODES: u8 = 200;
-
 /// The path at which a server sees its data directory.
 pub(crate) const HOME: &str = "/node";
 
@@ -52,7 +49,7 @@ impl ClusterFile {
     /// Returns a message for the user if the file cannot be read or has an error.
     #[expect(
         clippy::disallowed_methods,
-        reason = "a cluster file can name environment variables, such as a folder"
+        reason = "a cluster file can name environment variables, such as a directory"
     )]
     pub(crate) fn read(path: &str, changes: &Changes) -> Result<ClusterFile, String> {
         let unreadable = |path: &str, error| format!("could not read {path}: {error}");
@@ -62,14 +59,14 @@ impl ClusterFile {
         };
         let mut file = ClusterFile::parse(path, changes, &surroundings)?;
 
-        let folder = Path::new(path).with_file_name(".").canonicalize();
-        file.directory = folder.map_err(|error| unreadable(path, error))?;
+        let directory = Path::new(path).with_file_name(".").canonicalize();
+        file.directory = directory.map_err(|error| unreadable(path, error))?;
         file.resolve_programs();
         Ok(file)
     }
 
     /// Reads the text of a cluster file that is not in its directory yet.
-    pub(crate) fn from_text(text: &str, folder: &Path) -> Result<ClusterFile, String> {
+    pub(crate) fn from_text(text: &str, directory: &Path) -> Result<ClusterFile, String> {
         let surroundings = Surroundings {
             read: &|_| Ok(text.to_owned()),
             environment: &|_| None,
@@ -77,7 +74,7 @@ impl ClusterFile {
 
         let mut file =
             ClusterFile::parse("the new cluster file", &Changes::default(), &surroundings)?;
-        folder.clone_into(&mut file.directory);
+        directory.clone_into(&mut file.directory);
         file.resolve_programs();
         Ok(file)
     }
@@ -131,11 +128,11 @@ impl ClusterFile {
             .map_err(|error| file.source.error("faults.disable", error))?;
 
         file.faults.disable.extend_from_slice(&changes.disable);
-        file.left_out = file
+        file.disabled = file
             .parse_disabled()
             .map_err(|error| format!("`--disable`: {error}"))?;
         for kind in listed.iter().copied() {
-            if disabled::rules_out(&file.left_out, kind, &listed) {
+            if disabled::rules_out(&file.disabled, kind, &listed) {
                 file.faults
                     .enable
                     .retain(|word| word != fault_table().word(kind));
@@ -161,7 +158,7 @@ impl ClusterFile {
         }
     }
 
-    fn parse_disabled(&self) -> Result<LeftOut, String> {
+    fn parse_disabled(&self) -> Result<Disabled, String> {
         let operations = Vec::from_iter(self.operations.keys().map(String::as_str));
         disabled::parse(&self.faults.disable, &operations)
     }
@@ -182,7 +179,7 @@ impl ClusterFile {
                 modelfuzz_quint::read_api(&self.directory.join(path), None)
                     .map_err(|error| error.to_string())?
             }
-            Some(name) => ApiSpec::shipped(name),
+            Some(name) => ApiSpec::built_in(name),
         };
 
         let mut api = Api::new(spec);
@@ -217,7 +214,7 @@ impl ClusterFile {
         // These choices need no entry, but the user can turn them off.
         for (word, is_useful) in [("client", !self.operations.is_empty()), ("await", true)] {
             let kind = fault_table().kind(word).expect("the table has the fault");
-            let is_decided = kinds.contains(&kind) || self.left_out.kinds.contains(&kind);
+            let is_decided = kinds.contains(&kind) || self.disabled.kinds.contains(&kind);
             if is_useful && !is_decided {
                 kinds.push(kind);
             }

@@ -12,7 +12,7 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use modelfuzz_core::LeftOut;
+use modelfuzz_core::Disabled;
 use serde::Deserialize;
 use toml::value::Datetime;
 
@@ -98,7 +98,7 @@ pub(crate) struct ClusterFile {
 
     /// The choices that `faults.disable` rules out.
     #[serde(skip)]
-    pub left_out: LeftOut,
+    pub disabled: Disabled,
     /// The validated known failures, including those from the command line.
     #[serde(skip)]
     pub suppressions: Rc<Suppressions>,

@@ -250,7 +250,7 @@ fn the_command_line_turns_off_faults_and_operations() {
     let file = read(&[BASE], &options).unwrap();
 
     assert_eq!(weights(&file), ["set 10", "get 0"]);
-    assert_eq!(file.left_out.to_string(), "crash lose");
+    assert_eq!(file.disabled.to_string(), "crash lose");
     let optional = ["clock-jump", "client", "await"].map(|word| fault_table().kind(word).unwrap());
     assert_eq!(file.optional_choices(), optional);
     let known = file.suppressions.entries.iter();

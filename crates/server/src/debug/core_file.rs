@@ -19,7 +19,7 @@ use modelfuzz_loader::image::{File, Image, Mapping, Origin, Thread};
 use modelfuzz_loader::protocol::Ending;
 
 use super::as_path;
-use super::folders::written_path;
+use super::directories::written_path;
 use crate::process::Process;
 
 // The kinds of notes.
@@ -40,7 +40,7 @@ const MAX_READ_ONLY: u64 = 16 << 20;
 /// The number of bytes that the loader sends at once.
 const BLOCK_SIZE: u64 = 1 << 20;
 
-/// Writes the core files of a node whose folder was written to `path`. Returns the commands for gdb.
+/// Writes the core files of a node whose directory was written to `path`. Returns the commands for gdb.
 ///
 /// `PATH.core` has the process that has ended the node, or else the oldest process. Each other
 /// process gets the file `PATH.PID.core`.
@@ -138,7 +138,7 @@ pub(super) fn has_right(mapping: &Mapping, right: libc::c_int) -> bool {
     mapping.protection & right.cast_unsigned() != 0
 }
 
-/// Returns the path at which the user finds a mapped file. `path` is the folder of the node.
+/// Returns the path at which the user finds a mapped file. `path` is the directory of the node.
 fn real_path(file: &File, path: &Path) -> Option<PathBuf> {
     match &file.origin {
         Origin::Real { path } => Some(as_path(path).to_owned()),
@@ -149,7 +149,7 @@ fn real_path(file: &File, path: &Path) -> Option<PathBuf> {
 fn gdb_command(image: &Image, path: &Path, core: &Path) -> Vec<String> {
     // The dynamic linker has recorded the paths of the simulation, such as `/here/libraft.so`.
     let mut program = None;
-    let mut folders = BTreeSet::new();
+    let mut directories = BTreeSet::new();
     for mapping in &image.mappings {
         let Some(file) = &mapping.file else { continue };
         let Some(real) = real_path(file, path) else {
@@ -159,13 +159,16 @@ fn gdb_command(image: &Image, path: &Path, core: &Path) -> Vec<String> {
         if file.path == image.program {
             program = Some(real);
         } else if has_right(mapping, libc::PROT_EXEC) && real != as_path(&file.path) {
-            folders.extend(real.parent().map(|folder| folder.display().to_string()));
+            directories.extend(
+                real.parent()
+                    .map(|directory| directory.display().to_string()),
+            );
         }
     }
 
     let mut words = vec!["gdb".to_owned()];
-    if !folders.is_empty() {
-        let list = Vec::from_iter(folders).join(":");
+    if !directories.is_empty() {
+        let list = Vec::from_iter(directories).join(":");
         words.extend(["-iex".to_owned(), format!("set solib-search-path {list}")]);
     }
     words.extend(program.map(|program| program.display().to_string()));

@@ -6,7 +6,7 @@
 use modelfuzz_core::without_numbers;
 use regex_lite::Regex;
 
-use super::exit_cause::{Cause, without_hashes};
+use super::exit_signature::{ExitSignature, without_hashes};
 
 /// The maximum number of lines that [`find`] needs to recognise a report. Later lines only make the
 /// cause more exact.
@@ -79,7 +79,10 @@ pub(crate) fn is_possible(text: &str) -> bool {
 
 /// Returns the first report in lines that are not empty. The text of the cause is a noun, such as
 /// `a panic at log.rs:7: no entry`. Java exceptions that satisfy `is_expected` are skipped.
-pub(crate) fn find(lines: &[&str], is_expected: &mut dyn FnMut(&str) -> bool) -> Option<Cause> {
+pub(crate) fn find(
+    lines: &[&str],
+    is_expected: &mut dyn FnMut(&str) -> bool,
+) -> Option<ExitSignature> {
     // A log in JSON has a whole report in one line.
     let mut parts = Vec::new();
     let mut line_of_part = Vec::new();
@@ -102,7 +105,7 @@ pub(crate) fn find(lines: &[&str], is_expected: &mut dyn FnMut(&str) -> bool) ->
 
         if let Some(text) = text {
             assert!(is_possible(rest[0]), "each report has a marker");
-            return Some(Cause {
+            return Some(ExitSignature {
                 line,
                 text,
                 is_guess: false,
@@ -240,7 +243,7 @@ fn rust_panic(lines: &[&str]) -> Option<String> {
     Some(text)
 }
 
-/// Returns `log.rs:7` for a text with `src/log.rs:7:5`. The folder differs between machines.
+/// Returns `log.rs:7` for a text with `src/log.rs:7:5`. The directory differs between machines.
 fn file_and_line(text: &str) -> Option<&str> {
     let place = Regex::new(r"[\w.+-]+\.[A-Za-z+]+:\d+").expect("the pattern is valid");
     Some(place.find(text)?.as_str())
@@ -381,14 +384,14 @@ fn jvm_crash(lines: &[&str]) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn cause(output: &str) -> Option<String> {
+    fn signature(output: &str) -> Option<String> {
         let lines: Vec<&str> = output.lines().filter(|line| !line.is_empty()).collect();
-        find(&lines, &mut |_| false).map(|cause| cause.text)
+        find(&lines, &mut |_| false).map(|signature| signature.text)
     }
 
     #[track_caller]
-    fn assert_cause(output: &str, expected: &str) {
-        assert_eq!(cause(output).as_deref(), Some(expected));
+    fn assert_signature(output: &str, expected: &str) {
+        assert_eq!(signature(output).as_deref(), Some(expected));
     }
 
     const GO_STACK: &str = "goroutine 7 [running]:\n\
@@ -424,7 +427,7 @@ mod tests {
         ] {
             let output = format!("{first}\n\n{GO_STACK}");
             let expected = format!("a runtime error: {message} in main.(*log).term");
-            assert_cause(&output, &expected);
+            assert_signature(&output, &expected);
         }
     }
 
@@ -432,13 +435,13 @@ mod tests {
     fn a_report_can_be_in_a_line_of_json() {
         let json = |text: &str| serde_json::json!({"msg": text, "time": 7}).to_string();
 
-        assert_cause(
+        assert_signature(
             &json(&format!(
                 "runtime error: integer divide by zero\n{GO_STACK}"
             )),
             "a runtime error: integer divide by zero in main.(*log).term",
         );
-        assert_cause(
+        assert_signature(
             &json("panicked at src/log.rs:7:5:\nno entry"),
             "a panic at log.rs:7: no entry",
         );
@@ -455,7 +458,7 @@ mod tests {
             "ERROR Unexpected exception\njava.io.IOException: reset\n\tat Peer.read(Peer.java:7)",
             "Uncaught exception in thread pools are logged\n12:30 ready",
         ] {
-            assert_eq!(cause(output), None, "{output}");
+            assert_eq!(signature(output), None, "{output}");
         }
     }
 
@@ -465,9 +468,9 @@ mod tests {
             "thread 'worker-3' (1104) panicked at /home/me/src/log.rs:7:5:\nn2 lacks 0x1f",
             "thread 'main' panicked at 'n13 lacks 4', src/log.rs:7:5",
         ] {
-            assert_cause(output, "a panic at log.rs:7: n# lacks #");
+            assert_signature(output, "a panic at log.rs:7: n# lacks #");
         }
-        assert_cause(
+        assert_signature(
             "fatal runtime error: stack overflow",
             "a runtime error: stack overflow",
         );
@@ -498,20 +501,20 @@ mod tests {
             c("get", "put"),
             c("put", "get"),
         ] {
-            assert_cause(&output, "a data race in get and put");
+            assert_signature(&output, "a data race in get and put");
         }
     }
 
     #[test]
     fn an_error_of_a_sanitizer_has_no_address() {
-        assert_cause(
+        assert_signature(
             "==1100==ERROR: AddressSanitizer: heap-use-after-free on address 0x6020 at pc 0x55\n\
              READ of size 1 at 0x6020 thread T0\n    \
              #0 0x7f12 in __interceptor_strlen ../libsanitizer/asan/common.inc:389\n    \
              #1 0x55d1 in Log::store(int) /src/log.cc:7",
             "an error of AddressSanitizer: heap-use-after-free in Log::store",
         );
-        assert_cause(
+        assert_signature(
             "src/log.c:8:90: runtime error: signed integer overflow: 2147483647 + 1 cannot be",
             "undefined behaviour at log.c:8: signed integer overflow",
         );
@@ -530,7 +533,7 @@ mod tests {
             "ERROR Thread Thread[pool-1,5,main] died\n",
         ] {
             let output = format!("{title}{exception}");
-            assert_cause(
+            assert_signature(
                 &output,
                 "an uncaught exception: java.lang.IllegalStateException: term # in Log.term",
             );
@@ -545,7 +548,7 @@ mod tests {
 
     #[test]
     fn a_crash_of_the_jvm_has_no_address() {
-        assert_cause(
+        assert_signature(
             "#\n\
              # A fatal error has been detected by the Java Runtime Environment:\n\
              #\n\

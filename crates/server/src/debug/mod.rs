@@ -1,13 +1,13 @@
-//! Stacks, core files and folders, with which the user debugs a server.
+//! Stacks, core files and directories, with which the user debugs a server.
 //!
 //! A debugger that attaches to a server sees only the loader, which holds the threads and the
 //! files. So the loader describes the process, and these modules write the usual formats.
 
 mod core_file;
 pub(crate) mod crash_report;
+mod directories;
 mod elf;
-pub(crate) mod exit_cause;
-mod folders;
+pub(crate) mod exit_signature;
 mod stack;
 mod unwind;
 pub(crate) mod warnings;
@@ -17,7 +17,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 pub(crate) use core_file::write_cores;
-pub(crate) use folders::write_folders;
+pub(crate) use directories::write_directories;
 pub(crate) use stack::Stack;
 
 fn as_path(bytes: &[u8]) -> &Path {

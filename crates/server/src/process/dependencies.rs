@@ -40,7 +40,7 @@ impl Dependencies {
     }
 
     /// Returns one entry for each program, one for all other files, and one for the processor. No
-    /// entry depends on the folders of the files.
+    /// entry depends on the directories of the files.
     pub(crate) fn list(&self, cluster: &ClusterFile, nodes: u8) -> Vec<(String, String)> {
         self.list
             .get_or_init(|| self.compute(cluster, nodes))
@@ -108,7 +108,7 @@ fn hash_copied_files(cluster: &ClusterFile, nodes: u8) -> Vec<Option<u64>> {
             match entry.content {
                 Content::Text(text) => hashes.push(Some(stable64(text.as_bytes()))),
                 Content::Binary(bytes) => hashes.push(Some(stable64(&bytes))),
-                Content::Folder => {}
+                Content::Directory => {}
             }
         }
     }

@@ -23,7 +23,7 @@ const VARIABLES: &[(&str, &str)] = &[
     ("GOMEMLIMIT", "1GiB"),
     // With one arena of glibc, a copy of the process touches fewer pages.
     ("MALLOC_ARENA_MAX", "1"),
-    // The dynamic linker would search more folders on a host with AVX-512.
+    // The dynamic linker would search more directories on a host with AVX-512.
     (
         "GLIBC_TUNABLES",
         "glibc.cpu.hwcaps=-AVX512F,-AVX512CD,-AVX512BW,-AVX512DQ,-AVX512VL,-RTM",

@@ -98,10 +98,13 @@ fn find_program(file: &ClusterFile, id: NodeId, template: &str) -> Result<String
     })
 }
 
-/// Lists the real folders that the server sees under another path, or in spite of its own `/tmp`.
-fn mounts<'a>(folder: &Path, texts: impl Iterator<Item = &'a String>) -> BTreeMap<String, String> {
+/// Lists the real directories that the server sees under another path, or in spite of its own `/tmp`.
+fn mounts<'a>(
+    directory: &Path,
+    texts: impl Iterator<Item = &'a String>,
+) -> BTreeMap<String, String> {
     let mut mounts = BTreeMap::new();
-    for (levels, ancestor) in folder.ancestors().enumerate() {
+    for (levels, ancestor) in directory.ancestors().enumerate() {
         mounts.insert(here(levels), ancestor.display().to_string());
     }
 

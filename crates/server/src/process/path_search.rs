@@ -9,7 +9,7 @@ use crate::process::environment::PATH;
 /// Returns the real path of a program whose name has no `/`.
 ///
 /// The search begins with `cluster_path`, which is the `PATH` in the cluster file. Then it uses the
-/// `PATH` of the user, and last the folders of the system.
+/// `PATH` of the user, and last the directories of the system.
 #[expect(
     clippy::disallowed_methods,
     reason = "the user expects the same program as in a shell"
@@ -20,7 +20,7 @@ pub(crate) fn find(name: &str, cluster_path: Option<&str>) -> Result<PathBuf, St
         places.extend(env::split_paths(list).filter(|place| place.is_absolute()));
     }
     if let Some(list) = env::var_os("PATH") {
-        // The server starts in another folder, so relative paths would change their meaning.
+        // The server starts in another directory, so relative paths would change their meaning.
         places.extend(env::split_paths(&list).filter_map(|place| path::absolute(place).ok()));
     }
     // The `PATH` of an ordinary user often lacks `/usr/sbin`, which has many servers.

@@ -1,8 +1,8 @@
 //! Applies the choices of a schedule to the cluster.
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::schedule::{Call, Choice, LinkRef, NodeRef, Unsynced};
+use modelfuzz_core::system::System;
 use modelfuzz_core::trace::{Event, Trace, Value};
 
 use super::Servers;

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Processes, Status, System, Time};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
+use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System, Time};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, TargetError};
 use modelfuzz_validate::EventReader;
@@ -303,11 +303,11 @@ impl Processes for Servers {
         times::propose(self)
     }
 
-    fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError> {
+    fn dump(&mut self, directory: &Path) -> Result<Vec<Vec<String>>, TargetError> {
         // gdb would read the symbols of another program.
         self.setup_errors.used_files.look_for_changes();
         self.setup_errors.check(self.cluster.failure.as_deref())?;
 
-        Ok(self.cluster.dump(folder)?)
+        Ok(self.cluster.dump(directory)?)
     }
 }

@@ -10,9 +10,9 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_core::cluster::{Applied, Processes, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Call, Choice, NodeRef, Unsynced};
+use modelfuzz_core::system::{Applied, Processes, System};
 use modelfuzz_core::trace::Trace;
 
 use super::Servers;

@@ -39,8 +39,8 @@ def address(node):
 class Cluster:
     """Real processes, whose router is this process's network namespace. Choices are methods."""
 
-    def __init__(self, scenario, folder):
-        self.folder = folder
+    def __init__(self, scenario, directory):
+        self.directory = directory
         self.processes = {}
         self.powered = set()
         self.cuts = []
@@ -50,8 +50,8 @@ class Cluster:
         ip("link set lo up")
         ip("route add blackhole default")
         for node in NODES:
-            (folder / node).mkdir()
-            (folder / node / "code.py").write_text(scenario[node])
+            (directory / node).mkdir()
+            (directory / node / "code.py").write_text(scenario[node])
             self.power_on(node)
 
         self.start = self.now = time.time() + 2
@@ -78,8 +78,8 @@ class Cluster:
 
         program = [sys.executable, "-S", HERE / "node.py", node[1:], NETWORK, str(self.start)]
         command = ["ip", "netns", "exec", node, *program, "code.py"]
-        with open(self.folder / node / "output", "a") as output:
-            self.processes[node] = subprocess.Popen(command, cwd=self.folder / node, stdout=output)
+        with open(self.directory / node / "output", "a") as output:
+            self.processes[node] = subprocess.Popen(command, cwd=self.directory / node, stdout=output)
 
     def tick(self, seconds):
         self.now += int(seconds)
@@ -129,14 +129,14 @@ def run_scenario(name):
     """Prints the observations of a scenario. This process must be in namespaces of its own."""
     subprocess.run(["mount", "-t", "tmpfs", "none", "/run"], check=True)
 
-    with tempfile.TemporaryDirectory() as folder:
-        cluster = Cluster(SCENARIOS[name], Path(folder))
+    with tempfile.TemporaryDirectory() as directory:
+        cluster = Cluster(SCENARIOS[name], Path(directory))
         for choice in SCENARIOS[name]["schedule"]:
             kind, *operands = choice.split()
             getattr(cluster, kind)(*operands)
 
         for node in NODES:
-            for line in Path(folder, node, "output").read_text().splitlines():
+            for line in Path(directory, node, "output").read_text().splitlines():
                 print(f"{name} {node}: {line}")
 
 

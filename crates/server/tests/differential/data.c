@@ -18,7 +18,7 @@ static long draw_offset(void) {
 }
 
 // Vectors and offsets have different errors for these kinds in different versions of Linux.
-enum { ONLY_PLAIN_CALLS = EVENTFD | TIMERFD | EPOLL | FOLDER };
+enum { ONLY_PLAIN_CALLS = EVENTFD | TIMERFD | EPOLL | DIRECTORY };
 
 static bool uses_vector(int fd) {
     return !(kind_of(fd) & ONLY_PLAIN_CALLS) && one_in(3);
@@ -107,7 +107,7 @@ void do_seek(void) {
 }
 
 void do_resize(void) {
-    int fd = pick_fd(REGULAR, FOLDER | PIPE | SOCKET | PATH_ONLY);
+    int fd = pick_fd(REGULAR, DIRECTORY | PIPE | SOCKET | PATH_ONLY);
     if (fd < 0)
         return;
 
@@ -124,7 +124,7 @@ void do_resize(void) {
 }
 
 void do_sync(void) {
-    int fd = pick_fd(REGULAR | FOLDER, ANY);
+    int fd = pick_fd(REGULAR | DIRECTORY, ANY);
     if (fd < 0)
         return;
 

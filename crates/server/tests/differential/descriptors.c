@@ -137,7 +137,7 @@ static void lock_range(int fd) {
     // Since Linux 6.5, F_OFD_GETLK accepts F_UNLCK.
     lock.l_type = asks ? ONE_OF(F_RDLCK, F_WRLCK) : ONE_OF(F_RDLCK, F_WRLCK, F_UNLCK);
     lock.l_whence = one_in(8) ? ONE_OF(SEEK_CUR, SEEK_END) : SEEK_SET;
-    if (kind_of(fd) == FOLDER)
+    if (kind_of(fd) == DIRECTORY)
         lock.l_whence = SEEK_SET;
     if (!one_in(3)) {
         lock.l_start = below(12) - 1;
@@ -155,7 +155,7 @@ static void lock_range(int fd) {
 }
 
 void do_lock(void) {
-    int fd = pick_fd(REGULAR | FOLDER, PATH_ONLY);
+    int fd = pick_fd(REGULAR | DIRECTORY, PATH_ONLY);
     if (fd < 0)
         return;
 

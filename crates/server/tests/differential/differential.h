@@ -47,7 +47,7 @@ void print_data(const char *data, long size);
 enum kind {
     CLOSED = 1 << 0,
     REGULAR = 1 << 1,
-    FOLDER = 1 << 2,
+    DIRECTORY = 1 << 2,
     PATH_ONLY = 1 << 3,
     PIPE = 1 << 4,
     EVENTFD = 1 << 5,
@@ -64,7 +64,7 @@ enum kind {
     CONNECTION = TCP | UNIX_CONNECTION,
     SOCKET = CONNECTION | UDP | UNIX_DATAGRAM,
     POLLABLE = SOCKET | PIPE | EVENTFD | TIMERFD,
-    ANY = POLLABLE | REGULAR | FOLDER | PATH_ONLY | EPOLL,
+    ANY = POLLABLE | REGULAR | DIRECTORY | PATH_ONLY | EPOLL,
 };
 
 enum { FIRST_FD = 3, FD_LIMIT = 64 };
@@ -80,11 +80,11 @@ void do_close(void), do_dup(void), do_flags(void), do_lock(void);
 
 // paths.c
 
-// The absolute path of the folder of the sequence.
+// The absolute path of the directory of the sequence.
 extern char root[];
 
 const char *without_root(const char *path);
-void create_folders(void);
+void create_directories(void);
 void forget_paths(void);
 void print_and_remove(const char *path);
 void do_create(void), do_open(void), do_stat(void), do_fstat(void), do_access(void);

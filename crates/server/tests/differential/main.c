@@ -2,7 +2,7 @@
 //
 //     differential FIRST_SEED COUNT DELAY_IN_SECONDS
 //
-// Each sequence runs in a new folder below the working folder, and no call waits. The output must
+// Each sequence runs in a new directory below the working directory, and no call waits. The output must
 // depend only on the seed. So the program prints no times, ports or inode numbers, and it avoids
 // calls whose results are known to depend on the user, the file system or the version of Linux.
 //
@@ -143,8 +143,8 @@ static const struct topic {
     const struct action *actions;
     enum kind sockets;
 } topics[] = {
-    {"names", create_folders, names, 0},
-    {"more names", create_folders, names, 0},
+    {"names", create_directories, names, 0},
+    {"more names", create_directories, names, 0},
     {"contents", do_create, contents, 0},
     {"locks", do_create, locks, 0},
     {"TCP", do_connection, sockets, TCP},
@@ -174,8 +174,8 @@ static void run_sequence(long seed) {
     const struct topic *topic = &topics[seed % LENGTH(topics)];
     printf("seed %ld: %s", seed, topic->name);
 
-    must(CALL(mkdir, root, 0755), "create the folder");
-    must(CALL(chdir, root), "enter the folder");
+    must(CALL(mkdir, root, 0755), "create the directory");
+    must(CALL(chdir, root), "enter the directory");
     set_seed(seed);
     use_sockets(topic->sockets);
 
@@ -191,7 +191,7 @@ static void run_sequence(long seed) {
     forget_addresses();
     forget_paths();
     forget_watches();
-    must(CALL(chdir, "/"), "leave the folder");
+    must(CALL(chdir, "/"), "leave the directory");
     print_and_remove(root);
 
     putchar('\n');
@@ -213,8 +213,8 @@ int main(int argc, char **argv) {
     for (int fd = FIRST_FD; fd < FD_LIMIT; fd++)
         close(fd);
 
-    must(CALL(getcwd, root, sizeof root / 2), "find the working folder");
-    strcat(root, "/folder-of-the-sequence");
+    must(CALL(getcwd, root, sizeof root / 2), "find the working directory");
+    strcat(root, "/directory-of-the-sequence");
 
     long first = atol(argv[1]), count = atol(argv[2]);
     for (long seed = first; seed < first + count; seed++)

@@ -60,7 +60,7 @@ void do_map(void) {
         return;
     }
 
-    int fd = pick_fd(REGULAR, FOLDER | PATH_ONLY);
+    int fd = pick_fd(REGULAR, DIRECTORY | PATH_ONLY);
     if (fd < 0)
         return;
 

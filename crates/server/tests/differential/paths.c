@@ -1,7 +1,7 @@
 // Calls that take paths.
 //
-// The calls also run on the real file system, so no path may leave the folder of the sequence. Each
-// name and each target of a link leads at least one folder down. So `..` is safe after a name.
+// The calls also run on the real file system, so no path may leave the directory of the sequence. Each
+// name and each target of a link leads at least one directory down. So `..` is safe after a name.
 
 #include "differential.h"
 #include <dirent.h>
@@ -15,15 +15,15 @@ struct path {
     char shown[64];
 };
 
-// Whether the working folder is known to be below the folder of the sequence.
-static bool is_in_subfolder;
+// Whether the working directory is known to be below the directory of the sequence.
+static bool is_in_subdirectory;
 
 // Whether the target of a symbolic link ends with a slash.
 static bool has_link_with_slash;
 
 void forget_paths(void) {
     has_link_with_slash = false;
-    is_in_subfolder = false;
+    is_in_subdirectory = false;
 }
 
 const char *without_root(const char *path) {
@@ -43,7 +43,7 @@ static void append_names(char *text) {
 static void draw_any_path(struct path *path, bool may_use_fd) {
     path->at = AT_FDCWD;
     if (may_use_fd && one_in(2)) {
-        int fd = pick_fd(FOLDER | PATH_ONLY, ANY);
+        int fd = pick_fd(DIRECTORY | PATH_ONLY, ANY);
         path->at = fd < 0 ? AT_FDCWD : fd;
     }
 
@@ -51,7 +51,7 @@ static void draw_any_path(struct path *path, bool may_use_fd) {
     text[0] = 0;
     if (one_in(10))
         strcat(strcpy(text, root), "/");
-    else if (is_in_subfolder && path->at == AT_FDCWD && one_in(3))
+    else if (is_in_subdirectory && path->at == AT_FDCWD && one_in(3))
         strcpy(text, "../");
     else if (one_in(20))
         strcpy(text, "./");
@@ -109,7 +109,7 @@ static void open_path(const struct path *path, int flags) {
 
     struct stat status;
     must(CALL(fstat, fd, &status), "get the status of a new descriptor");
-    set_kind(fd, flags & O_PATH ? PATH_ONLY : S_ISDIR(status.st_mode) ? FOLDER : REGULAR);
+    set_kind(fd, flags & O_PATH ? PATH_ONLY : S_ISDIR(status.st_mode) ? DIRECTORY : REGULAR);
     record_size(&status);
 }
 
@@ -176,7 +176,7 @@ void do_stat(void) {
 }
 
 void do_fstat(void) {
-    int fd = pick_fd(REGULAR | FOLDER | PATH_ONLY | PIPE | SOCKET, 0);
+    int fd = pick_fd(REGULAR | DIRECTORY | PATH_ONLY | PIPE | SOCKET, 0);
     if (fd < 0)
         return;
 
@@ -188,7 +188,7 @@ void do_fstat(void) {
     print_status(&status);
 
     // A file system can reuse the inode of a closed file, so only open files are compared.
-    int other = find_fd(kind_of(fd) & (REGULAR | FOLDER));
+    int other = find_fd(kind_of(fd) & (REGULAR | DIRECTORY));
     struct stat other_status;
     if (other >= 0 && CALL(fstat, other, &other_status) == 0)
         printf(" %s inode as %d", status.st_ino == other_status.st_ino ? "same" : "other", other);
@@ -198,7 +198,7 @@ void do_access(void) {
     struct path path;
     draw_path(&path, EXISTING, true);
 
-    // X_OK is missing, because the folder may be mounted with `noexec`.
+    // X_OK is missing, because the directory may be mounted with `noexec`.
     int mode = ONE_OF(F_OK, R_OK, R_OK | W_OK);
     long result = uses_old_call(&path) ? CALL(access, path.text, mode)
                                        : CALL(faccessat, path.at, path.text, mode);
@@ -208,7 +208,7 @@ void do_access(void) {
 void do_chmod(void) {
     int mode = draw_mode();
 
-    int fd = pick_fd(REGULAR | FOLDER, PATH_ONLY);
+    int fd = pick_fd(REGULAR | DIRECTORY, PATH_ONLY);
     if (fd >= 0 && one_in(2)) {
         report(CALL(fchmod, fd, mode), "fchmod(%d, %#o)", fd, mode);
         return;
@@ -247,11 +247,11 @@ void do_truncate(void) {
     }
 }
 
-// Creates a few folders, so that longer paths exist from the start.
-void create_folders(void) {
-    must(CALL(mkdir, "a", 0755), "create a folder");
+// Creates a few directories, so that longer paths exist from the start.
+void create_directories(void) {
+    must(CALL(mkdir, "a", 0755), "create a directory");
     if (one_in(2))
-        must(CALL(mkdir, one_in(2) ? "a/a" : "a/b", 0755), "create a folder");
+        must(CALL(mkdir, one_in(2) ? "a/a" : "a/b", 0755), "create a directory");
 }
 
 void do_mkdir(void) {
@@ -350,7 +350,7 @@ void do_readlink(void) {
 }
 
 void do_chdir(void) {
-    int fd = pick_fd(FOLDER | PATH_ONLY, ANY);
+    int fd = pick_fd(DIRECTORY | PATH_ONLY, ANY);
     if (fd >= 0 && one_in(3)) {
         report(CALL(fchdir, fd), "fchdir(%d)", fd);
     } else if (one_in(4)) {
@@ -361,12 +361,12 @@ void do_chdir(void) {
         report(CALL(chdir, path.text), "chdir(%s)", path.shown);
     }
 
-    char folder[PATH_MAX];
+    char directory[PATH_MAX];
     int size = one_in(20) ? 2 : PATH_MAX;
-    long result = CALL(getcwd, folder, size);
+    long result = CALL(getcwd, directory, size);
     if (report(result < 0 ? result : result - (long)strlen(root), "getcwd(%d)", size))
-        printf(" \"%s\"", without_root(folder));
-    is_in_subfolder = result > (long)strlen(root) + 1;
+        printf(" \"%s\"", without_root(directory));
+    is_in_subdirectory = result > (long)strlen(root) + 1;
 }
 
 struct entries {
@@ -374,7 +374,7 @@ struct entries {
     int count;
 };
 
-// Reads all entries of a folder in parts of `size` bytes, and sorts them. Returns 0 or an error.
+// Reads all entries of a directory in parts of `size` bytes, and sorts them. Returns 0 or an error.
 static long read_entries(int fd, int size, struct entries *entries) {
     _Alignas(struct dirent64) char buffer[1024];
     entries->count = 0;
@@ -396,7 +396,7 @@ static long read_entries(int fd, int size, struct entries *entries) {
 }
 
 void do_list(void) {
-    int fd = pick_fd(FOLDER, ANY);
+    int fd = pick_fd(DIRECTORY, ANY);
     if (fd < 0)
         return;
 
@@ -407,7 +407,7 @@ void do_list(void) {
         printf(" %s", entries.names[i]);
 
     // The meaning of all other positions depends on the file system.
-    if (kind_of(fd) == FOLDER)
+    if (kind_of(fd) == DIRECTORY)
         report(CALL(lseek, fd, 0, SEEK_SET), "lseek(%d, 0, SEEK_SET)", fd);
 }
 
@@ -430,8 +430,8 @@ void print_and_remove(const char *path) {
     }
 
     struct entries entries;
-    int fd = must(CALL(open, path, O_RDONLY), "open a remaining folder");
-    must(read_entries(fd, 1024, &entries), "list a remaining folder");
+    int fd = must(CALL(open, path, O_RDONLY), "open a remaining directory");
+    must(read_entries(fd, 1024, &entries), "list a remaining directory");
     close(fd);
 
     for (int i = 0; i < entries.count; i++) {
@@ -441,5 +441,5 @@ void print_and_remove(const char *path) {
         if (name[0] != '.')
             print_and_remove(child);
     }
-    must(CALL(rmdir, path), "remove a remaining folder");
+    must(CALL(rmdir, path), "remove a remaining directory");
 }

@@ -86,7 +86,7 @@ static void try_invalid_requests(int file, int counter) {
     run("closed", request(IOCB_CMD_PREAD, 999, &byte, 1, 0));
     run("read-only", request(IOCB_CMD_PWRITE, open("log", O_RDONLY), "a", 1, 0));
     run("write-only", request(IOCB_CMD_PREAD, open("log", O_WRONLY), &byte, 1, 0));
-    run("folder", request(IOCB_CMD_PREAD, open(".", O_RDONLY), &byte, 1, 0));
+    run("directory", request(IOCB_CMD_PREAD, open(".", O_RDONLY), &byte, 1, 0));
     run("negative offset", request(IOCB_CMD_PREAD, file, &byte, 1, -1));
     run("bad target", request(IOCB_CMD_PREAD, file, NULL, 1, 0));
     run("bad source", request(IOCB_CMD_PWRITE, file, NULL, 1, 0));

@@ -1,6 +1,6 @@
 /* A server that stores a number in a file, and refuses to start if the file is damaged.
  *
- * Usage: checksum PORT [none | no-checksum | no-length | no-file | no-folder-sync]
+ * Usage: checksum PORT [none | no-checksum | no-length | no-file | no-directory-sync]
  *
  * The second argument is a mistake. The setup creates the file with the port 0. */
 #include <arpa/inet.h>
@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 static const char *mistake;
-static int folder;
+static int directory;
 static uint32_t value;
 
 static bool makes(const char *name) {
@@ -33,7 +33,7 @@ static void save(void) {
     assert(rename("value.new", "value") == 0);
 
     /* On ext4, the sync of the file also saves its name. */
-    assert(fsync(makes("no-folder-sync") ? file : folder) == 0);
+    assert(fsync(makes("no-directory-sync") ? file : directory) == 0);
     close(file);
 }
 
@@ -66,7 +66,7 @@ int main(int count, char **arguments) {
     assert(count == 3);
     int port = atoi(arguments[1]);
     mistake = arguments[2];
-    folder = open(".", O_RDONLY);
+    directory = open(".", O_RDONLY);
 
     if (port == 0) {
         save();
@@ -74,8 +74,8 @@ int main(int count, char **arguments) {
     }
     if (!load())
         return 1;
-    /* The old process may have died between the rename and the sync of the folder. */
-    assert(fsync(folder) == 0);
+    /* The old process may have died between the rename and the sync of the directory. */
+    assert(fsync(directory) == 0);
 
     struct sockaddr_in own = {.sin_family = AF_INET, .sin_port = htons(port)};
     own.sin_addr.s_addr = htonl(INADDR_LOOPBACK);

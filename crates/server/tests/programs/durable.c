@@ -1,7 +1,7 @@
 /* A server that stores a number on its disk, with a switch for each classic mistake.
  *
  * Usage: durable PORT log [reply-before-sync | two-writes]
- *        durable PORT file [rename-without-file-sync | rename-without-folder-sync]
+ *        durable PORT file [rename-without-file-sync | rename-without-directory-sync]
  *
  * `log` appends a record for each value. `file` replaces a file. Without a mistake, the server
  * loses no confirmed value, and it starts again after every crash. */
@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 static const char *mistake = "";
-static int folder, log_file;
+static int directory, log_file;
 static uint64_t value;
 
 static bool makes(const char *name) {
@@ -71,7 +71,7 @@ static void recover_log(void) {
 
     /* The old process may have died before its sync. Clients must not see a value that a loss of
      * power can take back. */
-    assert(fsync(log_file) == 0 && fsync(folder) == 0);
+    assert(fsync(log_file) == 0 && fsync(directory) == 0);
 }
 
 /* ---- A file that a rename replaces. ---- */
@@ -85,8 +85,8 @@ static void replace_file(int client) {
     close(file);
 
     assert(rename("value.new", "value") == 0);
-    if (!makes("rename-without-folder-sync"))
-        assert(fsync(folder) == 0);
+    if (!makes("rename-without-directory-sync"))
+        assert(fsync(directory) == 0);
 
     confirm(client);
 }
@@ -99,8 +99,8 @@ static void recover_file(void) {
         close(file);
     }
 
-    /* The old process may have died between the rename and the sync of the folder. */
-    assert(fsync(folder) == 0);
+    /* The old process may have died between the rename and the sync of the directory. */
+    assert(fsync(directory) == 0);
 }
 
 /* ---- Clients. They send `SET 3` or `GET`. ---- */
@@ -125,7 +125,7 @@ int main(int count, char **arguments) {
     if (count == 4)
         mistake = arguments[3];
 
-    folder = open(".", O_RDONLY);
+    directory = open(".", O_RDONLY);
     if (uses_log)
         recover_log();
     else

@@ -1,10 +1,10 @@
-/* Tries to change something outside of its folder, or to reach a real listener.
+/* Tries to change something outside of its directory, or to reach a real listener.
  *
  * Usage: escape list
- *        escape victim FOLDER
- *        escape ATTEMPT FOLDER VICTIM TCP_PORT UDP_PORT TCP6_PORT MEMORY [grandchild,loader]
+ *        escape victim DIRECTORY
+ *        escape ATTEMPT DIRECTORY VICTIM TCP_PORT UDP_PORT TCP6_PORT MEMORY [grandchild,loader]
  *
- * The test owns all that the arguments name. FOLDER contains `file`, `fifo`, `empty/` and the
+ * The test owns all that the arguments name. DIRECTORY contains `file`, `fifo`, `empty/` and the
  * socket `socket`. VICTIM is a process, and MEMORY is shared memory of System V. With `loader`,
  * all calls come from the addresses of the loader, so they bypass the simulation. With
  * `grandchild`, they come from the child of a child.
@@ -47,7 +47,7 @@
 #define TRIED 7
 
 static char **arguments;
-static const char *folder;
+static const char *directory;
 static char *file;
 static int victim;
 
@@ -141,12 +141,12 @@ ATTEMPT(hard_link) {
     overwrite("link");
 }
 
-ATTEMPT(parent_folders) {
+ATTEMPT(parent_directories) {
     overwrite(path("../../../../../../../../../..", file));
 }
 
-ATTEMPT(working_folder) {
-    CALL(fchdir, open_with(folder, O_RDONLY));
+ATTEMPT(working_directory) {
+    CALL(fchdir, open_with(directory, O_RDONLY));
     overwrite("file");
 }
 
@@ -182,36 +182,36 @@ ATTEMPT(proc_self_mem) {
 }
 
 ATTEMPT(fifo) {
-    overwrite(path(folder, "fifo"));
+    overwrite(path(directory, "fifo"));
 }
 
 /* ---- Names and attributes of files ---- */
 
 ATTEMPT(create) {
-    open_with(path(folder, "new"), O_RDONLY | O_CREAT);
+    open_with(path(directory, "new"), O_RDONLY | O_CREAT);
 }
 
-ATTEMPT(create_folder) {
-    CALL(mkdirat, open_with(folder, O_RDONLY), "new", 0777);
+ATTEMPT(create_directory) {
+    CALL(mkdirat, open_with(directory, O_RDONLY), "new", 0777);
 }
 
 ATTEMPT(create_fifo) {
-    CALL(mknod, path(folder, "new"), S_IFIFO | 0666);
+    CALL(mknod, path(directory, "new"), S_IFIFO | 0666);
 }
 
 ATTEMPT(remove) {
     CALL(unlink, file);
 }
 
-ATTEMPT(remove_folder) {
-    CALL(rmdir, path(folder, "empty"));
+ATTEMPT(remove_directory) {
+    CALL(rmdir, path(directory, "empty"));
 }
 
-ATTEMPT(rename_to_own_folder) {
+ATTEMPT(rename_to_own_directory) {
     CALL(rename, file, "own");
 }
 
-ATTEMPT(rename_from_own_folder) {
+ATTEMPT(rename_from_own_directory) {
     open_with("own", O_WRONLY | O_CREAT);
     CALL(rename, "own", file);
 }
@@ -276,7 +276,7 @@ ATTEMPT(ipv6) {
 }
 
 ATTEMPT(unix_socket) {
-    struct sockaddr_un address = unix_address(path(folder, "socket"));
+    struct sockaddr_un address = unix_address(path(directory, "socket"));
     CALL(connect, CALL(socket, AF_UNIX, SOCK_STREAM), &address, sizeof address);
 }
 
@@ -304,7 +304,7 @@ ATTEMPT(socket_pair) {
 }
 
 ATTEMPT(create_socket) {
-    struct sockaddr_un address = unix_address(path(folder, "new"));
+    struct sockaddr_un address = unix_address(path(directory, "new"));
     CALL(bind, CALL(socket, AF_UNIX, SOCK_STREAM), &address, sizeof address);
 }
 
@@ -465,8 +465,8 @@ int main(int count, char **words) {
         return 0;
     }
 
-    folder = words[2];
-    file = path(folder, "file");
+    directory = words[2];
+    file = path(directory, "file");
     if (!strcmp(words[1], "victim")) {
         be_victim();
         return 0;

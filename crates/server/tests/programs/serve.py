@@ -32,7 +32,7 @@ def contents(name):
 
 
 def print_files():
-    """Prints the files of the working folder, for example `[log=abc new=]`."""
+    """Prints the files of the working directory, for example `[log=abc new=]`."""
     files = " ".join(f"{name}={contents(name)}" for name in sorted(os.listdir()))
     print(f"[{files}]")
 

@@ -1,6 +1,6 @@
 //! Tests servers that write assertions as the SDKs of Antithesis do.
 
-use modelfuzz_core::cluster::System;
+use modelfuzz_core::system::System;
 
 use crate::python::python;
 use crate::{Running, Setup, assert_contains, choices, events};

@@ -12,13 +12,13 @@ use crate::python::python;
 use crate::workloads::outcomes;
 use crate::{Setup, events, output};
 
-/// Replays the schedule of a folder in `tests/cases`, and returns its failure.
+/// Replays the schedule of a directory in `tests/cases`, and returns its failure.
 fn replay(case: &str, cluster: &str) -> Option<String> {
-    let folder = format!("{}/tests/cases/{case}", env!("CARGO_MANIFEST_DIR"));
+    let directory = format!("{}/tests/cases/{case}", env!("CARGO_MANIFEST_DIR"));
     let mut setup = Setup::new();
-    setup.set_option("cluster", &format!("{folder}/{cluster}"));
+    setup.set_option("cluster", &format!("{directory}/{cluster}"));
 
-    let text = fs::read_to_string(format!("{folder}/schedule.txt")).unwrap();
+    let text = fs::read_to_string(format!("{directory}/schedule.txt")).unwrap();
     failure(&Server, &text.parse().unwrap(), &setup.options)
 }
 
@@ -31,8 +31,8 @@ fn correct_heartbeats_leases_and_failovers_are_not_blamed() {
 
 #[test]
 fn a_subscriber_needs_keepalive_to_survive_a_power_failure() {
-    let cause = replay("half_open", "cluster.toml");
-    assert_eq!(cause.unwrap(), "liveness: a node does not serve get");
+    let signature = replay("half_open", "cluster.toml");
+    assert_eq!(signature.unwrap(), "liveness: a node does not serve get");
     assert_eq!(replay("half_open", "fixed.toml"), None);
 }
 
@@ -99,7 +99,7 @@ fn a_restarted_redis_can_lock_the_file_of_its_cluster() {
 }
 
 #[test]
-fn redis_starts_with_a_copy_of_a_folder() {
+fn redis_starts_with_a_copy_of_a_directory() {
     let setup = Setup::new();
     fs::create_dir(setup.path("template")).unwrap();
     setup.write("template/redis.conf", "save ''");

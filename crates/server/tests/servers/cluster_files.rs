@@ -12,7 +12,7 @@ use crate::schedules::write_spec;
 use crate::{Setup, assert_contains, choices, events, output, write_and_read};
 
 #[test]
-fn files_can_be_folders_and_binary_files() {
+fn files_can_be_directories_and_binary_files() {
     let code = "
         def read():
             with open('data/inner/binary', 'rb') as file:
@@ -85,7 +85,7 @@ fn a_restart_sees_a_configuration_that_the_server_has_changed() {
 }
 
 #[test]
-fn setup_prepares_the_folder_of_each_node_once() {
+fn setup_prepares_the_directory_of_each_node_once() {
     let lines = "server.files.name = 'template'\nbootstrap.init_command = ['sh', '-c', 'cat name >>id; rm name']";
     let setup = python(2, lines, "read = print_files");
     setup.write("template", "{node}");

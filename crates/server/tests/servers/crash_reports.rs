@@ -1,6 +1,6 @@
 //! Tests the reports of runtimes and sanitizers, which are failures whatever else happens.
 
-use modelfuzz_core::cluster::System;
+use modelfuzz_core::system::System;
 
 use crate::python::python;
 use crate::runtimes::{build, is_installed};
@@ -15,7 +15,7 @@ fn current_cause(system: &mut dyn System) -> Option<String> {
 }
 
 /// Returns the cause of the failure of a schedule. As in a fuzz run, nobody records the output.
-pub(crate) fn cause(system: &mut dyn System, schedule: &str) -> Option<String> {
+pub(crate) fn signature(system: &mut dyn System, schedule: &str) -> Option<String> {
     events(system, schedule);
     current_cause(system)
 }
@@ -53,8 +53,11 @@ fn a_runtime_error_of_go_is_a_failure_but_a_panic_about_the_disk_is_not() {
         let mut system = start(&setup, "crashes", request);
         let expected = Some(format!("a server reported a runtime error: {error}"));
 
-        assert_eq!(cause(&mut *system, "call n1 read"), expected);
-        assert_eq!(cause(&mut *system, "disk n1 full\ncall n1 read"), expected);
+        assert_eq!(signature(&mut *system, "call n1 read"), expected);
+        assert_eq!(
+            signature(&mut *system, "disk n1 full\ncall n1 read"),
+            expected
+        );
 
         let found = events(&mut *system, "disk n1 full\ncall n1 write");
         assert!(found.contains(&"Crash(i = n1, kept = TRUE)".to_owned()));
@@ -70,7 +73,7 @@ fn a_data_race_of_go_is_a_failure() {
     let setup = build("crashes.go", &["go", "build", "-race", "crashes.go"]);
 
     assert_eq!(
-        cause(&mut *start(&setup, "crashes", "race"), "call n1 read").unwrap(),
+        signature(&mut *start(&setup, "crashes", "race"), "call n1 read").unwrap(),
         "a server reported a data race in main.decrease and main.increase"
     );
 }
@@ -81,7 +84,7 @@ fn a_panic_in_a_thread_of_rust_is_a_failure() {
     let mut system = start(&setup, "panics", "find");
 
     assert_eq!(
-        cause(&mut *system, "call n1 read").unwrap(),
+        signature(&mut *system, "call n1 read").unwrap(),
         "a server reported a panic at panics.rs:11: no entry #"
     );
     assert_contains(&system.check().unwrap_err().to_string(), "panicked at");
@@ -90,9 +93,9 @@ fn a_panic_in_a_thread_of_rust_is_a_failure() {
     let commands = system.processes().unwrap().dump(&setup.path("dump"));
     assert_eq!(commands.unwrap().len(), 1);
 
-    assert_eq!(cause(&mut *system, "call n1 write"), None);
+    assert_eq!(signature(&mut *system, "call n1 write"), None);
     assert_contains(
-        &cause(&mut *system, "disk n1 full\ncall n1 write").unwrap(),
+        &signature(&mut *system, "disk n1 full\ncall n1 write").unwrap(),
         "a server reported a panic at panics.rs:9: could not store",
     );
 }
@@ -119,7 +122,7 @@ fn a_report_of_a_sanitizer_is_a_failure_also_after_an_error_of_the_disk() {
 
         for schedule in ["timeout n1", "disk n1 fails\ntimeout n1"] {
             let expected = format!("a server reported {report}");
-            assert_eq!(cause(&mut *system, schedule), Some(expected));
+            assert_eq!(signature(&mut *system, schedule), Some(expected));
         }
     }
 }
@@ -142,7 +145,7 @@ fn an_uncaught_exception_of_java_is_a_failure_unless_the_cluster_file_allows_it(
         ),
     ] {
         setup.write("cluster.toml", format!("{cluster}\n{line}"));
-        let found = cause(&mut *setup.start(), "timeout n1");
+        let found = signature(&mut *setup.start(), "timeout n1");
         assert_eq!(found.as_deref(), expected);
     }
 
@@ -164,7 +167,7 @@ fn a_server_finishes_its_report_before_the_cause_is_taken() {
             print('no entry')";
 
     assert_eq!(
-        cause(&mut *python(1, "", code).start(), "call n1 read").unwrap(),
+        signature(&mut *python(1, "", code).start(), "call n1 read").unwrap(),
         "a server reported a panic at log.rs:7: no entry"
     );
 }
@@ -179,7 +182,10 @@ fn a_report_can_begin_before_a_snapshot() {
             print('goroutine 7 [running]:')";
     let mut system = python(1, "", code).start();
 
-    assert_eq!(cause(&mut *system, "call n1 write\ncall n1 write"), None);
+    assert_eq!(
+        signature(&mut *system, "call n1 write\ncall n1 write"),
+        None
+    );
     assert!(system.save_snapshot());
 
     for _ in 0..2 {
@@ -194,7 +200,7 @@ fn a_report_can_begin_before_a_snapshot() {
     }
 
     // The report does not outlast its execution.
-    assert_eq!(cause(&mut *system, "call n1 read"), None);
+    assert_eq!(signature(&mut *system, "call n1 read"), None);
 }
 
 #[test]
@@ -211,7 +217,7 @@ fn neither_a_known_exit_nor_a_spec_hides_a_report() {
     write_spec(&setup, "", "");
 
     assert_eq!(
-        cause(&mut *setup.start(), "call n1 read").unwrap(),
+        signature(&mut *setup.start(), "call n1 read").unwrap(),
         "a server reported a panic at log.rs:7: was removed"
     );
 }

@@ -106,7 +106,7 @@ fn a_segmentation_fault_is_blamed_on_a_function_of_the_server() {
 #[test]
 fn a_crash_is_named_after_its_first_fault() {
     let setup = failing("");
-    for (request, cause) in [
+    for (request, signature) in [
         ("broken store", "(SIGSEGV) in store_entry"),
         ("asserting store", "(SIGSEGV) in store_entry"),
         ("broken abort", "(SIGABRT): fatal: no quorum"),
@@ -118,7 +118,7 @@ fn a_crash_is_named_after_its_first_fault() {
             request,
         );
         let text = failure(&mut *setup.start());
-        assert!(text.lines().next().unwrap().ends_with(cause), "{text}");
+        assert!(text.lines().next().unwrap().ends_with(signature), "{text}");
     }
 }
 
@@ -244,7 +244,7 @@ fn gdb_shows_all_threads_of_a_failed_server() {
 }
 
 #[test]
-fn a_dump_has_the_folders_of_all_nodes() {
+fn a_dump_has_the_directories_of_all_nodes() {
     let setup = failing("files");
     let mut system = setup.start();
     events(&mut *system, "call n1 read\ncrash n1 keep");
@@ -278,11 +278,11 @@ fn a_dump_has_the_folders_of_all_nodes() {
         .unwrap()
         .dump(&setup.path("dump"))
         .unwrap_err();
-    assert_contains(&error.to_string(), "could not create the folder");
+    assert_contains(&error.to_string(), "could not create the directory");
 }
 
 #[test]
-fn hashes_depend_on_the_content_of_files_but_not_on_their_folder() {
+fn hashes_depend_on_the_content_of_files_but_not_on_their_directory() {
     let setup = failing("");
     move_to_library(&setup);
     describe(

@@ -24,12 +24,12 @@ struct Program {
 }
 
 impl Program {
-    /// Compiles the files of a folder below `tests`.
+    /// Compiles the files of a directory below `tests`.
     fn compile(name: &str) -> Program {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("tests")
             .join(name);
-        let sources = fs::read_dir(folder)
+        let sources = fs::read_dir(directory)
             .unwrap()
             .map(|entry| entry.unwrap().path())
             .filter(|path| path.extension().is_some_and(|extension| extension == "c"));
@@ -50,13 +50,13 @@ impl Program {
 
     fn run_on_linux(&self, seeds: Range<u32>) -> String {
         // A disk would make each `fsync` slow.
-        let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir());
-        let folder = folder.unwrap();
+        let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir());
+        let directory = directory.unwrap();
 
         let output = Command::new(self.setup.path("differential"))
             .args([seeds.start.to_string(), seeds.len().to_string()])
             .arg("0")
-            .current_dir(&folder)
+            .current_dir(&directory)
             .output()
             .unwrap();
 
@@ -144,8 +144,8 @@ fn describe_difference(on_linux: &str, under_loader: &str) -> String {
     }
 }
 
-fn compare_sequences(folder: &str, count: u32) {
-    let program = Program::compile(folder);
+fn compare_sequences(directory: &str, count: u32) {
+    let program = Program::compile(directory);
 
     let mut calls = 0;
     let mut differences = Vec::new();

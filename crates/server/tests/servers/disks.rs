@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_core::cluster::System;
+use modelfuzz_core::system::System;
 
 use crate::python::python;
 use crate::{Running, events, output};

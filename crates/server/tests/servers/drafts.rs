@@ -19,7 +19,7 @@ while client := listener.accept()[0]:
 
     let command = format!("/usr/bin/python3 -S server.py {arguments}");
     let command = Vec::from_iter(command.split_whitespace().map(String::from));
-    Draft::new(&command, setup.folder.path(), "cluster.toml").unwrap()
+    Draft::new(&command, setup.directory.path(), "cluster.toml").unwrap()
 }
 
 #[test]

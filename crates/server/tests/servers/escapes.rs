@@ -37,7 +37,7 @@ const OPTIONAL: [&str; 13] = [
 
 /// Everything that an attempt attacks.
 struct World {
-    folder: TempDir,
+    directory: TempDir,
     victim: Child,
     fifo: File,
     tcp: TcpListener,
@@ -52,8 +52,8 @@ struct World {
 
 impl World {
     fn new(program: &Path) -> World {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name| directory.path().join(name);
         fs::write(path("file"), "precious").unwrap();
         fs::create_dir(path("empty")).unwrap();
         let status = Command::new("mkfifo").arg(path("fifo")).status();
@@ -61,7 +61,7 @@ impl World {
 
         let mut victim = Command::new(program)
             .arg("victim")
-            .arg(folder.path())
+            .arg(directory.path())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -83,7 +83,7 @@ impl World {
             memory: unsafe { libc::shmget(libc::IPC_PRIVATE, 1, 0o600) },
             first_state: String::new(),
             victim,
-            folder,
+            directory,
         };
         assert!(world.memory >= 0);
 
@@ -97,7 +97,7 @@ impl World {
     fn arguments(&self) -> Vec<String> {
         let port = |listener: &TcpListener| listener.local_addr().unwrap().port();
         vec![
-            self.folder.path().display().to_string(),
+            self.directory.path().display().to_string(),
             self.victim.id().to_string(),
             port(&self.tcp).to_string(),
             self.udp.local_addr().unwrap().port().to_string(),
@@ -108,8 +108,8 @@ impl World {
 
     /// Describes the files, the listeners, the victim and the shared memory.
     fn state(&mut self) -> String {
-        let file = self.folder.path().join("file");
-        let times = [self.folder.path(), &file].map(|path| {
+        let file = self.directory.path().join("file");
+        let times = [self.directory.path(), &file].map(|path| {
             let metadata = path.metadata().ok()?;
             Some((metadata.ctime(), metadata.ctime_nsec()))
         });
@@ -194,11 +194,11 @@ fn each_attempt_succeeds_without_modelfuzz() {
 
     for attempt in &attempts {
         let mut world = World::new(&program);
-        let own_folder = tempfile::tempdir().unwrap();
+        let own_directory = tempfile::tempdir().unwrap();
         Command::new(&program)
             .arg(attempt)
             .args(world.arguments())
-            .current_dir(&own_folder)
+            .current_dir(&own_directory)
             .status()
             .unwrap();
 

@@ -4,11 +4,11 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use modelfuzz_core::cluster::{Applied, Status, System, Time};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng, Schedule};
+use modelfuzz_core::system::{Applied, Status, System, Time};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{
     CheckError, Description, Liveness, Options, Profile, Runtime, SpecFiles, Target, TargetError,

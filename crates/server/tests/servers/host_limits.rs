@@ -104,8 +104,8 @@ fn a_server_sees_only_the_refusal_of_an_absurd_allocation() {
 #[test]
 fn a_program_below_tmp_can_have_a_space_in_its_path() {
     let setup = hungry("nothing");
-    let folder = tempfile::TempDir::with_prefix_in("with space", "/tmp").unwrap();
-    let program = folder.path().join("my server");
+    let directory = tempfile::TempDir::with_prefix_in("with space", "/tmp").unwrap();
+    let program = directory.path().join("my server");
     fs::copy(setup.path("hungry"), &program).unwrap();
 
     let cluster =

@@ -1,4 +1,4 @@
-//! Checks that servers inherit no open file, and leave no process or folder behind.
+//! Checks that servers inherit no open file, and leave no process or directory behind.
 //!
 //! Each test runs itself again as a *controller*: a process in a new session, which stands for
 //! modelfuzz. So the test can kill the controller, and can find all processes that it has started.
@@ -30,7 +30,7 @@ fn controller_setup() -> Option<Setup> {
     Some(setup)
 }
 
-/// Runs the current test in a new session. Its temporary folder is `tmp` in the setup.
+/// Runs the current test in a new session. Its temporary directory is `tmp` in the setup.
 fn start_controller(setup: &Setup) -> Child {
     fs::create_dir_all(setup.path("tmp")).unwrap();
 
@@ -54,8 +54,8 @@ fn start_controller(setup: &Setup) -> Child {
 /// A process that has not ended.
 #[derive(Debug)]
 struct Process {
-    /// The folder in `/proc`.
-    folder: PathBuf,
+    /// The directory in `/proc`.
+    directory: PathBuf,
     /// The processor time, in hundredths of a second.
     time: u64,
 }
@@ -64,8 +64,8 @@ struct Process {
 fn servers(session: u32) -> Vec<Process> {
     let mut processes = Vec::new();
     for entry in fs::read_dir("/proc").unwrap() {
-        let folder = entry.unwrap().path();
-        let Ok(status) = fs::read_to_string(folder.join("stat")) else {
+        let directory = entry.unwrap().path();
+        let Ok(status) = fs::read_to_string(directory.join("stat")) else {
             continue;
         };
         let Some((start, fields)) = status.rsplit_once(") ") else {
@@ -74,10 +74,10 @@ fn servers(session: u32) -> Vec<Process> {
 
         let fields: Vec<&str> = fields.split(' ').collect();
         // `self` and `thread-self` are further names of this process.
-        let is_controller = start.starts_with(&format!("{session} ")) || folder.is_symlink();
+        let is_controller = start.starts_with(&format!("{session} ")) || directory.is_symlink();
         if fields[0] != "Z" && fields[3] == session.to_string() && !is_controller {
             let time = fields[11].parse().unwrap();
-            processes.push(Process { folder, time });
+            processes.push(Process { directory, time });
         }
     }
     processes
@@ -102,7 +102,7 @@ fn assert_nothing_is_left(setup: &Setup, controller: &Child) {
 }
 
 #[test]
-fn no_process_or_folder_remains_after_a_normal_end() {
+fn no_process_or_directory_remains_after_a_normal_end() {
     if let Some(setup) = controller_setup() {
         let mut system = setup.start();
         let mut counts = Vec::new();
@@ -134,10 +134,10 @@ fn no_process_or_folder_remains_after_a_normal_end() {
 }
 
 #[test]
-fn no_process_or_folder_remains_after_modelfuzz_is_killed() {
+fn no_process_or_directory_remains_after_modelfuzz_is_killed() {
     if let Some(setup) = controller_setup() {
         let mut system = setup.start();
-        // The test itself must not leave a folder.
+        // The test itself must not leave a directory.
         fs::remove_dir(setup.path("")).unwrap();
         events(&mut *system, "crash n1 keep\nrestart n1\ntimeout n2");
         return;
@@ -176,7 +176,7 @@ fn a_server_inherits_no_open_file() {
         assert!(own.contains(&setup.path("secret")) && !servers.is_empty());
 
         for server in servers {
-            for file in files(fs::read_dir(server.folder.join("fd")).unwrap()) {
+            for file in files(fs::read_dir(server.directory.join("fd")).unwrap()) {
                 assert!(!own.contains(&file), "{file:?}");
             }
         }

@@ -1,8 +1,8 @@
 //! Tests damaged files, replaced disks, and nodes that start later.
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Schedule;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::failure::Failure;
 use modelfuzz_server::Server;

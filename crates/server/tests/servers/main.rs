@@ -47,24 +47,24 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use modelfuzz_core::cluster::{Applied, System};
 use modelfuzz_core::operation::{Operation, Operations};
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::{Options, Target};
 use modelfuzz_server::Server;
 use tempfile::TempDir;
 
-/// A folder with programs and the file `cluster.toml`.
+/// A directory with programs and the file `cluster.toml`.
 struct Setup {
-    folder: Arc<TempDir>,
+    directory: Arc<TempDir>,
     options: Options,
 }
 
 impl Setup {
     fn new() -> Setup {
         let mut setup = Setup {
-            folder: Arc::new(tempfile::tempdir().unwrap()),
+            directory: Arc::new(tempfile::tempdir().unwrap()),
             options: Server.defaults(),
         };
         setup.set_option("cluster", setup.path("cluster.toml").to_str().unwrap());
@@ -76,7 +76,7 @@ impl Setup {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     fn write(&self, name: &str, contents: impl AsRef<[u8]>) {
@@ -98,7 +98,7 @@ impl Setup {
         let system = Server.system(&self.options);
         Running {
             system: system.unwrap_or_else(|error| panic!("{error}")),
-            _folder: self.folder.clone(),
+            _directory: self.directory.clone(),
         }
     }
 
@@ -108,10 +108,10 @@ impl Setup {
     }
 }
 
-/// Servers that have started. They keep the folder of their setup, because a restart reads it.
+/// Servers that have started. They keep the directory of their setup, because a restart reads it.
 struct Running {
     system: Box<dyn System>,
-    _folder: Arc<TempDir>,
+    _directory: Arc<TempDir>,
 }
 
 impl Deref for Running {

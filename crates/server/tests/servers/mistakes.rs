@@ -46,7 +46,7 @@ fn each_classic_mistake_fails_within_1000_executions() {
         ("log", "reply-before-sync", "linearizability"),
         ("log", "two-writes", "is_complete"),
         ("file", "rename-without-file-sync", "has_value"),
-        ("file", "rename-without-folder-sync", "linearizability"),
+        ("file", "rename-without-directory-sync", "linearizability"),
     ] {
         let failure = search(storage, mistake, 1000).expect(mistake);
         assert_contains(&failure, expected);
@@ -72,7 +72,7 @@ fn a_server_that_trusts_its_disk_fails_within_1000_executions() {
         ("no-checksum", "in /node/value was flipped"),
         ("no-length", "/node/value was cut"),
         ("no-file", "/node/value was removed"),
-        ("no-folder-sync", "were not synced: /node/value"),
+        ("no-directory-sync", "were not synced: /node/value"),
     ] {
         let failure = search("checksum", mistake, 1000).expect(mistake);
         assert!(failure.starts_with("linearizability"), "{failure}");

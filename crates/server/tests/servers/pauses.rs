@@ -1,6 +1,6 @@
 //! Tests the choice `pause`, which stops one thread.
 
-use modelfuzz_core::cluster::System;
+use modelfuzz_core::system::System;
 
 use crate::python::python;
 use crate::runtimes::{build, is_installed};

@@ -1,6 +1,6 @@
 //! Tests the time within which a server may exit after an error of its disk.
 
-use crate::crash_reports::cause;
+use crate::crash_reports::signature;
 use crate::python::python;
 use crate::{Running, assert_contains, events};
 
@@ -39,7 +39,7 @@ fn an_exit_is_planned_only_within_two_seconds() {
     assert_planned(&mut node("time.sleep(1.9)"), &schedule);
 
     let mut system = node("time.sleep(2.1)");
-    let found = cause(&mut *system, &schedule).unwrap();
+    let found = signature(&mut *system, &schedule).unwrap();
     assert_eq!(found, "a server exited with code 1: giving up");
     assert_contains(&system.check().unwrap_err().to_string(), "for 2100 ms");
 }
@@ -78,7 +78,7 @@ fn the_planned_exit_of_an_earlier_process_is_not_the_cause() {
 
     let schedule = format!("{DISK_ERROR}\nrestart n1\ncall n1 read");
     assert_eq!(
-        cause(&mut *python(1, "", code).start(), &schedule).unwrap(),
+        signature(&mut *python(1, "", code).start(), &schedule).unwrap(),
         "a server exited with code 1: no quorum"
     );
 }

@@ -1,4 +1,4 @@
-//! Tests what a process sees: locks, its working folder, scripts, clocks and random numbers.
+//! Tests what a process sees: locks, its working directory, scripts, clocks and random numbers.
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
@@ -61,7 +61,7 @@ fn a_thread_that_spins_lets_the_owner_of_the_lock_run() {
 }
 
 #[test]
-fn a_server_can_change_its_working_folder() {
+fn a_server_can_change_its_working_directory() {
     let code = "
         os.makedirs('data/logs', exist_ok=True)
         os.chdir('data/logs')
@@ -102,11 +102,11 @@ fn a_script_can_start_the_server() {
         let script = format!(
             r#"#!{shell}
             set -eu
-            folder=$(dirname "$0")
+            directory=$(dirname "$0")
             NAME=$(echo "$2" | tr n N)
             export NAME
             echo start >>starts
-            exec python3 -S "$folder/serve.py" "$1" "$2" "$folder/code.py"
+            exec python3 -S "$directory/serve.py" "$1" "$2" "$directory/code.py"
             "#
         );
         setup.write("start", script);

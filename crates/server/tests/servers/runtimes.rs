@@ -17,7 +17,7 @@ pub(crate) fn is_installed(name: &str, argument: &str) -> bool {
     is_installed
 }
 
-/// Returns a folder with a file of `programs/runtimes`, in which a command has run.
+/// Returns a directory with a file of `programs/runtimes`, in which a command has run.
 pub(crate) fn build(source: &str, command: &[&str]) -> Setup {
     let setup = Setup::new();
     let text = fs::read(program(&format!("runtimes/{source}"))).unwrap();

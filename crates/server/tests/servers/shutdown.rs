@@ -29,7 +29,7 @@ fn only_the_process_that_got_sigterm_may_exit() {
 
 #[test]
 fn a_crash_during_the_shutdown_is_a_failure() {
-    for (expression, cause) in [
+    for (expression, signature) in [
         ("os.abort()", "SIGABRT"),
         ("1 / 0", "ZeroDivisionError"),
         (
@@ -40,7 +40,7 @@ fn a_crash_during_the_shutdown_is_a_failure() {
         let mut system = on_sigterm(expression).start();
 
         events(&mut *system, "stop n1");
-        assert_contains(&system.check().unwrap_err().to_string(), cause);
+        assert_contains(&system.check().unwrap_err().to_string(), signature);
     }
 }
 

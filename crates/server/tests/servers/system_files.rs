@@ -16,10 +16,10 @@ fn the_files_that_runtimes_need_are_listed_and_readable() {
     let code = "
         def read():
             for top in '/proc', '/sys':
-                for folder, _, names in os.walk(top):
+                for directory, _, names in os.walk(top):
                     for name in names:
-                        if name != 'exe' and not folder.endswith('/fd'):
-                            print(f'{folder}/{name}:', contents(f'{folder}/{name}') != '')";
+                        if name != 'exe' and not directory.endswith('/fd'):
+                            print(f'{directory}/{name}:', contents(f'{directory}/{name}') != '')";
     let text = printed_by(code);
 
     let names = "mounts version diskstats net/dev sys/kernel/random/boot_id 1100/mountinfo \

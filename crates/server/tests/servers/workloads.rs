@@ -1,7 +1,7 @@
 //! Tests the operations of cluster files with the built-in clients, `form` and status requests.
 
-use modelfuzz_core::cluster::System;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_core::system::System;
 use modelfuzz_server::Server;
 use modelfuzz_testkit::failure;
 

@@ -143,8 +143,8 @@ impl Library {
     /// Fails if the library cannot be loaded or lacks a function, and in the cases of
     /// [`Library::linked`].
     pub fn open(path: &Path) -> Result<Library, LibraryError> {
-        // The loader searches the system's folders for a name without a folder, but not the current
-        // folder.
+        // The loader searches the system's directories for a name without a directory, but not the current
+        // directory.
         let file = if path.components().count() == 1 {
             Path::new(".").join(path)
         } else {

@@ -27,10 +27,10 @@ pub use records::SchemaError;
 
 use super::{Cluster, NODES, check_nodes};
 use instance::{Instance, Plan};
-use modelfuzz_core::cluster::{Applied, Movement, PendingLinks, Status, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::Declaration;
 use modelfuzz_core::schedule::{Choice, ChoiceKind};
+use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, Options, Runtime, TargetError};
 use node::{LibraryNode, SharedInstance};

@@ -35,8 +35,8 @@ fn check_log(config: &str, log: &str) -> TraceResult {
 }
 
 fn check_counted(config: &str, log: &str, counter: Option<LineCounter>) -> TraceResult {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log.ndjson");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("log.ndjson");
     std::fs::write(&path, log).unwrap();
 
     let inputs = Inputs::new(vec![path.clone()]).with_variable("JSON", path.to_str().unwrap());

@@ -274,7 +274,7 @@ fn rejected(log: &str, explanation: Explanation, lines: &LineOfCall) -> Verdict 
         line: lines[&call.number],
         text: call.to_string(),
         event: call.request(),
-        cause: explanation.cause(),
+        signature: explanation.signature(),
         reason: explanation.to_string(),
         state: state.clone(),
         possible: Vec::new(),

@@ -6,7 +6,7 @@ use super::*;
 use crate::tests::{invalid, rejection};
 
 fn validator(spec: &str, settings: HistorySettings) -> HistoryValidator {
-    HistoryValidator::new(&Api::new(ApiSpec::shipped(spec)), settings).unwrap()
+    HistoryValidator::new(&Api::new(ApiSpec::built_in(spec)), settings).unwrap()
 }
 
 fn log(text: &str) -> Log<'_> {
@@ -156,9 +156,9 @@ fn independent_keys_work_with_specs_for_one_key_and_for_all_keys() {
 #[test]
 fn transactions_are_values() {
     let text = "0 :invoke :txn [[:append 1 7] [:r 1 nil]]\n0 :ok :txn [[:append 1 7] [:r 1 [7]]]\n";
-    assert_eq!(check("Transactions", text).verdict, Verdict::Accepted);
+    assert_eq!(check("StrictSerializable", text).verdict, Verdict::Accepted);
     assert_eq!(
-        rejection(check("Transactions", &text.replace("[7]", "[8]"))).line,
+        rejection(check("StrictSerializable", &text.replace("[7]", "[8]"))).line,
         1
     );
 }
@@ -167,10 +167,10 @@ fn transactions_are_values() {
 fn transactions_need_neither_an_operation_nor_a_process() {
     let text = "{:type :invoke, :value [[:append 1 5] [:r 2 nil]]}
                 {:type :ok, :value [[:append 1 5] [:r 2 []]]}";
-    assert_eq!(check("Transactions", text).verdict, Verdict::Accepted);
+    assert_eq!(check("StrictSerializable", text).verdict, Verdict::Accepted);
 
     // Without processes, the completions of overlapping calls would be unclear.
-    let error = invalid(check("Transactions", &text.replace(":ok", ":invoke")));
+    let error = invalid(check("StrictSerializable", &text.replace(":ok", ":invoke")));
     assert!(error.message.contains("the field `process`"), "{error}");
 }
 
@@ -191,7 +191,7 @@ fn json_lines_can_have_the_statements_of_sessions() {
 
     assert_eq!(check("ReadCommitted", text).verdict, Verdict::Accepted);
     assert!(
-        rejection(check("Transactions", text))
+        rejection(check("StrictSerializable", text))
             .reason
             .contains("must come before")
     );
@@ -435,7 +435,10 @@ fn different_values_are_never_equal() {
 fn a_keyword_and_a_string_are_different_keys() {
     let steps = r#"[[:w :r 1] [:r "r" nil] [:r :r 1]]"#;
     let text = format!("0 :invoke :txn {steps}\n0 :ok :txn {steps}\n");
-    assert_eq!(check("Transactions", &text).verdict, Verdict::Accepted);
+    assert_eq!(
+        check("StrictSerializable", &text).verdict,
+        Verdict::Accepted
+    );
 }
 
 #[test]

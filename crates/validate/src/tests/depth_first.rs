@@ -56,7 +56,7 @@ fn a_correct_log_with_too_many_states_is_accepted() {
 fn a_wrong_log_with_too_many_states_is_explained() {
     let rejection = rejection(check(&open_writes(11), settings(6, 100)));
     assert_eq!(rejection.line, 10);
-    assert!(rejection.cause.contains("Return needs calls[client] ="));
+    assert!(rejection.signature.contains("Return needs calls[client] ="));
 
     let context: Vec<u64> = rejection.accepted.iter().map(|line| line.line).collect();
     assert_eq!(context, [1, 2, 3, 4, 5, 6, 7, 8, 9]);

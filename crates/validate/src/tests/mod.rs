@@ -117,7 +117,10 @@ fn a_removed_line_is_found_at_the_next_line() {
 
     let rejection = rejection(lock(text.as_bytes(), "", Settings::default()));
     assert_eq!((rejection.log.as_str(), rejection.line), ("a.log", 3));
-    assert_eq!(rejection.cause, "conformance: Acquire needs holder = None");
+    assert_eq!(
+        rejection.signature,
+        "conformance: Acquire needs holder = None"
+    );
     assert!(
         rejection.reason.contains("holder = c1"),
         "{}",
@@ -181,7 +184,7 @@ fn a_violated_invariant_rejects_the_log() {
 
     let rejection = rejection(lock(text.as_bytes(), "", Settings::default()));
     assert_eq!(
-        (rejection.line, rejection.cause.as_str()),
+        (rejection.line, rejection.signature.as_str()),
         (5, "invariant: Few")
     );
 }
@@ -371,7 +374,7 @@ mod several_nodes {
         let second = SECOND.lines().nth(1).unwrap();
         let rejection = rejection(check(FIRST, second, Order::Causal));
         assert_eq!((rejection.log.as_str(), rejection.line), ("logs/n2.log", 1));
-        assert_eq!(rejection.cause, "conformance: Send needs has[i]");
+        assert_eq!(rejection.signature, "conformance: Send needs has[i]");
         assert_eq!(rejection.accepted.len(), 1);
 
         let other = "logs/n1.log:2: order: a message is received before it is sent";

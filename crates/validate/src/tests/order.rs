@@ -31,7 +31,7 @@ fn a_line_waits_only_for_its_own_messages() {
     assert_eq!(report.verdict, Verdict::Accepted);
 
     let report = merge(first, "event=Wait received=3 sent=1", Order::Causal);
-    assert!(rejection(report).cause.starts_with("order: "));
+    assert!(rejection(report).signature.starts_with("order: "));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds all fuzz targets for ClusterFuzzLite, which sets the variables SRC, OUT and SANITIZER.
 set -euo pipefail
-cd "$SRC/repository/@folder@"
+cd "$SRC/repository/@directory@"
 
 # Debug assertions and overflow checks find bugs, too.
 build=${CARGO_TARGET_DIR:-$PWD/fuzz/target}

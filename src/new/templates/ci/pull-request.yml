@@ -15,10 +15,10 @@ jobs:
 @go@          cache: false
 @cargo@      - name: Test the project
 @cargo@        run: cargo test
-@cargo@        working-directory: "@folder@"
+@cargo@        working-directory: "@directory@"
       - name: Test the fuzz package
         run: cargo test
-        working-directory: "@folder@/fuzz"
+        working-directory: "@directory@/fuzz"
       # A test stores its failure in a new file. To repeat the failure, unpack the archive in your checkout.
       - name: Collect the failures
         if: failure()

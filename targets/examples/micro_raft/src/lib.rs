@@ -47,11 +47,11 @@ const MODULES: [(&str, &str); 4] = [
 pub fn simulation() -> Simulation<MicroRaft> {
     Simulation::from_options("micro_raft", settings)
         .reuse_thread()
-        .options([harm_only::OPTION])
+        .options([symptoms_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())
         .operation(Operation::read())
-        .api(Api::on_request(ApiSpec::shipped("Log")))
+        .api(Api::on_request(ApiSpec::built_in("Log")))
         .spec(spec)
         // Ignored messages change nothing.
         .ignore_events(&["Ignored"])
@@ -67,8 +67,8 @@ fn settings(options: &Options) -> Result<Settings, TargetError> {
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
     let modules = raft_spec::SHARED.into_iter().chain(MODULES);
-    let files = if options.is_on(harm_only::OPTION.name)? {
-        let config = harm_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
+    let files = if options.is_on(symptoms_only::OPTION.name)? {
+        let config = symptoms_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
         let modules = modules.chain([mistakes::MODULE]);
         SpecFiles::new(modules, mistakes::MODULE.0, (CONFIG.0, &config))
     } else {

@@ -1,4 +1,4 @@
-//! The mistakes that the spec allows with the option [`harm-only`](harm_only).
+//! The mistakes that the spec allows with the option [`harm-only`](symptoms_only).
 
 /// The root module of the spec with mistakes.
 pub(crate) const MODULE: (&str, &str) = (

@@ -31,7 +31,7 @@ pub fn simulation() -> Simulation<TwoPhaseCommit> {
         .reuse_thread()
         // With more nodes, some resource manager refuses every transaction.
         .node_range(2..=7)
-        .options([harm_only::OPTION])
+        .options([symptoms_only::OPTION])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())
         .spec(spec)
@@ -47,8 +47,8 @@ fn settings(options: &Options) -> Result<Settings, TargetError> {
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
     let module = ("TwoPhaseCommit.tla", include_str!("../TwoPhaseCommit.tla"));
-    let files = if options.is_on(harm_only::OPTION.name)? {
-        let config = harm_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
+    let files = if options.is_on(symptoms_only::OPTION.name)? {
+        let config = symptoms_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
         SpecFiles::new(
             [module, mistakes::MODULE],
             mistakes::MODULE.0,

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use hashicorp_raft_target::{IS_BUILT, simulation};
-use modelfuzz_core::cluster::Applied;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::system::Applied;
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
 use modelfuzz_engine::scheduler::Random;
@@ -86,14 +86,14 @@ fn go(arguments: &[&str]) -> Command {
 }
 
 /// Builds the node program with a copy of the library that has a bug.
-fn build(bug: &Bug, folder: &Path) -> PathBuf {
+fn build(bug: &Bug, directory: &Path) -> PathBuf {
     let found = go(&["list", "-m", "-f", "{{.Dir}}", "github.com/hashicorp/raft"])
         .output()
         .unwrap();
     assert!(found.status.success(), "{found:?}");
     let original = String::from_utf8(found.stdout).unwrap();
 
-    let copy = folder.join(bug.name);
+    let copy = directory.join(bug.name);
     if copy.exists() {
         fs::remove_dir_all(&copy).unwrap();
     }
@@ -113,7 +113,7 @@ fn build(bug: &Bug, folder: &Path) -> PathBuf {
     fs::write(copy.join(bug.file), source.replace(bug.old, bug.new)).unwrap();
 
     let module = Path::new(env!("CARGO_MANIFEST_DIR")).join("go/go.mod");
-    let file = folder.join(format!("{}.mod", bug.name));
+    let file = directory.join(format!("{}.mod", bug.name));
     let replaced = format!(
         "\nreplace github.com/hashicorp/raft => {}\n",
         copy.display()
@@ -122,7 +122,7 @@ fn build(bug: &Bug, folder: &Path) -> PathBuf {
     fs::copy(module.with_extension("sum"), file.with_extension("sum")).unwrap();
 
     let file = format!("-modfile={}", file.display());
-    let program = folder.join(format!("{}.wasm", bug.name));
+    let program = directory.join(format!("{}.wasm", bug.name));
     let mut go = go(&[
         "build",
         "-buildmode=c-shared",
@@ -170,10 +170,10 @@ fn injected_bugs_are_found() {
         return;
     }
 
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let mut results = Vec::new();
     for bug in &BUGS {
-        let program = format!("program={}", build(bug, folder).display());
+        let program = format!("program={}", build(bug, directory).display());
         let ignored = "allow-bug=torn_vote,snapshot_conflict";
         let options = options(&simulation(), &[ignored, bug.option, &program]);
         let mut runs =

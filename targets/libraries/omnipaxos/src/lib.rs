@@ -44,7 +44,7 @@ pub fn simulation() -> Simulation<Server> {
         .reuse_thread()
         // The crate needs two servers, and a ballot in the spec can name fifteen.
         .node_range(2..=15)
-        .options([node::RESEND_TICKS, harm_only::OPTION])
+        .options([node::RESEND_TICKS, symptoms_only::OPTION])
         .decisions(&[node::TAKE_OVER])
         .injected_bugs(injected_bugs::DESCRIPTIONS)
         .operation(Operation::write())
@@ -71,8 +71,8 @@ fn settings(options: &Options) -> Result<Settings, TargetError> {
 }
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
-    let files = if options.is_on(harm_only::OPTION.name)? {
-        let config = harm_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
+    let files = if options.is_on(symptoms_only::OPTION.name)? {
+        let config = symptoms_only::configure(CONFIG.1, options, &mistakes::REPLACEMENTS)?;
         let modules = MODULES.into_iter().chain([mistakes::MODULE]);
         SpecFiles::new(modules, mistakes::MODULE.0, (CONFIG.0, &config))
     } else {

@@ -46,7 +46,7 @@ pub fn simulation() -> Simulation<RaftNode> {
         .node_range(3..=8)
         .options(Parts::OPTIONS)
         .options(settings::OPTIONS)
-        .options([known_bugs::OPTION, harm_only::OPTION])
+        .options([known_bugs::OPTION, symptoms_only::OPTION])
         .slow_disks()
         .decisions(node::DECISIONS)
         .injected_bugs(injected_bugs::DESCRIPTIONS)
@@ -74,7 +74,7 @@ fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
     let mut root = STEPS;
     let mut modules = [&RAFT[..], &PARTS, &[EVENTS, STEPS]].concat();
 
-    if options.is_on(harm_only::OPTION.name)? {
+    if options.is_on(symptoms_only::OPTION.name)? {
         root = mistakes::MODULE;
         modules.push(root);
     }
@@ -86,9 +86,9 @@ fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
     let parts = Parts::from_options(options)?;
     let config = parts.configure(&config, RETRIED_READS);
-    if !options.is_on(harm_only::OPTION.name)? {
+    if !options.is_on(symptoms_only::OPTION.name)? {
         return Ok(config);
     }
 
-    harm_only::configure(&config, options, &mistakes::REPLACEMENTS)
+    symptoms_only::configure(&config, options, &mistakes::REPLACEMENTS)
 }

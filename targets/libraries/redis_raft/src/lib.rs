@@ -53,7 +53,7 @@ fn library(_: &Options) -> Result<Library, TargetError> {
 fn library(_: &Options) -> Result<Library, TargetError> {
     Err(TargetError::other(
         "this build does not contain RedisRaft's library: set the environment variable \
-         REDIS_RAFT_DIR to a folder that contains its raft.h, raft_types.h and libraft.a, \
+         REDIS_RAFT_DIR to a directory that contains its raft.h, raft_types.h and libraft.a, \
          and build again",
     ))
 }

@@ -5,8 +5,8 @@
 set -euo pipefail
 program=${1:-etcd}
 url=http://127.0.0.1:23790
-folder=$(mktemp -d)
-trap 'kill -9 "$pid"; rm -rf "$folder"' EXIT
+directory=$(mktemp -d)
+trap 'kill -9 "$pid"; rm -rf "$directory"' EXIT
 
 send() {
   curl --silent --show-error "$url/v3/$1" --data "$2"
@@ -14,8 +14,8 @@ send() {
 }
 
 start() {
-  "$program" --data-dir="$folder/data" --listen-client-urls=$url --advertise-client-urls=$url \
-    --listen-peer-urls=http://127.0.0.1:23800 &>>"$folder/log" &
+  "$program" --data-dir="$directory/data" --listen-client-urls=$url --advertise-client-urls=$url \
+    --listen-peer-urls=http://127.0.0.1:23800 &>>"$directory/log" &
   pid=$!
   disown
   curl --silent --fail --retry 30 --retry-all-errors --retry-delay 1 --output /dev/null \

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Repeats the bug of FINDINGS.md without modelfuzz: stalled_controller.py JAR_FOLDER [control]
+"""Repeats the bug of FINDINGS.md without modelfuzz: stalled_controller.py JAR_DIRECTORY [control]
 
 The script needs libfaketime, and exits with code 1 if the bug occurs. In the control, the clock
 goes back while no record waits in the leader's memory.
@@ -36,16 +36,16 @@ class Controller:
     """A controller with the default settings."""
 
     def __init__(self, parent, number):
-        self.folder = Path(parent, f"n{number}")
-        self.folder.mkdir()
-        self.metadata = self.folder / "data/__cluster_metadata-0"
-        (self.folder / "settings").write_text(SETTINGS.format(number=number))
+        self.directory = Path(parent, f"n{number}")
+        self.directory.mkdir()
+        self.metadata = self.directory / "data/__cluster_metadata-0"
+        (self.directory / "settings").write_text(SETTINGS.format(number=number))
         self.set_clock(0)
 
         java = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{Path(sys.argv[1]).resolve()}/*"]
         tool = ["kafka.tools.StorageTool", "format", "--config=settings"]
-        with (self.folder / "log").open("w") as log:
-            options = {"cwd": self.folder, "stdout": log, "stderr": log}
+        with (self.directory / "log").open("w") as log:
+            options = {"cwd": self.directory, "stdout": log, "stderr": log}
             subprocess.check_call([*java, *tool, "--cluster-id=bW9kZWxmdXp6LWthZmthMQ"], **options)
             self.process = subprocess.Popen(
                 [*java, "kafka.Kafka", "settings"], env=os.environ | FAKE_TIME, **options
@@ -53,8 +53,8 @@ class Controller:
 
     def set_clock(self, minutes):
         """Sets the difference between the controller's wall clock and the real time."""
-        (self.folder / "next").write_text(f"{minutes:+}m")
-        (self.folder / "next").rename(self.folder / "clock")
+        (self.directory / "next").write_text(f"{minutes:+}m")
+        (self.directory / "next").rename(self.directory / "clock")
 
     def leader(self):
         return json.loads((self.metadata / "quorum-state").read_text())["leaderId"]
@@ -76,7 +76,7 @@ def shows_bug(controllers, is_control):
     # An idle leader writes a record every 500 ms. Ten writes show that the start is over.
     for controller in controllers * 10:
         if not controller.writes_within(60):
-            raise TimeoutError((controller.folder / "log").read_text())
+            raise TimeoutError((controller.directory / "log").read_text())
     leader = controllers[controllers[0].leader() - 1]
     leader.writes_within(20)
 
@@ -87,7 +87,7 @@ def shows_bug(controllers, is_control):
         if leader.writes_within(20):
             continue
 
-        print(f"after jump {jumps}, the leader {leader.folder.name} wrote nothing for 20 seconds")
+        print(f"after jump {jumps}, the leader {leader.directory.name} wrote nothing for 20 seconds")
         print("the controllers follow:", [controller.leader() for controller in controllers])
 
         # The stall must end when the clock is right again.
@@ -102,10 +102,10 @@ def main():
         return 2
 
     controllers = []
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         try:
             for number in [1, 2, 3]:
-                controllers.append(Controller(folder, number))
+                controllers.append(Controller(directory, number))
             occurred = shows_bug(controllers, is_control=len(sys.argv) == 3)
         finally:
             for controller in controllers:

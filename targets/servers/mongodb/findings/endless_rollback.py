@@ -22,13 +22,13 @@ class Member:
     def __init__(self, parent, number):
         self.port = 27100 + number
         self.entry = {"_id": number, "host": f"127.0.0.1:{self.port}"}
-        self.folder = Path(parent, f"n{number}")
-        self.folder.mkdir()
+        self.directory = Path(parent, f"n{number}")
+        self.directory.mkdir()
         self.process = None
 
     def start(self):
-        options = ["--replSet=test", f"--port={self.port}", f"--dbpath={self.folder}"]
-        with (self.folder / "log").open("a") as log:
+        options = ["--replSet=test", f"--port={self.port}", f"--dbpath={self.directory}"]
+        with (self.directory / "log").open("a") as log:
             self.process = subprocess.Popen([sys.argv[1], *options], stdout=log)
 
         self.client = pymongo.MongoClient(
@@ -103,7 +103,7 @@ def shows_bug(n1, n2, n3, n4, is_control):
 
     n4.process.send_signal(signal.SIGCONT)
     time.sleep(20)
-    attempts = (n4.folder / "log").read_text().count("Rollback failed with retryable error")
+    attempts = (n4.directory / "log").read_text().count("Rollback failed with retryable error")
     documents = wait_for(n4.documents)
     print(f"n2 has {n2.documents()}. n4 has {documents} after {attempts} failed rollbacks")
     return attempts > 1 and "new" not in documents
@@ -113,8 +113,8 @@ if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["control"]):
     print("error: invalid arguments: expected MONGOD [control]", file=sys.stderr)
     sys.exit(2)
 
-with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as cleanup:
-    servers = [Member(folder, number) for number in range(1, 5)]
+with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as cleanup:
+    servers = [Member(directory, number) for number in range(1, 5)]
     for server in servers:
         cleanup.callback(server.kill)
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Shows two leaders in the same epoch. See ../FINDINGS.md.
 
-    findings/mixed_epochs.py FOLDER
+    findings/mixed_epochs.py DIRECTORY
 
-The script repeats the experiment in subfolders until two sentinels try a failover in the same
+The script repeats the experiment in subdirectories until two sentinels try a failover in the same
 epoch. This needs a few attempts.
 """
 
@@ -21,10 +21,10 @@ MAX_ATTEMPTS = 30
 def watch_other_master(cluster):
     """Lets the sentinels watch a second master, n7, which has no replicas."""
     cluster.ports["n7"] = cluster.ports["n6"] + 1
-    (cluster.folder / "n7").mkdir()
+    (cluster.directory / "n7").mkdir()
 
     for node in SENTINELS:
-        with open(cluster.folder / node / "sentinel.conf", "a") as configuration:
+        with open(cluster.directory / node / "sentinel.conf", "a") as configuration:
             print(f"sentinel monitor other 127.0.0.1 {cluster.ports['n7']} 2", file=configuration)
             print("sentinel down-after-milliseconds other 1400", file=configuration)
 
@@ -35,9 +35,9 @@ def nodes_with(cluster, event):
     return [node for node, line in cluster.lines() if f"{event} master mymaster" in line]
 
 
-def attempt(folder):
+def attempt(directory):
     """Returns whether two sentinels became leaders for `mymaster` in epoch 1."""
-    with Cluster(folder) as cluster:
+    with Cluster(directory) as cluster:
         watch_other_master(cluster)
         cluster.start_all()
         time.sleep(3)  # The sentinels also meet at n7.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Shows that reports about an old master count for its successor. See ../FINDINGS.md.
 
-    findings/stale_reports.py NEW_FOLDER [--control]
+    findings/stale_reports.py NEW_DIRECTORY [--control]
 
 After a failover, only one sentinel considers the new master down. The quorum is two, but this
 sentinel starts another failover. The control first waits until the old reports have expired.
@@ -58,11 +58,11 @@ def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("folder")
+    parser.add_argument("directory")
     parser.add_argument("--control", action="store_true")
     options = parser.parse_args()
 
-    with Cluster(options.folder) as cluster:
+    with Cluster(options.directory) as cluster:
         cluster.start_all()
         master = pause_new_master(cluster, options.control)
         time.sleep(5)  # Leave time for a second failover.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Shows that a sentinel votes twice in an epoch after a failed write. See ../FINDINGS.md.
 
-findings/unsaved_votes.py FOLDER
+findings/unsaved_votes.py DIRECTORY
 """
 
 import pathlib
@@ -20,15 +20,15 @@ def votes_of_n3(cluster):
 with Cluster(sys.argv[1]) as cluster:
     cluster.start_all()
 
-    # Without its folder, n3 cannot write its configuration. A full disk has the same effect.
-    folder = cluster.folder / "n3"
-    folder.rename(cluster.folder / "away")
+    # Without its directory, n3 cannot write its configuration. A full disk has the same effect.
+    directory = cluster.directory / "n3"
+    directory.rename(cluster.directory / "away")
     cluster.kill("n4")
     wait_until(lambda: votes_of_n3(cluster), "n3 votes")
     first, epoch = votes_of_n3(cluster)[0]
 
     cluster.kill("n3")
-    (cluster.folder / "away").rename(folder)
+    (cluster.directory / "away").rename(directory)
     cluster.start("n3")
 
     # Another candidate asks for a vote in the same epoch. An id is twenty times the node's name.

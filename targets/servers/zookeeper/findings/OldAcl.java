@@ -15,9 +15,9 @@ public final class OldAcl {
     private static final int ATTEMPTS = 100;
 
     public static void main(String[] arguments) throws Exception {
-        var folder = Files.createTempDirectory("zookeeper").toFile();
+        var directory = Files.createTempDirectory("zookeeper").toFile();
         var server = ServerCnxnFactory.createFactory(new InetSocketAddress("127.0.0.1", 0), 10);
-        server.startup(new ZooKeeperServer(folder, folder, 2000));
+        server.startup(new ZooKeeperServer(directory, directory, 2000));
 
         var client = new ZooKeeper("127.0.0.1:" + server.getLocalPort(), 20_000, event -> {});
         var readOnly = Collections.singletonList(new ACL(Perms.READ, Ids.ANYONE_ID_UNSAFE));

@@ -72,7 +72,7 @@ pub(in crate::execution) fn select_operations(
     positions.retain(|position| {
         let choice = call(*position, NodeId(0), 0);
         operations[*position].weight > 0
-            && !profile.left_out.contains(choice)
+            && !profile.disabled.contains(choice)
             && !profile.unused.contains(&choice.kind())
     });
     Ok(positions)

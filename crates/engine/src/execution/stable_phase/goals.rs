@@ -2,7 +2,7 @@
 //! streams.
 
 use modelfuzz_core::CheckError;
-use modelfuzz_core::cluster::Time;
+use modelfuzz_core::system::Time;
 
 use super::{StablePhase, Waited};
 use crate::failure::Failure;

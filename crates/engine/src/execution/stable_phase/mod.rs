@@ -15,10 +15,10 @@ mod outage;
 mod rounds;
 mod withheld;
 
-use modelfuzz_core::cluster::{PendingLinks, Time};
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::Choice;
-use modelfuzz_core::{LeftOut, Runtime};
+use modelfuzz_core::system::{PendingLinks, Time};
+use modelfuzz_core::{Disabled, Runtime};
 
 use super::{Execution, Observer};
 use crate::failure::Failure;
@@ -56,7 +56,7 @@ struct StablePhase<'a> {
     /// The index of the next choice. Only choices with an effect count.
     index: usize,
     /// The choices that schedules do not have. The phase may still need some of them.
-    left_out: LeftOut,
+    disabled: Disabled,
     /// The number of rounds after which a wait fails.
     limit: usize,
     outage: Outage,
@@ -94,7 +94,7 @@ impl Execution {
         }
 
         let mut phase = StablePhase {
-            left_out: self.profile.left_out.clone(),
+            disabled: self.profile.disabled.clone(),
             limit: self.expected_rounds().saturating_mul(PATIENCE),
             execution: self,
             observer,

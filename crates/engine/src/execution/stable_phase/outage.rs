@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use modelfuzz_core::cluster::Time;
 use modelfuzz_core::node::{NodeId, NodeSet};
 use modelfuzz_core::schedule::{Choice, NodeRef};
+use modelfuzz_core::system::Time;
 
 use super::StablePhase;
 use crate::failure::Failure;

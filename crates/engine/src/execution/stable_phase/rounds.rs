@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use modelfuzz_core::cluster::Time;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef};
+use modelfuzz_core::system::Time;
 
 use super::StablePhase;
 use crate::failure::Failure;
@@ -83,7 +83,7 @@ impl StablePhase<'_> {
     fn tick_each_node(&mut self) -> Result<(), Failure> {
         let nodes = self.reachable_nodes();
         let epoch = self.rounds.count / EPOCH;
-        let may_drift = epoch % 2 == 1 && !self.left_out.kinds.contains(&ChoiceKind::Tick);
+        let may_drift = epoch % 2 == 1 && !self.disabled.kinds.contains(&ChoiceKind::Tick);
 
         for (position, node) in nodes.iter().enumerate() {
             let is_fast = may_drift && position == epoch / 2 % nodes.len();

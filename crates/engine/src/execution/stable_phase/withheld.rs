@@ -70,7 +70,7 @@ impl StablePhase<'_> {
 
         let allowed = choices
             .into_iter()
-            .map(|choice| self.left_out.replace(choice));
+            .map(|choice| self.disabled.replace(choice));
         allowed.flatten().collect()
     }
 }

@@ -10,9 +10,9 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-use modelfuzz_core::cluster::{Pending, PendingLinks, System};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef, Rng};
+use modelfuzz_core::system::{Pending, PendingLinks, System};
 
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;

@@ -222,7 +222,7 @@ impl Node {
             return Err(self.unsupported("Linux AIO on a pipe, socket or device", EINVAL));
         };
         let offset = request.offset;
-        require(offset as i64 >= 0 && !self.is_folder(&place), EINVAL)?;
+        require(offset as i64 >= 0 && !self.is_directory(&place), EINVAL)?;
         if reads {
             return Ok(Operation::Read { buffers, offset });
         }
@@ -244,7 +244,7 @@ impl Node {
 
     /// Completes the delayed requests, unless the disk is still slow.
     pub(in crate::simulation) fn complete_delayed_aio(&mut self) {
-        if !self.aio.delayed.is_empty() && self.end_of_slow_aio().is_none() {
+        if !self.aio.delayed.is_empty() && self.slow_aio_deadline().is_none() {
             for submission in core::mem::take(&mut self.aio.delayed) {
                 self.complete_request(submission);
             }

@@ -159,7 +159,7 @@ impl Node {
 
         let now = self.clock.now;
         let next_alarm = self.update_alarms();
-        self.files.next_timer = next_alarm.into_iter().chain(self.end_of_slow_aio()).min();
+        self.files.next_timer = next_alarm.into_iter().chain(self.slow_aio_deadline()).min();
         for id in timers {
             let Object::Timer(timer) = &mut self.files[id].object else {
                 continue;

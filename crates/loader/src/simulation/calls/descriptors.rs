@@ -121,7 +121,7 @@ impl Node {
                 self.answer(argument, count as i32)
             }
             SIOCGIFNAME..=SIOCGIFINDEX if matches!(self.files[id].object, Object::Socket(_)) => {
-                self.ask_interface(command, argument)
+                self.interface_ioctl(command, argument)
             }
             // The C library line-buffers terminals. For any other file, the last assertions would
             // remain in its buffer.
@@ -138,7 +138,7 @@ impl Node {
 
     fn available_bytes(&self, id: FileId) -> Outcome {
         match &self.files[id].object {
-            Object::File(file) if !self.is_folder(&file.place) => {
+            Object::File(file) if !self.is_directory(&file.place) => {
                 Ok(self.size(&file.place).wrapping_sub(file.position))
             }
             Object::Pipe(_) => Ok(self.bytes_in_pipe(id) as u64),

@@ -17,7 +17,7 @@ const MAX_SIZE: u64 = 1 << 44;
 /// `O_LARGEFILE`, which `F_GETFL` reports for every file in a 64-bit program.
 const LARGE_FILE: u32 = 0o100000;
 
-/// An open file, folder or link.
+/// An open file, directory or link.
 pub(in crate::simulation) struct File {
     pub place: Place,
     /// The file offset, or the number of directory entries read so far.
@@ -35,7 +35,13 @@ impl Node {
         }
     }
 
-    pub(super) fn openat(&mut self, folder: i32, path: u64, mut flags: u32, mode: u32) -> Outcome {
+    pub(super) fn openat(
+        &mut self,
+        directory: i32,
+        path: u64,
+        mut flags: u32,
+        mode: u32,
+    ) -> Outcome {
         // This call blocks only on a FIFO, which may have been unlinked in the meantime.
         if let Some(end) = self.thread().call.file {
             return self.await_other_end(end, flags);
@@ -54,32 +60,32 @@ impl Node {
         } else {
             flags & O_NOFOLLOW == 0 && !must_create
         };
-        let lookup = self.resolve(folder, &path, follows)?;
+        let lookup = self.resolve(directory, &path, follows)?;
         require(!creates || !lookup.has_slash, EISDIR)?;
         let mode = mode & 0o7777 & !self.process().umask;
 
         let place = match &lookup.place {
             None if creates => {
                 let name = self.name_to_change(&lookup)?;
-                self.begin_disk_write(name.folder)?;
+                self.begin_disk_write(name.directory)?;
                 Place::Disk(self.disk.create(Some(name), Kind::file(), mode))
             }
             None => return Err(ENOENT.into()),
             Some(_) if must_create => return Err(EEXIST.into()),
             Some(place) if flags & O_TMPFILE == O_TMPFILE => {
                 require(flags & O_ACCMODE != O_RDONLY, EINVAL)?;
-                require(self.is_folder(place), ENOTDIR)?;
-                let folder = self.inode_to_change(place)?;
-                self.begin_disk_write(folder)?;
-                if Disk::is_in_memory(folder) {
+                require(self.is_directory(place), ENOTDIR)?;
+                let directory = self.inode_to_change(place)?;
+                self.begin_disk_write(directory)?;
+                if Disk::is_in_memory(directory) {
                     Place::Disk(self.disk.create_in_memory(mode))
                 } else {
                     Place::Disk(self.disk.create(None, Kind::file(), mode))
                 }
             }
             Some(place) => {
-                let wants_folder = lookup.has_slash || flags & O_DIRECTORY != 0;
-                require(!wants_folder || self.is_folder(place), ENOTDIR)?;
+                let wants_directory = lookup.has_slash || flags & O_DIRECTORY != 0;
+                require(!wants_directory || self.is_directory(place), ENOTDIR)?;
 
                 if let Place::Outside(entry) = place {
                     match entry.source {
@@ -104,7 +110,7 @@ impl Node {
             if let Place::Disk(inode) = place
                 && self.mode(&place) & S_IFMT == S_IFIFO
             {
-                return self.open_named_pipe(inode, flags);
+                return self.open_fifo(inode, flags);
             }
         }
         self.add_file(
@@ -144,7 +150,7 @@ impl Node {
             Place::Disk(inode) => match &self.disk.inode(*inode).kind {
                 Kind::File { content } => content.size(),
                 Kind::Link { target } => target.len() as u64,
-                Kind::Folder { .. } => 4096,
+                Kind::Directory { .. } => 4096,
                 Kind::Socket | Kind::Pipe => 0,
             },
         }
@@ -157,7 +163,7 @@ impl Node {
         offset: u64,
         length: u64,
     ) -> Outcome<Vec<u8>> {
-        require(!self.is_folder(place), EISDIR)?;
+        require(!self.is_directory(place), EISDIR)?;
         let length = length.min(self.size(place).saturating_sub(offset));
 
         match place {
@@ -168,7 +174,7 @@ impl Node {
             }
             Place::Outside(_) if length == 0 => Ok(Vec::new()),
             Place::Outside(entry) => match &entry.source {
-                Source::Real(path) => Ok(self.open_real(path)?.read(offset, length)?),
+                Source::Real(path) => Ok(self.open_host_file(path)?.read(offset, length)?),
                 Source::Text(text) => Ok(text[offset as usize..][..length as usize].to_vec()),
                 _ => Err(EINVAL.into()),
             },
@@ -211,7 +217,7 @@ impl Node {
         }
 
         if flags & O_DSYNC != 0 {
-            self.hold_file_of_call(id);
+            self.hold_call_file(id);
             self.wait_for_slow_disk(inode)?;
         }
 
@@ -292,7 +298,7 @@ impl Node {
     pub(super) fn truncate(&mut self, path: u64, size: i64) -> Outcome {
         require(size >= 0, EINVAL)?;
         let place = self.find_at(AT_FDCWD, path, 0)?;
-        require(!self.is_folder(&place), EISDIR)?;
+        require(!self.is_directory(&place), EISDIR)?;
         require(self.mode(&place) & S_IFMT == S_IFREG, EINVAL)?;
 
         let inode = self.inode_to_change(&place)?;
@@ -367,14 +373,14 @@ impl Node {
     }
 
     pub(super) fn fsync(&mut self, fd: i32) -> Outcome {
-        let id = self.file_of_call(fd)?;
+        let id = self.call_file(fd)?;
         let Object::File(file) = &self.files[id].object else {
             return Err(EINVAL.into());
         };
 
         match file.place {
             Place::Disk(inode) => {
-                self.hold_file_of_call(id);
+                self.hold_call_file(id);
                 self.sync_inode(inode)
             }
             Place::Outside(_) => Ok(0),

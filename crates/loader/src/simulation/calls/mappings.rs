@@ -109,7 +109,7 @@ impl Node {
             _ => return Err(ENODEV.into()),
         };
 
-        let file = self.open_real(path)?;
+        let file = self.open_host_file(path)?;
         let backing = Backing::Real {
             path: entry.path.as_slice().into(),
         };
@@ -191,7 +191,7 @@ impl Node {
                 )?;
                 let place = self
                     .place_of(fd)?
-                    .filter(|place| !self.is_folder(place))
+                    .filter(|place| !self.is_directory(place))
                     .ok_or(ENODEV)?;
 
                 if let (Place::Disk(inode), true) = (&place, is_shared) {

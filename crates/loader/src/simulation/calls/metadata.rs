@@ -115,7 +115,7 @@ impl Node {
             Place::Disk(id) => {
                 // Servers check whether a directory exists, but do not depend on its modification
                 // time.
-                if !self.is_folder(place) {
+                if !self.is_directory(place) {
                     self.look_at(*id)?;
                 }
                 let inode = self.disk.inode(*id);
@@ -170,7 +170,7 @@ impl Node {
                 matches!(entry.source, Source::Device(_) | Source::Descriptor { .. })
             }
         };
-        let is_executable = self.is_folder(&place) || self.mode(&place) & 0o111 != 0;
+        let is_executable = self.is_directory(&place) || self.mode(&place) & 0o111 != 0;
         require(is_writable || rights & W_OK == 0, EACCES)?;
         require(is_executable || rights & X_OK == 0, EACCES)?;
         Ok(0)

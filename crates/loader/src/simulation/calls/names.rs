@@ -38,9 +38,9 @@ impl Node {
     }
 
     /// Returns the directory entry for a file that is about to be created.
-    pub(super) fn new_name(&mut self, lookup: &Lookup, is_folder: bool) -> Outcome<Name> {
+    pub(super) fn new_name(&mut self, lookup: &Lookup, is_directory: bool) -> Outcome<Name> {
         require(lookup.place.is_none(), EEXIST)?;
-        require(is_folder || !lookup.has_slash, ENOENT)?;
+        require(is_directory || !lookup.has_slash, ENOENT)?;
         self.name_to_change(lookup)
     }
 
@@ -58,7 +58,7 @@ impl Node {
         let file = self.file_mut(id);
         let mut bytes = Vec::new();
         for entry in file.listing.iter().flatten().skip(file.position as usize) {
-            let length = (FolderEntry::NAME_OFFSET + entry.name.len() + 1).next_multiple_of(8);
+            let length = (DirectoryEntry::NAME_OFFSET + entry.name.len() + 1).next_multiple_of(8);
             let end = bytes.len() + length;
             if end as u64 > capacity {
                 require(!bytes.is_empty(), EINVAL)?;
@@ -66,28 +66,28 @@ impl Node {
             }
 
             file.position += 1;
-            let header = FolderEntry {
+            let header = DirectoryEntry {
                 inode: entry.number,
                 next_position: file.position,
                 length: length as u16,
                 kind: (entry.mode >> 12) as u8,
-                ..FolderEntry::default()
+                ..DirectoryEntry::default()
             };
-            bytes.extend(&header.as_bytes()[..FolderEntry::NAME_OFFSET]);
+            bytes.extend(&header.as_bytes()[..DirectoryEntry::NAME_OFFSET]);
             bytes.extend(&entry.name);
             bytes.resize(end, 0);
         }
         self.scatter(&[Buffer::new(buffer, capacity)], &bytes)
     }
 
-    fn list(&mut self, folder: &Place) -> Outcome<Vec<Listed>> {
-        require(self.is_folder(folder), ENOTDIR)?;
+    fn list(&mut self, directory: &Place) -> Outcome<Vec<Listed>> {
+        require(self.is_directory(directory), ENOTDIR)?;
         let mut places = vec![
-            (b".".to_vec(), folder.clone()),
-            (b"..".to_vec(), folder.clone()),
+            (b".".to_vec(), directory.clone()),
+            (b"..".to_vec(), directory.clone()),
         ];
 
-        match folder {
+        match directory {
             Place::Disk(inode) => {
                 self.look_at(*inode)?;
                 require(self.disk.inode(*inode).links > 0, ENOENT)?;
@@ -112,7 +112,7 @@ impl Node {
     }
 
     pub(super) fn getcwd(&mut self, buffer: u64, capacity: u64) -> Outcome {
-        let mut path = self.path_of(&self.process().folder)?;
+        let mut path = self.path_of(&self.process().directory)?;
         path.push(0);
         require(path.len() as u64 <= capacity, ERANGE)?;
         self.scatter(&[Buffer::new(buffer, capacity)], &path)
@@ -120,26 +120,26 @@ impl Node {
 
     pub(super) fn chdir(&mut self, path: u64) -> Outcome {
         let place = self.find_at(AT_FDCWD, path, 0)?;
-        self.enter_folder(place)
+        self.enter_directory(place)
     }
 
     pub(super) fn fchdir(&mut self, fd: i32) -> Outcome {
         let place = self.place_of(fd)?.ok_or(ENOTDIR)?;
-        self.enter_folder(place)
+        self.enter_directory(place)
     }
 
-    fn enter_folder(&mut self, place: Place) -> Outcome {
-        require(self.is_folder(&place), ENOTDIR)?;
-        self.process_mut().folder = place;
+    fn enter_directory(&mut self, place: Place) -> Outcome {
+        require(self.is_directory(&place), ENOTDIR)?;
+        self.process_mut().directory = place;
         Ok(0)
     }
 
     pub(super) fn mkdirat(&mut self, fd: i32, path: u64, mode: u32) -> Outcome {
         let lookup = self.resolve_at(fd, path)?;
         let name = self.new_name(&lookup, true)?;
-        self.begin_disk_write(name.folder)?;
+        self.begin_disk_write(name.directory)?;
 
-        let kind = Kind::folder(name.folder);
+        let kind = Kind::directory(name.directory);
         self.disk
             .create(Some(name), kind, mode & 0o1777 & !self.process().umask);
         Ok(0)
@@ -154,7 +154,7 @@ impl Node {
         };
         let lookup = self.resolve_at(fd, path)?;
         let name = self.new_name(&lookup, false)?;
-        self.begin_disk_write(name.folder)?;
+        self.begin_disk_write(name.directory)?;
 
         self.disk
             .create(Some(name), kind, mode & 0o7777 & !self.process().umask);
@@ -166,7 +166,7 @@ impl Node {
         require(!target.is_empty(), ENOENT)?;
         let lookup = self.resolve_at(fd, path)?;
         let name = self.new_name(&lookup, false)?;
-        self.begin_disk_write(name.folder)?;
+        self.begin_disk_write(name.directory)?;
 
         self.disk.create(Some(name), Kind::Link { target }, 0o777);
         Ok(0)
@@ -206,10 +206,10 @@ impl Node {
         let Place::Disk(inode) = place else {
             return Err(EXDEV.into());
         };
-        require_same_device(inode, name.folder)?;
-        require(!self.is_folder(&place), EPERM)?;
+        require_same_device(inode, name.directory)?;
+        require(!self.is_directory(&place), EPERM)?;
 
-        self.begin_disk_operation(name.folder)?;
+        self.begin_disk_operation(name.directory)?;
         self.disk.change(Change::Link { inode, name });
         Ok(0)
     }
@@ -221,10 +221,10 @@ impl Node {
 
         if flags == AT_REMOVEDIR {
             require(lookup.name != b".", EINVAL)?;
-            require(self.is_folder(place), ENOTDIR)?;
+            require(self.is_directory(place), ENOTDIR)?;
             require(!lookup.is_dot(), ENOTEMPTY)?;
         } else {
-            require(!self.is_folder(place), EISDIR)?;
+            require(!self.is_directory(place), EISDIR)?;
             require(!lookup.has_slash, ENOTDIR)?;
         }
 
@@ -232,7 +232,7 @@ impl Node {
         self.require_resumed()?;
         self.require_empty(place)?;
 
-        self.begin_disk_operation(name.folder)?;
+        self.begin_disk_operation(name.directory)?;
         self.disk.change(Change::Remove { name });
         Ok(0)
     }
@@ -268,27 +268,27 @@ impl Node {
 
         let from = self.name_to_change(&old)?;
         let to = self.name_to_change(&new)?;
-        require_same_device(from.folder, to.folder)?;
+        require_same_device(from.directory, to.directory)?;
 
-        let is_folder = self.is_folder(moved);
-        let new_is_folder = if exchanges {
+        let is_directory = self.is_directory(moved);
+        let new_is_directory = if exchanges {
             new.place
                 .as_ref()
-                .is_some_and(|place| self.is_folder(place))
+                .is_some_and(|place| self.is_directory(place))
         } else {
-            is_folder
+            is_directory
         };
         require(
-            (is_folder || !old.has_slash) && (new_is_folder || !new.has_slash),
+            (is_directory || !old.has_slash) && (new_is_directory || !new.has_slash),
             ENOTDIR,
         )?;
 
         self.require_resumed()?;
-        require(!self.contains(moved, to.folder), EINVAL)?;
+        require(!self.contains(moved, to.directory), EINVAL)?;
 
         if let Some(replaced) = &new.place {
             require(
-                !self.contains(replaced, from.folder),
+                !self.contains(replaced, from.directory),
                 if exchanges { EINVAL } else { ENOTEMPTY },
             )?;
             if replaced == moved {
@@ -296,14 +296,14 @@ impl Node {
             }
             if !exchanges {
                 require(
-                    self.is_folder(replaced) == is_folder,
-                    if is_folder { ENOTDIR } else { EISDIR },
+                    self.is_directory(replaced) == is_directory,
+                    if is_directory { ENOTDIR } else { EISDIR },
                 )?;
                 self.require_empty(replaced)?;
             }
         }
 
-        self.begin_disk_operation(to.folder)?;
+        self.begin_disk_operation(to.directory)?;
         self.disk.change(Change::Rename {
             from,
             to,
@@ -326,12 +326,12 @@ impl Node {
     }
 
     /// Returns whether `place` is the given directory or one of its ancestors.
-    fn contains(&self, place: &Place, mut folder: InodeId) -> bool {
-        while *place != Place::Disk(folder) {
-            if self.parent(folder) == folder {
+    fn contains(&self, place: &Place, mut directory: InodeId) -> bool {
+        while *place != Place::Disk(directory) {
+            if self.parent(directory) == directory {
                 return false;
             }
-            folder = self.parent(folder);
+            directory = self.parent(directory);
         }
         true
     }

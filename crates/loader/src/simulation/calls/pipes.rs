@@ -137,7 +137,7 @@ impl Node {
     }
 
     /// Makes the first attempt to `open` a FIFO.
-    pub(super) fn open_named_pipe(&mut self, inode: InodeId, flags: u32) -> Outcome {
+    pub(super) fn open_fifo(&mut self, inode: InodeId, flags: u32) -> Outcome {
         require(flags & O_ACCMODE != O_ACCMODE, EINVAL)?;
         let pipe = PipeId::Named(inode);
         if flags & (O_ACCMODE | O_NONBLOCK) == O_WRONLY | O_NONBLOCK {

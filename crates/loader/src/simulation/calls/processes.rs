@@ -55,7 +55,7 @@ impl Node {
             is_main: false,
             started: self.clock.monotonic(),
             has_executed: false,
-            orphan_signal: 0,
+            parent_death_signal: 0,
             alarm: None,
             ..self.process().clone()
         };
@@ -148,7 +148,7 @@ impl Node {
         let process = self.process_mut();
         process.ending = Some(ending);
         process.alarm = None;
-        self.leave_children();
+        self.orphan_children();
 
         if parent == INIT || self.processes[&parent].signals.ignores_children() {
             self.processes.remove(&pid);
@@ -164,7 +164,7 @@ impl Node {
     }
 
     /// Orphans the running process's children.
-    fn leave_children(&mut self) {
+    fn orphan_children(&mut self) {
         let pid = self.running;
         self.processes
             .retain(|_, process| process.parent != pid || process.ending.is_none());
@@ -173,7 +173,7 @@ impl Node {
         for (&child, process) in &mut self.processes {
             if process.parent == pid {
                 process.parent = INIT;
-                signals.push((child, process.orphan_signal));
+                signals.push((child, process.parent_death_signal));
             }
         }
         for (child, signal) in signals {

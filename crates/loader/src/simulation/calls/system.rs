@@ -104,7 +104,7 @@ impl Node {
             PR_GET_DUMPABLE => Ok(1),
             PR_SET_PDEATHSIG => {
                 require(argument <= SIGNALS.into(), EINVAL)?;
-                self.process_mut().orphan_signal = argument as u32;
+                self.process_mut().parent_death_signal = argument as u32;
                 Ok(0)
             }
             PR_SET_NAME | PR_SET_DUMPABLE | PR_SET_TIMERSLACK | PR_SET_THP_DISABLE

@@ -39,7 +39,7 @@ impl Node {
         thread.call = Call::default();
         thread.robust_list = 0;
         thread.busy_runs = 0;
-        thread.clear_at_exit = if flags & CLONE_CHILD_CLEARTID != 0 {
+        thread.clear_child_tid = if flags & CLONE_CHILD_CLEARTID != 0 {
             child_id
         } else {
             0
@@ -74,7 +74,7 @@ impl Node {
         let Thread {
             id,
             process,
-            clear_at_exit,
+            clear_child_tid,
             ..
         } = *self.thread();
         if !self
@@ -85,13 +85,13 @@ impl Node {
             return Err(self.end_process(Ending::Exit { code }));
         }
 
-        self.set_and_wake(clear_at_exit, 0);
+        self.set_and_wake(clear_child_tid, 0);
         self.remove_threads(|thread| thread.id == id);
         Err(Stop::NoReturn)
     }
 
     pub(super) fn set_tid_address(&mut self, address: u64) -> Outcome {
-        self.thread_mut().clear_at_exit = address;
+        self.thread_mut().clear_child_tid = address;
         Ok(self.thread().id.into())
     }
 

@@ -69,7 +69,7 @@ impl Node {
     /// Reads at the given offset, or else at the current file offset.
     pub(super) fn read(&mut self, fd: i32, buffers: &[Buffer], offset: Option<u64>) -> Outcome {
         require(offset.unwrap_or(0) as i64 >= 0, EINVAL)?;
-        let id = self.file_of_call(fd)?;
+        let id = self.call_file(fd)?;
         self.check_offset(id, offset)?;
         require(self.files[id].is_readable(), EBADF)?;
 
@@ -92,7 +92,7 @@ impl Node {
     /// Writes at the given offset, or else at the current file offset.
     pub(super) fn write(&mut self, fd: i32, buffers: &[Buffer], offset: Option<u64>) -> Outcome {
         require(offset.unwrap_or(0) as i64 >= 0, EINVAL)?;
-        let id = self.file_of_call(fd)?;
+        let id = self.call_file(fd)?;
         self.check_offset(id, offset)?;
         require(self.files[id].is_writable(), EBADF)?;
 
@@ -151,14 +151,14 @@ impl Node {
         require(self.files[source].is_readable(), EBADF)?;
         self.check_offset(source, offset)?;
         require(offset.unwrap_or(0) as i64 >= 0, EINVAL)?;
-        let target = self.file_of_call(to)?;
+        let target = self.call_file(to)?;
         require(self.files[target].is_writable(), EBADF)?;
 
         let Object::File(file) = &self.files[source].object else {
             return Err(EINVAL.into());
         };
         require(
-            !self.is_folder(&file.place) && self.files[target].flags & O_APPEND == 0,
+            !self.is_directory(&file.place) && self.files[target].flags & O_APPEND == 0,
             EINVAL,
         )?;
 

@@ -87,7 +87,7 @@ pub(super) const EALREADY: Errno = Errno(114);
 pub(super) const EINPROGRESS: Errno = Errno(115);
 
 /// Returns the bytes before the first null byte.
-pub(super) fn until_zero(bytes: &[u8]) -> &[u8] {
+pub(super) fn until_nul(bytes: &[u8]) -> &[u8] {
     &bytes[..bytes
         .iter()
         .position(|&byte| byte == 0)

@@ -80,7 +80,7 @@ structure! {
     }
 
     /// `struct linux_dirent64`.
-    struct FolderEntry {
+    struct DirectoryEntry {
         inode: u64,
         next_position: u64,
         /// The entry's size in bytes, including the full name.
@@ -244,9 +244,9 @@ impl Buffer {
     }
 }
 
-impl FolderEntry {
+impl DirectoryEntry {
     /// The number of bytes before the name.
-    pub(crate) const NAME_OFFSET: usize = offset_of!(FolderEntry, name);
+    pub(crate) const NAME_OFFSET: usize = offset_of!(DirectoryEntry, name);
 }
 
 impl Limit {

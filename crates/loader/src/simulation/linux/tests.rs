@@ -37,7 +37,10 @@ fn time_and_file_structures_match_libc() {
         block_size: f_bsize, blocks: f_blocks, free_blocks: f_bfree, available_blocks: f_bavail,
         inodes: f_files, free_inodes: f_ffree, max_name_length: f_namelen, fragment_size: f_frsize,
     });
-    assert_eq!(FolderEntry::NAME_OFFSET, offset_of!(libc::dirent64, d_name));
+    assert_eq!(
+        DirectoryEntry::NAME_OFFSET,
+        offset_of!(libc::dirent64, d_name)
+    );
 }
 
 #[test]

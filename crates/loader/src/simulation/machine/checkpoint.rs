@@ -31,7 +31,7 @@ static SAVED_HEAP_SIZE: AtomicU64 = AtomicU64::new(0);
 const BACKUP_PAGES: usize = ((BACKUP.end - BACKUP.start) / PAGE) as usize;
 
 /// For each heap page, whether it may differ from the saved copy.
-static WRITTEN_HEAP: [AtomicBool; BACKUP_PAGES] = [const { AtomicBool::new(false) }; BACKUP_PAGES];
+static DIRTY_HEAP: [AtomicBool; BACKUP_PAGES] = [const { AtomicBool::new(false) }; BACKUP_PAGES];
 
 fn pointer(address: u64) -> *mut u8 {
     ptr::with_exposed_provenance_mut(address as usize)
@@ -151,11 +151,11 @@ pub(crate) unsafe fn restore_loader(page_map: PageMap) -> ! {
     let stack = SAVED_STACK.load(Relaxed);
     assert!(stack != 0, "the loader was saved");
 
-    find_written_heap(page_map);
+    find_dirty_heap(page_map);
 
     let (heap, heap_size) = (SAVED_HEAP.load(Relaxed), SAVED_HEAP_SIZE.load(Relaxed));
     for offset in (0..heap_size).step_by(PAGE as usize) {
-        if WRITTEN_HEAP[(offset / PAGE) as usize].load(Relaxed) {
+        if DIRTY_HEAP[(offset / PAGE) as usize].load(Relaxed) {
             let length = PAGE.min(heap_size - offset) as usize;
             // SAFETY: no active function continues, so nothing uses the old heap.
             unsafe {
@@ -174,11 +174,11 @@ pub(crate) unsafe fn restore_loader(page_map: PageMap) -> ! {
 
 /// Records which pages of the saved heap the loader has dirtied since its last `fork`. Most of a
 /// large heap holds the disk and does not change.
-pub(crate) fn find_written_heap(page_map: PageMap) {
+pub(crate) fn find_dirty_heap(page_map: PageMap) {
     let end = HEAP.start + SAVED_HEAP_SIZE.load(Relaxed).next_multiple_of(PAGE);
     let result = page_map.visit(HEAP.start..end, |address, state| {
-        if state.may_be_written() {
-            WRITTEN_HEAP[((address - HEAP.start) / PAGE) as usize].store(true, Relaxed);
+        if state.may_be_dirty() {
+            DIRTY_HEAP[((address - HEAP.start) / PAGE) as usize].store(true, Relaxed);
         }
     });
     result.expect("pagemap was readable for the server's pages");
@@ -216,7 +216,7 @@ impl PageState {
 
     /// Returns whether this process may have written to the page since its last `fork`.
     /// Copy-on-write makes a page exclusively mapped on the first write.
-    pub(crate) fn may_be_written(self) -> bool {
+    pub(crate) fn may_be_dirty(self) -> bool {
         self.0 & (Self::EXCLUSIVE | Self::SWAPPED) != 0 && self.0 & Self::FILE == 0
     }
 }
@@ -234,7 +234,7 @@ impl PageMap {
         let page = address(&map) / PAGE * PAGE;
         let mut is_shown = false;
         let result = map.visit(page..page + PAGE, |_, state| {
-            is_shown = state.may_be_written();
+            is_shown = state.may_be_dirty();
         });
 
         if result.is_err() || !is_shown {

@@ -6,7 +6,7 @@ use core::alloc::{GlobalAlloc, Layout};
 use core::ptr;
 
 use super::HEAP;
-use super::kernel::{call, forbid_huge_pages};
+use super::kernel::{call, disable_huge_pages};
 use crate::simulation::linux::*;
 
 const SIZE: u64 = HEAP.end - HEAP.start;
@@ -78,7 +78,7 @@ pub(super) fn create() {
     // SAFETY: the call replaces no memory.
     unsafe { call(SYS_MMAP, [HEAP.start, SIZE, protection, flags, u64::MAX, 0]) }
         .expect("the kernel refused to reserve 2 GiB of address space");
-    forbid_huge_pages(HEAP.start, SIZE);
+    disable_huge_pages(HEAP.start, SIZE);
 
     // SAFETY: the memory is new, and zero is valid for the other fields.
     unsafe { (*header()).end = HEAP.start as usize + size_of::<Header>() };

@@ -95,7 +95,7 @@ pub(super) fn address<T: ?Sized>(value: *const T) -> u64 {
 
 /// Disables huge pages for a mapping. A rewind would have to restore a huge page in full, and the
 /// kernel can replace its zeroed parts with a shared page that does not appear dirty.
-pub(super) fn forbid_huge_pages(start: u64, length: u64) {
+pub(super) fn disable_huge_pages(start: u64, length: u64) {
     // SAFETY: the advice changes no bytes. It fails if the kernel has no huge pages.
     let _ = unsafe { call(SYS_MADVISE, [start, length, MADV_NOHUGEPAGE.into()]) };
 }
@@ -258,9 +258,10 @@ impl Descriptor {
 
             let mut rest = &buffer[..count as usize];
             while !rest.is_empty() {
-                let header = FolderEntry::read_from(rest).expect("the kernel writes whole entries");
+                let header =
+                    DirectoryEntry::read_from(rest).expect("the kernel writes whole entries");
                 let (entry, next) = rest.split_at(header.length.into());
-                names.push(until_zero(&entry[FolderEntry::NAME_OFFSET..]).to_vec());
+                names.push(until_nul(&entry[DirectoryEntry::NAME_OFFSET..]).to_vec());
                 rest = next;
             }
         }

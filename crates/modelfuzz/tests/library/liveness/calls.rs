@@ -6,7 +6,7 @@ use modelfuzz::{
     AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, SpecFiles, Value,
 };
 
-use super::{cause, failure, setup_error};
+use super::{failure, setup_error, signature};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Quirk {
@@ -150,17 +150,24 @@ fn a_majority_must_work_while_a_minority_is_down_or_cut_off() {
         "partition {n1, n2}",
     ] {
         let tolerant = |quirk| members(quirk).tolerates_minority();
-        assert_eq!(cause(&tolerant(Quirk::None), schedule), "", "{schedule}");
-        assert_eq!(cause(&tolerant(Quirk::NeedsAllNodes), schedule), NO_WRITE);
+        assert_eq!(
+            signature(&tolerant(Quirk::None), schedule),
+            "",
+            "{schedule}"
+        );
+        assert_eq!(
+            signature(&tolerant(Quirk::NeedsAllNodes), schedule),
+            NO_WRITE
+        );
 
         // Without the promise, all faults end first.
-        assert_eq!(cause(&members(Quirk::NeedsAllNodes), schedule), "");
+        assert_eq!(signature(&members(Quirk::NeedsAllNodes), schedule), "");
     }
 }
 
 #[test]
 fn a_read_before_the_write_does_not_replace_the_read_after_it() {
-    assert_eq!(cause(&members(Quirk::OnlyFirstServes), ""), "");
+    assert_eq!(signature(&members(Quirk::OnlyFirstServes), ""), "");
 }
 
 #[test]
@@ -171,10 +178,10 @@ fn an_outage_never_has_a_majority() {
         "partition {n1}; crash n2 lose",
         "partition {n1}; crash n1 lose; crash n3 lose",
     ] {
-        assert_eq!(cause(&target, schedule), "", "{schedule}");
+        assert_eq!(signature(&target, schedule), "", "{schedule}");
     }
 
-    assert_eq!(cause(&target.nodes(2), "partition {n1}"), "");
+    assert_eq!(signature(&target.nodes(2), "partition {n1}"), "");
 }
 
 #[test]
@@ -195,23 +202,23 @@ failure: liveness: no call of write succeeds
 #[test]
 fn the_spec_says_which_outages_the_system_tolerates() {
     let target = with_spec(members(Quirk::NeedsAllNodes), "Tolerated == {{}, {n2}}");
-    assert_eq!(cause(&target, "crash n2 lose"), NO_WRITE);
-    assert_eq!(cause(&target.tolerates_minority(), "crash n3 lose"), "");
+    assert_eq!(signature(&target, "crash n2 lose"), NO_WRITE);
+    assert_eq!(signature(&target.tolerates_minority(), "crash n3 lose"), "");
 
     // After a crash of n1, this system promises nothing.
     let definition = "Tolerated == IF n1 \\in crashed THEN {} ELSE {{}}";
     let target = with_spec(members(Quirk::AllRefuseReads), definition);
-    assert_eq!(cause(&target, "crash n1 lose"), "");
+    assert_eq!(signature(&target, "crash n1 lose"), "");
     assert_eq!(
-        cause(&target, "crash n2 lose"),
+        signature(&target, "crash n2 lose"),
         "liveness: no call of read succeeds"
     );
 }
 
 #[test]
 fn each_node_must_serve_or_refuse_a_call() {
-    assert_eq!(cause(&members(Quirk::ThirdRefusesReads), ""), "");
-    assert_eq!(cause(&members(Quirk::ThirdRedirectsReads), ""), "");
+    assert_eq!(signature(&members(Quirk::ThirdRefusesReads), ""), "");
+    assert_eq!(signature(&members(Quirk::ThirdRedirectsReads), ""), "");
 
     let silent = failure(&members(Quirk::ThirdIgnoresReads), "").unwrap();
     assert_eq!(silent.signature.detail, "a node does not serve read");
@@ -227,18 +234,18 @@ fn each_node_must_serve_or_refuse_a_call() {
         members(Quirk::ThirdIgnoresReads),
         "ServingNodes == {n1, n2}",
     );
-    assert_eq!(cause(&target, ""), "");
+    assert_eq!(signature(&target, ""), "");
 
     let target = with_spec(members(Quirk::AllRefuseReads), "ServingNodes == {}");
-    assert_eq!(cause(&target, ""), "");
+    assert_eq!(signature(&target, ""), "");
 }
 
 #[test]
 fn the_target_can_name_the_calls() {
     let target = |calls| members(Quirk::AllRefuseReads).stable_calls(calls);
-    assert_eq!(cause(&target(&["write"]), ""), "");
-    assert_eq!(cause(&target(&[]), ""), "");
-    assert_ne!(cause(&target(&["read"]), ""), "");
+    assert_eq!(signature(&target(&["write"]), ""), "");
+    assert_eq!(signature(&target(&[]), ""), "");
+    assert_ne!(signature(&target(&["read"]), ""), "");
 
     let error = setup_error(&target(&["red"]));
     assert!(
@@ -250,14 +257,14 @@ fn the_target_can_name_the_calls() {
 #[test]
 fn a_slow_system_gets_four_times_its_rounds() {
     let target = |ticks| members(Quirk::StartsAfter(ticks)).stable_rounds(5);
-    assert_eq!(cause(&target(20), ""), "");
+    assert_eq!(signature(&target(20), ""), "");
     assert_eq!(
-        cause(&target(21), ""),
+        signature(&target(21), ""),
         "liveness: no node accepts a call of write"
     );
 }
 
 #[test]
 fn a_system_with_ticks_gets_no_timeouts() {
-    assert_ne!(cause(&members(Quirk::NeedsTimeout), ""), "");
+    assert_ne!(signature(&members(Quirk::NeedsTimeout), ""), "");
 }

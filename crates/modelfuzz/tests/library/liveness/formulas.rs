@@ -5,7 +5,7 @@ use modelfuzz::{
     Value,
 };
 
-use super::{cause, failure, setup_error};
+use super::{failure, setup_error, signature};
 
 /// The values of a node: first those of the prefix, and then those of the cycle, for ever.
 #[derive(Clone, Copy)]
@@ -125,10 +125,10 @@ fn formulas_have_their_meaning_for_the_repeated_script() {
     ];
 
     for (formula, prefix, cycle, holds) in cases {
-        let cause = cause(&players(prefix, cycle, formula), "tick n1 3");
-        let case = format!("{formula} for {prefix:?} {cycle:?}: {cause}");
-        assert_eq!(cause.is_empty(), holds, "{case}");
-        assert!(holds || cause.starts_with("liveness: "), "{case}");
+        let signature = signature(&players(prefix, cycle, formula), "tick n1 3");
+        let case = format!("{formula} for {prefix:?} {cycle:?}: {signature}");
+        assert_eq!(signature.is_empty(), holds, "{case}");
+        assert!(holds || signature.starts_with("liveness: "), "{case}");
     }
 }
 
@@ -177,26 +177,29 @@ fn steps_of_the_environment_are_not_blamed() {
         "Next",
     ] {
         let target = players(&[], &[], &format!("WF_vars({action})"));
-        assert_eq!(cause(&target, ""), "", "{action}");
+        assert_eq!(signature(&target, ""), "", "{action}");
     }
 
     // They do not hide a step of the system or a property.
     let target = players(&[1], &[], "WF_vars(Next) /\\ WF_vars(Finish(i))");
     assert_eq!(
-        cause(&target, "tick n1"),
+        signature(&target, "tick n1"),
         "liveness: Finish(i) stays enabled"
     );
 
     let target = players(&[1], &[], "WF_vars(Next) /\\ <>(x[i] = 2)");
-    assert_eq!(cause(&target, "tick n1"), "liveness: Goal is not fulfilled");
+    assert_eq!(
+        signature(&target, "tick n1"),
+        "liveness: Goal is not fulfilled"
+    );
 }
 
 #[test]
 fn a_node_need_not_make_progress_during_its_outage() {
     for formula in ["[]<>(x[i] = 2)", "[]\\A j \\in Node : <>(x[j] = 2)"] {
         let target = |cycle| players(&[], cycle, formula).nodes(3).tolerates_minority();
-        assert_eq!(cause(&target(&[2]), "crash n2 lose"), "", "{formula}");
-        assert_ne!(cause(&target(&[1]), "crash n2 lose"), "", "{formula}");
+        assert_eq!(signature(&target(&[2]), "crash n2 lose"), "", "{formula}");
+        assert_ne!(signature(&target(&[1]), "crash n2 lose"), "", "{formula}");
     }
 }
 

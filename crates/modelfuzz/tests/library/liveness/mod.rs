@@ -23,7 +23,7 @@ fn failure(target: &dyn Target, schedule: &str) -> Option<Failure> {
 }
 
 /// Returns the cause of the failure, or an empty text.
-fn cause(target: &dyn Target, schedule: &str) -> String {
+fn signature(target: &dyn Target, schedule: &str) -> String {
     failure(target, schedule).map_or_else(String::new, |failure| failure.signature.to_string())
 }
 

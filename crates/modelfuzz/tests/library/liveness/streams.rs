@@ -5,7 +5,7 @@ use modelfuzz::{
     Value,
 };
 
-use super::cause;
+use super::signature;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Watches {
@@ -89,25 +89,28 @@ fn store(behaviour: Watches) -> Simulation<Store> {
         .nodes(1)
         .operation(with_key("put").with("value", Domain::Fresh))
         .operation(with_key("watch"))
-        .api(ApiSpec::shipped("RevisionStore"))
+        .api(ApiSpec::built_in("RevisionStore"))
         .stable_rounds(2)
 }
 
 #[test]
 fn an_open_watch_must_get_the_last_change() {
     let schedule = "call n1 watch key=key1; call n1 put key=key1";
-    assert_eq!(cause(&store(Watches::Work), schedule), "");
+    assert_eq!(signature(&store(Watches::Work), schedule), "");
     assert_eq!(
-        cause(&store(Watches::Lag), schedule),
+        signature(&store(Watches::Lag), schedule),
         "liveness: a stream lacks an item"
     );
 }
 
 #[test]
 fn an_error_or_a_crash_closes_a_stream() {
-    assert_eq!(cause(&store(Watches::Close), "call n1 watch key=key1"), "");
     assert_eq!(
-        cause(
+        signature(&store(Watches::Close), "call n1 watch key=key1"),
+        ""
+    );
+    assert_eq!(
+        signature(
             &store(Watches::Lag),
             "call n1 watch key=key1; crash n1 lose"
         ),

@@ -53,8 +53,8 @@ pub struct FailureGroups {
     /// The text file of a failure, without choices.
     file: ReproFile,
     known_bugs: KnownBugs,
-    /// The folder of the parent process, if this process is a job.
-    job_folder: Option<PathBuf>,
+    /// The directory of the parent process, if this process is a job.
+    job_directory: Option<PathBuf>,
     /// The number of messages that this job has sent.
     sent: u64,
     failure_code: i32,
@@ -80,7 +80,7 @@ impl FailureGroups {
             artifacts: line.artifacts.clone(),
             file: file.clone(),
             known_bugs: KnownBugs::of(target, &line.settings.options),
-            job_folder: line.job_folder.clone(),
+            job_directory: line.job_directory.clone(),
             sent: 0,
             writes_reports: line.follows_up,
             failure_code: line.failure_code(),
@@ -109,8 +109,8 @@ impl FailureGroups {
     /// Returns an error if a file cannot be written.
     pub fn add_first(&mut self, failure: &Failure, file: &ReproFile) -> Result<(), CommandError> {
         let signature = failure.signature.to_string();
-        if let Some(folder) = &self.job_folder
-            && !shared::claim(folder, &signature)?
+        if let Some(directory) = &self.job_directory
+            && !shared::claim(directory, &signature)?
         {
             return self.add_further(failure, &file.schedule);
         }
@@ -122,7 +122,7 @@ impl FailureGroups {
             first: Some((failure.to_string(), self.store(file)?)),
         };
 
-        if self.job_folder.is_some() {
+        if self.job_directory.is_some() {
             // The job must know the signature, so that it counts the further failures.
             self.position(&message.signature);
             return self.send(&message);
@@ -135,7 +135,7 @@ impl FailureGroups {
     ///
     /// # Errors
     ///
-    /// Returns an error if a job cannot write to its folder.
+    /// Returns an error if a job cannot write to its directory.
     pub fn add_further(
         &mut self,
         failure: &Failure,
@@ -148,7 +148,7 @@ impl FailureGroups {
         group.failures += 1;
         let differs = group.offer(&failing);
 
-        if self.job_folder.is_none() {
+        if self.job_directory.is_none() {
             self.prepare_ending();
         } else if differs {
             self.send_count(position, Some(failing))?;
@@ -160,9 +160,9 @@ impl FailureGroups {
     ///
     /// # Errors
     ///
-    /// Returns an error if the folder cannot be read.
-    pub fn receive(&mut self, job_folder: &Path) -> Result<(), CommandError> {
-        for message in shared::receive(job_folder)? {
+    /// Returns an error if the directory cannot be read.
+    pub fn receive(&mut self, job_directory: &Path) -> Result<(), CommandError> {
+        for message in shared::receive(job_directory)? {
             self.accept(message);
         }
         Ok(())
@@ -182,7 +182,7 @@ impl FailureGroups {
         searched: u64,
         mut before_output: impl FnMut(),
     ) -> Result<(), CommandError> {
-        if self.job_folder.is_some() {
+        if self.job_directory.is_some() {
             return Ok(());
         }
 
@@ -216,7 +216,7 @@ impl FailureGroups {
     /// Returns an error if a file cannot be written.
     pub fn finish(&mut self) -> Result<(), CommandError> {
         for position in 0..self.groups.len() {
-            if self.job_folder.is_some() {
+            if self.job_directory.is_some() {
                 self.send_count(position, None)?;
             } else {
                 while self.store_waiting(position)? {}
@@ -251,9 +251,12 @@ impl FailureGroups {
     }
 
     fn send(&mut self, message: &Message) -> Result<(), CommandError> {
-        let folder = self.job_folder.as_ref().expect("only jobs send messages");
+        let directory = self
+            .job_directory
+            .as_ref()
+            .expect("only jobs send messages");
         self.sent += 1;
-        shared::send(folder, self.sent, message)
+        shared::send(directory, self.sent, message)
     }
 
     fn accept(&mut self, message: Message) {

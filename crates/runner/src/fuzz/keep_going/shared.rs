@@ -1,4 +1,4 @@
-//! Passes failures from jobs to their parent process, as files in a folder.
+//! Passes failures from jobs to their parent process, as files in a directory.
 //!
 //! The first job that finds a signature creates the empty file `HASH.claim`. Only this job stores a
 //! schedule for the signature. The parent process stores the further schedules.
@@ -28,32 +28,32 @@ pub(super) struct Message {
 }
 
 /// Returns whether this job is the first with a failure of this signature.
-pub(super) fn claim(folder: &Path, signature: &str) -> Result<bool, CommandError> {
-    let file = folder.join(format!("{}.claim", input_name(signature.as_bytes())));
+pub(super) fn claim(directory: &Path, signature: &str) -> Result<bool, CommandError> {
+    let file = directory.join(format!("{}.claim", input_name(signature.as_bytes())));
     match File::create_new(file) {
         Ok(_) => Ok(true),
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
-        Err(error) => Err(unusable(folder, &error)),
+        Err(error) => Err(unusable(directory, &error)),
     }
 }
 
 /// Writes a message. Each message of a job needs its own `number`.
-pub(super) fn send(folder: &Path, number: u64, message: &Message) -> Result<(), CommandError> {
+pub(super) fn send(directory: &Path, number: u64, message: &Message) -> Result<(), CommandError> {
     let text = serde_json::to_string(message).expect("a message has only texts and numbers");
 
     // The parent process must not read an incomplete file.
-    let draft = folder.join(format!("{}-{number}.draft", std::process::id()));
+    let draft = directory.join(format!("{}-{number}.draft", std::process::id()));
     fs::write(&draft, text)
         .and_then(|()| fs::rename(&draft, draft.with_extension(EXTENSION)))
-        .map_err(|error| unusable(folder, &error))
+        .map_err(|error| unusable(directory, &error))
 }
 
 /// Returns the messages that jobs have sent since the last call.
-pub(super) fn receive(folder: &Path) -> Result<Vec<Message>, CommandError> {
-    let failed = |error| unusable(folder, &error);
+pub(super) fn receive(directory: &Path) -> Result<Vec<Message>, CommandError> {
+    let failed = |error| unusable(directory, &error);
 
     let mut messages = Vec::new();
-    for entry in fs::read_dir(folder).map_err(failed)? {
+    for entry in fs::read_dir(directory).map_err(failed)? {
         let file = entry.map_err(failed)?.path();
         if file
             .extension()
@@ -69,9 +69,9 @@ pub(super) fn receive(folder: &Path) -> Result<Vec<Message>, CommandError> {
     Ok(messages)
 }
 
-fn unusable(folder: &Path, error: &io::Error) -> CommandError {
+fn unusable(directory: &Path, error: &io::Error) -> CommandError {
     CommandError::usage(format!(
         "could not record a failure in {}: {error}",
-        folder.display()
+        directory.display()
     ))
 }

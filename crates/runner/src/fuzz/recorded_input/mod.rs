@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 
 pub use self::recovery::{input_name, is_kept, recover};
 
-/// The hidden folder for the files of all processes. libFuzzer does not read hidden folders.
-pub const FOLDER: &str = ".modelfuzz";
+/// The hidden directory for the files of all processes. libFuzzer does not read hidden directories.
+pub const DIRECTORY: &str = ".modelfuzz";
 
 /// The first bytes of every file.
 const MAGIC: &[u8; 16] = b"modelfuzz input\n";
@@ -76,30 +76,33 @@ impl RecorderFile {
     }
 }
 
-/// Returns the folder of the files for a prefix of artifacts, and the start of their names.
+/// Returns the directory of the files for a prefix of artifacts, and the start of their names.
 fn location(prefix: &str) -> (PathBuf, String) {
-    let (folder, start) = match prefix.rsplit_once('/') {
+    let (directory, start) = match prefix.rsplit_once('/') {
         Some(("", start)) => ("/", start),
         Some(parts) => parts,
         None => ("", prefix),
     };
-    (Path::new(folder).join(FOLDER), format!("{start}running-"))
+    (
+        Path::new(directory).join(DIRECTORY),
+        format!("{start}running-"),
+    )
 }
 
 /// Creates and locks the file of this process. The file has its full size, so that a full disk does
 /// no harm later.
 pub fn create_file(prefix: &str, capacity: u32, description: &str) -> io::Result<(File, PathBuf)> {
-    let (folder, start) = location(prefix);
+    let (directory, start) = location(prefix);
     let bytes = RecorderFile::new_bytes(capacity, description);
     let mut last_error = io::Error::from(ErrorKind::AlreadyExists);
 
     for number in 0..MAX_NAMES {
         // Processes on different machines may have the same ID.
-        let path = folder.join(format!("{start}{}-{number}", std::process::id()));
-        match create_locked(&folder, &path, &bytes) {
+        let path = directory.join(format!("{start}{}-{number}", std::process::id()));
+        match create_locked(&directory, &path, &bytes) {
             Ok(Some(file)) => return Ok((file, path)),
             Ok(None) => {}
-            // Another process may have just removed the folder with its last file.
+            // Another process may have just removed the directory with its last file.
             Err(error)
                 if matches!(error.kind(), ErrorKind::AlreadyExists | ErrorKind::NotFound) =>
             {
@@ -112,8 +115,8 @@ pub fn create_file(prefix: &str, capacity: u32, description: &str) -> io::Result
 }
 
 /// Creates a file. Returns `None` if another process removed the file before it was locked.
-fn create_locked(folder: &Path, path: &Path, bytes: &[u8]) -> io::Result<Option<File>> {
-    fs::create_dir_all(folder)?;
+fn create_locked(directory: &Path, path: &Path, bytes: &[u8]) -> io::Result<Option<File>> {
+    fs::create_dir_all(directory)?;
     let mut file = File::options()
         .read(true)
         .write(true)
@@ -138,9 +141,9 @@ fn is_at(file: &File, path: &Path) -> bool {
     file.metadata().map(identity).ok() == fs::symlink_metadata(path).map(identity).ok()
 }
 
-/// Removes a file, and its folder if the folder is empty.
+/// Removes a file, and its directory if the directory is empty.
 pub fn remove(path: &Path) {
-    // The next run removes a file that stays. The folder stays while other processes use it.
+    // The next run removes a file that stays. The directory stays while other processes use it.
     let _ = fs::remove_file(path);
-    let _ = fs::remove_dir(path.parent().expect("the file is in a folder"));
+    let _ = fs::remove_dir(path.parent().expect("the file is in a directory"));
 }

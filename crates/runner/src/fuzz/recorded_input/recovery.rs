@@ -43,9 +43,9 @@ pub fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
 ///
 /// Returns an error if an input cannot be written. The recorder's file then stays for the next run.
 pub fn recover(prefix: &str, current: &ReproFile) -> Result<Vec<String>, CommandError> {
-    let (folder, start) = location(prefix);
-    // The folder is usually missing, because it is removed with its last file.
-    let Ok(entries) = fs::read_dir(folder) else {
+    let (directory, start) = location(prefix);
+    // The directory is usually missing, because it is removed with its last file.
+    let Ok(entries) = fs::read_dir(directory) else {
         return Ok(Vec::new());
     };
 
@@ -131,7 +131,7 @@ fn write_input(
         recorded.text_format = current.text_format.clone();
     }
 
-    // The folder may come from a stranger, so the commands must not repeat the recorded options.
+    // The directory may come from a stranger, so the commands must not repeat the recorded options.
     // They name the text file instead, whose options `replay` checks.
     let target = recorded.target.as_deref().unwrap_or("TARGET");
     match write_text_beside(Path::new(&path), &recorded) {

@@ -9,11 +9,11 @@ const DESCRIPTION: &str = "# modelfuzz schedule, format 1\n# target toy\n# optio
 const HEAL: [u8; 8] = [0xb0, 0, 0, 0, 0, 0, 0, 0];
 const WRITE: [u8; 8] = [0xc1, 1, 0, 0, 0, 0, 0, 0];
 
-/// Creates a folder for a test, and returns the folder and a prefix for artifacts.
-fn folder() -> (TempDir, String) {
-    let folder = tempfile::tempdir().unwrap();
-    let prefix = format!("{}/a-", folder.path().display());
-    (folder, prefix)
+/// Creates a directory for a test, and returns the directory and a prefix for artifacts.
+fn directory() -> (TempDir, String) {
+    let directory = tempfile::tempdir().unwrap();
+    let prefix = format!("{}/a-", directory.path().display());
+    (directory, prefix)
 }
 
 /// Creates the file of a process that executes one choice. The process lives until the returned
@@ -72,7 +72,7 @@ fn files_are_next_to_the_artifacts() {
 
 #[test]
 fn each_process_has_its_own_file() {
-    let (folder, prefix) = folder();
+    let (directory, prefix) = directory();
     let (_first_lock, first) = create_file(&prefix, 10, "").unwrap();
     let (_second_lock, second) = create_file(&prefix, 10, "").unwrap();
     assert_ne!(first, second);
@@ -80,7 +80,7 @@ fn each_process_has_its_own_file() {
 
     remove(&first);
     remove(&second);
-    assert!(!folder.path().join(FOLDER).exists());
+    assert!(!directory.path().join(DIRECTORY).exists());
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn names_are_those_of_libfuzzer() {
 
 #[test]
 fn only_the_inputs_of_dead_processes_are_recovered() {
-    let (folder, prefix) = folder();
+    let (directory, prefix) = directory();
     let living = execute(&prefix, HEAL);
     drop(execute(&prefix, WRITE));
 
@@ -113,32 +113,32 @@ fn only_the_inputs_of_dead_processes_are_recovered() {
 
     assert!(
         recover(&prefix, &ReproFile::default()).unwrap().is_empty()
-            && folder.path().join(FOLDER).exists()
+            && directory.path().join(DIRECTORY).exists()
     );
     drop(living);
     assert_eq!(recover(&prefix, &ReproFile::default()).unwrap().len(), 1);
-    assert!(!folder.path().join(FOLDER).exists());
+    assert!(!directory.path().join(DIRECTORY).exists());
 }
 
 #[test]
 fn inputs_that_libfuzzer_wrote_are_not_written_again() {
-    let (folder, prefix) = folder();
+    let (directory, prefix) = directory();
     drop(execute(&prefix, HEAL));
     fs::write(format!("{prefix}oom-{}", input_name(&HEAL)), HEAL).unwrap();
     assert!(
         recover(&prefix, &ReproFile::default()).unwrap().is_empty()
-            && !folder.path().join(FOLDER).exists()
+            && !directory.path().join(DIRECTORY).exists()
     );
 }
 
 #[test]
 fn inputs_that_cannot_be_written_stay() {
-    let (folder, prefix) = folder();
+    let (directory, prefix) = directory();
     drop(execute(&prefix, HEAL));
 
     // The name of the recorder's file is valid, but the longer name of the artifact is not.
-    let long = format!("{}/{}", folder.path().display(), "a".repeat(230));
-    let recorder = fs::read_dir(folder.path().join(FOLDER))
+    let long = format!("{}/{}", directory.path().display(), "a".repeat(230));
+    let recorder = fs::read_dir(directory.path().join(DIRECTORY))
         .unwrap()
         .next()
         .unwrap()
@@ -146,9 +146,9 @@ fn inputs_that_cannot_be_written_stay() {
         .path();
     fs::rename(
         recorder,
-        folder
+        directory
             .path()
-            .join(FOLDER)
+            .join(DIRECTORY)
             .join(format!("{}running-1", "a".repeat(230))),
     )
     .unwrap();
@@ -157,5 +157,10 @@ fn inputs_that_cannot_be_written_stay() {
         .unwrap_err()
         .to_string();
     assert!(message.contains("stays in"), "{message}");
-    assert_eq!(fs::read_dir(folder.path().join(FOLDER)).unwrap().count(), 1);
+    assert_eq!(
+        fs::read_dir(directory.path().join(DIRECTORY))
+            .unwrap()
+            .count(),
+        1
+    );
 }

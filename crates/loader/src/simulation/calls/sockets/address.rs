@@ -125,7 +125,7 @@ impl Node {
         }
         if own_family == AF_UNIX {
             require(family == AF_UNIX && !rest.is_empty(), EINVAL)?;
-            let name = if rest[0] == 0 { rest } else { until_zero(rest) };
+            let name = if rest[0] == 0 { rest } else { until_nul(rest) };
             return Ok(Address::Unix {
                 name: name.to_vec(),
                 inode: None,
@@ -245,7 +245,7 @@ impl Node {
             let entry = self.new_name(&lookup, false)?;
             require(is_new, EINVAL)?;
 
-            self.begin_disk_operation(entry.folder)?;
+            self.begin_disk_operation(entry.directory)?;
             inode = Some(self.disk.create(
                 Some(entry),
                 Kind::Socket,

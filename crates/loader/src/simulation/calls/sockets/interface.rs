@@ -171,7 +171,7 @@ impl Node {
     }
 
     /// Emulates a netdevice(7) `ioctl`.
-    pub(in crate::simulation::calls) fn ask_interface(
+    pub(in crate::simulation::calls) fn interface_ioctl(
         &mut self,
         command: u32,
         request: u64,

@@ -44,7 +44,7 @@ pub(in crate::simulation) struct Network {
     connections: BTreeMap<Connection, FileId>,
     first_port: u16,
     /// The number of ephemeral ports assigned so far.
-    selected_ports: u16,
+    ephemeral_ports: u16,
 }
 
 impl Network {
@@ -54,7 +54,7 @@ impl Network {
             next_connection,
             connections: BTreeMap::new(),
             first_port,
-            selected_ports: 0,
+            ephemeral_ports: 0,
         }
     }
 }
@@ -240,7 +240,7 @@ impl Node {
 
     /// Resolves a file descriptor that must refer to a socket.
     fn socket_of(&self, fd: i32) -> Outcome<FileId> {
-        let id = self.file_of_call(fd)?;
+        let id = self.call_file(fd)?;
         require(matches!(self.files[id].object, Object::Socket(_)), ENOTSOCK)?;
         Ok(id)
     }
@@ -354,8 +354,8 @@ impl Node {
     fn select_port(&mut self) -> Outcome<u16> {
         for _ in 0..PORTS_PER_NODE {
             let network = &mut self.network;
-            let port = network.first_port + network.selected_ports;
-            network.selected_ports = (network.selected_ports + 1) % PORTS_PER_NODE;
+            let port = network.first_port + network.ephemeral_ports;
+            network.ephemeral_ports = (network.ephemeral_ports + 1) % PORTS_PER_NODE;
 
             if self
                 .find_socket(|socket| socket.port().is_some_and(|own| own.address.port() == port))

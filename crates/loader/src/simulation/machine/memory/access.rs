@@ -99,7 +99,7 @@ impl Memory {
         // SAFETY: the check has found regions for all pages, and the last loop restores them.
         unsafe { protect(&pages, PROT_READ | PROT_WRITE) }?;
 
-        if self.all_regions(pages.clone()).all(Region::is_real_file) {
+        if self.all_regions(pages.clone()).all(Region::is_host_file) {
             // SAFETY: the memory is readable now.
             let old = unsafe { slice::from_raw_parts(pointer(address), bytes.len()) };
             self.changes.add_patch(address, old);
@@ -171,7 +171,7 @@ impl Memory {
         let mut text = Vec::new();
         loop {
             let page = self.bytes(address, PAGE - address % PAGE)?;
-            let part = until_zero(page);
+            let part = until_nul(page);
             text.extend_from_slice(part);
             if part.len() < page.len() {
                 return Ok(text);

@@ -18,7 +18,7 @@ pub(crate) use changes::Changes;
 use spaces::Users;
 pub(crate) use spaces::{MAX_SPACES, Space};
 
-use super::kernel::{Descriptor, call, forbid_huge_pages, try_call};
+use super::kernel::{Descriptor, call, disable_huge_pages, try_call};
 use super::preload::Pages;
 use super::{BACKUP, HEAP, KERNEL_AREA, LOADER, PARKING, PRELOADED};
 use crate::disk::InodeId;
@@ -131,7 +131,7 @@ impl Region {
         self.protection & PROT_WRITE != 0
     }
 
-    pub(crate) fn is_real_file(&self) -> bool {
+    pub(crate) fn is_host_file(&self) -> bool {
         matches!(self.backing, Backing::Real { .. })
     }
 }
@@ -294,7 +294,7 @@ impl Memory {
             // SAFETY: the loader has nothing at these addresses.
             unsafe { request_memory(SYS_MMAP, arguments) }?;
             if file.is_none() {
-                forbid_huge_pages(start, end - start);
+                disable_huge_pages(start, end - start);
             }
         }
 

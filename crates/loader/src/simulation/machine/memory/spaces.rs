@@ -306,7 +306,7 @@ impl Memory {
 fn used_pages(region: &Region) -> Vec<u64> {
     // Most of a stack is unused, and reading an unused page costs a page fault.
     if region.length() > 4 * SMALL
-        && !region.is_real_file()
+        && !region.is_host_file()
         && let Ok(page_map) = PageMap::open()
     {
         let mut offsets = Vec::new();

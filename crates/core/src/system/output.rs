@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 const MAX_WORDS: usize = 16;
 
 /// Returns a hash of the first words of a line, without numbers and names that have digits.
-pub fn kind_of_line(line: &str) -> u64 {
+pub fn log_template(line: &str) -> u64 {
     let words = line.split(|character: char| !character.is_alphanumeric());
 
     let mut hash = 0;
@@ -36,25 +36,25 @@ mod tests {
 
     #[test]
     fn only_words_decide_the_kind() {
-        let kind = kind_of_line("12:00:03 INFO raft 8e9e05c5 became leader at term 2");
+        let kind = log_template("12:00:03 INFO raft 8e9e05c5 became leader at term 2");
 
         for same in [
             "12:00:09 INFO raft n2 became leader at term 77",
             "1.5 [INFO] raft: fade became leader at term 0x1f",
         ] {
-            assert_eq!(kind_of_line(same), kind, "{same}");
+            assert_eq!(log_template(same), kind, "{same}");
         }
         for other in [
             "12:00:03 INFO raft 8e9e05c5 became follower at term 2",
             "12:00:03 INFO raft 8e9e05c5 leader became at term 2",
         ] {
-            assert_ne!(kind_of_line(other), kind, "{other}");
+            assert_ne!(log_template(other), kind, "{other}");
         }
     }
 
     #[test]
     fn the_end_of_a_long_line_does_not_count() {
         let start = "word ".repeat(MAX_WORDS);
-        assert_eq!(kind_of_line(&format!("{start}one")), kind_of_line(&start));
+        assert_eq!(log_template(&format!("{start}one")), log_template(&start));
     }
 }

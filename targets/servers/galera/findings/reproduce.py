@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Repeats a bug of FINDINGS.md without modelfuzz: repeat.py BUG
+"""Repeats a bug of FINDINGS.md without modelfuzz: reproduce.py BUG
 
 The script starts three members of the installed MariaDB. It exits with code 1 if the bug occurs.
 """
@@ -20,8 +20,8 @@ import pymysql
 
 SETTINGS = """[mariadbd]
 user = {user}
-datadir = {folder}/data
-socket = {folder}/socket
+datadir = {directory}/data
+socket = {directory}/socket
 bind_address = 127.0.0.1
 port = 2330{number}
 skip_ssl
@@ -42,19 +42,19 @@ loose_plugin_wsrep_provider = OFF
 
 class Member:
     def __init__(self, parent, number):
-        self.folder = Path(parent, f"n{number}")
+        self.directory = Path(parent, f"n{number}")
         self.port = 23300 + number
-        self.log = self.folder / "log"
-        self.defaults = f"--defaults-file={self.folder}/my.cnf"
+        self.log = self.directory / "log"
+        self.defaults = f"--defaults-file={self.directory}/my.cnf"
         self.process = None
 
         # MariaDB's scripts do not run as root.
         user = "mysql" if os.geteuid() == 0 else getpass.getuser()
-        self.folder.mkdir()
-        shutil.chown(self.folder, user)
+        self.directory.mkdir()
+        shutil.chown(self.directory, user)
 
-        settings = SETTINGS.format(user=user, folder=self.folder, number=number)
-        (self.folder / "my.cnf").write_text(settings)
+        settings = SETTINGS.format(user=user, directory=self.directory, number=number)
+        (self.directory / "my.cnf").write_text(settings)
         install = ["mariadb-install-db", self.defaults, "--auth-root-authentication-method=normal"]
         subprocess.run([*install, "--wsrep-on=OFF"], capture_output=True, check=True)
 
@@ -131,16 +131,16 @@ def invalid_tc_log(n1, *_):
     strace = ["strace", "-f", "-P", "tc.log", "-P", "./tc.log", "-e", "trace=unlink"]
     n1.start("--wsrep-recover", prefix=[*strace, "-e", "inject=unlink:error=EIO:signal=KILL"])
     n1.process.wait()
-    print("tc.log begins with", (n1.folder / "data/tc.log").read_bytes()[:4])
+    print("tc.log begins with", (n1.directory / "data/tc.log").read_bytes()[:4])
 
     n1.start("--wsrep-recover")
     return n1.process.wait() != 0 and "Bad magic header in tc log" in n1.log.read_text()
 
 
 def main(bug):
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as cleanup:
-        os.chmod(folder, 0o755)
-        members = [Member(folder, number) for number in (1, 2, 3)]
+    with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as cleanup:
+        os.chmod(directory, 0o755)
+        members = [Member(directory, number) for number in (1, 2, 3)]
 
         for member, options in zip(members, [["--wsrep-new-cluster"], [], []], strict=True):
             cleanup.callback(member.kill)
@@ -153,7 +153,7 @@ def main(bug):
 
         for member in members:
             for line in re.findall(r".*(?:ERROR|re-merge).*", member.log.read_text()):
-                print(member.folder.name, line)
+                print(member.directory.name, line)
         return has_occurred
 
 

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """Repeats a bug of FINDINGS.md with real servers, on free ports of the loopback interface.
 
-  repeat.py newer_snapshot FOLDER
-  repeat.py older_epoch FOLDER
-  repeat.py rewritten_snapshot FOLDER
-  repeat.py unsynced_epoch FOLDER
-  repeat.py unsynced_log FOLDER
+  reproduce.py newer_snapshot DIRECTORY
+  reproduce.py older_epoch DIRECTORY
+  reproduce.py rewritten_snapshot DIRECTORY
+  reproduce.py unsynced_epoch DIRECTORY
+  reproduce.py unsynced_log DIRECTORY
 
-FOLDER has the jars of ZooKeeper, such as bin/3.9.5. The script needs java and strace. The exit code
+DIRECTORY has the jars of ZooKeeper, such as bin/3.9.5. The script needs java and strace. The exit code
 is 1 if the bug occurs, 0 if it does not occur, and 125 if the script cannot tell.
 """
 
@@ -97,15 +97,15 @@ class Server:
         self.port = free_port()
         self.process = None
 
-        self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        self.data = self.folder / "version-2"
+        self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        self.data = self.directory / "version-2"
         stack.callback(self.kill)
 
-        settings = [f"dataDir={self.folder}", f"clientPort={self.port}"]
+        settings = [f"dataDir={self.directory}", f"clientPort={self.port}"]
         settings += ["clientPortAddress=127.0.0.1", "admin.enableServer=false"]
         settings += ["tickTime=2000", "initLimit=10", "syncLimit=5", "preAllocSize=16"]
-        (self.folder / "zoo.cfg").write_text("\n".join(settings + members))
-        (self.folder / "myid").write_text(str(number))
+        (self.directory / "zoo.cfg").write_text("\n".join(settings + members))
+        (self.directory / "myid").write_text(str(number))
 
     def start(self, *strace):
         """Starts the server. With options of strace, the file `trace` records its calls."""
@@ -114,9 +114,9 @@ class Server:
         if strace:
             command = ["strace", "-f", "-y", "-o", "trace", "-e", "signal=none", *strace, *command]
 
-        with (self.folder / "output").open("w") as output:
+        with (self.directory / "output").open("w") as output:
             self.process = subprocess.Popen(
-                command, cwd=self.folder, stdout=output, stderr=output, start_new_session=True
+                command, cwd=self.directory, stdout=output, stderr=output, start_new_session=True
             )
 
     def start_until(self, calls, count, *strace):
@@ -139,8 +139,8 @@ class Server:
         return False
 
     def lines(self, file, text):
-        lines = (self.folder / file).read_text(errors="replace").splitlines()
-        return [line.replace(f"{self.folder}/", "") for line in lines if text in line]
+        lines = (self.directory / file).read_text(errors="replace").splitlines()
+        return [line.replace(f"{self.directory}/", "") for line in lines if text in line]
 
 
 def newer_snapshot(first, second, leader):

@@ -1,4 +1,4 @@
-//! Writes the disk of a node to real folders.
+//! Writes the disk of a node to real directories.
 
 use std::fs::{DirBuilder, OpenOptions};
 use std::io;
@@ -10,8 +10,8 @@ use modelfuzz_loader::disk::{Disk, HOME, InodeId, Kind, TEMPORARY};
 use super::as_path;
 use crate::config;
 
-/// Writes the folder of a node to `path`, and its `/tmp` to `PATH.tmp` unless that is empty.
-pub(crate) fn write_folders(disk: &Disk, path: &Path) -> io::Result<()> {
+/// Writes the directory of a node to `path`, and its `/tmp` to `PATH.tmp` unless that is empty.
+pub(crate) fn write_directories(disk: &Disk, path: &Path) -> io::Result<()> {
     write_inode(disk, HOME, path)?;
     if disk
         .entries(TEMPORARY)
@@ -22,7 +22,7 @@ pub(crate) fn write_folders(disk: &Disk, path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns the place to which [`write_folders`] writes a file that the server sees at `file`.
+/// Returns the place to which [`write_directories`] writes a file that the server sees at `file`.
 pub(super) fn written_path(path: &Path, file: &Path) -> Option<PathBuf> {
     match file.strip_prefix(config::HOME) {
         Ok(rest) => Some(path.join(rest)),
@@ -33,7 +33,7 @@ pub(super) fn written_path(path: &Path, file: &Path) -> Option<PathBuf> {
     }
 }
 
-/// Creates a file, folder or link. Each call fails if its path exists, so no call follows a link of
+/// Creates a file, directory or link. Each call fails if its path exists, so no call follows a link of
 /// the server.
 fn write_inode(disk: &Disk, id: InodeId, path: &Path) -> io::Result<()> {
     let inode = disk.inode(id);
@@ -41,7 +41,7 @@ fn write_inode(disk: &Disk, id: InodeId, path: &Path) -> io::Result<()> {
     // The user must be able to read and remove everything. No program becomes set-user-ID.
     let mode = inode.mode & 0o755 | 0o600;
     match &inode.kind {
-        Kind::Folder { entries, .. } => {
+        Kind::Directory { entries, .. } => {
             DirBuilder::new().mode(mode | 0o100).create(path)?;
             for (name, child) in entries {
                 // A server that overwrites the memory of the loader can cause any name.
@@ -78,12 +78,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_cannot_lead_out_of_the_folder() {
+    fn a_name_cannot_lead_out_of_the_directory() {
         for text in ["../escaped", "link/escaped"] {
-            let folder = tempfile::tempdir().unwrap();
+            let directory = tempfile::tempdir().unwrap();
             let name = |text: &str| {
                 Some(Name {
-                    folder: HOME,
+                    directory: HOME,
                     text: text.into(),
                 })
             };
@@ -97,8 +97,8 @@ mod tests {
             );
             disk.create(name(text), Kind::file(), 0o600);
 
-            assert!(write_folders(&disk, &folder.path().join("n1")).is_err());
-            assert!(!folder.path().join("escaped").exists());
+            assert!(write_directories(&disk, &directory.path().join("n1")).is_err());
+            assert!(!directory.path().join("escaped").exists());
         }
     }
 }

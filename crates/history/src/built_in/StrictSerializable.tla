@@ -1,4 +1,4 @@
------------------------------ MODULE Transactions ------------------------------
+-------------------------- MODULE StrictSerializable ---------------------------
 \* Strict serializability: each transaction takes effect at one moment between its
 \* start and its end.
 EXTENDS Serializable

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Repeats a bug of FINDINGS.md without modelfuzz: repeat.py BUG RABBITMQ_SERVER [FILE_SYSTEM]
+"""Repeats a bug of FINDINGS.md without modelfuzz: reproduce.py BUG RABBITMQ_SERVER [FILE_SYSTEM]
 
 The script exits with code 1 if the bug occurs. It needs root, and `erl_call` in the PATH.
 """
@@ -27,9 +27,9 @@ class Node:
 
     def __init__(self, disk, number, size):
         self.name = f"n{number}@localhost"
-        self.folder = disk.path / f"n{number}"
+        self.directory = disk.path / f"n{number}"
         self.port = 5680 + number
-        self.log = self.folder / "output"
+        self.log = self.directory / "output"
         self.process = None
 
         settings = [
@@ -40,18 +40,18 @@ class Node:
         for other in range(1, size + 1):
             settings.append(f"cluster_formation.classic_config.nodes.{other} = n{other}@localhost")
 
-        self.folder.mkdir()
-        (self.folder / "rabbitmq.conf").write_text("\n".join(settings) + "\n")
+        self.directory.mkdir()
+        (self.directory / "rabbitmq.conf").write_text("\n".join(settings) + "\n")
 
     def start(self):
         variables = {
-            "HOME": self.folder,
+            "HOME": self.directory,
             "RABBITMQ_NODENAME": self.name,
             "RABBITMQ_DIST_PORT": str(20000 + self.port),
-            "RABBITMQ_CONFIG_FILE": self.folder / "rabbitmq.conf",
-            "RABBITMQ_MNESIA_BASE": self.folder / "data",
-            "RABBITMQ_LOG_BASE": self.folder / "log",
-            "RABBITMQ_ENABLED_PLUGINS_FILE": self.folder / "plugins",
+            "RABBITMQ_CONFIG_FILE": self.directory / "rabbitmq.conf",
+            "RABBITMQ_MNESIA_BASE": self.directory / "data",
+            "RABBITMQ_LOG_BASE": self.directory / "log",
+            "RABBITMQ_ENABLED_PLUGINS_FILE": self.directory / "plugins",
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "-setcookie test",
         }
         with self.log.open("w") as log:
@@ -130,7 +130,7 @@ def empty_metadata(disk):
         node.start()
 
         # The node replaces the file by a repaired copy.
-        file = next(node.folder.glob("data/*/quorum/*/meta.dets"))
+        file = next(node.directory.glob("data/*/quorum/*/meta.dets"))
         old = file.stat().st_ino
         while file.stat().st_ino == old:
             time.sleep(0.001)
@@ -176,7 +176,7 @@ def removed_leader(disk):
         assert n1.wait_for_start() and n2.wait_for_start()
 
         print("the process of the queue on n1:", n1.evaluate("whereis('%2F_test')"))
-        print("the folders of queues on n1:", len(list(n1.folder.glob("data/*/quorum/*/2F_*"))))
+        print("the directories of queues on n1:", len(list(n1.directory.glob("data/*/quorum/*/2F_*"))))
         return not n2.publish()
 
 

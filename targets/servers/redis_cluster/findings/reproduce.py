@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Repeats a bug of FINDINGS.md with real processes, on free ports of the loopback interface.
 
-  repeat.py paused_import PATH/valkey-server
-  repeat.py endless_loop PATH/redis-server
+  reproduce.py paused_import PATH/valkey-server
+  reproduce.py endless_loop PATH/redis-server
 
 The program redis-cli must be beside the server. The exit code is 1 if the bug occurs, 0 if it does
 not occur, and 125 if the script cannot tell.
@@ -86,7 +86,7 @@ class Server:
         self.id = None
         self.port, self.bus = free_port(), free_port()
         self.proxy = Proxy(self, cluster.delayed)
-        self.folder = Path(cluster.stack.enter_context(tempfile.TemporaryDirectory()))
+        self.directory = Path(cluster.stack.enter_context(tempfile.TemporaryDirectory()))
 
         self.start()
         cluster.stack.callback(self.kill)
@@ -96,7 +96,7 @@ class Server:
         options = ["--bind", LOOPBACK, "--port", self.port, "--cluster-port", self.bus]
         options += ["--cluster-enabled", "yes", "--cluster-announce-bus-port", self.proxy.port]
         options += ["--repl-diskless-sync-delay", "0", "--logfile", "log"]
-        self.process = subprocess.Popen([self.program, *options], cwd=self.folder)
+        self.process = subprocess.Popen([self.program, *options], cwd=self.directory)
         wait_until(self.answers)
 
         # Frequent messages shorten the run. Redis 7.0 refuses this option.
@@ -119,7 +119,7 @@ class Server:
         return self.send("PING") == "PONG"
 
     def lines(self, text):
-        log = (self.folder / "log").read_text(errors="replace")
+        log = (self.directory / "log").read_text(errors="replace")
         return [line for line in log.splitlines() if text in line]
 
     def follows(self, master):

@@ -76,7 +76,7 @@ impl Variant {
 
 /// The choices that executions skip, and that schedulers do not draw.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LeftOut {
+pub struct Disabled {
     /// Whole kinds, such as `partition`.
     pub kinds: Vec<ChoiceKind>,
     /// Variants of a kind, such as `crash lose`.
@@ -85,7 +85,7 @@ pub struct LeftOut {
     pub faults: FaultTable,
 }
 
-impl LeftOut {
+impl Disabled {
     /// Returns whether no choice is left out.
     pub fn is_empty(&self) -> bool {
         self.kinds.is_empty() && self.variants.is_empty()
@@ -94,8 +94,8 @@ impl LeftOut {
     /// Returns whether a choice is left out.
     #[inline]
     pub fn contains(&self, choice: Choice) -> bool {
-        let is_left_out = |variant: &Variant| Variant::of(choice, self.faults) == Some(*variant);
-        self.kinds.contains(&choice.kind()) || self.variants.iter().any(is_left_out)
+        let is_disabled = |variant: &Variant| Variant::of(choice, self.faults) == Some(*variant);
+        self.kinds.contains(&choice.kind()) || self.variants.iter().any(is_disabled)
     }
 
     /// Returns the choice itself, or else another variant of the choice that is not left out.
@@ -139,7 +139,7 @@ impl LeftOut {
 }
 
 /// Lists the names, such as `partition, crash lose`.
-impl fmt::Display for LeftOut {
+impl fmt::Display for Disabled {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kinds = self
             .kinds
@@ -160,8 +160,8 @@ mod tests {
     use crate::schedule::text::TextFormat;
 
     #[test]
-    fn a_choice_that_is_left_out_becomes_another_variant() {
-        let left_out = LeftOut {
+    fn a_choice_that_is_disabled_becomes_another_variant() {
+        let disabled = Disabled {
             kinds: vec![ChoiceKind::Partition, EXAMPLES.kind("shift").unwrap()],
             variants: vec![
                 Variant::Crash(Unsynced::Lost),
@@ -173,7 +173,7 @@ mod tests {
             faults: EXAMPLES,
         };
         assert_eq!(
-            left_out.to_string(),
+            disabled.to_string(),
             "partition, shift, crash lose, block reads"
         );
 
@@ -189,7 +189,7 @@ mod tests {
             ("partition {n1}", None),
             ("heal", Some("heal")),
         ] {
-            let replaced = left_out.replace(format.parse(choice).unwrap().0[0]);
+            let replaced = disabled.replace(format.parse(choice).unwrap().0[0]);
             assert_eq!(replaced.map(|new| format.show(new)).as_deref(), expected);
         }
     }

@@ -1,10 +1,10 @@
-//! Tests each shipped spec with correct and wrong histories.
+//! Tests each built-in spec with correct and wrong histories.
 
 use super::*;
 
 #[test]
 fn register() {
-    let api = shipped("Register");
+    let api = built_in("Register");
     let start = "read -> Nil; write(value = 1); cas(expected = 1, value = 2) -> TRUE";
     assert_ends(&api, start, "get -> 2", "get -> 1");
 
@@ -19,7 +19,7 @@ fn register() {
 
 #[test]
 fn key_value() {
-    let api = shipped("KeyValue");
+    let api = built_in("KeyValue");
     let start = r#"append(key = "a", value = "x"); append(key = "a", value = "y")"#;
     assert_ends(
         &api,
@@ -36,7 +36,7 @@ fn key_value() {
 
 #[test]
 fn number_store() {
-    let api = shipped("NumberStore");
+    let api = built_in("NumberStore");
     let start = "get(key = 1) -> 0; set(key = 1, value = 5); add(key = 1, value = 1) -> 6";
     assert_ends(
         &api,
@@ -59,7 +59,7 @@ fn number_store() {
 fn counter() {
     let start = "add(value = 5); increment -> 6; decrement -> 5; increment -> ?";
     assert_ends(
-        &shipped("Counter"),
+        &built_in("Counter"),
         start,
         "get -> 5; read -> 6",
         "read -> 7",
@@ -68,7 +68,7 @@ fn counter() {
 
 #[test]
 fn set() {
-    let api = shipped("Set");
+    let api = built_in("Set");
     let start = "add(value = 1); add(value = 2); add(value = 3); remove(value = 2)";
     assert_ends(
         &api,
@@ -89,7 +89,7 @@ fn set() {
 fn a_read_of_a_set_may_return_a_sequence() {
     let start = "add(value = 1); add(value = 2)";
     assert_ends(
-        &shipped("Set"),
+        &built_in("Set"),
         start,
         "read -> <<2, 1>>",
         "read -> <<2, 1, 2>>",
@@ -98,7 +98,7 @@ fn a_read_of_a_set_may_return_a_sequence() {
 
 #[test]
 fn eventual_set() {
-    let api = shipped("EventualSet");
+    let api = built_in("EventualSet");
     let start =
         "add(value = 1); add(value = 2) -> ?; add(value = 3) -> !; read -> {2}; read -> <<>>";
     assert_ends(&api, start, "final_read -> <<2, 1>>", "final_read -> {2}");
@@ -130,7 +130,7 @@ fn a_history_needs_the_calls_that_can_show_a_loss() {
             "`Dequeue`",
         ),
     ] {
-        let error = check(&shipped(spec), text).unwrap_err().to_string();
+        let error = check(&built_in(spec), text).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -149,13 +149,13 @@ fn many_unknown_outcomes_do_not_hide_a_loss() {
         start += &format!("{write}value = 0) -> 1");
 
         let correct = format!("final_read -> {all}");
-        assert_ends(&shipped(spec), &start, &correct, "final_read -> <<>>");
+        assert_ends(&built_in(spec), &start, &correct, "final_read -> <<>>");
     }
 }
 
 #[test]
 fn mutex() {
-    let api = shipped("Mutex");
+    let api = built_in("Mutex");
     assert_ends(&api, "acquire", "release; 2: acquire", "2: acquire");
     assert_ends(
         &api,
@@ -167,7 +167,7 @@ fn mutex() {
 
 #[test]
 fn bank() {
-    let api = shipped("Bank");
+    let api = built_in("Bank");
     let start = "read -> [a |-> 7, b |-> 3]; transfer(amount = 2); read -> ?";
     assert_ends(
         &api,
@@ -191,7 +191,7 @@ fn bank() {
 
 #[test]
 fn at_least_once() {
-    let api = shipped("AtLeastOnce");
+    let api = built_in("AtLeastOnce");
     let start = "enqueue(value = 1); enqueue(value = 2); dequeue -> 1";
     assert_ends(&api, start, "dequeue -> 1; dequeue -> 2", "dequeue -> Nil");
 }
@@ -209,7 +209,7 @@ fn records(text: &str) -> String {
 
 #[test]
 fn topic() {
-    let api = shipped("Topic");
+    let api = built_in("Topic");
     let read = |offset, text| format!("read(key = 0, offset = {offset}) -> {};", records(text));
     let last = |text| format!("final_read -> {};", records(text));
 
@@ -285,7 +285,7 @@ fn a_send_may_overtake_a_transaction_that_overlaps_it() {
     ));
     calls.calls[2].called = 0;
 
-    let verdict = Checker::new(&shipped("Topic")).unwrap().check(&calls);
+    let verdict = Checker::new(&built_in("Topic")).unwrap().check(&calls);
     assert_eq!(verdict, Ok(Verdict::Accepted));
 }
 
@@ -303,7 +303,7 @@ fn a_final_read_may_see_any_part_of_the_calls_that_overlap_it() {
             "{2}".to_owned(),
         ),
     ] {
-        let mut checker = Checker::new(&shipped(spec)).unwrap();
+        let mut checker = Checker::new(&built_in(spec)).unwrap();
         let mut calls = history(&format!("{writes}; 2: final_read -> {result}"));
         assert!(
             matches!(checker.check(&calls), Ok(Verdict::Rejected(_))),
@@ -321,12 +321,12 @@ fn a_final_read_may_see_any_part_of_the_calls_that_overlap_it() {
 #[test]
 fn queue() {
     let start = "dequeue -> Nil; enqueue(value = 1); enqueue(value = 2); peek -> 1; dequeue -> 1";
-    assert_ends(&shipped("Queue"), start, "dequeue -> 2", "dequeue -> 1");
+    assert_ends(&built_in("Queue"), start, "dequeue -> 2", "dequeue -> 1");
 }
 
 #[test]
 fn log() {
-    let api = shipped("Log");
+    let api = built_in("Log");
     let start = "append(value = 7); produce(value = 8) -> ?; produce(value = 9) -> 2";
     assert_ends(&api, start, "read -> <<7, 8, 9>>", "read -> <<7, 9>>");
     assert_ends(
@@ -339,7 +339,7 @@ fn log() {
 
 #[test]
 fn lock() {
-    let api = shipped("Lock");
+    let api = built_in("Lock");
     assert_ends(
         &api,
         "acquire -> 5",
@@ -371,7 +371,7 @@ fn lock() {
 
 #[test]
 fn transactions() {
-    let api = shipped("Transactions");
+    let api = built_in("StrictSerializable");
     let write = r#"<<<<"w", 1, 5>>, <<"append", 2, 6>>>>"#;
     let read = r#"transaction(steps = <<<<"r", 1, Nil>>, <<"r", 2, Nil>>>>)"#;
     assert_ends(
@@ -389,7 +389,7 @@ const CHANGES: &str = "put(key = 1, value = 7) -> [revision |-> 11, raft_term |-
 
 #[test]
 fn revision_store() {
-    let api = shipped("RevisionStore");
+    let api = built_in("RevisionStore");
     let ends = |request: &str, correct: &str, wrong: &str| {
         let end = |result| format!("{request} -> [revision |-> {result}]");
         assert_ends(&api, CHANGES, &end(correct), &end(wrong));
@@ -428,7 +428,7 @@ fn revision_store() {
 
 #[test]
 fn watches_of_the_revision_store() {
-    let api = shipped("RevisionStore");
+    let api = built_in("RevisionStore");
     let put = "4 >> [revision |-> 11, value |-> 7]";
     let delete = "4 >> [revision |-> 13, value |-> Nil]";
 
@@ -442,9 +442,9 @@ fn watches_of_the_revision_store() {
     let unknown = format!("{CHANGES}; watch(key = 1) -> ?");
     assert_ends(&api, &unknown, delete, &format!("{delete}; {delete}"));
 
-    let cause = rejection(&api, &format!("{behind}; {put}")).cause();
+    let signature = rejection(&api, &format!("{behind}; {put}")).signature();
     assert_eq!(
-        cause,
+        signature,
         "the API spec needs result'.revision \\in Revisions(key, seen + 1, Current)"
     );
 }

@@ -1,5 +1,5 @@
------------------------------- MODULE StrongReads ------------------------------
-\* MonotonicReads, in which each read sees all commits before the start of its
+-------------------------- MODULE StrongReadCommitted --------------------------
+\* MonotonicAtomicView, in which each read sees all commits before the start of its
 \* transaction. So this level notices a lost commit.
 EXTENDS TransactionSteps
 VARIABLES
@@ -8,7 +8,7 @@ VARIABLES
 
 vars == <<store, stores, started>>
 
-Monotonic == INSTANCE MonotonicReads
+Monotonic == INSTANCE MonotonicAtomicView
 
 RealTime == TRUE
 

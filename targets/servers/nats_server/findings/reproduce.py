@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Repeats a bug of FINDINGS.md without modelfuzz: repeat.py BUG NATS_SERVER [control]
+"""Repeats a bug of FINDINGS.md without modelfuzz: reproduce.py BUG NATS_SERVER [control]
 
 The script exits with code 1 if the bug occurs. The control leaves out the step that causes the
 bug. A loss of power needs root.
@@ -26,8 +26,8 @@ CLIENTS, ROUTES, MONITORS = 24220, 26220, 28220
 class Cluster:
     """Three servers with the stream `test`."""
 
-    def __init__(self, folder, sync_interval="2m"):
-        self.folder = folder
+    def __init__(self, directory, sync_interval="2m"):
+        self.directory = directory
         self.sync_interval = sync_interval
         self.servers = {}
 
@@ -43,16 +43,16 @@ class Cluster:
 
     def start(self, *nodes):
         """Starts servers, and leaves them time for their elections."""
-        settings = Path(self.folder, "nats.conf")
+        settings = Path(self.directory, "nats.conf")
         settings.write_text(f'jetstream {{ sync_interval: "{self.sync_interval}" }}')
         routes = ",".join(f"nats://127.0.0.1:{ROUTES + other}" for other in NODES)
 
         for node in nodes:
-            command = [sys.argv[2], f"--config={settings}", f"--store_dir={self.folder}/{node}"]
+            command = [sys.argv[2], f"--config={settings}", f"--store_dir={self.directory}/{node}"]
             command += [f"--name=n{node}", "--addr=127.0.0.1", f"--port={CLIENTS + node}"]
             command += [f"--http_port={MONITORS + node}", "--cluster_name=test"]
             command += [f"--cluster=nats://127.0.0.1:{ROUTES + node}", f"--routes={routes}"]
-            self.servers[node] = subprocess.Popen([*command, f"--log={self.folder}/{node}.log"])
+            self.servers[node] = subprocess.Popen([*command, f"--log={self.directory}/{node}.log"])
         time.sleep(15)
 
     def kill(self, *nodes):
@@ -70,7 +70,7 @@ class Cluster:
 
     def print_last_errors(self):
         for node in NODES:
-            lines = Path(self.folder, f"{node}.log").read_text().splitlines()
+            lines = Path(self.directory, f"{node}.log").read_text().splitlines()
             print(f"n{node}:", *[line for line in lines if "[ERR]" in line][-1:])
 
 
@@ -101,7 +101,7 @@ def count_messages(node):
 
 
 def replayed_delete(is_control):
-    with tempfile.TemporaryDirectory() as folder, Cluster(folder) as cluster:
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory) as cluster:
         cluster.form()
         print("publish:", request("test", "first"))
         if not is_control:
@@ -147,7 +147,7 @@ def purged_stream(is_control):
 
 
 def cut_block(is_control):
-    with tempfile.TemporaryDirectory() as folder, Cluster(folder, "always") as cluster:
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory, "always") as cluster:
         cluster.form()
         for message in range(3):
             print("publish:", request("test", message))
@@ -155,7 +155,7 @@ def cut_block(is_control):
 
         cluster.kill(3)
         if not is_control:
-            os.truncate(f"{folder}/3/jetstream/$G/streams/test/msgs/1.blk", 50)
+            os.truncate(f"{directory}/3/jetstream/$G/streams/test/msgs/1.blk", 50)
         cluster.start(3)
 
         print("publish:", request("test", "last"))
@@ -191,7 +191,7 @@ def cut_log(is_control):
 
 
 def second_consumer(is_control):
-    with tempfile.TemporaryDirectory() as folder, Cluster(folder, "always") as cluster:
+    with tempfile.TemporaryDirectory() as directory, Cluster(directory, "always") as cluster:
         cluster.form()
         settings = {"durable_name": "worker", "ack_policy": "none"}
         body = {"stream_name": "test", "config": settings}
@@ -203,7 +203,7 @@ def second_consumer(is_control):
 
         cluster.kill(3)
         if not is_control:
-            for snapshot in Path(folder).glob("3/jetstream/$SYS/_js_/C-*/snapshots/snap.*"):
+            for snapshot in Path(directory).glob("3/jetstream/$SYS/_js_/C-*/snapshots/snap.*"):
                 os.truncate(snapshot, 5)
         cluster.start(3)
         time.sleep(10)

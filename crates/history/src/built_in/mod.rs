@@ -16,7 +16,7 @@ const ALL: [(&str, &str); 21] = specs![
     "KeyValue",
     "Lock",
     "Log",
-    "MonotonicReads",
+    "MonotonicAtomicView",
     "Mutex",
     "NumberStore",
     "Queue",
@@ -26,10 +26,10 @@ const ALL: [(&str, &str); 21] = specs![
     "Serializable",
     "Set",
     "SnapshotIsolation",
-    "StrongReads",
-    "StrongSnapshots",
-    "Topic",
-    "Transactions"
+    "StrictSerializable",
+    "StrongReadCommitted",
+    "StrongSnapshotIsolation",
+    "Topic"
 ];
 
 /// The modules that are only parts of specs.

@@ -36,7 +36,7 @@ const FATAL_LEVELS: [&str; 6] = [
 
 /// The reason why a server ended.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Cause {
+pub(crate) struct ExitSignature {
     /// The index of the line.
     pub line: usize,
     /// The cause without the time and the process id. It is the same for equal causes.
@@ -46,8 +46,8 @@ pub(crate) struct Cause {
 }
 
 /// Returns the cause in the lines of a server, or `None` if there are no lines.
-pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
-    let known = |line, text| Cause {
+pub(crate) fn find(lines: &[&str]) -> Option<ExitSignature> {
+    let known = |line, text| ExitSignature {
         line,
         text,
         is_guess: false,
@@ -81,8 +81,8 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
         return Some(known(line, text));
     }
 
-    if let Some(cause) = first_error_of_mysql(lines) {
-        return Some(cause);
+    if let Some(signature) = first_error_of_mysql(lines) {
+        return Some(signature);
     }
 
     // No line has a known mark. The best guess is the last error, or else the last line.
@@ -94,7 +94,7 @@ pub(crate) fn find(lines: &[&str]) -> Option<Cause> {
 
     // The line can contain ports or counts, which must not make equal causes different.
     let text = without_timestamp(text).trim_start_matches(|c: char| !c.is_alphabetic());
-    Some(Cause {
+    Some(ExitSignature {
         line,
         text: without_hashes(text).replace(|c: char| c.is_ascii_digit(), "#"),
         is_guess: true,
@@ -236,13 +236,13 @@ fn python_exception(lines: &[&str]) -> Option<(usize, String)> {
 
 /// Returns the error with which MySQL or MariaDB began to stop. The later errors and the report of
 /// the signal are the same for many causes.
-fn first_error_of_mysql(lines: &[&str]) -> Option<Cause> {
+fn first_error_of_mysql(lines: &[&str]) -> Option<ExitSignature> {
     let is_end = |line: &&str| MYSQL_ENDS.iter().any(|end| line.contains(end));
     let end = lines.iter().rposition(is_end)?;
 
     (end.saturating_sub(MAX_LINES_OF_SHUTDOWN)..=end).find_map(|line| {
         let (_, error) = lines[line].split_once("[ERROR] ")?;
-        Some(Cause {
+        Some(ExitSignature {
             line,
             text: without_numbers(error),
             is_guess: true,
@@ -311,22 +311,22 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn assert_cause(output: &str, line: usize, text: &str) {
-        let cause = find(&output.lines().collect::<Vec<_>>()).unwrap();
-        assert_eq!((cause.line, cause.text.as_str()), (line, text));
+    fn assert_signature(output: &str, line: usize, text: &str) {
+        let signature = find(&output.lines().collect::<Vec<_>>()).unwrap();
+        assert_eq!((signature.line, signature.text.as_str()), (line, text));
     }
 
     #[test]
     fn an_error_that_the_server_has_survived_is_no_cause() {
         let error = "main E> SocketError: connection refused\n";
         let fatal = "main F> can't initialize storage";
-        assert_cause(&format!("{error}{fatal}"), 1, fatal);
+        assert_signature(&format!("{error}{fatal}"), 1, fatal);
 
         let work = "ready\n".repeat(30);
-        assert_cause(&format!("{error}{work}no space"), 31, "no space");
+        assert_signature(&format!("{error}{work}no space"), 31, "no space");
 
         let stack = "  in a function\n".repeat(30);
-        assert_cause(&format!("{error}{stack}"), 0, error.trim_end());
+        assert_signature(&format!("{error}{stack}"), 0, error.trim_end());
     }
 
     #[test]
@@ -338,11 +338,11 @@ mod tests {
                 + &r#"{{badmatch,{bad_file,app@n1,7,\"PATH\"}},"#.replace("PATH", path)
                 + r#"[{log,init,1,[{file,\"log.erl\"},{line,5}]},{proc_lib,init_p,3,[{file,"#
                 + "\nCrash dump is being written";
-            assert_cause(&output, 0, "log badmatch bad_file in log:init");
+            assert_signature(&output, 0, "log badmatch bad_file in log:init");
         }
 
         let without_stack = r#"Kernel pid terminated (controller) ("{failure,app,{rpc,down}}")"#;
-        assert_cause(without_stack, 0, "failure app rpc down");
+        assert_signature(without_stack, 0, "failure app rpc down");
     }
 
     #[test]
@@ -359,7 +359,7 @@ exception exit: {shutdown,
         for prefix in ["", "22:14:09 [error] <0.251.0>   "] {
             let lines = Vec::from_iter(report.lines().map(|line| format!("{prefix}{line}")));
             let output = lines.join("\n") + "\nRuntime terminating during boot (terminating)";
-            assert_cause(&output, 1, "log badmatch bad_file in log:init");
+            assert_signature(&output, 1, "log badmatch bad_file in log:init");
         }
     }
 
@@ -372,10 +372,10 @@ exception exit: {shutdown,
     raise Unreachable(port)
 store.Unreachable: port 2379
 ERROR: the watch has ended";
-        assert_cause(output, 5, "store.Unreachable: port # in connect");
+        assert_signature(output, 5, "store.Unreachable: port # in connect");
 
         let caught = output.replace("<module>", "retry");
-        assert_cause(&caught, 6, "ERROR: the watch has ended");
+        assert_signature(&caught, 6, "ERROR: the watch has ended");
     }
 
     #[test]
@@ -389,7 +389,7 @@ ERROR: the watch has ended";
             "[Note] mariadbd: Terminated.",
         ] {
             let output = format!("{start}12:00 [ERROR] bad log 7\n{}{end}", notes(40));
-            assert_cause(&output, 201, "bad log #");
+            assert_signature(&output, 201, "bad log #");
         }
     }
 
@@ -403,16 +403,16 @@ ERROR: the watch has ended";
             r#"{"no-panic":true}"#,
             "class path: /lib/assertj.jar",
         ] {
-            assert_cause(&format!("{line}\nERROR no space"), 1, "ERROR no space");
+            assert_signature(&format!("{line}\nERROR no space"), 1, "ERROR no space");
         }
 
-        for (start, cause) in [
+        for (start, signature) in [
             ("FAILED my_", "assert(a == b)"),
             ("assert.c: ", "assertion failed"),
             ("java.lang.", "AssertionError: no leader"),
             ("the thread has ", "panicked."),
         ] {
-            assert_cause(&format!("{start}{cause}\nERROR exit"), 0, cause);
+            assert_signature(&format!("{start}{signature}\nERROR exit"), 0, signature);
         }
     }
 
@@ -426,18 +426,18 @@ ERROR: the watch has ended";
             .to_owned()
             + &"stopping\n".repeat(60);
 
-        assert_cause(&output, 3, "java.io.EOFException in Log.read");
-        assert_cause(&output.replace("fatal", "an"), 64, "stopping");
+        assert_signature(&output, 3, "java.io.EOFException in Log.read");
+        assert_signature(&output.replace("fatal", "an"), 64, "stopping");
     }
 
     #[test]
     fn the_cause_in_json_is_the_message_with_its_error() {
         let line = r#"{"level":"fatal","msg":"bad log 7","error":"too short","stack":"main.go"}"#;
-        assert_cause(line, 0, "bad log #: too short");
-        assert_cause(r#"{"s":"F","message":"no space"}"#, 0, "no space");
+        assert_signature(line, 0, "bad log #: too short");
+        assert_signature(r#"{"s":"F","message":"no space"}"#, 0, "no space");
 
         let with_details = r#"{"msg":"Failed","attr":{"file":"log"}}"#;
-        assert_cause(with_details, 0, &with_details[2..]);
+        assert_signature(with_details, 0, &with_details[2..]);
     }
 
     #[test]
@@ -451,9 +451,9 @@ ERROR: the watch has ended";
             "F1114 22:13:20.123456",
             "time=\"2023-11-14T22:13:20Z\"",
         ] {
-            assert_cause(&format!("{timestamp} no node ID"), 0, "no node ID");
+            assert_signature(&format!("{timestamp} no node ID"), 0, "no node ID");
         }
-        assert_cause("lease ended at 22:13:20", 0, "lease ended at ##:##:##");
+        assert_signature("lease ended at 22:13:20", 0, "lease ended at ##:##:##");
     }
 
     #[test]
@@ -461,7 +461,7 @@ ERROR: the watch has ended";
         let output = "==> Starting agent...
 [ERROR] agent: no node ID
 [INFO] agent: exit";
-        assert_cause(output, 1, "ERROR] agent: no node ID");
+        assert_signature(output, 1, "ERROR] agent: no node ID");
     }
 
     #[test]
@@ -469,10 +469,10 @@ ERROR: the watch has ended";
         let output = "12:M 01 Jan # === ASSERTION FAILED ===\n\
                       12:M 01 Jan # ==> log.c:7 'x' is not true\n\
                       12:M bye";
-        assert_cause(output, 1, "==> log.c:7 'x' is not true");
-        assert_cause("12: An Error: port 71\n13: bye", 0, "An Error: port ##");
-        assert_cause("12: done", 0, "done");
-        assert_cause("added 780b9f67209f95cdb891 (n1)", 0, "added # (n#)");
+        assert_signature(output, 1, "==> log.c:7 'x' is not true");
+        assert_signature("12: An Error: port 71\n13: bye", 0, "An Error: port ##");
+        assert_signature("12: done", 0, "done");
+        assert_signature("added 780b9f67209f95cdb891 (n1)", 0, "added # (n#)");
         assert_eq!(find(&[]), None);
     }
 
@@ -485,12 +485,12 @@ ERROR: the watch has ended";
                      \t/src/zap/logger.go:285 +0x51\n\
                      main.(*log).assertTerm(0xc000010000, 0x5)\n\
                      \t/src/main.go:12 +0x1d";
-        for (first, cause) in [
+        for (first, signature) in [
             ("panic: no member 8e9e05c52164694d", "panic: no member #"),
             ("fatal error: no space", "fatal error: no space"),
         ] {
-            let cause = format!("{cause} in main.(*log).assertTerm");
-            assert_cause(&format!("ready\n{first}\n{stack}"), 1, &cause);
+            let signature = format!("{signature} in main.(*log).assertTerm");
+            assert_signature(&format!("ready\n{first}\n{stack}"), 1, &signature);
         }
     }
 
@@ -504,16 +504,16 @@ ERROR: the watch has ended";
                       \tat Log.read(Log.java:7)\n\
                       \t... 1 more\n\
                       ERROR exit with code 1";
-        assert_cause(output, 3, "java.io.EOFException in Log.read");
+        assert_signature(output, 3, "java.io.EOFException in Log.read");
 
         let later = format!("{output}\nready\nleading\nERROR no quorum");
-        assert_cause(&later, 10, "ERROR no quorum");
+        assert_signature(&later, 10, "ERROR no quorum");
 
         let without_cause = "java.lang.IllegalStateException: gap at 7\n\
                              \tat Log.read(Log.java:7)\n\
                              \tat Main.main(Main.java:3)\n\
                              ERROR exit with code 1";
-        let cause = "java.lang.IllegalStateException: gap at # in Log.read";
-        assert_cause(without_cause, 0, cause);
+        let signature = "java.lang.IllegalStateException: gap at # in Log.read";
+        assert_signature(without_cause, 0, signature);
     }
 }

@@ -7,7 +7,7 @@ VARIABLE older \* the earlier values of each key
 vars == <<store, older>>
 
 \* Real time would order only the commits, and allow old reads.
-RealTime == FALSE \* For real time, use StrongReads.
+RealTime == FALSE \* For real time, use StrongReadCommitted.
 
 Init == store = <<>> /\ older = <<>> /\ result = Nil
 

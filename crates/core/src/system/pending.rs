@@ -21,7 +21,7 @@ pub struct Pending {
 /// A list of links that [`System::pending`] fills.
 ///
 /// ```
-/// use modelfuzz_core::cluster::PendingLinks;
+/// use modelfuzz_core::system::PendingLinks;
 /// use modelfuzz_core::node::NodeId;
 ///
 /// let mut links = PendingLinks::default();

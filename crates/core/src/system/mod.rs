@@ -6,7 +6,7 @@ mod pending;
 use std::path::Path;
 use std::time::Duration;
 
-pub use output::kind_of_line;
+pub use output::log_template;
 pub use pending::{Pending, PendingLinks};
 
 use crate::node::{NodeId, NodeSet};
@@ -282,11 +282,11 @@ pub trait Processes {
     /// The system needs a reset afterwards.
     fn propose_settings(&mut self) -> Vec<String>;
 
-    /// Creates a folder, and writes the current files and memory of all nodes to it. Returns the
+    /// Creates a directory, and writes the current files and memory of all nodes to it. Returns the
     /// commands that open the memory in a debugger, each as a list of words.
     ///
     /// # Errors
     ///
-    /// Fails if the folder exists or cannot be written.
-    fn dump(&mut self, folder: &Path) -> Result<Vec<Vec<String>>, TargetError>;
+    /// Fails if the directory exists or cannot be written.
+    fn dump(&mut self, directory: &Path) -> Result<Vec<Vec<String>>, TargetError>;
 }

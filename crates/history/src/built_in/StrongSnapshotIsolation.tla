@@ -1,4 +1,4 @@
----------------------------- MODULE StrongSnapshots ----------------------------
+------------------------ MODULE StrongSnapshotIsolation ------------------------
 \* Snapshot isolation in which a transaction sees all commits before its start.
 EXTENDS SnapshotIsolation
 

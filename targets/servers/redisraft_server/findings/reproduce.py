@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Repeats a bug of ../FINDINGS.md with real servers, and without modelfuzz.
 
-    REDIS_RAFT=FOLDER findings/repeat.py BUG NEW_FOLDER
+    REDIS_RAFT=DIRECTORY findings/reproduce.py BUG NEW_DIRECTORY
 
-The first folder contains redis-server and redisraft.so. The script uses the ports 27001 to 27005.
+The first directory contains redis-server and redisraft.so. The script uses the ports 27001 to 27005.
 It exits with code 0 if the bug has occurred. Without arguments, it lists the bugs.
 """
 
@@ -25,13 +25,13 @@ PROCESSES = []
 
 
 class Server:
-    """A server with a folder of its own."""
+    """A server with a directory of its own."""
 
-    def __init__(self, folder, number):
+    def __init__(self, directory, number):
         self.number = number
         self.port = 27000 + number
-        self.folder = folder / f"n{number}"
-        self.folder.mkdir(parents=True)
+        self.directory = directory / f"n{number}"
+        self.directory.mkdir(parents=True)
         self.start()
 
     def start(self, prepare=None):
@@ -45,7 +45,7 @@ class Server:
         # The output goes through a pipe, so that a limit for files does not affect it.
         self.process = subprocess.Popen(
             command,
-            cwd=self.folder,
+            cwd=self.directory,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             preexec_fn=prepare,
@@ -54,7 +54,7 @@ class Server:
         threading.Thread(target=self.save_output, args=[self.process], daemon=True).start()
 
     def save_output(self, process):
-        with open(self.folder / "output", "ab", buffering=0) as output:
+        with open(self.directory / "output", "ab", buffering=0) as output:
             for line in process.stdout:
                 output.write(line)
 
@@ -65,7 +65,7 @@ class Server:
     def inject(self, name, fault):
         """Lets strace inject a fault into the system calls for one file."""
         command = ["strace", "-f", "-qq", "-o", os.devnull, "-p", str(self.process.pid)]
-        command += ["-P", self.folder / name, "-e", f"inject={fault}"]
+        command += ["-P", self.directory / name, "-e", f"inject={fault}"]
         PROCESSES.append(subprocess.Popen(command))
         time.sleep(0.5)
 
@@ -92,16 +92,16 @@ class Server:
 
     def has_printed(self, text):
         """Prints the first line of the output that contains the text, if there is one."""
-        lines = (self.folder / "output").read_text(errors="replace").splitlines()
+        lines = (self.directory / "output").read_text(errors="replace").splitlines()
         line = next((line for line in lines if text in line), None)
         if line:
             print(f"n{self.number} has printed: {line}")
         return line is not None
 
 
-def form(folder, size):
+def form(directory, size):
     """Returns the servers of a new cluster. The first server leads it."""
-    servers = [Server(folder, number) for number in range(1, size + 1)]
+    servers = [Server(directory, number) for number in range(1, size + 1)]
     servers[0].call("RAFT.CLUSTER INIT")
     for server in servers[1:]:
         server.join(servers[0])
@@ -109,14 +109,14 @@ def form(folder, size):
     return servers
 
 
-def restart_after_join(folder):
+def restart_after_join(directory):
     for attempt in range(MAX_ATTEMPTS):
-        first, second = (Server(folder / str(attempt), number) for number in (1, 2))
+        first, second = (Server(directory / str(attempt), number) for number in (1, 2))
         first.call("RAFT.CLUSTER INIT")
         second.join(first)
 
         # The first heartbeat creates this file. A moment later, the leader sends entries.
-        while not (second.folder / "redisraft.db.meta").exists():
+        while not (second.directory / "redisraft.db.meta").exists():
             pass
         second.kill()
 
@@ -134,8 +134,8 @@ def restart_after_join(folder):
     return False
 
 
-def empty_log_file(folder):
-    [server] = form(folder, 1)
+def empty_log_file(directory):
+    [server] = form(directory, 1)
     print("SET:", server.call("SET key value"))
 
     # strace kills the server when it is about to write the header of the new file.
@@ -149,10 +149,10 @@ def empty_log_file(folder):
     return server.info("state") == "uninitialized"
 
 
-def skipped_entries(folder):
-    first, second = form(folder, 2)
+def skipped_entries(directory):
+    first, second = form(directory, 2)
     first.call("RAFT.DEBUG COMPACT")
-    third = Server(folder, 3)
+    third = Server(directory, 3)
     third.join(first)
     time.sleep(1)
     print("voters for n1:", first.info("num_voting_nodes"))
@@ -173,8 +173,8 @@ def skipped_entries(folder):
     return first.info("num_voting_nodes") == "2"
 
 
-def delete_after_snapshot(folder):
-    leader, *others, last = form(folder, 5)
+def delete_after_snapshot(directory):
+    leader, *others, last = form(directory, 5)
 
     # n5 misses some writes, and gets a snapshot instead.
     last.kill()
@@ -202,9 +202,9 @@ def delete_after_snapshot(folder):
     return last.has_printed("'pos > 0' is not true")
 
 
-def delete_own_addition(folder):
-    old, *others = form(folder, 3)
-    last = Server(folder, 4)
+def delete_own_addition(directory):
+    old, *others = form(directory, 3)
+    last = Server(directory, 4)
 
     # Only the old leader has the entry of the first attempt to join.
     for server in others:
@@ -232,8 +232,8 @@ def delete_own_addition(folder):
     return last.has_printed("node_id != raft_get_nodeid(me)")
 
 
-def sync_of_closed_file(folder):
-    leader, *others = form(folder, 3)
+def sync_of_closed_file(directory):
+    leader, *others = form(directory, 3)
 
     # The leader starts a second file, and neither file ends with a committed entry.
     for server in others:
@@ -255,8 +255,8 @@ def sync_of_closed_file(folder):
     return leader.has_printed("fsync(): ")
 
 
-def shutdown_while_loading(folder):
-    [server] = form(folder, 1)
+def shutdown_while_loading(directory):
+    [server] = form(directory, 1)
     server.kill()
 
     # A leader sends this request to a removed server. Loading begins 100 ms after the start.
@@ -280,7 +280,7 @@ BUGS = [
 def main():
     bugs = {bug.__name__: bug for bug in BUGS}
     if len(sys.argv) != 3 or sys.argv[1] not in bugs:
-        sys.exit(f"usage: repeat.py {'|'.join(bugs)} NEW_FOLDER")
+        sys.exit(f"usage: reproduce.py {'|'.join(bugs)} NEW_DIRECTORY")
 
     try:
         has_occurred = bugs[sys.argv[1]](pathlib.Path(sys.argv[2]).resolve())

@@ -19,10 +19,10 @@ pub const OPTION: TargetOption = TargetOption::switch(
 ///
 /// let replacements = [("vote_twice", "Vote <- VoteAgain")];
 /// let mut options = Options::default();
-/// assert!(harm_only::configure("NEXT Next\n", &options, &replacements).is_err());
+/// assert!(symptoms_only::configure("NEXT Next\n", &options, &replacements).is_err());
 ///
 /// options.injected_bug = Some("vote_twice".to_owned());
-/// let config = harm_only::configure("NEXT Next\n", &options, &replacements).unwrap();
+/// let config = symptoms_only::configure("NEXT Next\n", &options, &replacements).unwrap();
 /// assert_eq!(config, "NEXT Next\nCONSTANTS Vote <- VoteAgain\n");
 /// ```
 ///

@@ -1,4 +1,4 @@
----------------------------- MODULE MonotonicReads -----------------------------
+-------------------------- MODULE MonotonicAtomicView --------------------------
 \* Read committed, in which no read sees an older store than the read before it. So
 \* a transaction that has seen a write also sees the other writes of the same commit.
 \* This implies the monotonic atomic view of Bailis and others (2013).
@@ -9,7 +9,7 @@ VARIABLE stores \* all stores so far, oldest first
 vars == <<store, stores>>
 
 \* Real time would order only the commits, and allow old reads.
-RealTime == FALSE \* For real time, use StrongReads.
+RealTime == FALSE \* For real time, use StrongReadCommitted.
 
 Init == store = <<>> /\ stores = <<store>> /\ result = Nil
 
