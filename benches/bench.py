@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures modelfuzz. docs/measurements.md has the results.
+"""Measures modelfuzz. docs/reference/benchmarks.md has the results.
 
 The exit code is 0 after a complete measurement, 1 if a check fails, and 2 after an error.
 """

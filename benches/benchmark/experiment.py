@@ -1,6 +1,6 @@
 """Repeats the experiment of ModelFuzz: compares six ways to search.
 
-  bench.py experiment --plot=docs/experiment.svg
+  bench.py experiment --plot=docs/images/experiment.svg
   bench.py experiment --trials=2 --scale=0.1
 
 The tables show the states of the spec, the code coverage, the time to bugs, and the effect of each

@@ -1,4 +1,4 @@
-//! Debugs the failure of a server from the command line, as `docs/debugging-servers.md` describes.
+//! Debugs the failure of a server from the command line, as `docs/guides/debugging-servers.md` describes.
 
 #![cfg(test)]
 #![cfg(all(feature = "server", target_arch = "x86_64"))]

@@ -325,7 +325,7 @@ uint32_t mf_abi(void);
  *   observe NAME FIELD ...  an observation: an event for the checks that need no spec
  *
  * Further lines declare the operations that clients call, and the spec that checks their results.
- * These lines also count towards the index. See docs/c-and-go.md for the full syntax.
+ * These lines also count towards the index. See docs/guides/c.md for the full syntax.
  *
  *   operation put key=keys(2) value=fresh
  *   api KeyValue

@@ -22,7 +22,7 @@ var (
 //		operation get key=keys(2)
 //		api KeyValue`)
 //
-// See docs/c-and-go.md for the declaration syntax and argument ranges. A program can declare at
+// See docs/guides/c.md for the declaration syntax and argument ranges. A program can declare at
 // most 32 operations. The node must implement [Handler].
 func Declare(lines string) {
 	declaration += lines + "\n"

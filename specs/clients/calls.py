@@ -1,4 +1,4 @@
-"""The common part of the client programs in Python. docs/workloads.md describes their protocol."""
+"""The common part of the client programs in Python. docs/guides/workloads.md describes their protocol."""
 
 import collections
 import contextlib

@@ -1,4 +1,4 @@
-"""The operations of transactions on lists. docs/transactions.md describes them."""
+"""The operations of transactions on lists. docs/guides/transactions.md describes them."""
 
 import contextlib
 

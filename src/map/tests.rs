@@ -1,4 +1,4 @@
-//! Tests that run the command with the spec of `docs/logs.md`.
+//! Tests that run the command with the spec of `docs/guides/logs.md`.
 
 use std::fs;
 use std::process::ExitCode;
@@ -34,7 +34,7 @@ fn map(log: &str, options: &str) -> (TempDir, String, ExitCode) {
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("a.log"), log).unwrap();
 
-    let line = format!("modelfuzz map docs/logs/Lock.tla DIR/a.log {options}");
+    let line = format!("modelfuzz map docs/examples/logs/Lock.tla DIR/a.log {options}");
     let (text, code) = modelfuzz(&directory, &line);
     (directory, text, code)
 }
@@ -98,7 +98,7 @@ fn map_does_not_overwrite_files() {
     let path = directory.path().join("Mine.tla");
     fs::write(&path, "mine").unwrap();
 
-    let line = "modelfuzz map docs/logs/Lock.tla DIR/a.log --out=DIR/Mine.tla";
+    let line = "modelfuzz map docs/examples/logs/Lock.tla DIR/a.log --out=DIR/Mine.tla";
     assert_eq!(modelfuzz(&directory, line).1, Exit::Usage.into());
     assert_eq!(fs::read_to_string(&path).unwrap(), "mine");
 }

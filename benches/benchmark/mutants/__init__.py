@@ -10,7 +10,7 @@ value in that run. All runs have the same seed, and start with an empty corpus.
 
 With the same --results, the command continues an interrupted series. With higher limits, it runs
 only the mutants that are not killed yet. The exit code is 1 if the run of a mutant had an error.
-docs/mutants.md explains the outcomes.
+docs/internals/mutation-testing.md explains the outcomes.
 """
 
 import argparse

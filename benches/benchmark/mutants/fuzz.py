@@ -19,7 +19,7 @@ UNMUTATED = 0
 # An execution that takes longer is an endless loop. The options of a target can change both limits.
 FLAGS = ["-timeout=3", "-rss_limit_mb=1024", "-verbosity=0", "-reload=0", "-print_final_stats=1"]
 
-# docs/failures.md explains the exit codes.
+# docs/guides/failures.md explains the exit codes.
 FAILED = (1, 77)
 REJECTED = 2
 UNKNOWN = 5

@@ -122,7 +122,7 @@ pub fn error() -> Option<String> {
     Some(format!(
         "a node {action}, which a simulation in this process cannot control\n\
          help: test the whole program with the mode for servers, which simulates threads, sockets \
-         and files: see docs/tutorial-program.md"
+         and files: see docs/getting-started/server.md"
     ))
 }
 

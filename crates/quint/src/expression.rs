@@ -219,7 +219,7 @@ impl<'t, 'p> Body<'t, 'p> {
     /// Creates the error for a construct that has no exact translation.
     pub fn unsupported(&self, id: Id, construct: &str) -> Error {
         let message = format!("modelfuzz does not support {construct}");
-        let help = "rewrite this expression; docs/quint.md lists the differences from Quint";
+        let help = "rewrite this expression; docs/getting-started/quint.md lists the differences from Quint";
         self.translator.compiled.sources.error(id, &message, help)
     }
 }

@@ -26,7 +26,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! `docs/servers.md` describes cluster files and the sandbox.
+//! `docs/guides/servers.md` describes cluster files and the sandbox.
 //!
 //! | module | content |
 //! | --- | --- |

@@ -138,7 +138,7 @@ fn parse_json(line: Line<'_>) -> Result<Fields, LineError> {
         )),
         Ok(other) => Err(LineError::new(
             format!("expected a JSON object, found {other}"),
-            "if the log is not JSON, describe its lines with --log-format=FILE (see docs/logs.md)",
+            "if the log is not JSON, describe its lines with --log-format=FILE (see docs/guides/logs.md)",
         )),
         Err(error) => Err(explain_json_error(line, &error)),
     }
@@ -162,7 +162,7 @@ fn explain_json_error(line: Line<'_>, error: &serde_json::Error) -> LineError {
         "expected a JSON object, found other text".to_owned()
     };
     let help = "if the log has other lines, skip them with `ignore_lines`; if it is not JSON, \
-                describe its lines (--log-format=FILE, see docs/logs.md)";
+                describe its lines (--log-format=FILE, see docs/guides/logs.md)";
     LineError::new(message, help)
 }
 

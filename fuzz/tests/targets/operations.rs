@@ -11,13 +11,13 @@ const STALE: &str = "--options=reads=any --max-choices=60";
 /// Creates a directory with the store of the guide.
 fn store() -> Directory {
     let directory = Directory::new();
-    compile(&directory, "docs/c/store.c", &[]);
+    compile(&directory, "docs/examples/c/store.c", &[]);
     directory
 }
 
 /// Replaces the store by a version in which a part of the source is different.
 fn change_store(directory: &Directory, old: &str, new: &str) {
-    let source = fs::read_to_string(repository("docs/c/store.c")).unwrap();
+    let source = fs::read_to_string(repository("docs/examples/c/store.c")).unwrap();
     assert!(source.contains(old));
 
     directory.write("store.c", source.replace(old, new));

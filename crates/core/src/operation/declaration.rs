@@ -31,7 +31,7 @@ const LINES: [(&str, &str); 7] = [
 /// # Ok::<(), modelfuzz_core::TargetError>(())
 /// ```
 ///
-/// The guide `docs/c-and-go.md` lists all lines and ranges.
+/// The guide `docs/guides/c.md` lists all lines and ranges.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Declaration {
     operations: Operations,

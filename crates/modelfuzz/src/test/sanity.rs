@@ -19,7 +19,7 @@ const REPEATED_SCHEDULES: usize = 10;
 
 /// The advice for a system that is not deterministic.
 pub const DETERMINISM_HELP: &str = "help: look for global variables, files, and maps whose hashers \
-    use addresses, such as those of `ahash` and `hashbrown`: see docs/determinism.md";
+    use addresses, such as those of `ahash` and `hashbrown`: see docs/concepts/determinism.md";
 
 pub struct SanityChecks {
     schedules: usize,

@@ -39,7 +39,7 @@ impl Record {
 }
 
 /// Advice for a file that has none of the supported formats.
-pub(super) const FORMATS: &str = "docs/histories.md describes the formats of histories";
+pub(super) const FORMATS: &str = "docs/guides/histories.md describes the formats of histories";
 
 /// Reads all records. The start of the file decides about the format.
 pub(super) fn read(mut lines: Lines<'_>) -> Result<Vec<Record>, InputError> {
