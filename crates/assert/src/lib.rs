@@ -1,4 +1,4 @@
-//! Assertions for the code of a system that modelfuzz tests.
+//! Assertions that you embed in your system's code for modelfuzz to check.
 //!
 //! ```
 //! use modelfuzz_assert::{assert_always, assert_sometimes, assert_unreachable};
@@ -13,12 +13,13 @@
 //!     log.truncate(length);
 //! }
 //!
-//! // Outside of a simulation, a false assertion has no effect.
+//! // Outside a simulation, a false assertion has no effect.
 //! truncate(&mut vec![1, 2], 0, 1);
 //! ```
 //!
-//! The name of an assertion is a string literal. An assertion never panics, and the code after the
-//! assertion runs in each case. Only the thread that runs the simulation evaluates assertions.
+//! Every assertion is named by a string literal. Unlike [`assert!`], these macros never panic: they
+//! record the outcome, and your code carries on. They are evaluated only on the thread that is
+//! running a simulation, so they have no effect in production.
 
 #[doc(hidden)]
 pub mod recording;
@@ -26,10 +27,10 @@ pub mod recording;
 #[doc(hidden)]
 pub use inventory;
 
-/// Asserts that a condition holds each time that the system gets here. A false condition is a
-/// failure of the execution.
+/// Asserts that a condition holds whenever this line is reached. If it is false, the execution
+/// fails.
 ///
-/// A format string with its arguments may follow the name. The report of the failure shows this text.
+/// The name may be followed by a format string and arguments, which appear in the failure report.
 #[macro_export]
 macro_rules! assert_always {
     ($condition:expr, $name:literal $(,)?) => {
@@ -40,8 +41,10 @@ macro_rules! assert_always {
     };
 }
 
-/// Asserts that a condition holds at least once in a run. The run ends with a list of these
-/// assertions that never held. The list includes assertions that the system never reached.
+/// Asserts that a condition holds at least once during a run.
+///
+/// Use it to confirm that the search reaches an interesting state. The run's summary lists every
+/// such assertion that never held, including those that were never reached.
 #[macro_export]
 macro_rules! assert_sometimes {
     ($condition:expr, $name:literal $(,)?) => {{
@@ -50,9 +53,9 @@ macro_rules! assert_sometimes {
     }};
 }
 
-/// Asserts that the system never gets here. Otherwise, the execution fails.
+/// Asserts that this line is never reached. If it is, the execution fails.
 ///
-/// A format string with its arguments may follow the name. The report of the failure shows this text.
+/// The name may be followed by a format string and arguments, which appear in the failure report.
 #[macro_export]
 macro_rules! assert_unreachable {
     ($name:literal $(,)?) => {
@@ -63,7 +66,7 @@ macro_rules! assert_unreachable {
     };
 }
 
-/// Evaluates an assertion if this thread runs a simulation.
+/// Evaluates an assertion if this thread is running a simulation.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! evaluate {

@@ -1,7 +1,8 @@
-//! Records the outcomes of assertions for the engine of modelfuzz. Systems do not need this module.
+//! Records assertion outcomes for the modelfuzz engine. Systems under test do not use this module
+//! directly.
 //!
-//! An execution records each outcome of an assertion only once. So an assertion in a loop costs
-//! little time, and no memory.
+//! Each outcome is recorded only once per execution, so an assertion in a loop is cheap and uses no
+//! extra memory.
 
 use std::cell::{Cell, RefCell};
 use std::marker::PhantomData;
@@ -9,7 +10,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 thread_local! {
-    /// The number of recorders in this thread.
+    /// The number of active recorders on this thread.
     static RECORDERS: Cell<usize> = const { Cell::new(0) };
 
     static RECORDED: RefCell<Recorded> = const {
@@ -20,10 +21,10 @@ thread_local! {
     };
 }
 
-/// The claim of an assertion.
+/// What an assertion claims.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Claim {
-    /// The condition holds each time that the system evaluates it.
+    /// The condition holds every time it is evaluated.
     Always,
     /// The condition holds at least once in a run.
     Sometimes,
@@ -35,7 +36,7 @@ impl Claim {
     /// All claims, in the order of `enum mf_claim` in `sdk/c/modelfuzz.h`.
     pub const ALL: [Claim; 3] = [Claim::Always, Claim::Sometimes, Claim::Unreachable];
 
-    /// Returns the word for the claim in events and reports.
+    /// Returns the claim's name in events and reports.
     pub const fn word(self) -> &'static str {
         match self {
             Claim::Always => "always",
@@ -45,13 +46,13 @@ impl Claim {
     }
 }
 
-/// The name of an `assert_sometimes!` in the code of this program.
+/// The name of an `assert_sometimes!` that is linked into this binary.
 #[derive(Debug)]
 pub struct Declared(pub &'static str);
 
 inventory::collect!(Declared);
 
-/// Returns the names of all `assert_sometimes!` in the code of this program, in alphabetical order.
+/// Returns the name of every `assert_sometimes!` in this binary, in alphabetical order.
 pub fn declared() -> Vec<&'static str> {
     let mut names = Vec::from_iter(inventory::iter::<Declared>().map(|declared| declared.0));
     names.sort_unstable();
@@ -59,13 +60,13 @@ pub fn declared() -> Vec<&'static str> {
     names
 }
 
-/// An assertion at one place in the code.
+/// An assertion at a particular source location.
 #[derive(Debug)]
 pub struct Site {
     claim: Claim,
     name: &'static str,
-    /// The position in [`Recorded::seen`]. Only this module sees the number, so the order in which
-    /// threads get their numbers does not matter.
+    /// The index into [`Recorded::seen`]. It never leaves this module, so the order in which
+    /// threads assign indices does not matter.
     position: OnceLock<usize>,
 }
 
@@ -79,15 +80,15 @@ impl Site {
         }
     }
 
-    /// Records the value of the condition, unless this execution has recorded the value before.
-    /// `details` describes a false condition.
+    /// Records the condition's value, unless this execution has already seen it. `details` explains
+    /// a false condition.
     #[inline]
     pub fn record(&self, holds: bool, details: impl FnOnce() -> String) {
         if !self.is_new(holds) {
             return;
         }
 
-        // The arguments of the text may evaluate other assertions, so nothing is borrowed here.
+        // The format arguments may evaluate other assertions, so no borrow may be held here.
         let outcome = Outcome {
             claim: self.claim,
             name: self.name,
@@ -97,7 +98,7 @@ impl Site {
         RECORDED.with_borrow_mut(|recorded| recorded.new.push(outcome));
     }
 
-    /// Marks an outcome as seen. Returns whether the outcome was not seen before.
+    /// Marks an outcome as seen, and returns whether it is new.
     fn is_new(&self, holds: bool) -> bool {
         static SITES: AtomicUsize = AtomicUsize::new(0);
 
@@ -113,7 +114,7 @@ impl Site {
     }
 }
 
-/// The value that the condition of an assertion had.
+/// The result of evaluating an assertion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
     /// The claim.
@@ -122,13 +123,13 @@ pub struct Outcome {
     pub name: &'static str,
     /// The value of the condition. It is false for [`Claim::Unreachable`].
     pub holds: bool,
-    /// The description of a false condition. It may be empty.
+    /// Why the condition was false. May be empty.
     pub details: String,
 }
 
 /// The outcomes of the current execution.
 struct Recorded {
-    /// For each site, whether its condition was false, and whether its condition was true.
+    /// For each site, whether its condition has been false and whether it has been true.
     seen: Vec<[bool; 2]>,
     /// The outcomes that the recorder has not taken yet.
     new: Vec<Outcome>,
@@ -140,7 +141,7 @@ pub fn is_on() -> bool {
     RECORDERS.get() > 0
 }
 
-/// Forgets all outcomes of this thread. Call this at the start of an execution.
+/// Clears this thread's outcomes. Call this at the start of an execution.
 pub fn clear() {
     RECORDED.with_borrow_mut(|recorded| {
         recorded.seen.clear();
@@ -148,15 +149,15 @@ pub fn clear() {
     });
 }
 
-/// A guard that lets its thread evaluate assertions.
+/// A guard that enables assertions on the current thread.
 #[derive(Debug)]
 pub struct Recorder {
-    /// The recorder must stay in its thread.
+    /// Makes the recorder `!Send`.
     thread: PhantomData<*const ()>,
 }
 
 impl Recorder {
-    /// Turns the assertions of this thread on.
+    /// Enables assertions on this thread.
     pub fn start() -> Recorder {
         RECORDERS.set(RECORDERS.get() + 1);
         Recorder {

@@ -2,12 +2,12 @@
 
 use modelfuzz_tla::source::{SourceMap, Span};
 
-/// Replaces each sequence of spaces and line breaks by one space.
+/// Collapses each run of whitespace into a single space.
 pub fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the file, line and column of a part of the spec.
+/// Formats a span's file, line and column.
 pub fn place(span: Span, sources: &SourceMap) -> String {
     let Some((file, span)) = sources.locate(span) else {
         return "an unknown position".to_owned();

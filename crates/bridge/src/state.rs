@@ -1,10 +1,10 @@
-//! Spec states that stay in the memory of the fast evaluator.
+//! Spec states borrowed from the fast evaluator.
 
 use modelfuzz_tla::State;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 
-/// A state in the memory of the model. Most observers do not need its values, so a [`State`] is
-/// only created on request.
+/// A borrowed spec state. Most observers never read its values, so an owned [`State`] is created
+/// only on demand.
 #[derive(Clone, Copy)]
 pub struct ModelState<'a> {
     evaluator: &'a FastEvaluator,
@@ -12,7 +12,7 @@ pub struct ModelState<'a> {
 }
 
 impl<'a> ModelState<'a> {
-    /// Refers to a state in the memory of an evaluator.
+    /// Borrows a state from an evaluator.
     pub fn new(evaluator: &'a FastEvaluator, state: StateRef) -> ModelState<'a> {
         ModelState { evaluator, state }
     }

@@ -1,4 +1,4 @@
-//! Converts the values of events to the values of a spec.
+//! Converts event values to TLA+ values.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use modelfuzz_tla::cfg::{Constant, ConstantKind};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value as Tla;
 
-/// The name of a node or a constant that the configuration of the spec does not define.
+/// The name of a node or constant that the spec's configuration does not define.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownConstant(pub String);
 
@@ -25,7 +25,7 @@ impl fmt::Display for UnknownConstant {
 
 impl std::error::Error for UnknownConstant {}
 
-/// Converts a value of an event to a TLA+ value.
+/// Converts an event value to a TLA+ value.
 ///
 /// # Errors
 ///
@@ -60,11 +60,11 @@ pub fn convert_or<E>(
     })
 }
 
-/// The name of a sequence of all nodes. A mapping module defines it if the spec uses the names
-/// `n1`, `n2` and so on for something else, such as the labels of PlusCal.
+/// The name of an optional sequence of all nodes. A mapping module defines it if the spec already
+/// uses `n1`, `n2` and so on for something else, such as PlusCal labels.
 pub const NODE_SEQUENCE: &str = "ClusterNodes";
 
-/// Returns the value that the spec has for a node. The first node has the index 0.
+/// Returns the spec value for the node with this zero-based index.
 ///
 /// # Errors
 ///
@@ -84,12 +84,12 @@ fn lookup(name: &str, spec: &Spec) -> Result<Tla, UnknownConstant> {
         .ok_or_else(|| UnknownConstant(name.to_owned()))
 }
 
-/// Names of constants that `null` can mean in a log.
+/// The constants that `null` may stand for in a log.
 pub const NULLS: [&str; 9] = [
     "Nil", "None", "Null", "NIL", "NONE", "NULL", "nil", "none", "null",
 ];
 
-/// Returns the constants and model values that a string in a log can name. Sets are not among them.
+/// Returns the constants and model values that a string in a log can refer to, excluding sets.
 pub fn named_constants(spec: &Spec) -> Map<String, Tla> {
     let mut names = Vec::new();
     for assignment in &spec.config().assignments {

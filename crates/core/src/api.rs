@@ -1,4 +1,4 @@
-//! The API spec of a target: a TLA+ spec with one action for each operation that clients call.
+//! API specs: TLA+ specs with one action for each client operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,7 +11,7 @@ use crate::{SpecFiles, TargetError};
 /// The configuration of an API spec that has no `.cfg` file.
 const DEFAULT_CONFIG: &str = "INIT Init\n";
 
-/// Describes how modelfuzz checks the calls of clients.
+/// How client histories are checked: an API spec and a consistency model.
 ///
 /// ```
 /// # use modelfuzz_core as modelfuzz;
@@ -23,24 +23,24 @@ const DEFAULT_CONFIG: &str = "INIT Init\n";
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Api {
-    /// The spec. The operation `compare_and_set` is its action `CompareAndSet`.
+    /// The spec. An operation named `compare_and_set` maps to the `CompareAndSet` action.
     pub spec: ApiSpec,
-    /// The order of calls that the system promises.
+    /// The consistency model that the system guarantees.
     pub consistency: Consistency,
-    /// The names of actions, for the operations whose action has another name.
+    /// Maps operation names to action names, where they do not follow the naming convention.
     pub actions: BTreeMap<String, String>,
     /// The operations that the spec does not describe. They must not change the data.
     pub unchecked: BTreeSet<String>,
-    /// The operations that are linearizable although the consistency is sequential.
+    /// The operations that must be linearizable even under sequential consistency.
     pub linearizable: BTreeSet<String>,
-    /// Whether the calls are checked only if `--oracles` names `linearizability`. This saves time
-    /// if the spec of the protocol already rejects all wrong results.
+    /// Whether to check calls only when `--oracles` includes `linearizability`. This saves time if
+    /// the protocol spec already rules out every incorrect result.
     #[doc(hidden)]
     pub is_on_request: bool,
 }
 
 impl Api {
-    /// Creates an API whose operations are all checked and linearizable.
+    /// Creates an API that checks every operation for linearizability.
     pub fn new(spec: ApiSpec) -> Api {
         Api {
             spec,
@@ -52,7 +52,7 @@ impl Api {
         }
     }
 
-    /// Creates an API like [`Api::new`] that is checked only [on request](Api::is_on_request).
+    /// Like [`Api::new`], but the calls are checked only [on request](Api::is_on_request).
     pub fn on_request(spec: ApiSpec) -> Api {
         Api {
             is_on_request: true,
@@ -77,23 +77,23 @@ impl From<ApiSpec> for Api {
     }
 }
 
-/// A spec that describes operations.
+/// A TLA+ spec that describes each client operation as an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ApiSpec {
-    /// The name of a spec that comes with modelfuzz, such as `KeyValue`.
+    /// The name of a built-in spec, such as `KeyValue`.
     BuiltIn(String),
-    /// The user's own files. They may extend or instantiate the built-in specs.
+    /// Your own spec, which may extend or instantiate the built-in specs.
     Files(SpecFiles),
 }
 
 impl ApiSpec {
-    /// Selects a spec that comes with modelfuzz.
+    /// Selects a built-in spec by name, such as `KeyValue` or `Register`.
     pub fn built_in(name: &str) -> ApiSpec {
         ApiSpec::BuiltIn(name.to_owned())
     }
 
-    /// Creates a spec from the file name and the text of one module. Its initial predicate is
-    /// `Init`.
+    /// Creates a spec from a single module's file name and source. The initial predicate must be
+    /// called `Init`.
     pub fn module(file: &str, text: &str) -> ApiSpec {
         let config = Path::new(file).with_extension("cfg");
         let config = (&*config.to_string_lossy(), DEFAULT_CONFIG);
@@ -102,12 +102,12 @@ impl ApiSpec {
 
     /// Reads a module, the other modules in its directory, and the configuration.
     ///
-    /// The default configuration of `Store.tla` is `Store.cfg`. If that file does not exist, the
-    /// initial predicate is `Init`.
+    /// The configuration for `Store.tla` defaults to `Store.cfg`. If that file does not exist,
+    /// `Init` is used as the initial predicate.
     ///
     /// # Errors
     ///
-    /// Fails like [`SpecFiles::read`].
+    /// Fails in the same cases as [`SpecFiles::read`].
     pub fn read(root: &Path, config: Option<&Path>) -> Result<ApiSpec, TargetError> {
         let has_config = config.is_some() || root.with_extension("cfg").symlink_metadata().is_ok();
         let files = if has_config {
@@ -119,14 +119,15 @@ impl ApiSpec {
     }
 }
 
-/// The orders in which calls may take effect.
+/// A consistency model, which constrains the order in which calls may take effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Consistency {
-    /// A call takes effect after all calls that returned before it began.
+    /// Linearizability: a call takes effect after every call that returned before it began.
     #[default]
     Linearizable,
-    /// A call takes effect after the calls of the same client that returned before it began.
+    /// Sequential consistency: a call takes effect after every call by the same client that
+    /// returned before it began.
     Sequential,
 }
 

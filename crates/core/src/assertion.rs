@@ -1,4 +1,4 @@
-//! Assertions in the code of a system, and the events that report them.
+//! Assertions in the system under test, and the events that report them.
 
 pub use modelfuzz_assert::recording::{self, Claim};
 
@@ -7,7 +7,7 @@ use crate::trace::{Event, Text, Value};
 /// The name of the events that report assertions.
 pub const EVENT: &str = "observe Assertion";
 
-/// The fields that each event of an assertion may have.
+/// The standard fields of an assertion event.
 const FIELDS: [&str; 3] = ["claim", "name", "holds"];
 
 /// An assertion that a system has evaluated or declared.
@@ -15,10 +15,10 @@ const FIELDS: [&str; 3] = ["claim", "name", "holds"];
 pub struct Assertion {
     /// The claim.
     pub claim: Claim,
-    /// The text that identifies the assertion.
+    /// The name that identifies the assertion.
     pub name: Text,
-    /// The value of the condition, or `None` if the system only declares that it has the assertion.
-    /// An `Unreachable` that the system has reached has `Some(false)`.
+    /// The condition's value, or `None` if the system is only declaring the assertion. Reaching an
+    /// `Unreachable` yields `Some(false)`.
     pub holds: Option<bool>,
 }
 
@@ -28,7 +28,7 @@ impl Assertion {
         self.claim != Claim::Sometimes && self.holds == Some(false)
     }
 
-    /// Returns the event for the assertion. Further fields of the event appear in reports.
+    /// Converts the assertion to an event. Any fields added to it appear in reports.
     pub fn to_event(&self) -> Event {
         let event = Event::new(EVENT)
             .with("claim", self.claim.word())
@@ -40,7 +40,7 @@ impl Assertion {
         }
     }
 
-    /// Reads an event of [`Assertion::to_event`]. Returns `None` for all other events.
+    /// The inverse of [`Assertion::to_event`]. Returns `None` for any other event.
     pub fn from_event(event: &Event) -> Option<Assertion> {
         if event.name != EVENT {
             return None;
@@ -64,7 +64,7 @@ impl Assertion {
     }
 }
 
-/// Returns the event for an outcome of the macros for Rust and C.
+/// Converts an outcome recorded by the Rust or C macros to an event.
 pub fn outcome_event(outcome: recording::Outcome) -> Event {
     let assertion = Assertion {
         claim: outcome.claim,
@@ -79,7 +79,7 @@ pub fn outcome_event(outcome: recording::Outcome) -> Event {
     }
 }
 
-/// Returns the fields of an event that [`Assertion`] does not have.
+/// Returns the event's extra fields, which are not part of [`Assertion`].
 pub fn further_fields(event: &Event) -> impl Iterator<Item = &(Text, Value)> {
     let fields = event.fields.iter();
     fields.filter(|(name, _)| !FIELDS.contains(&&**name))

@@ -1,4 +1,4 @@
-//! The facts about a target that do not depend on options.
+//! Target properties that are independent of the options.
 
 use crate::schedule::Configuration;
 use crate::schedule::fault::FaultTable;
@@ -7,17 +7,18 @@ use crate::{Options, Owner};
 /// The result of [`Target::description`](crate::Target::description).
 #[derive(Clone, Debug, Default)]
 pub struct Description {
-    /// The defaults of the options that all targets have.
+    /// Defaults for the options that all targets share.
     pub defaults: Options,
-    /// The options that only this target has.
+    /// Target-specific options.
     pub options: Vec<TargetOption>,
-    /// The bugs that [`Options::injected_bug`] may name, as pairs of name and description.
+    /// The valid values of [`Options::injected_bug`], as `(name, description)` pairs.
     pub injected_bugs: &'static [(&'static str, &'static str)],
-    /// The faults that only this kind of system has. Schedulers draw each fault that is not unused.
+    /// Faults specific to this kind of system. Schedulers draw all of them except those marked as
+    /// unused.
     pub faults: FaultTable,
-    /// The way in which the nodes run.
+    /// How the nodes run.
     pub runtime: Runtime,
-    /// The side that is responsible for a panic in the target or in its system.
+    /// Who is blamed for a panic in the target or its system.
     pub owner: Owner,
 }
 
@@ -28,46 +29,46 @@ impl Description {
         options.filter(|option| !option.values.is_empty()).collect()
     }
 
-    /// Returns whether the line `# options` of a schedule may set an option of the target.
+    /// Returns whether a schedule's `# options` line may set this target option.
     pub fn schedule_may_set(&self, name: &str) -> bool {
         let mut options = self.options.iter();
         options.any(|option| option.name == name && option.schedule_may_set)
     }
 }
 
-/// An option on the command line that only one target has, such as `--pre-vote`.
+/// A target-specific command-line option, such as `--pre-vote`.
 ///
-/// A stored failure records its options, and users replay the failures of strangers. So a schedule
-/// must not set an option that names code or a file, or that weakens a sandbox.
+/// Stored failures record their options, and may come from untrusted sources. Never allow a
+/// schedule to set an option that refers to code or a file, or that weakens a sandbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TargetOption {
-    /// The name, without dashes at the start.
+    /// The name, without leading dashes.
     pub name: &'static str,
-    /// The value that applies if the user sets none.
+    /// The default value.
     pub default: &'static str,
-    /// One line of help.
+    /// A one-line description for `--help`.
     pub help: &'static str,
     /// Whether a schedule may set the option. If not, the user must pass the option again to replay
     /// the schedule.
     #[doc(hidden)]
     pub schedule_may_set: bool,
-    /// Whether the value is a list with commas. The user can then repeat the option.
+    /// Whether the value is a comma-separated list, in which case the option is repeatable.
     #[doc(hidden)]
     pub is_list: bool,
-    /// Whether the option changes only the failures that a run reports, and no execution. Schedules
-    /// do not record such an option, and `replay` does not have it.
+    /// Whether the option only filters the reported failures, without affecting executions. Filters
+    /// are not recorded in schedules, and `replay` does not accept them.
     #[doc(hidden)]
     pub is_filter: bool,
-    /// Whether the option can make the checks accept more executions. Only the command line, or a
-    /// schedule that the user names, may set such an option.
+    /// Whether the option can make the checks more permissive. If so, only the command line or a
+    /// schedule that the user passes explicitly may set it.
     #[doc(hidden)]
     pub weakens_checks: bool,
-    /// The values from which a schedule chooses. The list is empty unless the option varies.
+    /// The values that a schedule chooses from. Empty unless the option varies.
     pub values: &'static [&'static str],
 }
 
 impl TargetOption {
-    /// Creates an option that only the command line may set.
+    /// Creates an option that can be set only on the command line.
     pub const fn new(name: &'static str, default: &'static str, help: &'static str) -> Self {
         TargetOption {
             name,
@@ -81,16 +82,18 @@ impl TargetOption {
         }
     }
 
-    /// Creates an option that is `off` by default. `--NAME` is short for `--NAME=on`. A schedule
-    /// may set the option.
+    /// Creates an on/off option that defaults to `off` and that schedules may set. `--NAME` is
+    /// short for `--NAME=on`.
     pub const fn switch(name: &'static str, help: &'static str) -> Self {
         TargetOption::new(name, "off", help).allow_in_schedules()
     }
 
-    /// Creates an option whose value the schedule chooses for each execution, so one run covers all
-    /// values. Put the simplest value first. A value consists of letters, digits and hyphens.
+    /// Creates an option whose value is chosen by each schedule, so that a single run explores all
+    /// of them.
     ///
-    /// The default is `any`. If the user sets another value, all executions have this value.
+    /// List the simplest value first. Values may contain letters, digits and hyphens.
+    ///
+    /// The default is `any`. Passing a specific value pins the option for every execution.
     ///
     /// # Panics
     ///
@@ -102,7 +105,7 @@ impl TargetOption {
     ) -> Self {
         assert!(
             2 <= values.len() && values.len() <= Configuration::MAX_VALUES,
-            "an option that varies needs 2 to 16 values"
+            "a varying option needs 2 to 16 values"
         );
         TargetOption {
             values,
@@ -110,28 +113,28 @@ impl TargetOption {
         }
     }
 
-    /// Lets a schedule set the option.
+    /// Allows schedules to set the option.
     #[must_use]
     pub const fn allow_in_schedules(mut self) -> Self {
         self.schedule_may_set = true;
         self
     }
 
-    /// Lets the user repeat the option. `--NAME=a --NAME=b` has the value `a,b`.
+    /// Makes the option repeatable: `--NAME=a --NAME=b` is equivalent to `--NAME=a,b`.
     #[must_use]
     pub const fn list(mut self) -> Self {
         self.is_list = true;
         self
     }
 
-    /// Declares that the option changes only the failures that a run reports.
+    /// Marks the option as one that only filters the reported failures.
     #[must_use]
     pub const fn filter(mut self) -> Self {
         self.is_filter = true;
         self
     }
 
-    /// Declares that the option can make the checks accept more executions.
+    /// Marks the option as one that can make the checks more permissive.
     #[must_use]
     pub const fn weakening_checks(mut self) -> Self {
         self.weakens_checks = true;
@@ -139,23 +142,23 @@ impl TargetOption {
     }
 }
 
-/// The way in which the nodes of a system run.
+/// How a system's nodes run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Runtime {
-    /// The nodes are machine code in the process of modelfuzz.
+    /// The nodes run as native code inside the modelfuzz process.
     #[default]
     Native,
-    /// The nodes are WebAssembly programs in the process of modelfuzz.
+    /// The nodes run as WebAssembly inside the modelfuzz process.
     WebAssembly,
     /// The nodes are unmodified servers in their own processes.
     Processes,
 }
 
 impl Runtime {
-    /// Returns whether the system takes longer than its model.
+    /// Returns whether running the system costs more than evaluating its model.
     ///
-    /// If so, the search computes features after each choice of each schedule, because they take
-    /// little of the time.
+    /// If so, features are comparatively cheap, and the search computes them after every choice of
+    /// every schedule.
     pub fn is_slow(self) -> bool {
         self != Runtime::Native
     }
@@ -169,8 +172,8 @@ impl Runtime {
 
     /// Returns whether the system reports its own hangs as failures.
     ///
-    /// If so, libFuzzer and the commands get long timeouts. These timeouts count real time, so a
-    /// busy machine could otherwise make a correct system fail.
+    /// If so, libFuzzer and the subcommands use generous timeouts. These measure wall-clock time,
+    /// so a busy machine could otherwise make a correct system fail.
     pub fn detects_hangs(self) -> bool {
         self == Runtime::Processes
     }

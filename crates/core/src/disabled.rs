@@ -1,4 +1,4 @@
-//! The choices that a target leaves out: whole kinds, such as `partition`, and variants of a kind,
+//! The choices that a target disables: either whole kinds, such as `partition`, or single variants,
 //! such as `crash lose`.
 
 use std::fmt;
@@ -6,7 +6,7 @@ use std::fmt;
 use crate::schedule::fault::{Fault, FaultTable, Role};
 use crate::schedule::{Choice, ChoiceKind, Unsynced};
 
-/// One of the forms that a kind of choice has.
+/// A variant of a choice kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Variant {
     /// `crash lose` or `crash keep`. Each includes the faults that [count as](Role::Crash) such a
@@ -50,7 +50,7 @@ impl Variant {
         }
     }
 
-    /// Returns the kind whose word begins the name of the variant.
+    /// Returns the kind that this variant belongs to.
     pub fn kind(self) -> ChoiceKind {
         match self {
             Variant::Crash(_) => ChoiceKind::Crash,
@@ -62,7 +62,7 @@ impl Variant {
     ///
     /// # Panics
     ///
-    /// Panics if the table does not have the variant.
+    /// Panics if the variant is not in the table.
     pub fn name(self, faults: FaultTable) -> String {
         match self {
             Variant::Crash(unsynced) => format!("crash {unsynced}"),
@@ -81,26 +81,26 @@ pub struct Disabled {
     pub kinds: Vec<ChoiceKind>,
     /// Variants of a kind, such as `crash lose`.
     pub variants: Vec<Variant>,
-    /// The faults of the target.
+    /// The target's fault table.
     pub faults: FaultTable,
 }
 
 impl Disabled {
-    /// Returns whether no choice is left out.
+    /// Returns whether nothing is disabled.
     pub fn is_empty(&self) -> bool {
         self.kinds.is_empty() && self.variants.is_empty()
     }
 
-    /// Returns whether a choice is left out.
+    /// Returns whether a choice is disabled.
     #[inline]
     pub fn contains(&self, choice: Choice) -> bool {
         let is_disabled = |variant: &Variant| Variant::of(choice, self.faults) == Some(*variant);
         self.kinds.contains(&choice.kind()) || self.variants.iter().any(is_disabled)
     }
 
-    /// Returns the choice itself, or else another variant of the choice that is not left out.
+    /// Returns the choice if it is enabled, or else an enabled variant of it.
     ///
-    /// For example, `crash n2 lose` becomes `crash n2 keep`. So crashes stay as frequent as before.
+    /// For example, `crash n2 lose` becomes `crash n2 keep`, which keeps crashes just as frequent.
     pub fn replace(&self, choice: Choice) -> Option<Choice> {
         if !self.contains(choice) {
             return Some(choice);
@@ -120,7 +120,7 @@ impl Disabled {
         others.into_iter().find(|other| !self.contains(*other))
     }
 
-    /// Describes the choices of a schedule that do not run. Returns `None` if all choices run.
+    /// Describes the disabled choices in a schedule, or returns `None` if there are none.
     pub fn describe_in(&self, choices: &[Choice]) -> Option<String> {
         let index = choices.iter().position(|choice| self.contains(*choice))?;
         let later = choices[index + 1..].iter();
@@ -134,7 +134,7 @@ impl Disabled {
             0 => format!("{subject} does not run"),
             count => format!("{subject} and {count} more do not run"),
         };
-        Some(format!("{sentence}, because the target leaves out {self}"))
+        Some(format!("{sentence}, because the target disables {self}"))
     }
 }
 
@@ -160,7 +160,7 @@ mod tests {
     use crate::schedule::text::TextFormat;
 
     #[test]
-    fn a_choice_that_is_disabled_becomes_another_variant() {
+    fn a_disabled_choice_becomes_another_variant() {
         let disabled = Disabled {
             kinds: vec![ChoiceKind::Partition, EXAMPLES.kind("shift").unwrap()],
             variants: vec![

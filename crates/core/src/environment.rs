@@ -1,7 +1,7 @@
-//! The time and the random bytes that the code of a node gets from the operating system.
+//! The simulated time and randomness that a node sees in place of the operating system's.
 //!
-//! The crate `modelfuzz` replaces some functions of the C library. They ask this module whether a
-//! node is running on their thread. Adapters do not need this module.
+//! The `modelfuzz` crate interposes several libc functions, which ask this module whether the
+//! calling thread is running a node. Adapters do not use it directly.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use crate::schedule::Rng;
 
-/// The number of sequences of random bytes.
+/// The number of independent random streams.
 const SEQUENCES: usize = 67;
 
-// These values have no destructors, because a thread calls the C library until its very end.
+// These values must not have destructors, because a thread still calls libc during teardown.
 thread_local! {
     static CLOCK: Cell<Option<Clock>> = const { Cell::new(None) };
     static HAS_READ_CLOCK: Cell<bool> = const { Cell::new(false) };
@@ -45,7 +45,7 @@ impl Drop for Scope {
     }
 }
 
-/// Gives this thread the simulated environment with a clock, or the real environment for `None`.
+/// Enters the simulated environment with the given clock, or the real environment if it is `None`.
 #[inline]
 pub fn enter(clock: Option<Clock>) -> Scope {
     Scope {
@@ -53,14 +53,14 @@ pub fn enter(clock: Option<Clock>) -> Scope {
     }
 }
 
-/// Returns whether this thread has the simulated environment.
+/// Returns whether this thread is in the simulated environment.
 #[inline]
 pub fn is_simulated() -> bool {
-    // The panic hook is no part of the node.
+    // The panic hook is not part of the node.
     CLOCK.get().is_some() && !std::thread::panicking()
 }
 
-/// Forgets the last execution of this thread.
+/// Clears the state left by this thread's previous execution.
 pub fn reset() {
     HAS_READ_CLOCK.set(false);
     UNSUPPORTED.set(None);
@@ -72,7 +72,7 @@ pub fn reset() {
     });
 }
 
-/// Follows a change of the cluster's clock.
+/// Updates the time after the cluster's clock has changed.
 pub fn set_time(now: Duration) {
     if let Some(Clock::Cluster(_)) = CLOCK.get() {
         CLOCK.set(Some(Clock::Cluster(now)));
@@ -95,45 +95,45 @@ pub fn has_read_clock() -> bool {
     HAS_READ_CLOCK.get()
 }
 
-/// Selects other random bytes for the rest of this execution.
+/// Reseeds the random streams for the rest of this execution.
 pub fn set_seed(seed: u8) {
     SEED.set(seed);
 }
 
 /// Returns the source for a request of `length` random bytes.
 ///
-/// Each length has its own sequence. So a library that draws its seed only once in a process does
-/// not change the seeds of `HashMap` and `rand`.
+/// Each length has its own stream, so a library that seeds itself only once per process does not
+/// shift the seeds of `HashMap` and `rand`.
 pub fn random_source(length: usize) -> Rng {
     let sequence = length % SEQUENCES;
     let count = DRAWS.with(|draws| draws[sequence].replace(draws[sequence].get() + 1));
     Rng::new(u64::from(SEED.get()) << 40 | (sequence as u64) << 32 | u64::from(count))
 }
 
-/// Records that a node does something that the cluster cannot simulate, such as "starts a thread".
-/// The execution then ends without a verdict.
+/// Records that a node did something that cannot be simulated, such as "starts a thread". This ends
+/// the execution without a verdict.
 pub fn report_unsupported(action: &'static str) {
     UNSUPPORTED.set(UNSUPPORTED.get().or(Some(action)));
 }
 
-/// Returns the error for the first call of [`report_unsupported`] in this execution.
+/// Returns the error from this execution's first call to [`report_unsupported`].
 pub fn error() -> Option<String> {
     let action = UNSUPPORTED.get()?;
     Some(format!(
-        "a node {action}, which a simulation in this process cannot control\n\
-         help: test the whole program with the mode for servers, which simulates threads, sockets \
+        "a node {action}, which an in-process simulation cannot control\n\
+         help: test the whole program in server mode, which simulates threads, sockets \
          and files: see docs/getting-started/server.md"
     ))
 }
 
-/// Runs destructors that a real crash would not run. So their panics are no failures.
+/// Runs destructors that a real crash would skip, without treating their panics as failures.
 pub fn ignore_panics(destructors: impl FnOnce()) {
     let outer = IGNORES_PANICS.replace(true);
     let _ = catch_unwind(AssertUnwindSafe(destructors));
     IGNORES_PANICS.set(outer);
 }
 
-/// Returns whether the simulation may be the cause of a panic that happens now.
+/// Returns whether a panic at this point could be an artefact of the simulation.
 pub fn excuses_panic() -> bool {
     IGNORES_PANICS.get() || CLOCK.get().is_some() && UNSUPPORTED.get().is_some()
 }

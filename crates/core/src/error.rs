@@ -5,9 +5,9 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
-/// The reason why a target cannot provide its spec or its system.
+/// An error in setting up a target's spec or system.
 ///
-/// An adapter can turn any message into this error, with `into` or `?`:
+/// Any message converts to this type with `into` or `?`:
 ///
 /// ```
 /// # use modelfuzz_core as modelfuzz;
@@ -26,11 +26,11 @@ use std::path::PathBuf;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TargetError {
-    /// The target does not work with this number of nodes.
+    /// The target does not support this cluster size.
     Nodes {
-        /// The requested number.
+        /// The requested size.
         nodes: u8,
-        /// The numbers that work.
+        /// The supported sizes.
         supported: RangeInclusive<u8>,
     },
     /// An option has an invalid value.
@@ -55,15 +55,15 @@ pub enum TargetError {
     Read {
         /// The file or directory.
         path: PathBuf,
-        /// The message of the operating system.
+        /// The operating system's error message.
         reason: String,
     },
-    /// Any other reason, as a message for the user.
+    /// Any other error, as a user-facing message.
     Other(String),
 }
 
 impl TargetError {
-    /// Creates the error for an invalid value of the option `--{option}`.
+    /// Creates an error for an invalid `--{option}` value.
     pub fn invalid_value(option: &str, value: &str, expected: impl Into<String>) -> TargetError {
         TargetError::InvalidValue {
             option: option.to_owned(),
@@ -72,7 +72,7 @@ impl TargetError {
         }
     }
 
-    /// Converts an error of another library: `open(path).map_err(TargetError::other)?`.
+    /// Wraps any other error, as in `open(path).map_err(TargetError::other)?`.
     pub fn other(error: impl fmt::Display) -> TargetError {
         TargetError::Other(error.to_string())
     }
@@ -131,9 +131,10 @@ impl From<&str> for TargetError {
     }
 }
 
-/// A bug that a system found with its own invariants or assertions.
+/// A violation of the system's own invariants or assertions.
 ///
-/// Errors with the same first line count as the same bug, so put values on later lines:
+/// Errors with the same first line count as the same bug, so put any values that vary on later
+/// lines:
 ///
 /// ```
 /// # use modelfuzz_core as modelfuzz;

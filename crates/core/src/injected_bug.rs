@@ -1,11 +1,9 @@
-//! A target's table of injected bugs: bugs that are put into the system on purpose, to test that
-//! fuzzing finds them.
+//! Injected bugs: deliberate bugs that test whether fuzzing can find them.
 
-/// Defines the injected bugs of a target. Each bug has a name for `--inject` and a line that
-/// describes it.
+/// Defines a target's injected bugs, each with a name for `--inject` and a one-line description.
 ///
-/// The macro defines the enum `Bug` with the functions `Bug::from_name` and `Bug::from_options`,
-/// and the constant `DESCRIPTIONS` for `Simulation::injected_bugs`:
+/// The macro generates a `Bug` enum with `Bug::from_name` and `Bug::from_options`, and a
+/// `DESCRIPTIONS` constant to pass to `Simulation::injected_bugs`:
 ///
 /// ```
 /// # use modelfuzz_core as modelfuzz;
@@ -29,11 +27,11 @@ macro_rules! injected_bugs {
             $(#[doc = $description] $bug,)+
         }
 
-        /// The name and the description of each injected bug.
+        /// The name and description of each injected bug.
         pub const DESCRIPTIONS: &[(&str, &str)] = &[$(($name, $description)),+];
 
         impl Bug {
-            /// Returns the bug that `--inject` names, if the option is set.
+            /// Returns the bug selected by `--inject`, if any.
             pub fn from_options(
                 options: &$crate::Options,
             ) -> Result<Option<Bug>, $crate::TargetError> {

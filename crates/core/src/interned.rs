@@ -1,24 +1,25 @@
-//! Permanent copies of the short strings in events.
+//! Interns the short strings in events.
 //!
-//! Adapters pass the same few names again and again. With one permanent copy of each name, an event
-//! needs no allocation for its names, and the engine can compare them by their addresses.
+//! Adapters use the same few names over and over. Interning them saves an allocation per name, and
+//! lets the engine compare names by address.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, OnceLock};
 
 use crate::trace::Text;
 
-/// The number of bits in the index of a bucket.
+/// The width of a bucket index, in bits.
 const BUCKET_BITS: u32 = 9;
 
-/// The length of the longest string that gets a permanent copy.
+/// The maximum length of an interned string.
 const MAX_BYTES: usize = 64;
 
-/// The copies. The table never grows, so a system with many different strings does not leak memory.
+/// The interned strings. The table has a fixed size, so a system with many distinct strings does
+/// not leak memory.
 static BUCKETS: [[OnceLock<Box<str>>; 4]; 1 << BUCKET_BITS] =
     [const { [const { OnceLock::new() }; 4] }; 1 << BUCKET_BITS];
 
-/// Returns the permanent copy of a string, or a new copy if the table has no room for the string.
+/// Interns a string, or returns an owned copy if it does not fit in the table.
 pub fn intern(text: &str) -> Text {
     if (1..=MAX_BYTES).contains(&text.len()) {
         for slot in &BUCKETS[bucket(text.as_bytes())] {
@@ -31,7 +32,8 @@ pub fn intern(text: &str) -> Text {
     Text::Owned(text.to_owned())
 }
 
-/// Returns the permanent copy of a text of any length. Use it only for the fixed texts of a system.
+/// Interns a string of any length. It is never freed, so use this only for a system's fixed
+/// strings.
 pub fn permanent(text: &str) -> &'static str {
     static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
 
@@ -45,7 +47,8 @@ pub fn permanent(text: &str) -> &'static str {
     copy
 }
 
-/// Hashes the length and three bytes. So numbered strings such as `key123` fill only few buckets.
+/// Hashes only the length and three bytes, so that numbered strings such as `key123` fill only a
+/// few buckets.
 fn bucket(bytes: &[u8]) -> usize {
     let length = bytes.len();
     let key = [length as u8, bytes[0], bytes[length / 2], bytes[length - 1]];
@@ -57,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn strings_of_one_bucket_keep_their_text_and_only_few_are_stored() {
+    fn colliding_strings_stay_distinct_and_only_a_few_are_interned() {
         let mut stored = 0;
         for number in 10..100 {
             let text = format!("a{number}-xyz");

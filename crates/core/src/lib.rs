@@ -1,9 +1,9 @@
 //! Schedules, events, and the traits that connect the engine to a system under test.
 //!
-//! Adapters do not import this crate. They use `Node` and `Simulation` from the crate `modelfuzz`,
-//! whose documentation has an example.
+//! Adapters should not import this crate. Use `Node` and `Simulation` from the `modelfuzz` crate
+//! instead.
 //!
-//! The engine knows a system through two traits. [`Target`] describes the system and its specs, and
+//! The engine sees a system through two traits: [`Target`] describes the system and its specs, and
 //! [`system::System`] executes [choices](schedule::Choice) and reports [events](trace::Event).
 
 mod api;

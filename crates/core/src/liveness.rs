@@ -1,11 +1,11 @@
-//! The promises of a target about the stable phase, which follows each schedule.
+//! A target's liveness guarantees for the stable phase that follows every schedule.
 
-/// The settings of the stable phase. A spec can overrule `rounds` and `tolerates_minority`.
+/// Stable phase settings. A spec can override `rounds` and `tolerates_minority`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Liveness {
     /// Whether [`System::check_healed`](crate::system::System::check_healed) has conditions.
     pub has_conditions: bool,
-    /// The number of rounds that the system needs for a goal, or `None` for the default.
+    /// The number of rounds that the system needs to reach a goal, or `None` for the default.
     pub rounds: Option<usize>,
     /// Whether the other nodes must make progress while a minority is down or cut off.
     pub tolerates_minority: bool,

@@ -1,4 +1,4 @@
-//! Converts bytes to text without making different bytes equal.
+//! Lossless conversion from bytes to strings.
 
 /// The first of the 256 private-use characters that stand for bytes.
 const FIRST_ESCAPE: u32 = 0x10_fe00;
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn different_bytes_give_different_texts() {
+    fn distinct_bytes_decode_to_distinct_strings() {
         assert_eq!(lossless_text("ä\u{fffd}".as_bytes()), "ä\u{fffd}");
         assert_ne!(
             lossless_text(b"\xc3"),

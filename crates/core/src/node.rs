@@ -6,7 +6,8 @@ use std::str::FromStr;
 /// The maximum cluster size. A `partition` choice has seven operand bytes, with one bit per node.
 pub const MAX_NODES: u8 = 56;
 
-/// The number of a node. It starts at 0, but users read and write `n1`, `n2` and so on.
+/// A node's ID. It is zero-based, but displayed and parsed as `n1`, `n2` and so on: `NodeId(0)` is
+/// `n1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u8);
 
@@ -37,7 +38,7 @@ impl FromStr for NodeId {
     }
 }
 
-/// A text that is not the name of a node.
+/// The error returned when a string is not a node name such as `n1`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseNodeError(String);
 
@@ -62,7 +63,7 @@ impl std::error::Error for ParseNodeError {}
 pub struct NodeSet(pub [u8; MAX_NODES as usize / 8]);
 
 impl NodeSet {
-    /// Returns whether the node is a member. No node beyond [`MAX_NODES`] is.
+    /// Returns whether the node is a member. Always false for nodes beyond [`MAX_NODES`].
     pub fn contains(self, node: NodeId) -> bool {
         node.0 < MAX_NODES && self.0[node.index() / 8] >> (node.0 % 8) & 1 == 1
     }

@@ -1,9 +1,10 @@
-//! Observations: events in terms of logs, leaders and clients, for the oracles that need no spec.
+//! Observations: protocol-independent facts about logs, leaders and clients, which the built-in
+//! oracles check without a spec.
 
 use crate::node::NodeId;
 use crate::trace::{Event, Fields, OBSERVATION, Text, Value};
 
-/// Translates an event into observations and appends them to the list. Most events give none.
+/// A function that appends an event's observations to a list. Most events produce none.
 ///
 /// ```
 /// # mod modelfuzz {
@@ -32,13 +33,13 @@ use crate::trace::{Event, Fields, OBSERVATION, Text, Value};
 /// ```
 pub type Observe = fn(&Event, &mut Vec<Observation>);
 
-/// An entry of a replicated log. Two entries are equal if both fields are equal.
+/// An entry in a replicated log. Entries are equal if both their fields are.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Entry {
     /// The term, view, ballot or round in which the entry was proposed. It is 0 in systems without
     /// terms.
     pub term: u64,
-    /// The value that a client wrote, or 0 if the entry comes from no client.
+    /// The value that a client wrote, or 0 if the entry did not come from a client.
     pub value: u64,
 }
 
@@ -46,7 +47,7 @@ pub struct Entry {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Observation {
-    /// A node stores an entry in its log.
+    /// A node stored an entry in its log.
     Stored {
         /// The node.
         node: NodeId,
@@ -55,14 +56,14 @@ pub enum Observation {
         /// The entry.
         entry: Entry,
     },
-    /// A node's log ends at an index. Entries that the node stored after this index are gone.
+    /// A node's log now ends at an index, and any later entries have been truncated.
     Ends {
         /// The node.
         node: NodeId,
         /// The last index, or 0 for an empty log.
         last: u64,
     },
-    /// A node installed a snapshot, which contains the effect of all entries up to an index.
+    /// A node installed a snapshot that covers all entries up to an index.
     Installed {
         /// The node.
         node: NodeId,
@@ -108,11 +109,11 @@ pub enum Observation {
     },
     /// A client called an operation.
     Called {
-        /// A number that no other call of the execution has.
+        /// The call's number, which is unique within the execution.
         call: u64,
         /// The name of the operation.
         operation: Text,
-        /// The node that got the call.
+        /// The node that received the call.
         node: Option<NodeId>,
         /// The client. By default, each node has one client.
         client: Option<Value>,
@@ -121,7 +122,7 @@ pub enum Observation {
     },
     /// A call succeeded.
     Returned {
-        /// The number of the call.
+        /// The call's number.
         call: u64,
         /// The result, or `Nil` if the operation has no result.
         result: Value,
@@ -130,16 +131,16 @@ pub enum Observation {
     },
     /// A call failed and had no effect.
     Failed {
-        /// The number of the call.
+        /// The call's number.
         call: u64,
-        /// The error that the client got.
+        /// The error that the client received.
         error: String,
     },
     /// A call has an unknown outcome. It may take effect at any later time, or never.
     Unknown {
-        /// The number of the call.
+        /// The call's number.
         call: u64,
-        /// The error that the client got.
+        /// The error that the client received.
         error: String,
     },
     /// A client received the next item of a stream.
@@ -151,12 +152,11 @@ pub enum Observation {
     },
 }
 
-/// Translates the events that a system reports as observations.
+/// Extracts the observations that a system reports directly as events.
 ///
-/// The name of such an event is [`OBSERVATION`] followed by the name of a variant of
-/// [`Observation`], for example `observe Applied`. Its fields have the names of the variant's
-/// fields. A missing field counts as zero or empty. All other fields of `observe Called` are the
-/// arguments of the call.
+/// Such an event is named [`OBSERVATION`] followed by an [`Observation`] variant, as in
+/// `observe Applied`, and has the same fields as that variant. Missing fields default to zero or
+/// empty. Any extra fields of `observe Called` are the call's arguments.
 pub fn declared(event: &Event, observations: &mut Vec<Observation>) {
     if let Some(name) = event.name.strip_prefix(OBSERVATION) {
         observations.extend(parse_observation(name, &Fields(&event.fields)));
@@ -224,7 +224,7 @@ fn parse_call(name: &str, fields: &Fields<'_>) -> Option<Observation> {
             let mut arguments = fields.0.to_vec();
             arguments.retain(|(name, _)| !matches!(&**name, "call" | "operation" | "client"));
 
-            // A field `node` with another type is an ordinary argument.
+            // A `node` field of any other type is an ordinary argument.
             let node = fields.get("node").and_then(Value::to_node);
             if node.is_some() {
                 arguments.retain(|(name, _)| name != "node");

@@ -1,22 +1,22 @@
-//! The selection of the oracles that check an execution.
+//! Selects which oracles check an execution.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// An oracle that a user can select. A crash of the system is always a failure.
+/// An oracle that the user can enable. A system crash is a failure regardless of the selection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OracleKind {
-    /// The spec allows every event, and the invariants of the spec hold.
+    /// The spec allows every event, and its invariants hold.
     Conformance,
     /// All nodes apply the same entries in the same order.
     Agreement,
-    /// A quorum stores each entry that is committed or applied.
+    /// Every committed or applied entry is stored on a quorum.
     Quorum,
-    /// The commit index of a node never decreases.
+    /// A node's commit index never decreases.
     Commit,
     /// Each term has at most one leader.
     Leader,
-    /// Confirmed writes are never lost.
+    /// Acknowledged writes are never lost.
     Durability,
     /// Clients cannot distinguish the system from a single copy of the data.
     Linearizability,
@@ -138,7 +138,7 @@ impl FromStr for Selection {
     }
 }
 
-/// A text that is not the name of an oracle.
+/// The error returned for an unknown oracle name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownOracle(String);
 
@@ -147,7 +147,7 @@ impl fmt::Display for UnknownOracle {
         let names = OracleKind::ALL.map(OracleKind::name).join(", ");
         write!(
             f,
-            "unknown oracle `{}`: expected `all`, `none`, or some of {names}",
+            "unknown oracle `{}`: expected `all`, `none`, or any of {names}",
             self.0
         )
     }
@@ -184,7 +184,7 @@ mod tests {
             .unwrap_err()
             .to_string();
         assert!(
-            message.starts_with("unknown oracle `luck`: expected `all`, `none`, or some of "),
+            message.starts_with("unknown oracle `luck`: expected `all`, `none`, or any of "),
             "{message}"
         );
     }

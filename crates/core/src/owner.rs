@@ -1,12 +1,12 @@
 //! Tracks whose code a thread is running, so that a panic is blamed on the right side.
 //!
-//! The location of a panic does not tell: it may be in the standard library or in a dependency
-//! that both sides use. So each call from one side to the other sets the [`Owner`] of the thread.
+//! A panic's location is not enough, because it may be in the standard library or in a shared
+//! dependency. Instead, every call across the boundary sets the thread's [`Owner`].
 
 use std::cell::Cell;
 
 thread_local! {
-    // The system may start threads that modelfuzz does not know.
+    // The system may spawn threads that modelfuzz does not know about.
     static CURRENT: Cell<Owner> = const { Cell::new(Owner::System) };
 }
 
@@ -21,7 +21,7 @@ thread_local! {
 /// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Owner {
-    /// The system under test with its adapter. A panic is a failure.
+    /// The system under test and its adapter. A panic is a failure.
     #[default]
     System,
     /// modelfuzz itself. A panic is an internal error.
@@ -34,7 +34,7 @@ impl Owner {
         CURRENT.get()
     }
 
-    /// Sets the owner of this thread until the result is dropped.
+    /// Sets this thread's owner until the guard is dropped.
     #[inline]
     pub fn enter(self) -> OwnerScope {
         OwnerScope {

@@ -1,4 +1,4 @@
-//! The facts about a target that depend on options.
+//! Target properties that depend on the options.
 
 use std::path::PathBuf;
 
@@ -12,7 +12,7 @@ use crate::{Api, Disabled, KnownFailure, Liveness};
 pub struct Profile {
     /// The operations that clients can call.
     pub operations: Operations,
-    /// The spec against which executions check the results of all calls.
+    /// The API spec that call results are checked against.
     pub api: Option<Api>,
     /// The function that translates events for the oracles that need no spec.
     pub observe: Option<Observe>,
@@ -21,29 +21,29 @@ pub struct Profile {
     pub ignored_events: Vec<&'static str>,
     /// The failures that a run counts instead of reporting.
     pub known_failures: Vec<KnownFailure>,
-    /// The directory that contains `findings`, the stored failures of known bugs. The default is the
-    /// current directory.
+    /// The parent of the `findings` directory, which holds the stored failures for known bugs.
+    /// Defaults to the current directory.
     pub directory: PathBuf,
-    /// The promises about the stable phase.
+    /// The liveness guarantees for the stable phase.
     pub liveness: Liveness,
-    /// The actions and the assertions `sometimes` that must happen in a run. Otherwise, the verdict
-    /// is "unknown".
+    /// The actions and `sometimes` assertions that a run must reach to avoid the verdict "unknown".
     pub required: Vec<String>,
-    /// The names of all assertions `sometimes`, or `None` if only executions show them.
+    /// The names of all `sometimes` assertions, or `None` if they are only discovered at run time.
     pub sometimes: Option<Vec<&'static str>>,
-    /// Whether the spec belongs to modelfuzz and only guides the search. A run then does not list
-    /// the actions that never happened.
+    /// Whether the spec is modelfuzz's own and only guides the search, in which case a run does not
+    /// list unreached actions.
     pub has_generic_spec: bool,
-    /// The choices that the user has left out. Executions skip them, and reports warn about them.
+    /// The choices that the user has disabled. Executions skip them, and reports warn about them.
     pub disabled: Disabled,
-    /// The kinds of choice that have no effect on the system. Schedulers save their time.
+    /// The choice kinds that have no effect on the system, so that schedulers need not waste time
+    /// on them.
     pub unused: Vec<ChoiceKind>,
     /// Whether each execution needs a new thread, because the system may have thread-local seeds.
     pub needs_new_threads: bool,
 }
 
 impl Profile {
-    /// Lists the kinds of choice that schedulers do not draw.
+    /// Lists the choice kinds that schedulers never draw.
     pub fn not_drawn(&self) -> Vec<ChoiceKind> {
         let mut kinds = self.unused.clone();
         kinds.extend(&self.disabled.kinds);

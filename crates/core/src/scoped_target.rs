@@ -1,4 +1,4 @@
-//! Wraps a target, so that a panic in its code counts as a failure of the system.
+//! Wraps a target so that panics in its code are blamed on the system under test.
 
 use std::time::Duration;
 
@@ -10,12 +10,12 @@ use crate::system::{Applied, Movement, PendingLinks, Processes, Status, System};
 use crate::trace::Trace;
 use crate::{CheckError, Description, Options, Owner, Profile, SpecFiles, Target, TargetError};
 
-/// A target that sets the [`Owner`] of the thread for each call. Adapters do not need this type.
+/// A target that sets the thread's [`Owner`] around every call. Adapters do not need this type.
 #[derive(Clone, Copy)]
 pub struct ScopedTarget<'a> {
-    /// The target of the user.
+    /// The user's target.
     pub target: &'a dyn Target,
-    /// A function that runs after each choice. Tests use it to cause a panic of modelfuzz.
+    /// A hook that runs after every choice. Tests use it to trigger an internal panic.
     pub after_choice: Option<fn()>,
 }
 
@@ -25,7 +25,7 @@ impl ScopedTarget<'_> {
     }
 }
 
-// A method that is not forwarded would silently get its default.
+// Any method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Target for ScopedTarget<'_> {
     fn name(&self) -> &'static str {
@@ -59,9 +59,9 @@ impl Target for ScopedTarget<'_> {
     }
 }
 
-/// A system that sets the owner of the thread for each call.
+/// A system that sets the thread's owner around every call.
 struct ScopedSystem {
-    /// The system. Its destructor needs the right owner, too.
+    /// Dropped manually, so that its destructor also runs under the right owner.
     system: ManuallyDrop<Box<dyn System>>,
     owner: Owner,
     after_choice: Option<fn()>,
@@ -89,7 +89,7 @@ impl System for ScopedSystem {
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         let applied = self.owner.run(|| self.system.apply(choice, trace));
 
-        // All commands and schedulers pass this point in the middle of an execution.
+        // Every subcommand and scheduler passes through here mid-execution.
         if let Some(after_choice) = self.after_choice {
             after_choice();
         }
@@ -145,7 +145,7 @@ impl System for ScopedSystem {
     }
 
     fn processes(&mut self) -> Option<&mut dyn Processes> {
-        // The code of processes belongs to modelfuzz, like its callers.
+        // `Processes` is both implemented and called by modelfuzz.
         self.system.processes()
     }
 }

@@ -1,4 +1,4 @@
-//! Converts Rust values to events and TLA+ values, with serde.
+//! Converts Rust values to events and TLA+ values using serde.
 
 use std::fmt;
 
@@ -7,11 +7,12 @@ use serde_core::ser::{self, Serialize, Serializer};
 use crate::node::NodeId;
 use crate::trace::{Event, Text, Value};
 
-/// The names of newtypes that become nodes and sets. No Rust type can have these names.
+/// Marker names for the newtypes that become nodes and sets. No real Rust type can have these
+/// names.
 const NODE: &str = "modelfuzz::NodeId";
 const SET: &str = "modelfuzz::Set";
 
-/// The field for the name of a variant.
+/// The field that holds a variant's name.
 const TYPE: &str = "type";
 
 /// The field for contents that have no named fields.
@@ -45,17 +46,17 @@ impl Value {
     /// | float, or integer beyond `i64` | string |
     /// | `None`, `Some(x)` | the constant `Nil`, `x` |
     /// | sequence, tuple, set | sequence, or a set with [`as_set`] |
-    /// | struct, or map with strings as keys | record |
+    /// | struct, or map with string keys | record |
     /// | other map | set of pairs |
     /// | variant without data | string |
-    /// | variant with data | record, with the name of the variant in the field `type` |
+    /// | variant with data | record, with the variant name in a `type` field |
     ///
-    /// A `HashSet` has a random order, so convert it with `as_set`. An empty map becomes an empty
-    /// record, unless you convert it with `as_set`.
+    /// Always serialise a `HashSet` with `as_set`, because its iteration order is random. An empty
+    /// map becomes an empty record unless it is also serialised with `as_set`.
     ///
     /// # Panics
     ///
-    /// Panics if the implementation of `Serialize` returns an error.
+    /// Panics if the `Serialize` implementation returns an error.
     #[track_caller]
     pub fn from_serde<T: Serialize + ?Sized>(value: &T) -> Value {
         convert(value).into_value()
@@ -63,8 +64,7 @@ impl Value {
 }
 
 impl Event {
-    /// Converts a struct or a variant of an enum. The name of the struct or variant becomes the
-    /// name of the event.
+    /// Converts a struct or enum variant to an event of the same name.
     ///
     /// ```
     /// # mod modelfuzz {
@@ -82,12 +82,12 @@ impl Event {
     /// assert_eq!(event.to_string(), "Store(i = n2, v = 7)");
     /// ```
     ///
-    /// [`Value::from_serde`] converts the fields. Data without named fields becomes the field
-    /// `value`. If the type has no name, as for a number or a map, the event is called `Event`.
+    /// Fields are converted with [`Value::from_serde`], and unnamed data goes in a field called
+    /// `value`. If the type has no name, as with a number or a map, the event is called `Event`.
     ///
     /// # Panics
     ///
-    /// Panics if the implementation of `Serialize` returns an error.
+    /// Panics if the `Serialize` implementation returns an error.
     #[track_caller]
     pub fn from_serde<T: Serialize + ?Sized>(step: &T) -> Event {
         let Converted { name, contents } = convert(step);
@@ -106,7 +106,7 @@ impl Event {
     }
 }
 
-/// Lets a collection become a TLA+ set instead of a sequence.
+/// Serialises a collection as a TLA+ set instead of a sequence.
 ///
 /// ```
 /// # use modelfuzz_core::{self as modelfuzz, trace::Event};
@@ -122,7 +122,7 @@ impl Event {
 ///
 /// # Errors
 ///
-/// Returns the errors of the serializer.
+/// Propagates any error from the serialiser.
 pub fn as_set<T: Serialize, S: Serializer>(items: &T, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_newtype_struct(SET, items)
 }
@@ -186,7 +186,7 @@ fn plain(value: impl Into<Value>) -> Outcome {
     named(Name::None, Some(value.into()))
 }
 
-/// Returns a set whose order does not depend on the order of a hash table.
+/// Returns a set in a canonical order, independent of hash table iteration order.
 fn sorted_set(mut items: Vec<Value>) -> Value {
     items.sort();
     Value::Set(items)
@@ -350,7 +350,7 @@ impl Serializer for Converter {
 /// The items of a sequence or a tuple.
 struct Items(Name, Vec<Value>);
 
-/// Implements one of the traits that serde has for lists of items.
+/// Implements one of serde's sequence-like traits.
 macro_rules! serialize_items {
     ($trait:ident, $method:ident) => {
         impl ser::$trait for Items {
@@ -377,7 +377,7 @@ serialize_items!(SerializeTupleVariant, serialize_field);
 /// The fields of a struct or a variant.
 struct Fields(Name, Vec<(Text, Value)>);
 
-/// Implements one of the traits that serde has for named fields.
+/// Implements one of serde's struct-like traits.
 macro_rules! serialize_fields {
     ($trait:ident) => {
         impl ser::$trait for Fields {
@@ -435,7 +435,7 @@ impl ser::SerializeMap for Entries {
             names.push(name.clone());
         }
 
-        // The order of a hash table differs between executions.
+        // Hash table iteration order varies between executions.
         let mut fields: Vec<(Text, Value)> = names.into_iter().zip(self.values).collect();
         fields.sort();
         plain(Value::Record(fields))

@@ -1,4 +1,4 @@
-//! Failure signatures: how they are normalised, and which ones the user already knows.
+//! Failure signatures: how they are normalised, and which ones the user expects.
 
 /// A failure that the user expects, so that a run counts it instead of reporting it.
 ///

@@ -1,4 +1,4 @@
-//! The modules and the configuration of a spec.
+//! A spec's modules and configuration.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -7,11 +7,11 @@ use std::{fs, io};
 use crate::TargetError;
 use crate::node::NodeId;
 
-/// The files of a spec. The binary of a target contains them.
+/// The source files of a spec, held in memory so that they can be embedded in a target's binary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpecFiles {
-    /// The modules (`Protocol.tla`) and configurations (`Protocol.cfg`), as pairs of file name and
-    /// text.
+    /// The modules (`Protocol.tla`) and configurations (`Protocol.cfg`), as `(file name, contents)`
+    /// pairs.
     pub files: Vec<(String, String)>,
     /// The file name of the root module: the mapping module if there is one, otherwise the spec.
     pub root: String,
@@ -20,7 +20,8 @@ pub struct SpecFiles {
 }
 
 impl SpecFiles {
-    /// Creates the files from modules and one configuration, which are pairs of file name and text.
+    /// Creates a spec from its modules and configuration, each given as a `(file name, contents)`
+    /// pair.
     ///
     /// `root` is the file name of the root module.
     ///
@@ -51,18 +52,18 @@ impl SpecFiles {
 
     /// Reads the root module, the other modules in its directory, and the configuration.
     ///
-    /// The default configuration of `Lock.tla` is `Lock.cfg`.
+    /// The configuration for `Lock.tla` defaults to `Lock.cfg`.
     ///
     /// # Errors
     ///
-    /// Fails if a file cannot be read or is a symbolic link to another kind of file. The default
-    /// configuration must not be a link at all.
+    /// Fails if a file cannot be read or is a symbolic link to a different type of file. The
+    /// default configuration must not be a link at all.
     pub fn read(root: &Path, config: Option<&Path>) -> Result<SpecFiles, TargetError> {
-        // Other programs keep passwords in files whose names end with `.cfg`.
+        // Other programs store passwords in `.cfg` files.
         let default = root.with_extension("cfg");
         if config.is_none() && default.is_symlink() {
             return Err(TargetError::Other(format!(
-                "{} is a symbolic link\nhelp: name the configuration with the option `config`",
+                "{} is a symbolic link\nhelp: pass the configuration explicitly with the `config` option",
                 default.display()
             )));
         }
@@ -72,8 +73,8 @@ impl SpecFiles {
         SpecFiles::with_neighbours(root, vec![module, config])
     }
 
-    /// Reads the root module and the other modules in its directory. `config` is the text of the
-    /// configuration.
+    /// Reads the root module and the other modules in its directory. `config` is the
+    /// configuration's contents.
     pub(crate) fn read_modules(root: &Path, config: &str) -> Result<SpecFiles, TargetError> {
         let module = read_file(root)?;
         let config_name = Path::new(&module.0).with_extension("cfg");
@@ -81,7 +82,7 @@ impl SpecFiles {
         SpecFiles::with_neighbours(root, vec![module, config])
     }
 
-    /// Adds the other modules in the directory of `root` to the root module and the configuration.
+    /// Combines the root module and configuration with the other modules in `root`'s directory.
     fn with_neighbours(
         root: &Path,
         mut files: Vec<(String, String)>,
@@ -107,7 +108,7 @@ impl SpecFiles {
         })
     }
 
-    /// Adapts a set of nodes in the configuration to a cluster of `nodes` nodes.
+    /// Resizes a node set in the configuration to match a cluster of `nodes` nodes.
     ///
     /// ```
     /// # use modelfuzz_core as modelfuzz;
@@ -119,8 +120,8 @@ impl SpecFiles {
     /// # Ok::<(), modelfuzz_core::TargetError>(())
     /// ```
     ///
-    /// So a target needs only one configuration, which TLC can read too. The set keeps its first
-    /// node: `Backup = {n2, n3}` becomes the set of all nodes except `n1`.
+    /// This lets one configuration serve every cluster size while remaining valid for TLC. The set
+    /// keeps its first node, so `Backup = {n2, n3}` becomes the set of all nodes except `n1`.
     ///
     /// # Errors
     ///
@@ -147,7 +148,7 @@ impl SpecFiles {
     }
 }
 
-/// Finds each `constant = {...}` in a configuration. Returns the ranges between the braces.
+/// Returns the range between the braces of every `constant = {...}` in a configuration.
 fn assigned_sets(config: &str, constant: &str) -> Vec<Range<usize>> {
     let mut sets = Vec::new();
     for (position, _) in config.match_indices(constant) {
@@ -164,7 +165,7 @@ fn assigned_sets(config: &str, constant: &str) -> Vec<Range<usize>> {
             && let Some(elements) = value.trim_start().strip_prefix('{')
             && let Some(length) = elements.find('}')
         {
-            // `elements` reaches to the end of the configuration, so its length gives its offset.
+            // `elements` is a suffix of the configuration, so its length determines its offset.
             let start = config.len() - elements.len();
             sets.push(start..start + length);
         }
@@ -202,20 +203,20 @@ fn modules_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(modules)
 }
 
-/// Returns the name and the text of a file.
+/// Returns a file's name and contents.
 fn read_file(path: &Path) -> Result<(String, String), TargetError> {
-    // Reading a pipe or a device might never end.
+    // Reading a pipe or device could block forever.
     let is_special = path.exists() && !path.is_file();
     let name = match path.file_name() {
         Some(name) if !is_special => name.to_string_lossy().into_owned(),
         _ => return Err(format!("{} is not a file", path.display()).into()),
     };
 
-    // A syntax error shows a line of the file. So a link must not lead to a private file.
+    // Syntax errors quote the offending line, so a link could leak a private file.
     let target = fs::canonicalize(path).map_err(|error| read_error(path, &error))?;
     if path.is_symlink() && target.extension() != path.extension() {
         return Err(TargetError::Other(format!(
-            "{} is a symbolic link to another kind of file\nhelp: replace the link by a copy",
+            "{} is a symbolic link to a different file type\nhelp: replace it with a copy",
             path.display()
         )));
     }

@@ -1,4 +1,4 @@
-//! A target: an adapter to a system, together with the TLA+ spec of the system.
+//! Targets, which pair a system's adapter with its TLA+ spec.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use crate::oracle::Selection;
 use crate::system::System;
 use crate::{Description, Profile, SpecFiles, TargetError};
 
-/// The default of [`Options::choices`].
+/// The default for [`Options::choices`].
 const DEFAULT_CHOICES: usize = 240;
 
 /// The options of an execution. Any release may add fields, so start from [`Options::default`].
@@ -22,15 +22,14 @@ pub struct Options {
     /// The oracles that check executions.
     #[doc(hidden)]
     pub oracles: Selection,
-    /// The maximum number of model states that may match a trace. The model reports a failure if
-    /// more states match.
+    /// The maximum number of spec states that may match a trace. Exceeding it is reported as a
+    /// failure.
     #[doc(hidden)]
     pub frontier: usize,
-    /// The operator of the root module to use as the view, instead of the view in the
-    /// configuration.
+    /// An operator in the root module that overrides the configuration's `VIEW`.
     #[doc(hidden)]
     pub view: Option<String>,
-    /// Whether views that differ only in the names of nodes count as equal.
+    /// Whether views that differ only by a permutation of the nodes count as equal.
     #[doc(hidden)]
     pub symmetry: bool,
     /// Whether to evaluate the spec with both evaluators and compare the results.
@@ -62,11 +61,11 @@ impl Default for Options {
 }
 
 impl Options {
-    /// The value of a [varying](crate::TargetOption::varying) option that the schedule chooses.
+    /// The value that leaves a [varying](crate::TargetOption::varying) option up to the schedule.
     pub const ANY: &'static str = "any";
 
-    /// Returns whether the schedule chooses the value of an option. The nodes always get the chosen
-    /// value, but the spec must describe all values.
+    /// Returns whether an option is left up to the schedule. Nodes always see the chosen value, but
+    /// the spec must cover all of them.
     pub fn is_any(&self, name: &str) -> bool {
         self.extra_or(name, "") == Options::ANY
     }
@@ -76,7 +75,7 @@ impl Options {
         self.extra.get(name).map_or(default, String::as_str)
     }
 
-    /// Returns whether a [`TargetOption`](crate::TargetOption) has the value `on`.
+    /// Returns whether a [`TargetOption`](crate::TargetOption) is set to `on`.
     ///
     /// # Errors
     ///
@@ -92,22 +91,22 @@ impl Options {
 
 /// A system together with its specs, as the engine sees it.
 ///
-/// Each kind of system implements this trait once: `Simulation` in the crate `modelfuzz`, servers,
-/// and shared libraries. Adapters use `Simulation`.
+/// There is one implementation for each kind of system: `modelfuzz::Simulation`, servers and shared
+/// libraries. Adapters use `Simulation`.
 pub trait Target {
-    /// Returns the name of the target. Its fuzz target has the same name.
+    /// Returns the target's name, which is also the name of its fuzz target.
     fn name(&self) -> &'static str;
 
-    /// Returns the facts that do not depend on options.
+    /// Returns the properties that are independent of the options.
     fn description(&self) -> Description {
         Description::default()
     }
 
-    /// Returns the facts that depend on options.
+    /// Returns the properties that depend on the options.
     ///
     /// # Errors
     ///
-    /// Fails if an option or the declaration of an operation is invalid.
+    /// Fails if an option or an operation declaration is invalid.
     fn profile(&self, _: &Options) -> Result<Profile, TargetError> {
         Ok(Profile::default())
     }
@@ -119,15 +118,14 @@ pub trait Target {
     /// Fails if there is no spec for these options, for example for this number of nodes.
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError>;
 
-    /// Starts a system that has the operations of the profile.
+    /// Starts a system that supports the profile's operations.
     ///
     /// # Errors
     ///
     /// Fails if there is no system for these options.
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
 
-    /// Returns the options that apply if the user sets none. To change them, change the
-    /// description.
+    /// Returns the default options. To change them, override the description instead.
     fn defaults(&self) -> Options {
         let description = self.description();
 

@@ -8,7 +8,7 @@ use std::hash::{Hash, Hasher};
 use crate::interned::intern;
 use crate::node::NodeId;
 
-/// The prefix in the names of events that are observations, such as `observe Applied`.
+/// The name prefix that marks an event as an observation, as in `observe Applied`.
 ///
 /// No action can have such a name, and the model ignores these events. See
 /// [`declared`](crate::observation::declared).
@@ -17,11 +17,11 @@ pub const OBSERVATION: &str = "observe ";
 /// The events of one execution, in order.
 pub type Trace = Vec<Event>;
 
-/// One step of the protocol that the system reports.
+/// A protocol step reported by the system.
 ///
-/// The spec, or its mapping module, has an action with the name of the event. The fields of the
-/// event are the arguments of the action, by name. Fields that are not parameters of the action
-/// appear only in reports.
+/// An event corresponds to the action of the same name in the spec or its mapping module. Its
+/// fields are matched by name to the action's parameters, and any extra fields appear only in
+/// reports.
 ///
 /// ```
 /// # mod modelfuzz {
@@ -40,10 +40,10 @@ pub type Trace = Vec<Event>;
 pub struct Event {
     /// The name of the event and of its action.
     pub name: Text,
-    /// Names and values of the fields, in the order in which they are printed.
+    /// The fields as `(name, value)` pairs, in display order.
     pub fields: Vec<(Text, Value)>,
-    /// Whether the node reported the event when its disk was synced. Such an event completes an
-    /// earlier choice. Only reports show this, so equal events may differ in it.
+    /// Whether the event was emitted on a disk sync, completing an earlier choice. It affects only
+    /// reports, and is ignored when comparing events.
     #[doc(hidden)]
     pub after_sync: bool,
 }
@@ -78,7 +78,7 @@ impl PartialEq for Event {
     }
 }
 
-/// Hashes the name and the values, but not the names of the fields: see [`Value`].
+/// Hashes the event name and field values, but not the field names: see [`Value`].
 impl Hash for Event {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.name.hash(state);
@@ -99,10 +99,10 @@ impl fmt::Display for Event {
     }
 }
 
-/// A name or a string. Frequent names are borrowed, so that they need no allocation.
+/// A name or string value. Common names are borrowed to avoid allocating.
 pub type Text = Cow<'static, str>;
 
-/// A value in an event.
+/// A TLA+ value, as used in events, messages, arguments and results.
 ///
 /// Values print in TLA+ notation:
 ///
@@ -119,7 +119,7 @@ pub type Text = Cow<'static, str>;
 /// assert_eq!(Value::from(sets).to_string(), "<<{1, 2}>>");
 /// ```
 #[derive(Clone, Debug, Eq, PartialOrd, Ord)]
-// With a smaller tag, the compiler copies values in unaligned parts, which is slow.
+// With a smaller tag, the compiler emits slow unaligned copies.
 #[repr(u64)]
 pub enum Value {
     /// `TRUE` or `FALSE`.
@@ -128,15 +128,15 @@ pub enum Value {
     Int(i64),
     /// A string.
     Str(Text),
-    /// A node. The spec has a model value with the same name: `n1`, `n2` and so on.
+    /// A node, which maps to the spec's model value of the same name: `n1`, `n2` and so on.
     Node(NodeId),
     /// A constant or model value of the spec, such as `Nil`.
     Constant(Text),
     /// A sequence.
     Seq(Vec<Value>),
-    /// A set. The order of the elements and duplicates do not matter to the model.
+    /// A set. The model ignores order and duplicates.
     Set(Vec<Value>),
-    /// A record. The order of the fields does not matter to the model.
+    /// A record. The model ignores field order.
     Record(Vec<(Text, Value)>),
 }
 
@@ -164,7 +164,7 @@ impl Value {
         )
     }
 
-    /// Creates an integer. Numbers above `i64::MAX` become `i64::MAX`.
+    /// Creates an integer, saturating at `i64::MAX`.
     pub fn uint(number: u64) -> Value {
         Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
     }
@@ -245,8 +245,8 @@ impl<T: Into<Value>> From<BTreeSet<T>> for Value {
 
 macro_rules! from_integers {
     ($($type:ty),*) => {$(
-        /// Converts an integer. A number that does not fit into `i64` becomes a string, so that
-        /// different numbers stay different.
+        /// Converts an integer. Values that do not fit in an `i64` become strings, so that they
+        /// stay distinct.
         impl From<$type> for Value {
             fn from(number: $type) -> Value {
                 match TryInto::<i64>::try_into(number).ok() {
@@ -262,8 +262,7 @@ from_integers!(
     i8, i16, i32, i64, i128, isize, u8, u16, u32, u64, u128, usize
 );
 
-/// Compares names. Equal names usually have the same address, which is faster to compare than their
-/// text.
+/// Compares names, with a fast path for the common case of identical addresses.
 #[inline]
 fn same_text(a: &Text, b: &Text) -> bool {
     a.len() == b.len() && (std::ptr::eq(a.as_ptr(), b.as_ptr()) || a == b)
@@ -292,7 +291,7 @@ fn same_fields(a: &[(Text, Value)], b: &[(Text, Value)]) -> bool {
     }
 
     std::iter::zip(a, b).all(|((name_a, a), (name_b, b))| {
-        // Most fields are numbers and nodes, which need no call.
+        // Compare numbers and nodes inline, since they make up most fields.
         let is_same_value = match (a, b) {
             (Value::Int(a), Value::Int(b)) => a == b,
             (Value::Node(a), Value::Node(b)) => a == b,
@@ -302,8 +301,7 @@ fn same_fields(a: &[(Text, Value)], b: &[(Text, Value)]) -> bool {
     })
 }
 
-/// Leaves out the names of record fields: events with the same name have the same field names, and
-/// hashing each event must be fast.
+/// Skips record field names for speed: events with the same name have the same fields anyway.
 impl Hash for Value {
     fn hash<H: Hasher>(&self, state: &mut H) {
         match self {
@@ -360,9 +358,9 @@ fn write_record(f: &mut fmt::Formatter<'_>, fields: &[(Text, Value)]) -> fmt::Re
     f.write_str("]")
 }
 
-/// Reads the fields of an event or a record.
+/// Typed access to the fields of an event or record.
 ///
-/// A field that is missing or has another type reads as zero or empty.
+/// A field that is missing or has a different type reads as zero or empty.
 #[derive(Clone, Copy, Debug)]
 pub struct Fields<'a>(pub &'a [(Text, Value)]);
 
@@ -388,8 +386,8 @@ impl<'a> Fields<'a> {
         self.get(name).map_or(0, Value::to_uint)
     }
 
-    /// Returns the node in a field. If the field holds no node, the result is `n256`, which no
-    /// cluster has.
+    /// Returns the node in a field. If there is none, returns `n256`, which is not part of any
+    /// cluster.
     pub fn node(&self, name: &str) -> NodeId {
         self.get(name)
             .and_then(Value::to_node)

@@ -1,7 +1,11 @@
-//! Tests distributed systems: modelfuzz decides which messages arrive, which messages are lost and
-//! which nodes crash, and checks your code after each step.
+//! Deterministic simulation testing for distributed systems, checked against TLA+.
 //!
-//! In this example, each node remembers the highest value that it has seen, and tells its peers:
+//! modelfuzz runs your nodes in a simulated cluster, decides which messages are delivered or lost
+//! and which nodes crash, and checks the system after every step. Each such decision is a *choice*.
+//! A sequence of choices is a *schedule*, and replaying a schedule reproduces the same *execution*.
+//!
+//! In this example, each node gossips the highest value it has seen, and the test checks that the
+//! nodes converge once the faults stop:
 //!
 //! ```
 //! use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Operation, Request, Simulation, Value};
@@ -12,7 +16,7 @@
 //!
 //! impl Node for Replica {
 //!     type Message = u64;
-//!     type Durable = (); // The nodes store nothing on their disks.
+//!     type Durable = (); // The nodes store nothing on disk.
 //!     type Options = ();
 //!
 //!     fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
@@ -51,30 +55,30 @@
 //! modelfuzz::test(&simulation).runs(100).run();
 //! ```
 //!
-//! 1. [`Node`] connects your code to the simulated cluster. Its [`Context`] sends messages, writes
-//!    to the disk, sets timers, reports events and answers the calls of clients.
-//! 2. [`Simulation`] adds the checks: invariants in Rust, conditions that must hold after the
-//!    cluster has healed, an [API spec](Simulation::api) for the results of calls, and a TLA+ spec
-//!    of the protocol. A panic is always a failure.
-//! 3. [`test()`] replays stored failures and searches for new failures. It minimises a new failure,
-//!    stores the schedule, and panics with an explanation.
-//! 4. [`fuzz_target!`] makes the same simulation a target of `cargo fuzz` and `modelfuzz run`.
+//! 1. Implement [`Node`] to connect your code to the simulated cluster. Use its [`Context`] to send
+//!    messages, write to disk, set timers, emit events and respond to clients.
+//! 2. Build a [`Simulation`] and add checks: Rust invariants, conditions that must hold once the
+//!    cluster has healed, an [API spec](Simulation::api) for client histories, or a [TLA+
+//!    spec](Simulation::spec) of the protocol. A panic always counts as a failure.
+//! 3. Call [`test()`] to replay stored failures and search for new ones. When it finds one, it
+//!    minimises and saves the schedule, then panics with a report.
+//! 4. Use [`fuzz_target!`] to run the same simulation under `cargo fuzz` or `modelfuzz run`.
 //!
-//! The code of your system can have assertions, such as [`assert_always!`]. It needs only the small
-//! crate `modelfuzz-assert` for them.
+//! You can also put assertions such as [`assert_always!`] in the system itself, which only needs to
+//! depend on the small `modelfuzz-assert` crate.
 //!
-//! Nodes in C or Go need no `Node`. [`Simulation::foreign`] loads them.
+//! For nodes written in C or Go, use [`Simulation::foreign`] instead of implementing `Node`.
 //!
-//! On Linux, `HashMap`, `rand`, `Instant` and `SystemTime` give the same results in each execution
-//! of a schedule. Your code must not start threads, or keep state in global variables.
+//! On Linux, `HashMap`, `rand`, `Instant` and `SystemTime` behave identically every time a schedule
+//! runs. Your code must not spawn threads or keep state in global variables.
 //!
 //! # Features
 //!
 //! | feature | effect |
 //! | --- | --- |
 //! | `libfuzzer` | lets [`fuzz_target!`] define a binary, and adds `execute` for ordinary fuzz targets; needs Linux and a C++ compiler |
-//! | `go` | adds the module `go`, which runs Go programs as nodes |
-//! | `tokio` | adds the module `tokio`, whose nodes are async functions; needs Linux with glibc |
+//! | `go` | adds the `go` module, which runs Go programs as nodes |
+//! | `tokio` | adds the `tokio` module, which runs async functions as nodes; needs Linux with glibc |
 //! | `tracing` | adds `Simulation::events_from_tracing` |
 //!
 //! # libc interposition
@@ -95,7 +99,7 @@
 //! tokio, C and Go nodes.
 
 #[cfg(all(feature = "tokio", not(all(target_os = "linux", target_env = "gnu"))))]
-compile_error!("the feature `tokio` of modelfuzz needs Linux with glibc");
+compile_error!("modelfuzz's `tokio` feature requires Linux with glibc");
 
 #[doc(hidden)]
 pub mod generated;
@@ -136,7 +140,7 @@ pub use modelfuzz_simulator::{Boot, Cluster, Context, Disk, Durable, Links, Node
 pub use simulation::Simulation;
 pub use test::{Summary, Test, TestError, test};
 
-/// Functions that only the macros of this crate call.
+/// Implementation details of this crate's macros.
 #[doc(hidden)]
 pub mod private {
     pub use crate::macros::spec_files;

@@ -1,15 +1,15 @@
-//! Includes a spec in a binary, and connects a simulation to libFuzzer.
+//! Macros that embed a spec in a binary and connect a simulation to libFuzzer.
 
 use modelfuzz_core::SpecFiles;
 
-/// Includes a configuration and TLA+ modules in the binary, as [`SpecFiles`].
+/// Embeds a TLC configuration and TLA+ modules in the binary as [`SpecFiles`].
 ///
 /// ```ignore
 /// let files = modelfuzz::include_spec!("Lock.cfg", "LockEvents.tla", "../../Lock.tla");
 /// ```
 ///
-/// The configuration comes first, then the root module, then all other modules except the standard
-/// modules. Paths are relative to the current source file, as for [`include_str!`].
+/// List the configuration first, then the root module, then any other modules it needs apart from
+/// the standard ones. As with [`include_str!`], paths are relative to the current source file.
 #[macro_export]
 macro_rules! include_spec {
     ($config:literal, $($module:literal),+ $(,)?) => {
@@ -20,7 +20,7 @@ macro_rules! include_spec {
     };
 }
 
-/// Creates the files of a spec from pairs of path and text. The first module is the root.
+/// Builds a spec from `(path, contents)` pairs. The first module is the root.
 pub fn spec_files(config: (&str, &str), modules: &[(&str, &str)]) -> SpecFiles {
     let named = modules.iter().map(|(path, text)| (file_name(path), *text));
     let root = file_name(modules[0].0);
@@ -31,7 +31,8 @@ fn file_name(path: &str) -> &str {
     path.rsplit_once('/').map_or(path, |(_, name)| name)
 }
 
-/// Runs and checks one schedule in an ordinary fuzz target, and sets libFuzzer's counters.
+/// Runs and checks one schedule from an ordinary fuzz target, and reports its coverage to
+/// libFuzzer.
 ///
 /// ```ignore
 /// libfuzzer_sys::fuzz_target!(|schedule: Schedule| {
@@ -39,11 +40,12 @@ fn file_name(path: &str) -> &str {
 /// });
 /// ```
 ///
-/// Only the first call creates the simulation. A failure aborts the process, and an error of the
-/// setup ends it with exit code 2.
+/// The simulation is created on the first call and reused afterwards. A failure aborts the process,
+/// and a setup error terminates it with exit code 2.
 ///
-/// libFuzzer's own mutators change the bytes. [`fuzz_target!`](crate::fuzz_target) finds bugs much
-/// sooner, and has commands such as `replay`.
+/// This function relies on libFuzzer's byte-level mutators. Prefer
+/// [`fuzz_target!`](crate::fuzz_target), which finds bugs much faster and provides subcommands such
+/// as `replay`.
 #[cfg(feature = "libfuzzer")]
 pub fn execute<N: 'static>(
     schedule: &crate::Schedule,
@@ -52,14 +54,15 @@ pub fn execute<N: 'static>(
     modelfuzz_libfuzzer::execute(schedule, simulation);
 }
 
-/// Defines the function `main` of a fuzz target for `cargo fuzz` and `modelfuzz run`.
+/// Defines the `main` function of a fuzz target for `cargo fuzz` and `modelfuzz run`.
 ///
 /// ```ignore
 /// modelfuzz::fuzz_target!(Simulation::<Replica>::new("gossip"));
 /// ```
 ///
-/// The argument is a [`Simulation`](crate::Simulation). The macro has no effect in `cargo test`,
-/// so one file can be both a test and a fuzz target. The binary needs the feature `libfuzzer`.
+/// The argument is a [`Simulation`](crate::Simulation). The macro does nothing under `cargo test`,
+/// so one file can serve as both a test and a fuzz target. Building the binary requires the
+/// `libfuzzer` feature.
 #[macro_export]
 macro_rules! fuzz_target {
     ($target:expr $(,)?) => {
@@ -85,6 +88,6 @@ macro_rules! run_fuzz_target {
 #[macro_export]
 macro_rules! run_fuzz_target {
     ($target:expr) => {
-        compile_error!("a fuzz target needs the feature `libfuzzer` of the crate `modelfuzz`")
+        compile_error!("a fuzz target requires the `modelfuzz` crate's `libfuzzer` feature")
     };
 }

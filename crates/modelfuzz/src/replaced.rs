@@ -1,8 +1,7 @@
-//! Replaces the functions of the C library for time and random bytes, and notices new threads.
+//! Interposes libc's time and randomness functions, and detects new threads.
 //!
-//! The linker prefers the functions of a program to those of a shared library. So `std` and all
-//! dependencies call the functions below. Each function calls the original, unless its thread is
-//! running a node.
+//! The linker prefers an executable's symbols to a shared library's, so `std` and every dependency
+//! call the functions below. They forward to libc unless the calling thread is running a node.
 
 use std::ffi::{c_int, c_long, c_uint, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering};
@@ -16,8 +15,8 @@ const FIRST_DATE: Duration = Duration::from_secs(1_767_225_600);
 /// The value of `Instant` at the start of an execution.
 const FIRST_INSTANT: Duration = Duration::from_secs(1_000_000);
 
-/// Defines functions of the C library. A body runs only in the simulated environment. If the body
-/// returns `None`, the original function runs.
+/// Interposes libc functions. Each body runs only in the simulated environment, and can return
+/// `None` to fall through to the original.
 macro_rules! replace {
     ($(fn $name:ident($($argument:ident: $type:ty),* $(,)?) -> $result:ty $body:block)*) => {$(
         #[unsafe(no_mangle)]
@@ -36,7 +35,7 @@ macro_rules! replace {
             }
 
             let original = $crate::replaced::original(&ORIGINAL, concat!(stringify!($name), "\0"));
-            // SAFETY: the original has this signature, and the caller fulfils its conditions.
+            // SAFETY: the original has this signature, and the caller upholds its contract.
             unsafe { std::mem::transmute::<*mut c_void, Function>(original)($($argument),*) }
         }
     )*};
@@ -65,7 +64,8 @@ replace! {
         Some(length as isize)
     }
 
-    // `rand` 0.8 gets its seed in this way. Linux passes variadic integers like other arguments.
+    // `rand` 0.8 seeds itself through `syscall`. On Linux, variadic integers are passed like
+    // ordinary arguments.
     fn syscall(
         number: c_long,
         first: *mut c_void,
@@ -79,11 +79,12 @@ replace! {
             return None;
         }
 
-        // SAFETY: the system call has the same conditions as the function.
+        // SAFETY: the system call has the same contract as the function.
         Some(unsafe { getrandom(first, second, 0) } as c_long)
     }
 
-    // `std` calls this function for each new thread. Sanitizers need their own `pthread_create`.
+    // `std` calls this for every new thread. We leave `pthread_create` alone because sanitizers
+    // interpose it.
     fn pthread_attr_setstacksize(attributes: *mut libc::pthread_attr_t, bytes: usize) -> c_int {
         environment::report_unsupported(
             "starts a thread (as tokio does for `spawn_blocking`, files and host names)",
@@ -103,7 +104,7 @@ replace! {
     }
 }
 
-/// Returns the first value of a clock, or `None` for the clocks of CPU time.
+/// Returns a clock's initial value, or `None` for CPU-time clocks.
 fn start_of(clock: libc::clockid_t) -> Option<Duration> {
     match clock {
         libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => Some(FIRST_DATE),
@@ -115,15 +116,15 @@ fn start_of(clock: libc::clockid_t) -> Option<Duration> {
     }
 }
 
-/// Returns the address of a function of the C library. The name ends with a zero byte.
+/// Looks up the original libc function. `name` must be NUL-terminated.
 ///
-/// The cache has no lock, because a lock would call `syscall`.
+/// The cache is lock-free, because taking a lock could call `syscall`.
 pub(crate) fn original(cache: &AtomicPtr<c_void>, name: &str) -> *mut c_void {
     let mut address = cache.load(Ordering::Relaxed);
     if address.is_null() {
-        assert!(name.ends_with('\0'), "{name} is no string of C");
+        assert!(name.ends_with('\0'), "{name} is not a C string");
 
-        // SAFETY: the name ends with a zero byte.
+        // SAFETY: the name is NUL-terminated.
         address = unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr().cast()) };
         assert!(!address.is_null(), "the C library has no function {name}");
         cache.store(address, Ordering::Relaxed);
@@ -132,6 +133,6 @@ pub(crate) fn original(cache: &AtomicPtr<c_void>, name: &str) -> *mut c_void {
 }
 
 pub(crate) fn set_errno(code: c_int) {
-    // SAFETY: each thread has this variable.
+    // SAFETY: every thread has its own `errno`.
     unsafe { *libc::__errno_location() = code };
 }

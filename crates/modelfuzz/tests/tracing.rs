@@ -1,4 +1,4 @@
-//! Nodes that report their events with the crate `tracing`.
+//! Nodes that emit their events through the `tracing` crate.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -22,7 +22,7 @@ Next == UNCHANGED last
 
 const CONFIG: &str = "CONSTANTS Node = {n1} Leader = Leader None = None INIT Init NEXT Next";
 
-/// The code that a node runs in a timeout.
+/// The code that a node runs on a timeout.
 type Script = fn(&mut Context<'_, Logger>);
 
 struct Logger(Script);
@@ -69,10 +69,10 @@ fn with_spec(script: Script) -> Simulation<Logger> {
         .ignore_events(&["Start", "Stop", "Crash"])
 }
 
-/// Returns whether the compiler has removed the events, and checks the error for this case.
+/// Returns whether the events were compiled out, and if so checks the resulting error.
 ///
-/// The target `openraft` removes them from each build of the whole workspace. `.ci/nightly` runs
-/// these tests alone.
+/// The `openraft` target compiles them out of every workspace-wide build, so `.ci/nightly` runs
+/// these tests separately.
 fn lacks_events() -> bool {
     if STATIC_MAX_LEVEL == LevelFilter::TRACE {
         return false;

@@ -1,4 +1,4 @@
-//! Assertions in the code of a system, and tests that find no failure but must not pass.
+//! Assertions in the system under test, and tests that find no failure but must not pass.
 
 #![forbid(unsafe_code)]
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
@@ -30,7 +30,7 @@ enum Bug {
     FailsAtStart,
     FailsInDestructor,
     Refuses,
-    /// Calls succeed only after many timeouts, which only the stable phase has.
+    /// Calls succeed only after many timeouts, which happens only in the stable phase.
     AnswersLate,
 }
 
@@ -40,7 +40,7 @@ struct Counter {
     waiting: Vec<u64>,
 }
 
-/// The code of the system. It has no `Context`.
+/// The system under test, which has no access to a `Context`.
 impl Counter {
     fn add(&mut self) {
         self.count += 1;
@@ -154,7 +154,7 @@ fn failure(simulation: Simulation<Counter>) -> (String, String) {
 }
 
 #[test]
-fn a_test_ends_with_the_things_that_never_happened() {
+fn the_summary_lists_what_never_happened() {
     let expected = [
         "actions that never happened: Reset",
         r#"assertions that never held: "the count is full", "the count overflows""#,
@@ -191,7 +191,7 @@ fn a_required_action_or_assertion_must_happen() {
         run(simulation(Bug::None).require(&["Add", "the count is two"])).unwrap();
 
         let text = unknown(simulation(Bug::None).require(&["Add", "Reset", "the count is full"]));
-        let expected = r#"never happened in 100 executions: "Reset", "the count is full""#;
+        let expected = r#"were never met in 100 executions: "Reset", "the count is full""#;
         assert!(text.contains(expected), "{text}");
     }
 }
@@ -205,7 +205,7 @@ fn a_misspelled_requirement_is_an_error_if_the_target_has_a_spec() {
     assert!(message.contains(r#"expected one of "Add", "Reset", "the count"#));
 
     let text = unknown(without_spec(Bug::None).require(&["Ad"]));
-    assert!(text.contains("warning: the required name \"Ad\" is no action"));
+    assert!(text.contains("warning: the required name \"Ad\" is not a spec action"));
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn only_a_failure_after_the_start_can_be_ignored() {
 }
 
 #[test]
-fn the_destructors_of_an_earlier_execution_are_no_failure() {
+fn destructors_from_an_earlier_execution_cannot_cause_a_failure() {
     run(simulation(Bug::FailsInDestructor).disable(&[modelfuzz::ChoiceKind::Crash])).unwrap();
 
     let (signature, _) = failure(simulation(Bug::FailsInDestructor));
@@ -244,7 +244,7 @@ fn each_outcome_of_an_assertion_is_a_feature() {
     let mut runner = Runner::new(&simulation, &simulation.defaults()).unwrap();
     let mut search = runner.new_search(CoverageSource::Events);
 
-    // All timeouts have the same event. Only the second timeout lets an assertion `sometimes` hold.
+    // Every timeout emits the same event, but only the second satisfies a `sometimes` assertion.
     let mut features = Vec::new();
     for timeouts in 1..=3 {
         let schedule = "timeout n1\n".repeat(timeouts).parse().unwrap();

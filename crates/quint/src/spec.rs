@@ -260,7 +260,7 @@ fn default_config(root: &Path, file: &Path) -> Result<Option<PathBuf>> {
         // Other programs keep passwords in files whose names end with `.cfg`.
         if config.is_symlink() {
             return Err(Error(format!(
-                "{} is a symbolic link\nhelp: name the configuration with the option `config`",
+                "{} is a symbolic link\nhelp: pass the configuration explicitly with the `config` option",
                 config.display()
             )));
         }

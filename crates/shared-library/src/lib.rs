@@ -1,5 +1,5 @@
-//! A system in a shared library, with a spec from a file. The options `--library`, `--spec` and
-//! `--config` name the files.
+//! Loads a system from a shared library and its spec from disk, as given by `--library`, `--spec`
+//! and `--config`.
 //!
 //! The library implements the C interface in `modelfuzz.h`, so the user needs no Rust code:
 //!
@@ -7,7 +7,7 @@
 //! modelfuzz run shared_library --library=./libprotocol.so --spec=Protocol.tla
 //! ```
 //!
-//! A program passes the same options in [`Options::extra`]:
+//! From Rust, pass the same options in [`Options::extra`]:
 //!
 //! ```no_run
 //! use modelfuzz_core::Target;
@@ -31,7 +31,7 @@ use modelfuzz_core::{
 };
 use modelfuzz_simulator::foreign::{ForeignCode, Library};
 
-/// The target `shared_library`.
+/// The `shared_library` target.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SharedLibrary;
 
@@ -52,7 +52,7 @@ const OPTIONS: [TargetOption; 6] = [
         "",
         "TLC configuration, if it is not the .cfg file beside the spec",
     ),
-    // Only the library knows what this option means, so the option may name code, too.
+    // This option is opaque to us, so it could also refer to code.
     TargetOption::new(
         "options",
         "",
@@ -90,7 +90,7 @@ impl Target for SharedLibrary {
     fn profile(&self, options: &Options) -> Result<Profile, TargetError> {
         let declaration = open(options)?.declaration()?;
 
-        // The path of a spec starts at the directory of the library.
+        // Spec paths are relative to the library's directory.
         let directory = required_file(options, LIBRARY)?.with_file_name("");
         let mut api = declaration.api(&directory)?;
         if let Some(api) = &mut api
@@ -112,7 +112,7 @@ impl Target for SharedLibrary {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let spec = required_file(options, SPEC).map_err(|error| {
-            error + "\nhelp: to run without a spec of the protocol, pass `--no-model`"
+            error + "\nhelp: to run without a protocol spec, pass `--no-model`"
         })?;
         let config = match value(options, "config") {
             "" => None,
@@ -151,7 +151,7 @@ fn value<'a>(options: &'a Options, name: &str) -> &'a str {
     options.extra.get(name).map_or("", String::as_str)
 }
 
-/// Returns the items of an option whose value is a list with commas.
+/// Splits a comma-separated option into its items.
 fn items<'a>(options: &'a Options, name: &str) -> impl Iterator<Item = &'a str> {
     value(options, name)
         .split(',')
@@ -181,7 +181,7 @@ fn for_library(options: &Options) -> Result<Vec<(String, String)>, String> {
     Ok(pairs)
 }
 
-/// Parses the kinds of choice without effect on the system: `--unused=tick,read`.
+/// Parses the choice kinds that the system ignores: `--unused=tick,timeout`.
 fn unused(options: &Options) -> Result<Vec<ChoiceKind>, String> {
     let mut kinds = Vec::new();
     for word in items(options, "unused") {
@@ -191,7 +191,7 @@ fn unused(options: &Options) -> Result<Vec<ChoiceKind>, String> {
         else {
             let words = ChoiceKind::COMMON.map(ChoiceKind::word).join(", ");
             return Err(format!(
-                "invalid value `{word}` for `--unused`: expected some of {words}"
+                "invalid value `{word}` for `--unused`: expected any of {words}"
             ));
         };
         kinds.push(kind);

@@ -1,7 +1,7 @@
-//! The callback of a node that this thread is running.
+//! Tracks which node's callback this thread is running.
 //!
-//! Code without a [`Context`](super::Context), such as a logger, reports its events here. They keep
-//! their order relative to the events of the context.
+//! Code without a [`Context`](super::Context), such as a logger, emits its events here. They stay
+//! in order with the events emitted through the context.
 
 use std::cell::{Cell, RefCell};
 
@@ -19,7 +19,7 @@ pub fn running_node() -> Option<NodeId> {
     NODE.get()
 }
 
-/// Reports an event of the [running node](running_node).
+/// Emits an event from the [running node](running_node).
 ///
 /// # Panics
 ///
@@ -29,7 +29,7 @@ pub fn emit(event: Event) {
     EVENTS.with_borrow_mut(|events| events.push(event));
 }
 
-/// Forgets the events that are not in the trace yet.
+/// Discards the events that are not in the trace yet.
 #[inline]
 pub fn discard() {
     EVENTS.with_borrow_mut(Vec::clear);
@@ -45,7 +45,7 @@ pub(crate) fn flush(trace: &mut Trace) {
     });
 }
 
-/// A guard for the time of a callback.
+/// A guard that is held for the duration of a callback.
 pub(crate) struct Callback;
 
 impl Callback {

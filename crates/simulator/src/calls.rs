@@ -1,4 +1,4 @@
-//! Calls of named operations: the cluster passes them to nodes, and nodes report their outcomes.
+//! Client calls: the cluster passes them to nodes, which report their outcomes.
 
 use std::fmt::Display;
 
@@ -14,22 +14,22 @@ const FAILED: &str = "observe Failed";
 const UNKNOWN: &str = "observe Unknown";
 const STREAMED: &str = "observe Streamed";
 
-/// The outcomes of calls. `call` is the result of
+/// Methods for responding to clients. `call` is the value of
 /// [`Request::number`](modelfuzz_core::operation::Request::number).
 ///
-/// Any node may report an outcome at any later time, for example when a message arrives. A client
-/// takes the first success or failure, and ignores later outcomes. A call without an outcome is
-/// unknown, so a node that crashes need not report anything.
+/// Any node may report a call's outcome at any later time, for example when a message arrives. The
+/// client accepts the first success or failure and ignores the rest. An unanswered call has an
+/// unknown outcome, so a crashing node need not report anything.
 impl<N: Node> Context<'_, N> {
-    /// Reports that a call has succeeded. The results `()` and `None` become `Nil`.
+    /// Reports that a call succeeded. A result of `()` or `None` becomes `Nil`.
     ///
-    /// The client gets the result at once. If the result promises something about the disk, call
-    /// this method in [`Node::synced`].
+    /// The client sees the result immediately, so if it implies durability, call this from
+    /// [`Node::synced`].
     pub fn succeed(&mut self, call: u64, result: impl Into<Value>) {
         self.emit(outcome(RETURNED, call).with("result", result));
     }
 
-    /// Reports a definite failure: the call has had no effect, and will never have one.
+    /// Reports a definite failure: the call had no effect and never will.
     pub fn fail(&mut self, call: u64, error: impl Display) {
         self.emit(outcome(FAILED, call).with("error", error.to_string()));
     }
@@ -40,7 +40,7 @@ impl<N: Node> Context<'_, N> {
         self.emit(outcome(UNKNOWN, call).with("error", error.to_string()));
     }
 
-    /// Reports the next item of a stream that a call has opened, such as a change of a watched key.
+    /// Sends the next item on a stream opened by a call, such as a change to a watched key.
     pub fn stream(&mut self, call: u64, item: impl Into<Value>) {
         self.emit(outcome(STREAMED, call).with("item", item));
     }
@@ -51,7 +51,7 @@ fn outcome(name: &'static str, call: u64) -> Event {
 }
 
 impl<N: Node> Cluster<N> {
-    /// Lets clients call operations. They must be the result of
+    /// Sets the operations that clients can call, which must match
     /// [`Profile::operations`](modelfuzz_core::Profile::operations).
     #[must_use]
     #[doc(hidden)]
@@ -71,7 +71,7 @@ impl<N: Node> Cluster<N> {
         let accepts = |node: &N| node.accepts_call(&operations[position].name);
         let id = self.pick_node(node, accepts)?;
 
-        // The arguments come before the sync, because a skipped choice must have no effect.
+        // Resolve the arguments before syncing, because a skipped choice must have no effect.
         let wanted = call.count;
         let request = self.begin_call(&mut call, position)?;
         self.send_request(id, request, trace);
@@ -117,7 +117,7 @@ impl<N: Node> Cluster<N> {
         }
     }
 
-    /// Records the results in the events of a choice, so that later calls can use them.
+    /// Records the results found in a choice's events, so that later calls can use them.
     pub(crate) fn record_outcomes(&mut self, events: &[Event]) {
         for event in events {
             if ![RETURNED, FAILED, UNKNOWN, STREAMED].contains(&&*event.name) {
@@ -129,7 +129,7 @@ impl<N: Node> Cluster<N> {
             if !self.workload.has_begun(number) {
                 self.mistake.get_or_insert(format!(
                     "the adapter reports {event}, but no client has made call {number}\n\
-                     help: keep the number of each call until you report its outcome"
+                     help: keep each call's number until you report its outcome"
                 ));
             }
             self.workload.observe(event);

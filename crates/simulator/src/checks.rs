@@ -1,4 +1,4 @@
-//! Conditions in Rust over all nodes of a cluster.
+//! Cluster-wide conditions written in Rust.
 
 use std::fmt::Display;
 use std::rc::Rc;
@@ -9,8 +9,7 @@ use modelfuzz_core::CheckError;
 /// The result of a condition: a `bool`, or a `Result` whose error explains why the condition is
 /// false.
 pub trait Verdict {
-    /// Returns `None` if the condition holds. Otherwise returns the explanation, which may be
-    /// empty.
+    /// Returns `None` if the condition holds, or else a possibly empty explanation.
     fn violation(self) -> Option<String>;
 }
 
@@ -35,7 +34,7 @@ pub struct Checks<N: Node> {
     after_healing: Vec<(&'static str, Condition<N>)>,
 }
 
-// Derived implementations would require that nodes implement these traits, too.
+// Deriving these traits would require `N` to implement them.
 impl<N: Node> Default for Checks<N> {
     fn default() -> Checks<N> {
         Checks {
@@ -55,7 +54,7 @@ impl<N: Node> Clone for Checks<N> {
 }
 
 impl<N: Node> Checks<N> {
-    /// Adds a condition that must hold after each choice.
+    /// Adds a condition that must hold after every choice.
     pub fn add_invariant<V: Verdict>(
         &mut self,
         name: &'static str,

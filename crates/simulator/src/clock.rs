@@ -1,7 +1,7 @@
-//! The clock of the simulated cluster, and the timers of its nodes.
+//! The simulated cluster's clock and its nodes' timers.
 //!
-//! All nodes share one clock. A timer can fire late, but never early, and no clock drifts. So a
-//! correct system that relies on leases does not fail because of the simulation.
+//! All nodes share one clock, so there is no drift, and timers may fire late but never early. The
+//! simulation therefore cannot break a correct system that relies on leases.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -12,11 +12,11 @@ use super::node::{Context, Node};
 use modelfuzz_core::environment;
 use modelfuzz_core::node::NodeId;
 
-/// The time that passes in the choice `tick` with the count 1. Each higher count multiplies the
-/// time by four, so the count 8 gives about 16 seconds.
+/// The duration of a `tick` with count 1. Each increment quadruples it, up to about 16 seconds at
+/// count 8.
 const SHORTEST_TICK: Duration = Duration::from_millis(1);
 
-/// A timer that [`Context::set_timer`] has set.
+/// A handle returned by [`Context::set_timer`], which can be used to cancel the timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Timer {
     // Timers fire in the order of these fields.
@@ -24,7 +24,7 @@ pub struct Timer {
     number: u64,
 }
 
-/// The function that a timer calls. A snapshot shares the function with the running cluster.
+/// A timer's callback, shared between the running cluster and its snapshots.
 pub(crate) type Handler<N> = Rc<dyn Fn(&mut N, &mut Context<'_, N>)>;
 
 pub(crate) struct Clock<N: Node> {
@@ -35,7 +35,7 @@ pub(crate) struct Clock<N: Node> {
     timers_set: u64,
 }
 
-// A derived implementation would require that nodes implement `Clone`, too.
+// Deriving this would add an `N: Clone` bound.
 impl<N: Node> Clone for Clock<N> {
     fn clone(&self) -> Clock<N> {
         Clock {
@@ -62,7 +62,7 @@ impl<N: Node> Clock<N> {
         self.now
     }
 
-    /// Returns the time, for callers that are no nodes.
+    /// Returns the time, for callers other than nodes.
     pub(crate) fn elapsed(&self) -> Duration {
         self.now
     }
@@ -71,7 +71,7 @@ impl<N: Node> Clock<N> {
         self.is_used.get() || environment::has_read_clock()
     }
 
-    /// Advances the clock for the choice `tick`, whose count is between 1 and 8.
+    /// Advances the clock for a `tick` choice with a count from 1 to 8.
     pub(crate) fn tick(&mut self, count: u8) {
         let time = SHORTEST_TICK * 4_u32.pow(u32::from(count - 1));
         self.now = self.now.saturating_add(time);
@@ -97,7 +97,7 @@ impl<N: Node> Clock<N> {
         self.timers.retain(|_, (owner, _)| *owner != node);
     }
 
-    /// Removes the earliest timer of a node, and advances the clock to its deadline.
+    /// Removes a node's earliest timer and advances the clock to its deadline.
     pub(crate) fn take_next(&mut self, node: NodeId) -> Option<Handler<N>> {
         let (&timer, _) = self.timers.iter().find(|(_, (owner, _))| *owner == node)?;
         self.now = self.now.max(timer.deadline);
@@ -116,7 +116,7 @@ impl<N: Node> Clock<N> {
         first.is_some_and(|(owner, _)| *owner == node)
     }
 
-    /// Lists the nodes that have timers. The node with the earliest timer comes first.
+    /// Lists the nodes with pending timers, earliest deadline first.
     pub(crate) fn waiting_nodes(&self) -> Vec<NodeId> {
         let mut nodes = Vec::new();
         for (node, _) in self.timers.values() {

@@ -1,4 +1,4 @@
-//! The simulation of a cluster: it applies choices to nodes, their disks and the network.
+//! The simulated cluster, which applies choices to nodes, their disks and the network.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub const NODES: RangeInclusive<u8> = 1..=16;
 /// a node writes again after every sync.
 const MAX_SYNCS: usize = 16;
 
-/// Checks the number of nodes, for a system that does not work with all of [`NODES`].
+/// Validates the cluster size, for systems that support only part of [`NODES`].
 ///
 /// ```
 /// use modelfuzz_simulator::check_nodes;
@@ -62,8 +62,10 @@ impl<N: Node> Default for Host<N> {
     }
 }
 
-/// A cluster of nodes with simulated disks and a simulated network. Choices control it through
-/// [`System`].
+/// A cluster of nodes with simulated disks and a simulated network.
+///
+/// Invariants and other conditions receive a reference to it, through which they can inspect nodes
+/// and disks. The engine drives it through [`System`].
 pub struct Cluster<N: Node> {
     pub(crate) options: N::Options,
     pub(crate) hosts: Vec<Host<N>>,
@@ -75,15 +77,15 @@ pub struct Cluster<N: Node> {
     /// allocations.
     sent: Vec<(NodeId, N::Message, SendWhen)>,
     pub(crate) workload: Workload,
-    /// The first mistake of the adapter in this execution.
+    /// The first adapter error in this execution.
     pub(crate) mistake: Option<String>,
-    /// The recorded movements of messages, if recording is enabled.
+    /// The message movements, if recording is enabled.
     pub(crate) movements: Option<Vec<Movement>>,
 }
 
 impl<N: Node> Cluster<N> {
-    /// Creates a cluster of `nodes` running nodes. Call [`System::reset`] to see the events of
-    /// their start.
+    /// Creates a cluster of `nodes` running nodes. Call [`System::reset`] to see their start-up
+    /// events.
     ///
     /// # Errors
     ///
@@ -118,14 +120,14 @@ impl<N: Node> Cluster<N> {
         })
     }
 
-    /// Sets the conditions that the cluster must fulfil.
+    /// Sets the conditions that the cluster must satisfy.
     #[must_use]
     #[doc(hidden)]
     pub fn with_checks(self, checks: Checks<N>) -> Cluster<N> {
         Cluster { checks, ..self }
     }
 
-    /// Iterates over the nodes that are not down.
+    /// Iterates over the nodes that are currently running.
     pub fn running(&self) -> impl Iterator<Item = &N> + Clone {
         self.hosts.iter().filter_map(|host| host.node.as_ref())
     }
@@ -151,7 +153,7 @@ impl<N: Node> Cluster<N> {
         self.node(id).is_some()
     }
 
-    /// Gives Rust code the clock of the cluster. The runtimes of other languages need the real
+    /// Exposes the cluster's clock to Rust nodes. Other language runtimes need the real
     /// environment.
     fn enter_environment(&self) -> environment::Scope {
         let clock = environment::Clock::Cluster(self.clock.elapsed());
@@ -170,7 +172,7 @@ impl<N: Node> Cluster<N> {
             movements.clear();
         }
 
-        // The effects of the destructors depend on the previous execution.
+        // Whatever the destructors recorded depends on the previous execution.
         modelfuzz_core::assertion::recording::clear();
         environment::reset();
 
@@ -206,8 +208,8 @@ impl<N: Node> Cluster<N> {
         self.send_messages(id);
     }
 
-    /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay
-    /// in the network.
+    /// Crashes a node. Messages waiting for its disk are discarded, while those already sent stay
+    /// in flight.
     fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
         let nodes = self.size();
         let host = &mut self.hosts[id.index()];
@@ -233,7 +235,7 @@ impl<N: Node> Cluster<N> {
         N::OWNER.run(|| node.crash(unsynced, &mut cx));
         callback.end(trace);
 
-        // A node that crashes may still report events, but it cannot write. Only its kernel sends.
+        // A crashing node may still emit events, but it cannot write, and only its kernel can send.
         host.disk.lose_unsynced();
         host.faults.end();
         if N::HAS_KERNEL {
@@ -257,7 +259,7 @@ impl<N: Node> Cluster<N> {
         );
     }
 
-    /// Lets a node handle an input.
+    /// Passes an input to a node.
     pub(crate) fn handle(
         &mut self,
         id: NodeId,
@@ -268,7 +270,7 @@ impl<N: Node> Cluster<N> {
         self.call(id, trace, act);
     }
 
-    /// Syncs the disk of a node until it is clean, unless the disk is slow.
+    /// Syncs a node's disk until it is clean, unless the disk is slow.
     pub(crate) fn sync_before_input(&mut self, id: NodeId, trace: &mut Trace) {
         if !self.hosts[id.index()].faults.delays_sync() {
             self.sync_until_clean(id, trace);
@@ -283,8 +285,8 @@ impl<N: Node> Cluster<N> {
         }
     }
 
-    /// Syncs the disk of a node if it is dirty, and releases the messages that waited for it.
-    /// Returns whether the disk was dirty.
+    /// Syncs a node's disk and releases the messages that were waiting for it. Returns whether the
+    /// disk was dirty.
     fn sync(&mut self, id: NodeId, trace: &mut Trace) -> bool {
         let disk = &mut self.hosts[id.index()].disk;
         if !disk.is_dirty() {
@@ -302,7 +304,7 @@ impl<N: Node> Cluster<N> {
         true
     }
 
-    /// Syncs the sender's disk if a message waits for it.
+    /// Syncs the sender's disk if the message is waiting for it.
     fn release_message(&mut self, route: Route, depth: usize, trace: &mut Trace) {
         if self.network.is_waiting(route, depth) {
             self.sync(route.from, trace);
@@ -341,7 +343,7 @@ impl<N: Node> Cluster<N> {
     /// Puts the messages that a node sent into the network.
     fn send_messages(&mut self, from: NodeId) {
         for (to, message, when) in self.sent.drain(..) {
-            // On a connection, no message may pass a message that waits for the disk. Otherwise a
+            // On a connection, nothing may overtake a message that is waiting for the disk, or a
             // crash would leave a gap.
             let route = Route { from, to };
             let waits = when == SendWhen::AfterSync
@@ -395,7 +397,7 @@ impl<N: Node> System for Cluster<N> {
     fn stop(&mut self) {
         let _environment = self.enter_environment();
 
-        // Dropping a message or a timer can run code of the system, too.
+        // Dropping a message or timer can also run the system's code.
         N::OWNER.run(|| {
             self.network.reset();
             self.clock = Clock::new();
@@ -456,7 +458,7 @@ impl<N: Node> System for Cluster<N> {
     fn status(&self) -> Status {
         let ids = (0..self.size()).map(NodeId);
 
-        // Nodes in other languages always have `HAS_TICKS`, but may accept no tick.
+        // Foreign nodes always set `HAS_TICKS`, but might never accept a tick.
         let accepts_ticks = ids.clone().any(|id| self.fulfils(id, N::accepts_tick));
         let time = if N::TICKS_FIRE_TIMERS && accepts_ticks {
             Time::Ticks
@@ -502,7 +504,7 @@ impl<N: Node> Cluster<N> {
             Choice::Drop { link, count } => self.drop_messages(link, count, trace),
             Choice::Duplicate { link } => self.duplicate(link, trace),
             Choice::Timeout { node } => self.time_out(node, trace),
-            // Only servers have ticks without a length.
+            // Only servers support zero-length ticks.
             Choice::Tick { node, count } => self.tick(node, count.max(1), trace),
             Choice::Call { node, call } => self.call_operation(node, call, trace),
             Choice::Crash { node, unsynced } => self.crash_one(node, unsynced, trace),
@@ -517,7 +519,7 @@ impl<N: Node> Cluster<N> {
     fn deliver(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let route = self.pick_link(link, |route| self.can_deliver(route))?;
 
-        // The link can grow meanwhile, because the sender continues when its disk is synced.
+        // The queue can grow during delivery, because the sender resumes when its disk is synced.
         let mut delivered = 0;
         while delivered < count && self.holds(route, 1) {
             self.deliver_next(route, trace);
@@ -608,7 +610,7 @@ impl<N: Node> Cluster<N> {
         })?;
 
         self.release_message(route, 0, trace);
-        // Cloning the message runs code of the system.
+        // Cloning the message runs the system's code.
         let (original, message) = N::OWNER.run(|| self.network.duplicate(route));
         trace.push(message_event::<N>("DuplicateMessage", route, message));
         self.record(route, self.network.newest(), Moved::Copied { of: original });
@@ -657,13 +659,13 @@ impl<N: Node> Cluster<N> {
             .then_some(Choice::Partition { side })
     }
 
-    /// Returns whether a node is running and fulfils the condition.
+    /// Returns whether a node is running and satisfies the condition.
     pub(crate) fn fulfils(&self, id: NodeId, condition: impl Fn(&N) -> bool) -> bool {
         let _environment = self.enter_environment();
         N::OWNER.run(|| self.node(id).is_some_and(condition))
     }
 
-    /// Resolves an operand to a running node that fulfils the condition.
+    /// Resolves an operand to a running node that satisfies the condition.
     pub(crate) fn pick_node(
         &self,
         named: NodeRef,
@@ -672,7 +674,7 @@ impl<N: Node> Cluster<N> {
         named.resolve(self.size(), |id| self.fulfils(id, &condition))
     }
 
-    /// Resolves an operand to a link that fulfils the condition.
+    /// Resolves an operand to a link that satisfies the condition.
     fn pick_link(&self, named: LinkRef, condition: impl Fn(Route) -> bool) -> Option<Route> {
         let (from, to) = named.resolve(self.size(), |from, to| condition(Route { from, to }))?;
         Some(Route { from, to })

@@ -1,8 +1,8 @@
 //! Connections between nodes, for systems with [`Links::Connections`](super::Links::Connections).
 //!
-//! A connection is the pair of links between two nodes. If a connection loses a message, it loses
-//! all its messages, and both nodes learn that a new connection begins. Async nodes simulate TCP
-//! themselves, and only need to know which machines they can reach.
+//! A connection is the pair of links between two nodes. Losing one message loses everything in
+//! flight on it, and both nodes are notified of a new connection. Async nodes simulate TCP
+//! themselves, and only need to know which machines are reachable.
 
 use super::cluster::Cluster;
 use super::network::Route;
@@ -23,7 +23,7 @@ impl<N: Node> Cluster<N> {
         }
     }
 
-    /// Ends the connection of a link. If both nodes are running, they get a new connection.
+    /// Breaks a link's connection, and reconnects the nodes if both are running.
     pub(crate) fn break_connection(&mut self, Route { from, to }: Route, trace: &mut Trace) {
         self.close(from, to, trace);
 
@@ -46,7 +46,7 @@ impl<N: Node> Cluster<N> {
     }
 
     fn close(&mut self, one: NodeId, other: NodeId, trace: &mut Trace) {
-        // A node can send messages when its disk is synced. They belong to the old connection.
+        // A sync may make a node send messages, which belong to the old connection.
         for id in [one, other] {
             if self.is_up(id) {
                 self.sync_until_clean(id, trace);

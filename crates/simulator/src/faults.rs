@@ -1,11 +1,11 @@
-//! The faults of the simulated cluster: slow disks, and decisions of an adapter.
+//! The simulated cluster's optional faults: slow disks and adapter decisions.
 //!
 //! ```text
 //! slow-disk n1 3        n1 handles its next 3 inputs without waiting for its disk
 //! decide n1 2 batch     the next 2 calls of `cx.decide("batch")` on n1 return true
 //! ```
 //!
-//! Both faults end when their node crashes, and with the choice `heal`.
+//! Both are cleared by a `heal` choice or when their node crashes.
 
 use std::sync::Mutex;
 
@@ -14,23 +14,23 @@ use super::node::{Context, Node};
 use modelfuzz_core::schedule::fault::{Fault, FaultKind, FaultTable, Number};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef};
 
-/// The positions of the faults in their table.
+/// Indices into the fault table.
 const SLOW_DISK: u8 = 0;
 const DECIDE: u8 = 1;
 
-/// The faults that an adapter has asked for.
+/// The faults that an adapter has enabled.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Faults {
-    /// Whether a node can handle an input while its disk has writes that are not synced.
+    /// Whether a node can handle an input while it has unsynced writes.
     pub has_slow_disks: bool,
     /// The names that nodes may pass to [`Context::decide`].
     pub decisions: &'static [&'static str],
 }
 
 impl Faults {
-    /// Creates the table, which is empty if the adapter has asked for no fault.
+    /// Builds the fault table, which is empty if no fault is enabled.
     ///
-    /// The memory of the table is never freed, so call this method only to declare a target.
+    /// The table is leaked, so call this only when declaring a target.
     pub fn table(self) -> FaultTable {
         if !self.has_slow_disks && self.decisions.is_empty() {
             return FaultTable::default();
@@ -48,7 +48,7 @@ impl Faults {
         ];
         let rows: &'static [FaultKind] = Box::leak(Box::new(rows));
 
-        // LeakSanitizer would report a table that a later table has replaced.
+        // Keep every table reachable, or LeakSanitizer would report the superseded ones.
         static TABLES: Mutex<Vec<&[FaultKind]>> = Mutex::new(Vec::new());
         let mut tables = TABLES.lock().expect("no code panics with this lock");
         tables.push(rows);
@@ -56,7 +56,7 @@ impl Faults {
         FaultTable(rows)
     }
 
-    /// Lists the rows of the table that the adapter has not asked for.
+    /// Lists the table rows that the adapter has not enabled.
     pub fn unused(self) -> Vec<ChoiceKind> {
         match (self.has_slow_disks, self.decisions.is_empty()) {
             (true, true) => vec![ChoiceKind::Fault(DECIDE)],
@@ -66,12 +66,12 @@ impl Faults {
     }
 }
 
-/// The faults that last on one node.
+/// The ongoing faults on one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LastingFaults {
     /// The number of inputs that the node handles before its disk is synced.
     early_inputs: u8,
-    /// The name of each decision that will be true, once for each time.
+    /// The pending decisions, with one entry for each time that a decision will return true.
     decisions: Vec<&'static str>,
 }
 
@@ -83,15 +83,16 @@ impl LastingFaults {
         delays
     }
 
-    /// Ends all faults. Returns whether there was a fault.
+    /// Clears all faults, and returns whether there were any.
     pub fn end(&mut self) -> bool {
         std::mem::take(self) != LastingFaults::default()
     }
 }
 
 impl<N: Node> Context<'_, N> {
-    /// Lets the schedule decide something that the real application decides by chance or by its
-    /// timing. The result is usually false, so the condition should describe the unusual case:
+    /// Lets the schedule make a decision that would depend on chance or timing in production.
+    ///
+    /// The result is usually `false`, so use `true` for the unusual case:
     ///
     /// ```ignore
     /// if cx.decide("batch") {
@@ -99,8 +100,8 @@ impl<N: Node> Context<'_, N> {
     /// }
     /// ```
     ///
-    /// In the stable phase, the result is always false. The simulation must declare the name with
-    /// `Simulation::decisions`. Otherwise the test or the command stops without a verdict.
+    /// It is always `false` in the stable phase. Declare the name with `Simulation::decisions`, or
+    /// the run will stop without a verdict.
     pub fn decide(&mut self, name: &str) -> bool {
         if !self.declared_faults.decisions.contains(&name) {
             self.mistake.get_or_insert_with(|| {
@@ -120,7 +121,7 @@ impl<N: Node> Context<'_, N> {
 }
 
 impl<N: Node> Cluster<N> {
-    /// Lets schedules cause these faults.
+    /// Allows schedules to inject these faults.
     #[must_use]
     #[doc(hidden)]
     pub fn with_faults(mut self, faults: Faults) -> Cluster<N> {
@@ -148,7 +149,7 @@ impl<N: Node> Cluster<N> {
         Some(Choice::Fault(Fault { node, ..fault }))
     }
 
-    /// Ends the partition and all faults that last.
+    /// Heals the partition and clears all ongoing faults.
     pub(crate) fn heal(&mut self) -> Option<Choice> {
         let mut has_effect = self.network.heal();
         for host in &mut self.hosts {

@@ -4,8 +4,7 @@
 //! everything around it. A system that simulates its own network implements [`System`](modelfuzz_core::system::System)
 //! instead.
 //!
-//! Nodes report events for everything that they do. The cluster reports the events that no node can
-//! see:
+//! Nodes emit events for their own steps, and the cluster emits those that no node can observe:
 //!
 //! | event | meaning |
 //! | --- | --- |
@@ -13,13 +12,13 @@
 //! | `DuplicateMessage(i, j, m)` | the network holds another copy of message `m` from `i` to `j` |
 //! | `Crash(i, kept)` | `i` lost its memory; `kept` says whether its unsynced writes reached the disk |
 //!
-//! The spec either has actions with these names or the target ignores the events
-//! ([`Profile::ignored_events`](modelfuzz_core::Profile::ignored_events)). The field `m` contains the result
-//! of [`Node::describe`]. Reordering messages, partitioning the network and healing it change only
-//! the order of later deliveries. They are not events.
+//! Either the spec must have actions with these names, or the target must ignore the events
+//! ([`Profile::ignored_events`](modelfuzz_core::Profile::ignored_events)). The `m` field holds the
+//! result of [`Node::describe`]. Reordering, partitioning and healing emit no events, since they
+//! only affect the order of later deliveries.
 //!
-//! The cluster also reports each call of an [operation](modelfuzz_core::operation), as the observation
-//! `observe Called`. Nodes report the outcomes, for example with [`Context::succeed`].
+//! The cluster also reports every call to an [operation](modelfuzz_core::operation) as an
+//! `observe Called` event. Nodes report the outcome, for example with [`Context::succeed`].
 //!
 //! A message may wait until its sender's disk is synced ([`Context::send_after_sync`]). Before the
 //! network delivers, drops or copies such a message, it syncs the disk.

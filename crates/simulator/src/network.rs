@@ -12,12 +12,11 @@ pub(crate) struct Route {
     pub(crate) to: NodeId,
 }
 
-/// A message in a link.
+/// A message in flight.
 #[derive(Clone)]
 struct Packet<M> {
     message: M,
-    /// The number of the message: 1, 2, 3 and so on, in the order in which messages are sent and
-    /// copied.
+    /// The message number. Messages are numbered from 1 as they are sent or duplicated.
     number: u64,
     /// Whether the message waits until its sender's disk is synced.
     waiting: bool,
@@ -29,8 +28,7 @@ struct Link<M> {
     cut: bool,
 }
 
-/// All links. A link from a node to itself exists but is always empty, which makes it easy to
-/// compute the index of a link.
+/// All links. Self-links are always empty, and exist only to simplify indexing.
 #[derive(Clone)]
 pub(crate) struct Network<M> {
     nodes: u8,
@@ -82,7 +80,7 @@ impl<M> Network<M> {
         self.links.iter_mut().skip(from.index() * nodes).take(nodes)
     }
 
-    /// Returns whether the link exists, and holds a message that waits for the sender's disk.
+    /// Returns whether the link exists and holds a message that is waiting for the sender's disk.
     pub(crate) fn has_waiting(&self, route: Route) -> bool {
         route.to.0 < self.nodes && self.link(route).packets.iter().any(|packet| packet.waiting)
     }
@@ -104,7 +102,7 @@ impl<M> Network<M> {
         Some(self.sent)
     }
 
-    /// Adds the links that have messages and are not cut to a list.
+    /// Adds every non-empty link that is not cut to `pending`.
     pub(crate) fn list_pending(&self, pending: &mut PendingLinks) {
         for (from, links) in (0..).zip(self.links.chunks(usize::from(self.nodes))) {
             for (to, link) in (0..).zip(links) {
@@ -121,7 +119,7 @@ impl<M> Network<M> {
         self.sent
     }
 
-    /// Returns the receivers and numbers of the messages that wait for the disk of `from`.
+    /// Returns the receivers and numbers of the messages waiting for `from`'s disk.
     pub(crate) fn waiting(&self, from: NodeId) -> Vec<(NodeId, u64)> {
         let mut waiting = Vec::new();
         for to in (0..self.nodes).map(NodeId) {
@@ -158,14 +156,14 @@ impl<M> Network<M> {
         self.link(route).packets[depth].waiting
     }
 
-    /// Releases the messages that wait for the disk of `from`.
+    /// Releases the messages waiting for `from`'s disk.
     pub(crate) fn release(&mut self, from: NodeId) {
         for packet in self.links_from(from).flat_map(|link| &mut link.packets) {
             packet.waiting = false;
         }
     }
 
-    /// Discards the messages that wait for the disk of `from`.
+    /// Discards the messages waiting for `from`'s disk.
     pub(crate) fn discard_waiting(&mut self, from: NodeId) {
         for link in self.links_from(from) {
             link.packets.retain(|packet| !packet.waiting);

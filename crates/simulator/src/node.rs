@@ -1,4 +1,4 @@
-//! The interface of a node, and the disk on which it stores its state.
+//! The node interface and the simulated disk.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -15,8 +15,8 @@ use modelfuzz_core::trace::{Event, Value};
 
 /// The contents of a node's disk.
 ///
-/// Three types are ready to use: `()` stores nothing, `Option<T>` stores the last write, and
-/// `Vec<T>` stores all writes in order.
+/// Three implementations are provided: `()` stores nothing, `Option<T>` keeps the last write, and
+/// `Vec<T>` appends every write.
 pub trait Durable: Default {
     /// One write to the disk.
     type Write;
@@ -78,7 +78,7 @@ pub struct Disk<D: Durable> {
     unsynced: Vec<D::Write>,
 }
 
-// A derived implementation would require that writes implement `Default`, too.
+// Deriving this would require the write type to implement `Default`.
 impl<D: Durable> Default for Disk<D> {
     fn default() -> Disk<D> {
         Disk {
@@ -89,7 +89,7 @@ impl<D: Durable> Default for Disk<D> {
 }
 
 impl<D: Durable> Disk<D> {
-    /// Writes to the disk. The write is durable after the next sync.
+    /// Buffers a write, which becomes durable at the next sync.
     pub fn write(&mut self, write: D::Write) {
         self.unsynced.push(write);
     }
@@ -101,7 +101,7 @@ impl<D: Durable> Disk<D> {
         }
     }
 
-    /// Returns whether the disk has writes that are not synced.
+    /// Returns whether there are unsynced writes.
     pub fn is_dirty(&self) -> bool {
         !self.unsynced.is_empty()
     }
@@ -117,31 +117,31 @@ impl<D: Durable> Disk<D> {
         self.unsynced.clear();
     }
 
-    /// Returns the synced contents.
+    /// Returns the durable contents, which exclude unsynced writes.
     pub fn contents(&self) -> &D {
         &self.synced
     }
 }
 
-/// The environment of a node while it handles something. The node uses it to send messages, write
-/// to its disk, set timers, report events and answer clients.
+/// A node's access to the simulation while it handles an input. Use it to send messages, write to
+/// disk, set timers, emit events and respond to clients.
 pub struct Context<'a, N: Node> {
     /// The node's disk.
     pub disk: &'a mut Disk<N::Durable>,
     pub(crate) id: NodeId,
     pub(crate) nodes: u8,
     pub(crate) clock: &'a mut Clock<N>,
-    /// Whether the node has run the default of [`Node::timeout`].
+    /// Whether the default implementation of [`Node::timeout`] ran.
     pub(crate) lacks_method: bool,
     pub(crate) sent: &'a mut Vec<(NodeId, N::Message, SendWhen)>,
     pub(crate) trace: &'a mut Vec<Event>,
     pub(crate) declared_faults: &'a Faults,
     pub(crate) faults: &'a mut LastingFaults,
-    /// The first mistake of the adapter in this execution.
+    /// The first adapter error in this execution.
     pub(crate) mistake: &'a mut Option<String>,
 }
 
-/// The time at which a message leaves its node.
+/// When a message leaves its node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SendWhen {
     Now,
@@ -149,7 +149,7 @@ pub(crate) enum SendWhen {
 }
 
 impl<N: Node> Context<'_, N> {
-    /// Returns the number of this node.
+    /// Returns this node's ID.
     pub fn id(&self) -> NodeId {
         self.id
     }
@@ -160,11 +160,11 @@ impl<N: Node> Context<'_, N> {
         (0..self.nodes).map(NodeId).filter(move |peer| *peer != id)
     }
 
-    /// Returns the time since the start of the execution. All nodes share the clock, and a crash
-    /// does not reset it.
+    /// Returns the simulated time since the start of the execution. All nodes share one clock,
+    /// which crashes do not reset.
     ///
-    /// The clock stands still while a node runs. It advances when a timer fires, and in the choice
-    /// `tick`.
+    /// Time does not pass while a node is running. It advances only when a timer fires or on a
+    /// `tick` choice.
     pub fn now(&self) -> Duration {
         self.clock.now()
     }
@@ -182,13 +182,13 @@ impl<N: Node> Context<'_, N> {
     /// }
     /// ```
     ///
-    /// The schedule decides when the timer fires: the choice `timeout` fires the earliest timer of
-    /// a node. If the node has unsynced writes, the choice only syncs them. So a timer can be late,
-    /// as in a process that pauses. A crash cancels all timers of the node.
+    /// The schedule decides when the timer fires, so it may be late, as it would be in a paused
+    /// process. A `timeout` choice fires the node's earliest timer or, if the node has unsynced
+    /// writes, syncs them instead. A crash cancels all of the node's timers.
     ///
     /// # Panics
     ///
-    /// Panics if the node has [`Node::HAS_TICKS`]. A system uses either ticks or timers.
+    /// Panics if [`Node::HAS_TICKS`] is true: a system can use ticks or timers, but not both.
     pub fn set_timer(
         &mut self,
         delay: Duration,
@@ -201,21 +201,21 @@ impl<N: Node> Context<'_, N> {
         self.clock.set(self.id, delay, Rc::new(handler))
     }
 
-    /// Cancels a timer. The call has no effect if the timer has already fired.
+    /// Cancels a timer. Does nothing if it has already fired.
     pub fn cancel_timer(&mut self, timer: Timer) {
         self.clock.cancel(timer);
     }
 
-    /// Sends a message immediately. A message from a node to itself, or to a node that does not
-    /// exist, is lost.
+    /// Sends a message without waiting for the disk. Messages to the sender itself or to a
+    /// nonexistent node are dropped.
     pub fn send(&mut self, to: NodeId, message: N::Message) {
         self.sent.push((to, message, SendWhen::Now));
     }
 
-    /// Sends a message after everything written so far is synced.
+    /// Sends a message once all earlier writes are synced.
     ///
-    /// Use it for messages that promise something about the disk, for example a vote. If the node
-    /// crashes before the sync, the message is never sent.
+    /// Use this for messages that imply durability, such as votes. If the node crashes before the
+    /// sync, the message is never sent.
     pub fn send_after_sync(&mut self, to: NodeId, message: N::Message) {
         let when = if self.disk.is_dirty() {
             SendWhen::AfterSync
@@ -225,89 +225,90 @@ impl<N: Node> Context<'_, N> {
         self.sent.push((to, message, when));
     }
 
-    /// Reports an event. [`Event::from_serde`] makes an event from a struct or an enum.
+    /// Emits an event, to be checked against the spec and shown in reports. [`Event::from_serde`]
+    /// builds one from a struct or enum.
     pub fn emit(&mut self, event: Event) {
         callback::flush(self.trace);
         self.trace.push(event);
     }
 
-    /// Ends the test or the command without a verdict.
+    /// Reports a problem with the test setup, which stops the run without a verdict.
     #[doc(hidden)]
     pub fn report_setup_error(&mut self, error: impl std::fmt::Display) {
         self.mistake.get_or_insert_with(|| error.to_string());
     }
 }
 
-/// The reason for which a node starts.
+/// Why a node is starting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Boot {
-    /// The node starts for the first time in an execution. Its disk is empty.
+    /// The node is starting for the first time in this execution, with an empty disk.
     First,
-    /// The node restarts after a crash, with the contents of its disk.
+    /// The node is restarting after a crash, and should recover from its disk.
     Restart,
 }
 
-/// The promises of a network. In each network, a message can take any time.
+/// The network's delivery guarantees. In every mode, messages may be delayed arbitrarily.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Links {
     /// Messages can be lost, duplicated and reordered, as with UDP.
     Unordered,
-    /// Messages can be lost, but the others arrive once and in order.
+    /// Messages can be lost, but are never duplicated or reordered.
     Ordered,
-    /// Each pair of nodes has a connection, as with TCP. A connection delivers its messages in order
-    /// and without gaps, until it breaks or a node crashes. Then its remaining messages are lost,
-    /// and [`Node::connected`] announces a new connection.
+    /// Each pair of nodes has a TCP-like connection, which delivers messages in order and without
+    /// gaps. When it breaks or either node crashes, the messages in flight are lost, and
+    /// [`Node::connected`] announces the next connection.
     Connections,
 }
 
 /// One node of the system under test: a deterministic state machine.
 ///
-/// Equal calls must always have equal effects. The [`Cluster`](super::Cluster) simulates links,
-/// message loss, duplicates, partitions, crashes and disks.
+/// The same sequence of inputs must always have the same effects. The [`Cluster`](super::Cluster)
+/// simulates everything around the node: links, message loss, duplication, partitions, crashes and
+/// disks.
 ///
-/// The cluster syncs the disk as late as possible, so that a crash can lose as many writes as
-/// possible. It syncs before the node handles the next message, timeout, tick or request, and
-/// before it sends a message that waits for the disk. So [`Node::receive`], [`Node::timeout`],
-/// [`Node::tick`] and [`Node::call`] always start with a synced disk. If [`Node::synced`] writes
-/// again, the cluster syncs again, at most 16 times in a row. With `Simulation::slow_disks`, an
-/// input may also come before the sync.
+/// To give crashes the best chance of losing writes, the cluster syncs a node's disk as late as it
+/// can: just before the node's next input, or before sending a message that is waiting for the
+/// disk. [`Node::receive`], [`Node::timeout`], [`Node::tick`] and [`Node::call`] therefore start
+/// with a synced disk, unless you enable `Simulation::slow_disks`. If [`Node::synced`] writes
+/// again, the cluster syncs again, up to 16 times in a row.
 ///
-/// The documentation of the crate `modelfuzz` has a complete example.
+/// See the `modelfuzz` crate documentation for a complete example.
 pub trait Node: Sized {
     /// The messages that nodes send to each other.
     type Message: Clone;
-    /// The contents of a node's disk.
+    /// The state that survives a crash. Use `()` if the node stores nothing on disk.
     type Durable: Durable;
-    /// The settings that all nodes of a cluster share.
+    /// Settings shared by all nodes, which are passed to [`Node::start`].
     type Options;
 
     /// Whether the system has a clock that advances in ticks. If not, [`Node::tick`] is never
     /// called.
     const HAS_TICKS: bool = false;
 
-    /// Whether ticks fire the timers of the system. If they only advance its clock, the stable
-    /// phase also calls [`Node::timeout`].
+    /// Whether ticks drive the system's timers. Set this to `false` if they only advance its clock,
+    /// so that the stable phase also calls [`Node::timeout`].
     const TICKS_FIRE_TIMERS: bool = Self::HAS_TICKS;
 
-    /// The promises of the network between the nodes.
+    /// The network's delivery guarantees. Defaults to [`Links::Unordered`].
     const LINKS: Links = Links::Unordered;
 
-    /// The side that is responsible for a panic in the node. Only the nodes for C and Go change it.
+    /// Who is blamed for a panic in the node. Only C and Go nodes override this.
     #[doc(hidden)]
     const OWNER: Owner = Owner::System;
 
-    /// Whether the choice `timeout` goes on until a timer has a visible effect. Only async nodes
-    /// change it, because tokio has many timers of its own.
+    /// Whether a `timeout` choice keeps firing timers until one has a visible effect. Only async
+    /// nodes override this, because tokio has many internal timers.
     #[doc(hidden)]
     const SKIPS_SILENT_TIMERS: bool = false;
 
-    /// Whether the node simulates TCP. It then gets [`Node::network_changed`], and can close its
-    /// connections in [`Node::crash`]. Only async nodes change it.
+    /// Whether the node simulates TCP, in which case it receives [`Node::network_changed`] and can
+    /// close its connections in [`Node::crash`]. Only async nodes override this.
     #[doc(hidden)]
     const HAS_KERNEL: bool = false;
 
-    /// Starts a node from the contents of its disk, `cx.disk.contents()`.
+    /// Starts or restarts a node. Recover any durable state from `cx.disk.contents()`.
     fn start(
         id: NodeId,
         nodes: u8,
@@ -316,20 +317,20 @@ pub trait Node: Sized {
         cx: &mut Context<'_, Self>,
     ) -> Self;
 
-    /// Handles a new connection to a peer, if the node has [`Links::Connections`].
+    /// Handles a new connection to a peer. Only used with [`Links::Connections`].
     ///
-    /// The cluster calls this method on both nodes: after the first start, after a restart of one
-    /// of them, and when the choice `drop` has broken their connection. Nothing from an earlier
-    /// connection arrives afterwards.
+    /// It is called on both ends when the cluster first starts, when either node restarts, and
+    /// after a `drop` choice breaks their connection. No message from an earlier connection arrives
+    /// afterwards.
     fn connected(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
         let _ = (peer, cx);
     }
 
-    /// Handles a message.
+    /// Handles a message from another node.
     fn receive(&mut self, from: NodeId, message: Self::Message, cx: &mut Context<'_, Self>);
 
-    /// Tells the sender and the receiver that a message is lost. Only async nodes use this method,
-    /// to break the connection of the message.
+    /// Notifies the sender and receiver of a lost message. Only async nodes use this, to break the
+    /// affected connection.
     #[doc(hidden)]
     fn lost(&mut self, message: &Self::Message, cx: &mut Context<'_, Self>) {
         let _ = (message, cx);
@@ -355,10 +356,9 @@ pub trait Node: Sized {
         true
     }
 
-    /// Lets the node act as if it had waited long enough, for example to start an election or to
-    /// send a message again.
+    /// Handles a timeout, for example by starting an election or resending a message.
     ///
-    /// If the node has a timer from [`Context::set_timer`], the cluster fires that timer instead.
+    /// If the node has a pending timer from [`Context::set_timer`], the cluster fires that instead.
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         cx.lacks_method = true;
     }
@@ -373,24 +373,24 @@ pub trait Node: Sized {
         let _ = cx;
     }
 
-    /// Returns whether the node accepts calls of an operation now. If not, the client calls another
-    /// node.
+    /// Returns whether the node currently accepts calls to this operation. If not, the client tries
+    /// another node.
     fn accepts_call(&self, operation: &str) -> bool {
         let _ = operation;
         true
     }
 
-    /// Handles a call of one of the [operations](modelfuzz_core::operation) of the target.
+    /// Handles a client's call to one of the target's [operations](modelfuzz_core::operation).
     ///
     /// Report the outcome now or later, for example with [`Context::succeed`] or [`Context::fail`].
     ///
-    /// The node accepted the call when the cluster selected it. Since then, its disk may have been
-    /// synced.
+    /// The disk may have been synced since [`Node::accepts_call`] returned true, so the node's
+    /// state may have changed.
     ///
     /// # Errors
     ///
-    /// Returns a mistake in the adapter, such as an error of [`Request::argument`]. The test or the
-    /// command then stops without a verdict.
+    /// Return an error only for a bug in the adapter, such as a failed [`Request::argument`]
+    /// lookup. It stops the run without a verdict.
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         let _ = cx;
         Err(AdapterError(format!(
@@ -399,35 +399,35 @@ pub trait Node: Sized {
         )))
     }
 
-    /// Continues after a sync: everything written before is durable, and the messages that waited
-    /// for the disk are sent.
+    /// Called after a sync, when all earlier writes are durable and the messages waiting for them
+    /// have been sent.
     ///
     /// This method is not called when the node crashes, even if its unsynced writes reach the disk.
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
         let _ = cx;
     }
 
-    /// Checks the node's own invariants. It is called after every choice.
+    /// Checks the node's own invariants after every choice.
     ///
     /// # Errors
     ///
-    /// Returns the bug that the node found.
+    /// Return an error describing the violation to fail the execution.
     fn check(&mut self) -> Result<(), CheckError> {
         Ok(())
     }
 
-    /// Releases resources outside of this process when the node crashes. `unsynced` is the fate of
-    /// its unsynced writes.
+    /// Called when the node crashes, so that it can release external resources. `unsynced`
+    /// indicates whether its unsynced writes survive.
     ///
-    /// The node can still report events that happened before the crash. Its messages and writes are
-    /// discarded.
+    /// The node may still emit events for steps that happened before the crash, but anything it
+    /// sends or writes here is discarded.
     fn crash(self, unsynced: Unsynced, cx: &mut Context<'_, Self>) {
         let _ = (unsynced, cx);
     }
 
-    /// Returns the message as it appears in reports and events, usually as the record that the spec
-    /// uses. [`Value::from_serde`] converts most messages.
+    /// Converts a message to the value shown in reports and events, usually the record that the
+    /// spec uses. [`Value::from_serde`] works for most message types.
     ///
-    /// The kinds and the numbers in the result guide the search, even without a spec.
+    /// The message kinds and numbers in this value guide the search, even without a spec.
     fn describe(message: &Self::Message) -> Value;
 }

@@ -8,19 +8,19 @@ use super::node::{Disk, Durable, Node};
 use modelfuzz_core::operation::Workload;
 use modelfuzz_core::system::Movement;
 
-/// A node that can save its state and return to it.
+/// A node whose state can be saved and restored.
 ///
-/// Nodes in Rust and C repeat a prefix quickly. The system of Go programs is slow, so it
-/// wraps its [`Cluster`], and calls [`Cluster::save`] in
+/// Rust and C nodes replay a prefix quickly enough to do without this. Go programs are slow, so
+/// their system wraps a [`Cluster`] and calls [`Cluster::save`] from
 /// [`System::save_snapshot`](modelfuzz_core::system::System::save_snapshot).
 pub trait Restorable: Node<Durable: Clone + Durable<Write: Clone>> {
     /// The state of a running node, without its disk.
     type Saved;
 
-    /// Returns the current state. The call must not change the behaviour of the node.
+    /// Captures the current state without affecting the node's behaviour.
     fn save(&mut self) -> Self::Saved;
 
-    /// Creates a node in a saved state. The cluster has dropped all earlier nodes.
+    /// Recreates a node from a saved state. The cluster has already dropped all previous nodes.
     fn restore(saved: &Self::Saved, options: &Self::Options) -> Self;
 }
 
@@ -39,9 +39,9 @@ pub struct Snapshot<N: Restorable> {
 
 #[doc(hidden)]
 impl<N: Restorable> Cluster<N> {
-    /// Returns the state of the nodes, their disks and the network.
+    /// Takes a snapshot of the nodes, their disks and the network.
     pub fn save(&mut self) -> Snapshot<N> {
-        // Cloning disks and messages runs code of the system, too.
+        // Cloning disks and messages also runs the system's code.
         let _scope = N::OWNER.enter();
 
         let mut nodes = Vec::new();
@@ -63,7 +63,7 @@ impl<N: Restorable> Cluster<N> {
         }
     }
 
-    /// Returns to a snapshot of this cluster.
+    /// Restores a snapshot of this cluster.
     pub fn restore(&mut self, snapshot: &Snapshot<N>) {
         let _scope = N::OWNER.enter();
 

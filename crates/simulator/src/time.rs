@@ -1,4 +1,4 @@
-//! The choices `timeout` and `tick`.
+//! The `timeout` and `tick` choices.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef};
 use modelfuzz_core::trace::Trace;
 
-/// The limits of one `timeout` whose timers have no visible effect.
+/// Limits for a single `timeout` whose timers have no visible effect.
 const MAX_SILENT_TIMERS: usize = 64;
 const MAX_SILENT_TIME: Duration = Duration::from_secs(16);
 
@@ -19,7 +19,7 @@ impl<N: Node> Cluster<N> {
         let mut has_effect = self.hosts[id.index()].disk.is_dirty();
 
         if has_effect && self.clock.has_timer(id) {
-            // A sync must be possible without a jump to a distant timer.
+            // It must be possible to sync without jumping ahead to a distant timer.
             self.sync_until_clean(id, trace);
         } else if N::SKIPS_SILENT_TIMERS && self.clock.has_timer(id) {
             self.fire_until_effect(id, trace);
@@ -41,7 +41,7 @@ impl<N: Node> Cluster<N> {
         })
     }
 
-    /// Fires the timers of a node until the node sends, writes or reports something.
+    /// Fires a node's timers until it sends, writes or emits something.
     fn fire_until_effect(&mut self, id: NodeId, trace: &mut Trace) {
         let start = self.clock.elapsed();
         let was_next = self.clock.is_next(id);
@@ -56,7 +56,8 @@ impl<N: Node> Cluster<N> {
             let has_effect = before != (trace.len(), self.network.newest())
                 || self.hosts[id.index()].disk.is_dirty();
 
-            // The stable phase always fires the earliest timer, and must make no other timer late.
+            // The stable phase always fires the earliest timer, and must not make any other timer
+            // late.
             let is_unfair = was_next && !self.clock.is_next(id);
             if has_effect || is_unfair || self.clock.elapsed() - start >= MAX_SILENT_TIME {
                 break;

@@ -1,4 +1,4 @@
-//! The border between modelfuzz and an adapter.
+//! Tests for the boundary between modelfuzz and an adapter.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{AdapterError, Operation, Operations, Request};
@@ -8,7 +8,7 @@ use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_core::{CheckError, Owner};
 use modelfuzz_simulator::{Boot, Cluster, Context, Durable, Node};
 
-/// Returns a value after checking that a panic here would be a failure of the system.
+/// Checks that a panic here would be blamed on the system, and returns the value.
 #[track_caller]
 fn in_system<T>(value: T) -> T {
     assert_eq!(Owner::current(), Owner::System);

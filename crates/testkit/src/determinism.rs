@@ -1,4 +1,4 @@
-//! A test that a system is deterministic.
+//! Checks that a system is deterministic.
 
 use std::fmt::Write;
 
@@ -11,13 +11,13 @@ use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::scheduler::Random;
 
-/// The number of schedules for each number of nodes.
+/// The number of schedules per cluster size.
 const SCHEDULES: u64 = 60;
 
-/// Checks that equal schedules have equal traces, on a new system and on a system that has run
-/// other schedules.
+/// Checks that a schedule produces the same trace on a fresh system as on one that has run other
+/// schedules.
 ///
-/// The command `check-target` also compares executions in different processes.
+/// The `check-target` subcommand also compares executions across processes.
 pub fn check_determinism(target: &dyn Target, options: &Options) {
     for nodes in [3, 5] {
         let options = Options {
@@ -50,8 +50,8 @@ pub fn random_traces(target: &dyn Target, options: &Options, schedules: u64) -> 
         .collect()
 }
 
-/// Checks that a search has the same events and messages alone, and beside another search in this
-/// process.
+/// Checks that a search produces the same events and messages whether it runs alone or alongside
+/// another in the same process.
 pub fn check_parallel_searches<T: Target>(create: fn() -> T, schedules: u64) {
     let search = || transcripts(&create(), schedules);
     let alone = search();

@@ -1,4 +1,4 @@
-//! Helpers for the tests of this workspace.
+//! Test helpers for this workspace.
 //!
 //! ```no_run
 //! # fn test(target: &dyn modelfuzz_core::Target) {
@@ -12,8 +12,8 @@
 //! # }
 //! ```
 //!
-//! This test checks that a target is deterministic, and that a schedule in `tests/findings` still
-//! fails. The functions panic when a test fails.
+//! This example checks that a target is deterministic and that a schedule in `tests/findings` still
+//! fails. The helpers panic if a check fails.
 
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
@@ -38,7 +38,7 @@ pub use sizes::check_sizes;
 pub use snapshots::check_snapshots;
 pub use stories::{check_cluster_stories, check_stories};
 
-/// Returns the default options of a target with some changes, for example `retry-reads=on`.
+/// Returns a target's default options with overrides such as `retry-reads=on`.
 pub fn options(target: &dyn Target, changes: &[&str]) -> Options {
     let mut options = target.defaults();
 
@@ -59,7 +59,7 @@ pub fn options(target: &dyn Target, changes: &[&str]) -> Options {
     options
 }
 
-/// Checks that a schedule passes with the options `correct`, and fails if `bug` is added to them.
+/// Checks that a schedule passes with the `correct` options, and fails once `bug` is added.
 #[track_caller]
 pub fn check_bug(
     target: &dyn Target,
@@ -78,8 +78,8 @@ pub fn check_bug(
     );
 }
 
-/// Runs a schedule and returns the signature of its failure, if there is one. A panic of the system is
-/// a failure.
+/// Runs a schedule and returns its failure signature, if any. A panic in the system counts as a
+/// failure.
 pub fn failure(target: &dyn Target, schedule: &Schedule, options: &Options) -> Option<String> {
     let failure = Runner::new(target, options)
         .and_then(|mut runner| runner.run(schedule, &mut ()))
@@ -88,8 +88,8 @@ pub fn failure(target: &dyn Target, schedule: &Schedule, options: &Options) -> O
     failure.map(|failure| failure.signature.to_string())
 }
 
-/// Reads a schedule from `tests/findings` in the root of this repository. Files with the extension
-/// `txt` contain text.
+/// Reads a schedule from the repository's `tests/findings` directory. `.txt` files are parsed as
+/// text.
 pub fn recorded_schedule(target: &dyn Target, file: &str) -> Schedule {
     let path = repository()
         .join("tests/findings")
@@ -110,8 +110,8 @@ pub fn parse_schedule(target: &dyn Target, text: &str) -> Schedule {
     format.parse(text).unwrap()
 }
 
-/// Returns whether a system is in the build, so that its tests can run. Otherwise calls [`skip`]
-/// with the software that was missing.
+/// Returns whether a system was built, so that its tests can run. If not, calls [`skip`] with the
+/// missing dependency.
 pub fn is_built(built: bool, missing: &str) -> bool {
     if !built {
         skip(&format!(
@@ -121,8 +121,8 @@ pub fn is_built(built: bool, missing: &str) -> bool {
     built
 }
 
-/// Returns the command `go`. If `.ci/setup` installed Go, because this machine has none or an old
-/// one, returns that one.
+/// Returns the `go` command, preferring the toolchain that `.ci/setup` installs when the system's
+/// is missing or too old.
 pub fn go() -> Command {
     let installed = repository().join("target/tools/go/bin/go");
     Command::new(if installed.is_file() {
@@ -132,8 +132,8 @@ pub fn go() -> Command {
     })
 }
 
-/// Prints why a test is skipped. Panics instead if the environment variable `CI` is set, because CI
-/// installs all tools.
+/// Prints why a test is skipped. Panics instead if the `CI` environment variable is set, because CI
+/// installs every tool.
 #[expect(
     clippy::disallowed_methods,
     reason = "CI services set this environment variable"
@@ -146,7 +146,7 @@ pub fn skip(reason: &str) {
     skip_optional(reason);
 }
 
-/// Prints why a test is skipped that only some developers can run.
+/// Prints the reason for skipping a test that only some developers can run.
 pub fn skip_optional(reason: &str) {
     // The test harness hides the output of `eprintln` if the test passes.
     let _ = writeln!(std::io::stderr(), "SKIPPED: {reason}");

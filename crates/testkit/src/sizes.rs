@@ -1,4 +1,4 @@
-//! A test of the numbers of nodes that a target supports.
+//! Checks the cluster sizes that a target supports.
 
 use std::ops::RangeInclusive;
 
@@ -8,9 +8,10 @@ use modelfuzz_engine::scheduler::Random;
 
 use crate::{failure, options};
 
-/// Checks that the smallest and the largest cluster work, and that other sizes are refused.
+/// Checks that the smallest and largest clusters work, and that sizes outside that range are
+/// rejected.
 ///
-/// `changes` are further options: see [`options`].
+/// `changes` lists option overrides: see [`options`].
 pub fn check_sizes(target: &dyn Target, changes: &[&str], supported: RangeInclusive<u8>) {
     let mut options = options(target, changes);
     // A short schedule rarely commits in a large cluster, but the stable phase always does.

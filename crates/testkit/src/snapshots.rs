@@ -1,4 +1,4 @@
-//! A test that a snapshot has the same effect as a repeated prefix.
+//! Checks that restoring a snapshot is equivalent to replaying its prefix.
 
 use std::ops::Range;
 
@@ -16,10 +16,11 @@ const TAIL: usize = 20;
 /// The number of tails after each snapshot.
 const TAILS: usize = 3;
 
-/// Checks that random tails have the same results after a snapshot as after a reset and the prefix.
+/// Checks that random tails behave the same after restoring a snapshot as after replaying the
+/// prefix.
 ///
-/// The schedules have the faults among `kinds`.
-/// Each seed gives one prefix. The system must save a snapshot for at least half of the seeds.
+/// Each seed generates one prefix, with faults drawn from `kinds`. The system must save a snapshot
+/// for at least half of the seeds.
 pub fn check_snapshots(system: &mut dyn System, kinds: &Kinds, seeds: Range<u64>) {
     system.watch_messages(true);
 
@@ -39,7 +40,7 @@ fn check_seed(system: &mut dyn System, kinds: &Kinds, seed: u64) -> bool {
     let prefix = random.schedule(&mut rng, PREFIX).0;
     let tails = [TAIL; TAILS].map(|length| random.schedule(&mut rng, length).0);
 
-    // With every second seed, the snapshot replaces an earlier snapshot.
+    // For every other seed, the snapshot replaces an earlier one.
     let (first_half, second_half) = prefix.split_at(PREFIX / 2);
     system.reset(&mut Trace::new());
     run(system, first_half);
@@ -67,7 +68,7 @@ fn check_seed(system: &mut dyn System, kinds: &Kinds, seed: u64) -> bool {
     true
 }
 
-/// Applies choices. Returns everything that the system shows after each choice, as text.
+/// Applies choices, and returns everything observable after each one as text.
 fn run(system: &mut dyn System, choices: &[Choice]) -> Vec<String> {
     let mut results = Vec::new();
     for choice in choices {

@@ -1,4 +1,4 @@
-//! Story files: tests that compare the output for some input with the expected output.
+//! Story files: golden tests that pair inputs with their expected output.
 //!
 //! A story is a sequence of paragraphs, which are separated by blank lines. Each paragraph contains
 //! the input, a line `----`, and the expected output. Comments start with `#`.
@@ -12,13 +12,12 @@ use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 
-/// Checks all stories in `tests/stories/DIRECTORY` of the tested package.
+/// Checks every story in the current package's `tests/stories/DIRECTORY`.
 ///
-/// `new_run` is called for each file. It returns a function that returns the output for each input.
-/// If the environment variable `UPDATE_STORIES` is 1, the expected output in the files is replaced
-/// by the actual output.
+/// `new_run` is called once per file, and returns a function that maps each input to its output.
+/// Set `UPDATE_STORIES=1` to overwrite the expected output with the actual output.
 pub fn check_stories<F: FnMut(&str) -> String>(directory: &str, new_run: impl Fn() -> F) {
-    // `cargo test` runs tests in the directory of their package.
+    // `cargo test` runs tests from the package root.
     let directory = Path::new("tests/stories").join(directory);
     let mut differences = Vec::new();
     let mut count = 0;
@@ -71,7 +70,7 @@ fn update() -> bool {
     std::env::var("UPDATE_STORIES").is_ok_and(|value| value == "1")
 }
 
-/// Checks the stories about the clusters of a target.
+/// Checks a target's cluster stories.
 ///
 /// An input `cluster NODES [BUG] [OPTION=VALUE]` starts a new cluster. Any other input is a
 /// schedule for the current cluster, and the output is the applied choices with their events.
@@ -136,7 +135,7 @@ fn event_line(event: &Event) -> String {
     format!("{}({})", event.name, fields.join(", "))
 }
 
-/// Prints a value in a short form. Messages lack the names of the fields that all messages have.
+/// Formats a value compactly, omitting the field names that all messages share.
 fn brief(value: &Value) -> String {
     match value {
         Value::Record(fields) if fields.first().is_some_and(|(name, _)| name == "mtype") => {
@@ -147,7 +146,7 @@ fn brief(value: &Value) -> String {
                 panic!("{value}")
             };
 
-            // The name of each field of a message starts with `m`, which is left out.
+            // Strip the `m` prefix that every message field has.
             let rest: String = rest
                 .iter()
                 .map(|(name, value)| format!(" {}={}", &name[1..], brief(value)))

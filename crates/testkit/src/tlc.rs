@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Returns the path of `tla2tools.jar`: the environment variable `TLA2TOOLS_JAR` or
-/// `target/tools/tla2tools.jar`.
+/// Returns the path to `tla2tools.jar`: either `$TLA2TOOLS_JAR` or `target/tools/tla2tools.jar`.
 ///
 /// If the file does not exist, calls [`skip`](crate::skip) and returns `None`.
 #[expect(

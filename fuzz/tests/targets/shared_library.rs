@@ -1,4 +1,4 @@
-//! The target `shared_library`, which runs systems in shared libraries: a correct library, and
+//! The `shared_library` target, which runs systems in shared libraries: a correct library, and
 //! libraries with bugs.
 
 use std::process::Command;
@@ -7,7 +7,7 @@ use crate::runner::{
     CRASH, DIFFERS, Directory, FAILURE, Output, RANDOM, SUCCESS, TIMEOUT, USAGE, repository,
 };
 
-/// The bugs of `shared_library.c`. Each one is a macro with its index as value.
+/// The bugs in `shared_library.c`. Each is a macro defined as its index.
 const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP APPLY JUNK CUT NAME \
                     OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF DIGEST SILENT \
                     INTERRUPTS DECLARATION CALLS WRONG_NAME WRONG_KIND DROP_ABORTS \
@@ -114,7 +114,7 @@ fn libraries_that_cannot_be_used_are_rejected() {
     for (bug, message) in [
         (
             "VERSION",
-            "the library uses version 2 of sdk/c/modelfuzz.h, but this program needs \
+            "the library uses version 2 of sdk/c/modelfuzz.h, but modelfuzz needs \
              version 1",
         ),
         ("NO_SCHEMA", "mf_schema returned NULL"),
@@ -148,7 +148,7 @@ fn errors_name_the_option() {
         ),
         (
             "--library=libsystem.so --unused=ticks",
-            "invalid value `ticks` for `--unused`: expected some of deliver, ",
+            "invalid value `ticks` for `--unused`: expected any of deliver, ",
         ),
         (
             "--library=libsystem.so --options=bug",
@@ -163,7 +163,7 @@ fn errors_name_the_option() {
 
 #[test]
 fn bugs_of_a_library_are_failures() {
-    let invalid = "check: invalid output of the library: ";
+    let invalid = "check: invalid output from the library: ";
     for (bug, signature) in [
         ("APPLY", "check: assertion failed".to_owned()),
         ("CHECK", "check: a < b".to_owned()),
@@ -178,7 +178,7 @@ fn bugs_of_a_library_are_failures() {
         ),
         (
             "OTHER_NODE",
-            format!("{invalid}a step of n1 has a record about n2"),
+            format!("{invalid}a step on n1 wrote a record for n2"),
         ),
         (
             "DEEP",

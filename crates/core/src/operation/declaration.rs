@@ -1,4 +1,4 @@
-//! The text with which a system in C or Go declares its operations and its API spec.
+//! The text format in which C and Go systems declare their operations and API spec.
 
 use std::path::Path;
 
@@ -6,9 +6,9 @@ use super::{Domain, Operation, Operations};
 use crate::trace::Value;
 use crate::{Api, ApiSpec, TargetError};
 
-/// The first word of each kind of line, with the words that follow.
+/// The keyword and syntax of each kind of line.
 const LINES: [(&str, &str); 7] = [
-    ("operation", "NAME ARGUMENT=RANGE ..."),
+    ("operation", "NAME ARGUMENT=DOMAIN ..."),
     ("weight", "OPERATION NUMBER"),
     ("api", "SPEC"),
     ("consistency", "linearizable|sequential"),
@@ -17,7 +17,7 @@ const LINES: [(&str, &str); 7] = [
     ("linearizable", "OPERATION"),
 ];
 
-/// The operations and the API spec of a system that is not written in Rust.
+/// The operations and API spec of a non-Rust system.
 ///
 /// ```
 /// use modelfuzz_core::operation::Declaration;
@@ -31,11 +31,11 @@ const LINES: [(&str, &str); 7] = [
 /// # Ok::<(), modelfuzz_core::TargetError>(())
 /// ```
 ///
-/// The guide `docs/guides/c.md` lists all lines and ranges.
+/// See `docs/guides/c.md` for the full syntax.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Declaration {
     operations: Operations,
-    /// The API. Its spec is the word after `api`, which may still turn out to be a file.
+    /// The API. Its spec is the word after `api`, which may later be resolved to a file.
     api: Option<Api>,
 }
 
@@ -44,7 +44,7 @@ impl Declaration {
     ///
     /// # Errors
     ///
-    /// Fails if a line is invalid, and like [`Operations::new`].
+    /// Fails if a line is invalid, or if [`Operations::new`] fails.
     pub fn parse(text: &str) -> Result<Declaration, TargetError> {
         let mut parser = Parser::default();
         for line in text.lines() {
@@ -60,7 +60,7 @@ impl Declaration {
         })
     }
 
-    /// Returns whether a line of a declaration can start with this word.
+    /// Returns whether a declaration line can start with this word.
     pub fn is_keyword(word: &str) -> bool {
         LINES.iter().any(|(keyword, _)| *keyword == word)
     }
@@ -70,12 +70,11 @@ impl Declaration {
         self.operations.clone()
     }
 
-    /// Returns the declared API. If the spec is a file, its path
-    /// starts at `directory`.
+    /// Returns the declared API. A spec path is resolved relative to `directory`.
     ///
     /// # Errors
     ///
-    /// Fails like [`ApiSpec::read`].
+    /// Fails in the same cases as [`ApiSpec::read`].
     pub fn api(&self, directory: &Path) -> Result<Option<Api>, TargetError> {
         let mut api = self.api.clone();
         if let Some(api) = &mut api
@@ -105,7 +104,7 @@ impl Parser {
                 let weight = weight.parse().map_err(|_| expected("weight"))?;
                 self.operation(name)?.weight = weight;
             }
-            ["api", _] if self.api.is_some() => return Err("expected only one line `api`".into()),
+            ["api", _] if self.api.is_some() => return Err("expected only one `api` line".into()),
             ["api", spec] => self.api = Some(Api::new(ApiSpec::built_in(spec))),
             ["consistency", name] => self.api()?.consistency = name.parse()?,
             ["action", name, action] => {
@@ -127,17 +126,17 @@ impl Parser {
 
     fn operation(&mut self, name: &str) -> Result<&mut Operation, String> {
         let found = self.operations.iter_mut().find(|known| known.name == name);
-        found.ok_or_else(|| format!("expected the line `operation {name}` before this line"))
+        found.ok_or_else(|| format!("expected `operation {name}` before this line"))
     }
 
     fn api(&mut self) -> Result<&mut Api, &'static str> {
         self.api
             .as_mut()
-            .ok_or("expected a line `api SPEC` before this line")
+            .ok_or("expected `api SPEC` before this line")
     }
 }
 
-/// Describes the lines that start with a word, or lists all first words.
+/// Describes the syntax for a keyword, or lists all keywords if it is unknown.
 fn expected(first: &str) -> String {
     if let Some((_, rest)) = LINES.iter().find(|(keyword, _)| *keyword == first) {
         return format!("expected `{first} {rest}`");
@@ -158,7 +157,7 @@ fn parse_operation(name: &str, arguments: &[&str]) -> Result<Operation, String> 
         }
 
         return Err(format!(
-            "invalid argument `{argument}`: expected NAME=RANGE without spaces, where the range is \
+            "invalid argument `{argument}`: expected NAME=DOMAIN without spaces, where DOMAIN is \
              fresh, node, keys(COUNT), one_of(VALUE,...) or result(OPERATION.PATH)"
         ));
     }
@@ -276,11 +275,11 @@ mod tests {
             ("operation get k=one_of(a, b)", "`k=one_of(a,`"),
             ("operation get k=one_of()", "invalid argument `k=one_of()`"),
             ("operation get k=keys(0)", "`k` has 0 values"),
-            ("weight get 1", "expected the line `operation get` before"),
+            ("weight get 1", "expected `operation get` before"),
             ("operation get\nweight get x", "`weight OPERATION NUMBER`"),
-            ("operation get\nunchecked get", "expected a line `api SPEC`"),
-            ("api Set\nunchecked get", "the line `operation get` before"),
-            ("api Set\napi Log", "`api Log`: expected only one line"),
+            ("operation get\nunchecked get", "expected `api SPEC`"),
+            ("api Set\nunchecked get", "`operation get` before"),
+            ("api Set\napi Log", "`api Log`: expected only one `api` line"),
             (
                 "api Set\nconsistency weak",
                 "`linearizable` or `sequential`",

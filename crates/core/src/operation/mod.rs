@@ -1,4 +1,4 @@
-//! Named operations: the requests that clients can send, and the ranges of their arguments.
+//! Named operations: the requests that clients can send, and the domains of their arguments.
 //!
 //! ```
 //! use modelfuzz_core::operation::{Operation, Operations, Domain};
@@ -15,8 +15,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! A schedule selects an operation and all of its arguments in one choice. So the minimiser can
-//! remove a call without changing the other calls.
+//! A single choice selects an operation and all its arguments, so the minimiser can remove one call
+//! without affecting the others.
 
 mod declaration;
 mod request;
@@ -32,53 +32,56 @@ use crate::TargetError;
 use crate::schedule::Call;
 use crate::trace::{Text, Value};
 
-/// The fields that the events of calls have besides the arguments. An argument `client` is the
-/// client of the call.
+/// The fields that call events carry in addition to the arguments. `client` is not reserved: an
+/// argument with that name identifies the calling client.
 const RESERVED_NAMES: [&str; 4] = ["call", "operation", "node", "result"];
 
-/// The argument that makes a call a part of a longer transaction.
+/// The argument that ties a call to a multi-call transaction.
 pub const SESSION: &str = "session";
 
-/// The maximum number of operations, and of values in a list. A choice has one byte for each.
+/// The maximum number of operations, and of values in a domain. A choice encodes each in one byte.
 const MAX_ALTERNATIVES: usize = 256;
 
-/// The values that an argument can have.
+/// The set of values that an operation's argument is drawn from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Domain {
     /// One of these values.
     OneOf(Vec<Value>),
-    /// A positive number that no other argument of the execution has. So a read shows which write
-    /// it has seen. The first fresh argument of a call is the number of the call. A later call may
-    /// have a smaller number.
+    /// A positive integer that is unique within the execution, so that a read reveals which write
+    /// it observed.
+    ///
+    /// A call's first fresh argument equals its call number. The values do not necessarily
+    /// increase.
     Fresh,
     /// One of the nodes.
     Node,
-    /// A part of the result of an earlier call. Without such a result, the call is not possible.
+    /// Part of an earlier call's result. The operation cannot be called until such a result exists.
     Result {
-        /// The names of the operations that the earlier call may have.
+        /// The operations whose results may be used.
         operations: Vec<Text>,
-        /// The names of fields and the positions in sequences that lead to the part, separated by
-        /// dots, such as `items.0.revision`. An empty path selects the whole result.
+        /// A dot-separated path of field names and sequence indices, such as `items.0.revision`. An
+        /// empty path selects the whole result.
         path: Text,
-        /// Whether the argument can also be one more or one less than a number in the result.
+        /// Whether a number taken from the result may also be offset by ±1.
         has_neighbours: bool,
     },
 }
 
 impl Domain {
-    /// Returns the strings `key1`, `key2` and so on. With few keys, calls for the same key overlap
-    /// often.
+    /// Creates a domain of `count` strings: `key1`, `key2` and so on. Fewer keys mean more
+    /// contention.
     pub fn keys(count: usize) -> Domain {
         Domain::one_of((1..=count).map(|number| format!("key{number}")))
     }
 
-    /// Returns a list of values.
+    /// Creates a domain from a list of values.
     pub fn one_of<T: Into<Value>>(values: impl IntoIterator<Item = T>) -> Domain {
         Domain::OneOf(values.into_iter().map(Into::into).collect())
     }
 
-    /// Returns a part of the results of an operation: see [`Domain::Result`].
+    /// Creates a domain that draws from an operation's earlier results. See [`Domain::Result`] for
+    /// the path syntax.
     pub fn result(operation: impl Into<Text>, path: impl Into<Text>) -> Domain {
         Domain::Result {
             operations: vec![operation.into()],
@@ -87,8 +90,8 @@ impl Domain {
         }
     }
 
-    /// Works like [`Domain::result`], but a number can also be one more or one less. These neighbours
-    /// suit revisions and offsets, but not tokens that a client must not invent.
+    /// Like [`Domain::result`], but numbers may also be offset by ±1. This suits revisions and
+    /// offsets, but not tokens that a client must never invent.
     pub fn near_result(operation: impl Into<Text>, path: impl Into<Text>) -> Domain {
         Domain::Result {
             operations: vec![operation.into()],
@@ -97,7 +100,7 @@ impl Domain {
         }
     }
 
-    /// Returns whether the range has the neighbours of results.
+    /// Returns whether numbers may be offset by ±1, as with [`Domain::near_result`].
     #[doc(hidden)]
     pub fn has_neighbours(&self) -> bool {
         matches!(self, Domain::Result { has_neighbours, .. } if *has_neighbours)
@@ -108,12 +111,12 @@ impl Domain {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Operation {
-    /// The name in schedules and events.
+    /// The name used in schedules and events.
     pub name: Text,
-    /// The names and ranges of the arguments.
+    /// The name and domain of each argument.
     pub arguments: Vec<(Text, Domain)>,
-    /// The frequency of the operation, relative to the other operations. Schedulers never draw an
-    /// operation with the weight 0.
+    /// How often the operation is drawn, relative to the others. Schedulers never draw an operation
+    /// whose weight is 0.
     pub weight: u32,
 }
 
@@ -130,8 +133,8 @@ impl Operation {
         }
     }
 
-    /// Returns the predefined operation `write`. Its argument `value` is the number of the call: 1,
-    /// 2, 3 and so on. In a schedule, `call n1 write x3` calls it three times.
+    /// Returns the predefined `write` operation, whose `value` argument is the call number: 1, 2, 3
+    /// and so on. In a schedule, `call n1 write x3` calls it three times.
     ///
     /// The numbers are consecutive only if the target has no operations other than this one and
     /// [`Operation::read`].
@@ -139,8 +142,9 @@ impl Operation {
         Operation::new("write").with("value", Domain::Fresh)
     }
 
-    /// Returns the predefined operation `read`, which has no arguments. If the target has only
-    /// predefined operations, reads are numbered from [`FIRST_READ`]. The operation has half the default weight.
+    /// Returns the predefined `read` operation, which takes no arguments and has half the default
+    /// weight. If the target has only predefined operations, reads are numbered from
+    /// [`FIRST_READ`].
     pub fn read() -> Operation {
         Operation::new("read").with_weight(Operation::DEFAULT_WEIGHT / 2)
     }
@@ -154,21 +158,22 @@ impl Operation {
         }
     }
 
-    /// Adds an argument.
+    /// Adds an argument whose values are drawn from a domain.
     #[must_use]
     pub fn with(mut self, name: impl Into<Text>, range: Domain) -> Operation {
         self.arguments.push((name.into(), range));
         self
     }
 
-    /// Replaces the weight.
+    /// Sets how often the operation is drawn relative to the others, from 0 (never) to 1000. The
+    /// default is [`Operation::DEFAULT_WEIGHT`].
     #[must_use]
     pub fn with_weight(self, weight: u32) -> Operation {
         Operation { weight, ..self }
     }
 
-    /// Lists the arguments that a schedule chooses, in the order of [`Call::arguments`]. These are
-    /// all arguments except the fresh ones.
+    /// Lists the arguments that a schedule chooses (all but the fresh ones), in [`Call::arguments`]
+    /// order.
     #[doc(hidden)]
     pub fn chosen_arguments(&self) -> impl Iterator<Item = &(Text, Domain)> {
         self.arguments
@@ -176,7 +181,7 @@ impl Operation {
             .filter(|(_, range)| *range != Domain::Fresh)
     }
 
-    /// Returns whether calls of the operation belong to a [`SESSION`].
+    /// Returns whether calls to this operation belong to a [`SESSION`].
     #[doc(hidden)]
     pub fn has_session(&self) -> bool {
         self.arguments.iter().any(|(name, _)| name == SESSION)
@@ -199,7 +204,7 @@ impl Operation {
     }
 
     fn check(&self, all: &[Operation]) -> Result<(), String> {
-        // The distances to the neighbours take the byte of one argument.
+        // The ±1 offsets take up one argument byte.
         let has_neighbours = self
             .arguments
             .iter()
@@ -209,7 +214,7 @@ impl Operation {
         let count = self.chosen_arguments().count();
         if count > limit {
             return Err(format!(
-                "it has {count} arguments that are not fresh: expected at most {limit}"
+                "it has {count} non-fresh arguments: expected at most {limit}"
             ));
         }
         if self.weight > 1000 {
@@ -220,11 +225,11 @@ impl Operation {
             check_name(name)?;
             if RESERVED_NAMES.contains(&name.as_ref()) {
                 return Err(format!(
-                    "the name `{name}` is reserved: give the argument another name"
+                    "the name `{name}` is reserved: rename the argument"
                 ));
             }
             if self.arguments[..index].iter().any(|other| other.0 == *name) {
-                return Err(format!("it has the argument `{name}` twice"));
+                return Err(format!("it declares the argument `{name}` twice"));
             }
 
             match range {
@@ -257,7 +262,7 @@ fn check_name(name: &str) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "`{name}` is not a name: expected a letter, and then letters, digits or `_`"
+        "`{name}` is not a valid name: expected a letter followed by letters, digits or `_`"
     ))
 }
 
@@ -265,19 +270,19 @@ fn list_names(operations: &[Operation]) -> String {
     Vec::from_iter(operations.iter().map(|operation| operation.name.as_ref())).join(", ")
 }
 
-/// The operations of a target.
+/// A target's operations.
 ///
-/// The inputs of libFuzzer name an operation by its position. So append new operations at the end,
-/// and the corpus keeps its meaning. Text files of schedules use the names.
+/// libFuzzer inputs refer to operations by index, so add new ones at the end to keep the corpus
+/// meaningful. Text schedules refer to them by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Operations(Arc<[Operation]>);
 
 impl Operations {
-    /// Checks a list of operations.
+    /// Validates a list of operations.
     ///
     /// # Errors
     ///
-    /// Fails if a name is invalid or repeated, or if a choice has no room for the arguments.
+    /// Fails if a name is invalid or duplicated, or if the arguments do not fit in a choice.
     pub fn new(operations: impl IntoIterator<Item = Operation>) -> Result<Operations, TargetError> {
         let all = Vec::from_iter(operations);
         if all.len() > MAX_ALTERNATIVES {
@@ -300,12 +305,12 @@ impl Operations {
         }
 
         if !all.is_empty() && all.iter().all(|operation| operation.weight == 0) {
-            return Err("all operations have the weight 0, so no client would call any".into());
+            return Err("every operation has weight 0, so clients would make no calls".into());
         }
         Ok(Operations(all.into()))
     }
 
-    /// Returns the position of the operation with this name.
+    /// Returns the index of the operation with this name.
     pub fn position(&self, name: &str) -> Option<usize> {
         self.iter().position(|operation| operation.name == name)
     }
@@ -320,7 +325,7 @@ impl Operations {
         list_names(self)
     }
 
-    /// Returns the position of the operation that a call names, or `None` if the list is empty.
+    /// Returns the index of a call's operation, or `None` if the list is empty.
     pub fn position_of(&self, call: Call) -> Option<usize> {
         usize::from(call.operation).checked_rem(self.len())
     }
@@ -339,7 +344,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_name_the_operation_and_the_wrong_part() {
+    fn errors_name_the_operation_and_the_invalid_part() {
         let get = || Operation::new("get");
         let mut wide = get();
         for name in ["a", "b", "c", "d", "e"] {
@@ -352,10 +357,10 @@ mod tests {
         let cases = [
             (
                 vec![near.with("at", Domain::near_result("get", ""))],
-                "4 arguments that are not fresh: expected at most 3",
+                "4 non-fresh arguments: expected at most 3",
             ),
             (vec![get(), get()], "`get` is declared twice"),
-            (vec![Operation::new("a b")], "`a b` is not a name"),
+            (vec![Operation::new("a b")], "`a b` is not a valid name"),
             (vec![get().with("node", Domain::Node)], "`node` is reserved"),
             (
                 vec![get().with("key", Domain::keys(0))],
@@ -365,8 +370,8 @@ mod tests {
                 vec![get().with("at", Domain::result("put", ""))],
                 "a result of `put`: expected one of get",
             ),
-            (vec![wide], "`get`: it has 5 arguments"),
-            (vec![get().with_weight(0)], "the weight 0"),
+            (vec![wide], "`get`: it has 5 non-fresh arguments"),
+            (vec![get().with_weight(0)], "has weight 0"),
         ];
         for (operations, expected) in cases {
             let error = Operations::new(operations).unwrap_err().to_string();

@@ -5,7 +5,7 @@ use std::fmt;
 use crate::node::NodeId;
 use crate::trace::{Event, Fields, Text, Value};
 
-/// A call with the values of its arguments.
+/// A client's call to an operation, with concrete argument values.
 ///
 /// ```
 /// # mod modelfuzz {
@@ -32,8 +32,8 @@ pub struct Request {
 }
 
 impl Request {
-    /// Returns the number of the call, which no other call of the execution has. A later call may
-    /// have a smaller number.
+    /// Returns the call number, which you need to report the outcome. Numbers are unique within an
+    /// execution, but do not necessarily increase.
     pub fn number(&self) -> u64 {
         self.number
     }
@@ -47,7 +47,7 @@ impl Request {
     ///
     /// # Errors
     ///
-    /// Fails if the operation has no such argument, or if the argument has another type.
+    /// Fails if the operation has no such argument, or if its value cannot be converted to `T`.
     pub fn argument<T: Argument>(&self, name: &str) -> Result<T, AdapterError> {
         let operation = &self.operation;
         let Some(value) = Fields(&self.arguments).get(name) else {
@@ -79,7 +79,7 @@ impl Request {
         ))
     }
 
-    /// Returns the event with which a client sends the request to a node.
+    /// Returns the event that records a client sending this request to a node.
     pub fn event(&self, node: NodeId) -> Event {
         let mut event = Event::new("observe Called")
             .with("call", self.number())
@@ -90,8 +90,10 @@ impl Request {
     }
 }
 
-/// A mistake in an adapter, such as a misspelled name of an argument. The mistake says nothing
-/// about the system, so modelfuzz stops with an error instead of reporting a failure.
+/// A bug in the adapter, such as a misspelt argument name.
+///
+/// It says nothing about the system under test, so modelfuzz stops with an error instead of
+/// reporting a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AdapterError(pub String);
 
@@ -105,10 +107,10 @@ impl std::error::Error for AdapterError {}
 
 /// A type that [`Request::argument`] can return.
 pub trait Argument: Sized {
-    /// The words for the type in errors, such as `a string`.
+    /// How error messages describe the type, such as `a string`.
     const DESCRIPTION: &'static str;
 
-    /// Converts a value. Returns `None` if the value has another type or does not fit.
+    /// Converts a value, or returns `None` if it has a different type or is out of range.
     fn from_value(value: &Value) -> Option<Self>;
 }
 
@@ -150,7 +152,7 @@ impl Argument for NodeId {
     }
 }
 
-/// Converts `Nil` to `None`. For example, the result of a read of a missing key is `Nil`.
+/// Converts `Nil`, such as the result of reading a missing key, to `None`.
 impl<T: Argument> Argument for Option<T> {
     const DESCRIPTION: &'static str = T::DESCRIPTION;
 

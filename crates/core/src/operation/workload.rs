@@ -1,16 +1,16 @@
-//! Gives the calls of an execution their numbers and the values of their arguments.
+//! Assigns numbers and argument values to the calls in an execution.
 
 use super::{Domain, Operation, Operations, Request};
 use crate::node::NodeId;
 use crate::schedule::Call;
 use crate::trace::{Event, Fields, Text, Value};
 
-/// The distance between the fresh arguments of one call. It is greater than all numbers that a
-/// schedule can give to a call.
+/// The spacing between one call's fresh arguments. It exceeds any call number that a schedule can
+/// assign.
 const FRESH_DISTANCE: i64 = 1000;
 
-/// The number of the first call of [`Operation::read`]. The writes have the
-/// smaller numbers, so their values do not depend on the reads between them.
+/// The number of the first call to [`Operation::read`]. Lower numbers are used for writes, so that
+/// written values do not depend on the reads in between.
 pub const FIRST_READ: u64 = 1001;
 
 /// The calls of one execution.
@@ -32,10 +32,10 @@ pub const FIRST_READ: u64 = 1001;
 #[derive(Clone, Debug, Default)]
 pub struct Workload {
     operations: Operations,
-    /// The position of the operation of each call. The number of the call is the index.
+    /// Each call's operation index, indexed by call number.
     calls: Vec<Option<u8>>,
-    /// The numbers and results of the calls that have succeeded, oldest first. The list stays empty
-    /// if no operation needs results.
+    /// The numbers and results of successful calls, oldest first. Empty if no operation uses
+    /// earlier results.
     results: Vec<(u8, Value)>,
 }
 
@@ -53,14 +53,14 @@ impl Workload {
         &self.operations
     }
 
-    /// Forgets all calls, for the next execution.
+    /// Clears all calls for the next execution.
     pub fn reset(&mut self) {
         self.calls.clear();
         self.results.clear();
     }
 
-    /// Begins a call in a cluster of `nodes` nodes. Afterwards, `call` names exactly the values
-    /// that were selected, as the schedule should store it.
+    /// Begins a call in a cluster of `nodes` nodes, and rewrites `call` to the resolved form that
+    /// the schedule should store.
     ///
     /// Returns `None` if the call is not possible: the target has no operations, all numbers are
     /// used, or an argument needs a result that does not exist yet.
@@ -102,8 +102,8 @@ impl Workload {
         Some(self.add(call.number.into(), position, arguments))
     }
 
-    /// Begins a call of the [predefined](Operation::is_predefined) operation at this position.
-    /// Writes and reads are numbered separately, and their numbers are not limited to a byte.
+    /// Begins a call to the [predefined](Operation::is_predefined) operation at this index. Writes
+    /// and reads are numbered separately, and their numbers are not limited to a byte.
     pub fn begin_predefined(&mut self, position: usize) -> Request {
         let Some((name, _)) = self.operations[position].arguments.first() else {
             return self.add(self.first_free(FIRST_READ), position, Vec::new());
@@ -139,7 +139,7 @@ impl Workload {
         Some(&self.operations[usize::from(position)])
     }
 
-    /// Returns whether a call of this execution has this number.
+    /// Returns whether this call number is in use.
     pub fn has_begun(&self, number: u64) -> bool {
         self.operation_of(number).is_some()
     }
@@ -164,7 +164,7 @@ impl Workload {
         }
     }
 
-    /// Returns the value that a byte selects, and the byte that names this value directly.
+    /// Returns the value that a byte selects, and the canonical byte for that value.
     fn select(&self, range: &Domain, byte: u8, nodes: u8) -> Option<(u8, Value)> {
         match range {
             Domain::OneOf(values) => {
@@ -182,8 +182,8 @@ impl Workload {
         }
     }
 
-    /// Selects a part of the result of the call `number`. If that call has no such part, another
-    /// call is used. The number 0 selects the latest result.
+    /// Selects part of call `number`'s result, falling back to another call if that part is
+    /// missing. Number 0 selects the latest result.
     fn select_result(&self, operations: &[Text], path: &str, number: u8) -> Option<(u8, Value)> {
         let mut parts = Vec::new();
         for (call, result) in self.results.iter().rev() {
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_range_with_neighbours_changes_a_result() {
+    fn only_near_result_offsets_a_result() {
         let done = run("call 5 n1 put key=key1\n\
                         call n1 scan from=@last-1 to=@5+1\n\
                         call n1 1 5 0 0 1");

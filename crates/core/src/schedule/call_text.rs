@@ -1,4 +1,4 @@
-//! The text of calls, with the names of their operations and the values of their arguments.
+//! Prints and parses calls, using operation names and argument values.
 //!
 //! ```text
 //! call 7 n1 put key=key2           call number 7 sends `put` to n1
@@ -17,10 +17,10 @@ use crate::node::NodeId;
 use crate::operation::{Domain, Operation, Operations};
 use crate::trace::Value;
 
-/// The text for the latest result of an operation.
+/// The keyword for an operation's latest result.
 const LAST_RESULT: &str = "last";
 
-/// Returns the text of a call, with the names of its operation and arguments.
+/// Formats a call with its operation and argument names.
 pub(super) fn show_call(node: NodeRef, call: Call, operations: &Operations) -> String {
     let Some(position) = operations.position_of(call) else {
         return Choice::Call { node, call }.to_string();
@@ -58,7 +58,7 @@ fn show_count(call: Call) -> String {
     }
 }
 
-/// The number and the node of a call. The number 0 is left out.
+/// A call's number and node. Number 0 is omitted.
 struct Head(u8, NodeRef);
 
 impl fmt::Display for Head {
@@ -80,7 +80,7 @@ fn show_argument(range: &Domain, byte: u8) -> String {
     }
 }
 
-/// Returns a value in TLA+ notation. A simple string needs no quotes.
+/// Formats a value in TLA+ notation, omitting the quotes around simple strings.
 fn show_value(value: &Value) -> String {
     match value {
         Value::Str(text)
@@ -89,7 +89,7 @@ fn show_value(value: &Value) -> String {
         {
             text.to_string()
         }
-        // The rest of the line would be a comment.
+        // A literal `#` would start a comment.
         _ => value.to_string().replace('#', r"\u{23}"),
     }
 }

@@ -5,16 +5,15 @@ use super::fault::Fault;
 use super::rng::Rng;
 use crate::node::{NodeId, NodeSet};
 
-/// The operand of a choice that names a node.
+/// A choice operand that refers to a node.
 ///
-/// In a cluster of `n` nodes, the operand `x` names node `x mod n`. If the choice is not possible
-/// for this node, [`NodeRef::resolve`] selects one of the nodes for which the choice is possible.
-/// So a choice keeps its meaning when other choices of the schedule change, and it is skipped only
-/// if no node can do it.
+/// In a cluster of `n` nodes, operand `x` refers to node `x mod n`. If the choice is impossible on
+/// that node, [`NodeRef::resolve`] falls back to one where it is possible. A choice therefore stays
+/// meaningful when the rest of the schedule changes, and is skipped only if it applies to no node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct NodeRef(pub u8);
 
-/// The operand of a choice that names a link.
+/// A choice operand that refers to a link.
 ///
 /// Both ends are taken modulo the cluster size. If the choice is not possible on this link,
 /// [`LinkRef::resolve`] selects a link on which it is.
@@ -26,7 +25,7 @@ pub struct LinkRef {
     pub to: NodeId,
 }
 
-/// The fate of writes that are not synced when a node crashes.
+/// What happens to unsynced writes when a node crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Unsynced {
     /// The writes are lost, as after a power failure.
@@ -38,13 +37,12 @@ pub enum Unsynced {
 /// The operands of a call: see [`operation`](crate::operation).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Call {
-    /// The number of the call. If it is 0 or already used, the call gets the first free number.
+    /// The call number. If it is 0 or already in use, the first free number is assigned.
     pub number: u8,
-    /// The position of the operation, modulo the number of operations.
+    /// The operation's index, modulo the number of operations.
     pub operation: u8,
-    /// One byte for each argument that is not fresh: a position in a list, a node, or the number of
-    /// an earlier call. If an argument has neighbours, the last byte has the
-    /// [distances](Call::distance) instead.
+    /// One byte per non-fresh argument: a list index, a node, or an earlier call's number. If any
+    /// argument has neighbours, the last byte holds the [distances](Call::distance) instead.
     pub arguments: [u8; Call::MAX_ARGUMENTS],
     /// How many times the call is made, from 1 to 8. Each repetition takes the first free number.
     pub count: u8,
@@ -66,8 +64,8 @@ impl Call {
     /// The maximum number of arguments that a schedule chooses for a call.
     pub const MAX_ARGUMENTS: usize = 4;
 
-    /// Returns the number that is added to the argument with this index: -1, 0 or 1. The argument
-    /// must [have neighbours](crate::operation::Domain::near_result).
+    /// Returns the offset (-1, 0 or 1) added to the argument at this index, which must [have
+    /// neighbours](crate::operation::Domain::near_result).
     pub fn distance(self, index: usize) -> i8 {
         match self.arguments[Call::MAX_ARGUMENTS - 1] >> (2 * index) & 0b11 {
             0b01 => 1,
@@ -76,7 +74,7 @@ impl Call {
         }
     }
 
-    /// Replaces the [distance](Call::distance) of the argument with this index.
+    /// Sets the [distance](Call::distance) of the argument at this index.
     pub fn set_distance(&mut self, index: usize, distance: i8) {
         let byte = &mut self.arguments[Call::MAX_ARGUMENTS - 1];
         *byte &= !(0b11 << (2 * index));
@@ -87,7 +85,7 @@ impl Call {
 /// One scheduling decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Choice {
-    /// Delivers the next `count` messages of a link, oldest first.
+    /// Delivers the next `count` messages on a link, oldest first.
     Deliver {
         /// The link.
         link: LinkRef,
@@ -103,7 +101,7 @@ pub enum Choice {
         /// The distance from the head, 1 to 8.
         depth: u8,
     },
-    /// Drops the next `count` messages of a link.
+    /// Drops the next `count` messages on a link.
     Drop {
         /// The link.
         link: LinkRef,
@@ -116,25 +114,24 @@ pub enum Choice {
         /// The link.
         link: LinkRef,
     },
-    /// Fires a node's timer. The node then acts as if it had waited long enough, for example to
-    /// start an election.
+    /// Fires a node's timer, such as its election timeout.
     Timeout {
         /// The node. It must be running.
         node: NodeRef,
     },
-    /// Advances a node's clock by `count` ticks. Only some systems have ticks. If nodes read the
-    /// clock of the simulated cluster, this clock advances by 4^(`count` - 1) milliseconds.
+    /// Advances a node's clock by `count` ticks, in systems that use ticks. If the nodes read the
+    /// simulated cluster's clock, it advances by 4^(`count` - 1) milliseconds.
     Tick {
         /// The node. It must be running.
         node: NodeRef,
         /// The number of ticks, 1 to 8. Unmodified servers also support [`Choice::INSTANT`].
         count: u8,
     },
-    /// Crashes a node, which loses everything in its memory.
+    /// Crashes a node, which loses its in-memory state.
     Crash {
         /// The node. It must be running.
         node: NodeRef,
-        /// The fate of the writes that are not synced.
+        /// What happens to its unsynced writes.
         unsynced: Unsynced,
     },
     /// Restarts a crashed node from its disk.
@@ -148,20 +145,20 @@ pub enum Choice {
         /// The nodes on one side. All other nodes form the other side.
         side: NodeSet,
     },
-    /// Heals the partition, and ends the [faults](Choice::Fault) that last. The choice is possible
-    /// if there is something to end.
+    /// Heals the partition and clears any ongoing [faults](Choice::Fault). Skipped if there are
+    /// neither.
     Heal,
-    /// Lets a client call one of the [operations](crate::Profile::operations) of the target.
+    /// Makes a client call one of the target's [operations](crate::Profile::operations).
     Call {
         /// The node. It must be running and accept calls.
         node: NodeRef,
         /// The operation and its arguments.
         call: Call,
     },
-    /// Causes one of the [faults](super::fault) that the target declares.
+    /// Injects one of the [faults](super::fault) that the target declares.
     Fault(Fault),
-    /// Gives values to the options that the schedule chooses. The choice is possible only as the
-    /// first choice, and the nodes have already started with these values.
+    /// Sets the varying options. Valid only as the first choice; by the time it is applied, the
+    /// nodes have already started with these values.
     Configure(Configuration),
 }
 
@@ -169,8 +166,8 @@ impl Choice {
     /// The maximum count, and the maximum depth of a reordering.
     pub const MAX_COUNT: u8 = 8;
 
-    /// The choice `tick 0`. In a cluster of servers, all messages arrive, and so do the messages
-    /// that they cause. No time passes.
+    /// The `tick 0` choice. In a server cluster, it delivers all messages, and any that they
+    /// trigger, without advancing time.
     pub const INSTANT: Choice = Choice::Tick {
         node: NodeRef(0),
         count: 0,
@@ -246,8 +243,8 @@ impl Choice {
         }
     }
 
-    /// Limits the count or depth of the choice to the range from 1 to [`Choice::MAX_COUNT`]. A tick
-    /// without a length becomes [`Choice::INSTANT`].
+    /// Clamps the count or depth to between 1 and [`Choice::MAX_COUNT`]. A zero-length tick becomes
+    /// [`Choice::INSTANT`].
     #[must_use]
     pub fn clamped(mut self) -> Choice {
         if let Choice::Tick { count: 0, .. } = self {
@@ -337,32 +334,32 @@ impl Choice {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum ChoiceKind {
-    /// [`Choice::Deliver`]
+    /// Delivers the next messages on a link.
     Deliver,
-    /// [`Choice::Reorder`]
+    /// Moves a message to the front of its link.
     Reorder,
-    /// [`Choice::Drop`]
+    /// Drops the next messages on a link.
     Drop,
-    /// [`Choice::Duplicate`]
+    /// Duplicates a message.
     Duplicate,
-    /// [`Choice::Timeout`]
+    /// Fires a node's timer.
     Timeout,
-    /// [`Choice::Tick`]
+    /// Advances a clock.
     Tick,
-    /// [`Choice::Crash`]
+    /// Crashes a node.
     Crash,
-    /// [`Choice::Restart`]
+    /// Restarts a crashed node from its disk.
     Restart,
-    /// [`Choice::Partition`]
+    /// Partitions the network.
     Partition,
-    /// [`Choice::Heal`]
+    /// Heals the partition and clears any ongoing faults.
     Heal,
-    /// [`Choice::Call`]
+    /// Makes a client call an operation.
     Call,
-    /// [`Choice::Fault`], with the position of the fault in the table of the target.
+    /// Injects the fault at this index in the target's fault table.
     #[doc(hidden)]
     Fault(u8),
-    /// [`Choice::Configure`]
+    /// Sets the varying options at the start of an execution.
     Configure,
 }
 
@@ -383,8 +380,8 @@ impl ChoiceKind {
         ChoiceKind::Call,
     ];
 
-    /// Returns the word for this kind in the text format. The words of faults are in their
-    /// [table](super::fault::FaultTable::word).
+    /// Returns this kind's keyword in the text format. Fault keywords come from the [fault
+    /// table](super::fault::FaultTable::word).
     pub const fn word(self) -> &'static str {
         match self {
             ChoiceKind::Deliver => "deliver",
@@ -410,7 +407,7 @@ impl NodeRef {
         NodeRef(node.0)
     }
 
-    /// Returns the node on which a choice with this operand acts, in a cluster of `nodes` nodes.
+    /// Resolves the operand to a node in a cluster of `nodes` nodes.
     ///
     /// This is the named node if `possible` accepts it. Otherwise, if `possible` accepts `k` nodes,
     /// it is the node at index `operand mod k` among them. If `possible` accepts no node, the
@@ -443,8 +440,7 @@ impl LinkRef {
         LinkRef::between(NodeId(from), NodeId(to))
     }
 
-    /// Returns the sender and receiver of the link on which a choice with this operand acts, in a
-    /// cluster of `nodes` nodes.
+    /// Resolves the operand to a sender and receiver in a cluster of `nodes` nodes.
     ///
     /// This is the named link if `possible` accepts it. Otherwise, if `possible` accepts `k` links,
     /// it is the link at index `(16 * from + to) mod k` among them, ordered by sender and then by receiver.

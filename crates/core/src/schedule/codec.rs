@@ -1,7 +1,7 @@
-//! The byte format of schedules, version 1.
+//! The binary schedule format, version 1.
 //!
-//! Each choice has eight bytes. The upper four bits of the first byte are the code of the kind, and
-//! the lower four bits are a small number. The second byte is the operand.
+//! Each choice is eight bytes long. The first byte holds the kind's code in its high nibble and a
+//! small number in its low nibble. The second byte is the operand.
 //!
 //! | code | kind | small number | operand | other bytes |
 //! | --- | --- | --- | --- | --- |
@@ -16,7 +16,7 @@
 //! | 10 | partition | | one side: a bit for each of n1 to n8 | the bits for n9 to n56 |
 //! | 11 | heal | | | |
 //! | 12 | call | count | node | the number, the operation and four arguments |
-//! | 13 | fault | | node | the kind, the variant, and two bytes for the number, the higher first |
+//! | 13 | fault | | node | the kind, the variant, and the number as two big-endian bytes |
 //! | 14 | configure | | the values of two options | the values of twelve more options |
 //!
 //! ```
@@ -25,8 +25,7 @@
 //! assert_eq!(Choice::decode([0x03, 0x01, 0, 0, 0, 0, 0, 0]).to_string(), "deliver n1->n2 3");
 //! ```
 //!
-//! All choices have the same width, so an execution can replace a choice of its input without
-//! moving the other choices.
+//! The fixed width lets an execution overwrite one choice in its input without moving the others.
 //!
 //! Every byte string is a valid schedule. The spare codes 6 and 7 decode as `call`, and 15 as `deliver`.
 //! A count outside its range means the nearest valid count. The decoder ignores unused bits and an incomplete choice at the
@@ -37,10 +36,10 @@ use super::configuration::Configuration;
 use super::fault::Fault;
 use crate::node::{NodeId, NodeSet};
 
-/// The version of the format. It changes whenever a byte string decodes to other choices.
+/// The format version. Increment it whenever any byte string would decode differently.
 pub const VERSION: u32 = 1;
 
-/// The number of bytes of an encoded choice.
+/// The size of an encoded choice, in bytes.
 pub const CHOICE_BYTES: usize = 8;
 
 impl Choice {
@@ -151,7 +150,7 @@ fn decode_link(low: u8, high: u8) -> LinkRef {
 }
 
 impl ChoiceKind {
-    /// Returns the code of the kind in the byte format. All faults have the same code.
+    /// Returns the kind's code in the binary format. All faults share one code.
     pub const fn code(self) -> u8 {
         match self {
             ChoiceKind::Deliver => 0,
@@ -225,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_counts_are_limited() {
+    fn invalid_counts_are_clamped() {
         let deliver = |count| Choice::Deliver {
             link: LinkRef::between(NodeId(1), NodeId(2)),
             count,

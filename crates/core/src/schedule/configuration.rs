@@ -1,4 +1,4 @@
-//! The configuration of an execution: the values of the options that the schedule chooses.
+//! An execution's configuration: the values that its schedule chooses for the varying options.
 //!
 //! ```
 //! use modelfuzz_core::TargetOption;
@@ -21,21 +21,21 @@ use super::text::TextError;
 use super::{Choice, Rng};
 use crate::{Options, TargetOption};
 
-/// The position of a value for each [varying](TargetOption::varying) option of a target, in four
-/// bits. The default has the first value of each option.
+/// A four-bit value index for each of a target's [varying](TargetOption::varying) options. The
+/// default selects every option's first value.
 ///
-/// The methods get these options as `varying`, in the order of their declaration.
+/// The methods take these options as `varying`, in declaration order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Configuration(pub [u8; 7]);
 
 impl Configuration {
-    /// The maximum number of varying options of a target.
+    /// The maximum number of varying options per target.
     pub const MAX_OPTIONS: usize = 14;
 
-    /// The maximum number of values of a varying option.
+    /// The maximum number of values per varying option.
     pub const MAX_VALUES: usize = 16;
 
-    /// Returns the configuration of a schedule. Only its first choice can have one.
+    /// Returns a schedule's configuration, which only its first choice can set.
     pub fn of(choices: &[Choice]) -> Configuration {
         match choices.first() {
             Some(Choice::Configure(configuration)) => *configuration,
@@ -43,8 +43,8 @@ impl Configuration {
         }
     }
 
-    /// Draws a value for each option that `options` leave to the schedule. Returns `None` if there
-    /// is no such option.
+    /// Draws a value for every option that `options` does not pin. Returns `None` if all are
+    /// pinned.
     pub fn draw(
         varying: &[TargetOption],
         options: &Options,
@@ -60,8 +60,8 @@ impl Configuration {
         drawn
     }
 
-    /// Gives a value to each option that `options` leave to the schedule. Returns the part of the
-    /// configuration that had an effect.
+    /// Sets every option that `options` does not pin, and returns the part of the configuration
+    /// that took effect.
     pub fn apply(self, varying: &[TargetOption], options: &mut Options) -> Configuration {
         let mut used = Configuration::default();
         for (index, option) in varying.iter().enumerate() {
@@ -98,7 +98,7 @@ impl Configuration {
         *byte = *byte & !(15 << shift) | (position as u8) << shift;
     }
 
-    /// Returns the text after `configure`. A value without a name gets numbers, as in `2=5`.
+    /// Formats everything after `configure`. Unnamed values are printed as indices, as in `2=5`.
     pub(super) fn values_text(self, varying: &[TargetOption]) -> String {
         let mut text = String::new();
         for index in 0..Configuration::MAX_OPTIONS {
@@ -127,7 +127,7 @@ impl Configuration {
             let index = named.or(number_below(name.text, Configuration::MAX_OPTIONS));
             let Some(index) = index else {
                 let names = Vec::from_iter(varying.iter().map(|option| option.name));
-                return Err(line.error(name, expected("an option that varies", &names)));
+                return Err(line.error(name, expected("a varying option", &names)));
             };
             line.expect("=")?;
 
@@ -138,7 +138,7 @@ impl Configuration {
                 None => number_below(value.text, Configuration::MAX_VALUES),
             };
             let Some(position) = position else {
-                return Err(line.error(value, expected("the position of a value", values)));
+                return Err(line.error(value, expected("a value index", values)));
             };
             configuration.set(index, position);
         }

@@ -1,4 +1,4 @@
-//! The faults that only one kind of system has, and the table that declares them.
+//! Faults that are specific to one kind of system, and the table that declares them.
 //!
 //! ```
 //! use modelfuzz_core::schedule::fault::{FaultKind, FaultTable, Number};
@@ -16,43 +16,44 @@
 //! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
 //! ```
 //!
-//! Schedulers, the minimiser, reports and both formats know these faults only through the table.
+//! The schedulers, the minimiser, reports and both schedule formats are all driven by this table.
 
 use super::{Choice, ChoiceKind, NodeRef, Rng, Unsynced};
 
-/// The operands of [`Choice::Fault`]. A fault has no effect unless it fits the [`FaultTable`] of
-/// the target.
+/// The operands of [`Choice::Fault`]. A fault has no effect unless it is valid for the target's
+/// [`FaultTable`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Fault {
-    /// The position of the kind in the table.
+    /// The kind's index in the table.
     pub kind: u8,
     /// The node.
     pub node: NodeRef,
     /// The number that [`FaultKind::number`] describes.
     pub number: i16,
-    /// The position in [`FaultKind::variants`], or 0 if the kind has no variants.
+    /// The index into [`FaultKind::variants`], or 0 if the kind has no variants.
     pub variant: u8,
 }
 
-/// The number that follows the node of a fault.
+/// The meaning of the number that follows a fault's node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Number {
-    /// The text has no number, and [`Fault::number`] is 0.
+    /// The fault takes no number, and [`Fault::number`] is 0.
     None,
     /// A number from 1 to 8. The minimiser tries lower numbers.
     Count,
-    /// A count with a sign, such as `+2` or `-2`. The minimiser keeps the sign.
+    /// A signed count, such as `+2` or `-2`. The minimiser preserves the sign.
     SignedCount,
     /// Any positive number. A lower number is not simpler.
     Position,
-    /// The operand of a second node. The text shows both nodes as a link, such as `n1->n2`.
+    /// A second node. The two nodes are printed as a link, such as `n1->n2`.
     Receiver,
 }
 
-/// The relation of a fault to ordinary crashes, restarts and ticks.
+/// How a fault relates to ordinary crashes, restarts and ticks.
 ///
-/// Restarts take most of the time of an execution. So a fault that crashes or restarts a node
-/// replaces some ordinary crashes or restarts. The minimiser tries the ordinary choice again.
+/// Restarts dominate execution time, so a fault that crashes or restarts a node replaces some of
+/// the ordinary crashes or restarts instead of adding to them. The minimiser tries to turn it back
+/// into the ordinary choice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// Schedulers draw the fault in addition to the ordinary choices.
@@ -63,8 +64,8 @@ pub enum Role {
         weight: u32,
         /// Whether the node crashes during a later choice.
         is_delayed: bool,
-        /// The ordinary crash that each variant counts as. A target that leaves out this crash also
-        /// leaves out the variant. A kind without variants has one entry.
+        /// The ordinary crash that each variant counts as; disabling that crash also disables the
+        /// variant. A kind without variants has one entry.
         counts_as: &'static [Unsynced],
     },
     /// The fault restarts its node.
@@ -72,37 +73,38 @@ pub enum Role {
         /// The frequency, relative to [`Role::ORDINARY_WEIGHT`].
         weight: u32,
     },
-    /// The choice is a tick that ends early, when its node prints a new kind of line. A fault can
-    /// then follow this line directly. The number is the count of the tick.
+    /// A tick that stops early when its node prints a line with a new log template, so that a fault
+    /// can strike right after that line. The number is the tick's count.
     WaitForLine,
 }
 
 impl Role {
-    /// The frequency with which an ordinary crash or restart stays as it is.
+    /// The weight for leaving an ordinary crash or restart unchanged.
     pub const ORDINARY_WEIGHT: u32 = 10;
 }
 
-/// One row of a [`FaultTable`]. The text of a fault has the word, the node, the number and the
-/// variant, in this order.
+/// One row of a [`FaultTable`]. A fault is written as its keyword, node, number and variant, in
+/// that order.
 #[derive(Clone, Copy, Debug)]
 pub struct FaultKind {
-    /// The first word in the text format.
+    /// The keyword in the text format.
     pub word: &'static str,
     /// The meaning of [`Fault::number`].
     pub number: Number,
-    /// The words of the variants, the simplest first.
+    /// The variant names, simplest first.
     pub variants: &'static [&'static str],
-    /// The relation to ordinary crashes, restarts and ticks.
+    /// How the fault relates to ordinary crashes, restarts and ticks.
     pub role: Role,
-    /// Receives a fault with random operands, and returns the choices that a scheduler makes for
-    /// it. For example, a slow disk needs a write. The result must have a fault of this kind.
+    /// Expands a fault with random operands into the choices that a scheduler should make. For
+    /// example, a slow disk is only interesting with a write. The result must include a fault of
+    /// this kind.
     pub draw: fn(Fault, &mut Rng) -> Vec<Choice>,
     /// Returns the part of the operands that coverage distinguishes.
     pub feature: fn(Fault) -> u64,
 }
 
 impl FaultKind {
-    /// Creates a kind that has only a node, and needs no other choices.
+    /// Creates a kind that takes only a node and needs no accompanying choices.
     pub const fn new(word: &'static str) -> FaultKind {
         FaultKind {
             word,
@@ -127,14 +129,14 @@ impl FaultKind {
     }
 }
 
-/// The faults of a kind of system.
+/// The faults that a kind of system supports.
 ///
-/// The inputs of libFuzzer name a fault by its position. So append new faults at the end, and the
-/// corpus keeps its meaning.
+/// libFuzzer inputs refer to faults by index, so add new ones at the end to keep the corpus
+/// meaningful.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FaultTable(pub &'static [FaultKind]);
 
-/// Compares the words, because functions cannot be compared.
+/// Compares keywords, because functions cannot be compared.
 impl PartialEq for FaultTable {
     fn eq(&self, other: &FaultTable) -> bool {
         let words = |table: &FaultTable| table.0.iter().map(|row| row.word);
@@ -145,18 +147,18 @@ impl PartialEq for FaultTable {
 impl Eq for FaultTable {}
 
 impl FaultTable {
-    /// Lists the rows with their positions.
+    /// Lists the rows with their indices.
     pub fn rows(self) -> impl Iterator<Item = (u8, &'static FaultKind)> + Clone {
         (0..=u8::MAX).zip(self.0)
     }
 
-    /// Returns the row of a fault, or `None` if the fault does not fit the table.
+    /// Returns a fault's row, or `None` if the fault is invalid for this table.
     pub fn row_of(self, fault: Fault) -> Option<&'static FaultKind> {
         let row = self.0.get(usize::from(fault.kind))?;
         row.fits(fault).then_some(row)
     }
 
-    /// Returns the role of a choice, if the choice is a fault that fits the table.
+    /// Returns a choice's role, if it is a valid fault for this table.
     pub fn role_of(self, choice: Choice) -> Option<Role> {
         let Choice::Fault(fault) = choice else {
             return None;
@@ -164,13 +166,13 @@ impl FaultTable {
         Some(self.row_of(fault)?.role)
     }
 
-    /// Lists the kinds that all targets have, and then the faults.
+    /// Lists the kinds common to all targets, followed by the faults.
     pub fn all_kinds(self) -> impl Iterator<Item = ChoiceKind> {
         let faults = self.rows().map(|(position, _)| ChoiceKind::Fault(position));
         ChoiceKind::COMMON.into_iter().chain(faults)
     }
 
-    /// Returns the word for a kind in the text format.
+    /// Returns a kind's keyword in the text format.
     pub fn word(self, kind: ChoiceKind) -> &'static str {
         if let ChoiceKind::Fault(position) = kind
             && let Some(row) = self.0.get(usize::from(position))
@@ -180,16 +182,16 @@ impl FaultTable {
         kind.word()
     }
 
-    /// Returns the kind that has this word.
+    /// Looks up a kind by its keyword.
     pub fn kind(self, word: &str) -> Option<ChoiceKind> {
         self.all_kinds().find(|kind| self.word(*kind) == word)
     }
 
-    /// Draws the operands of a fault, and the choices that come with the fault.
+    /// Draws a fault's operands and any accompanying choices.
     ///
     /// # Panics
     ///
-    /// Panics if the table has no row at the position `kind`.
+    /// Panics if `kind` is out of bounds.
     pub fn draw(self, kind: u8, node: NodeRef, rng: &mut Rng) -> Vec<Choice> {
         let row = &self.0[usize::from(kind)];
         let max_count = usize::from(Choice::MAX_COUNT);
@@ -211,7 +213,7 @@ impl FaultTable {
     }
 }
 
-/// A table for tests, with each kind of number and each role.
+/// A test table that covers every number type and role.
 #[cfg(test)]
 pub(crate) const EXAMPLES: FaultTable = FaultTable(&[
     FaultKind {

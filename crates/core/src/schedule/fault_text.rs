@@ -1,4 +1,4 @@
-//! The text of faults, with the words of their [`FaultTable`].
+//! Prints and parses faults, using the keywords in their [`FaultTable`].
 //!
 //! ```text
 //! stall n2 3 writes    the word, the node, the number and the variant
@@ -13,7 +13,7 @@ use super::text::{TextError, parse_count, parse_node};
 use super::{Choice, NodeRef};
 
 impl FaultTable {
-    /// Returns the text of a choice. A fault has the words of its row, if the fault fits the table.
+    /// Formats a choice, using this table's keywords if it is a valid fault.
     pub(crate) fn show(self, choice: Choice) -> String {
         let Choice::Fault(fault) = choice else {
             return choice.to_string();
@@ -36,7 +36,7 @@ impl FaultTable {
     }
 }
 
-/// Parses the rest of a line that starts with the word of the fault at the position `kind`.
+/// Parses the rest of a line that starts with the keyword for fault `kind`.
 pub(super) fn parse_fault(
     line: &mut Line<'_>,
     faults: FaultTable,
@@ -54,10 +54,10 @@ pub(super) fn parse_fault(
 /// Parses the rest of a line that starts with `fault`.
 pub(super) fn parse_operands(line: &mut Line<'_>) -> Result<Fault, TextError> {
     Ok(Fault {
-        kind: parse_integer(line, "the position of a fault, from 0 to 255")?,
+        kind: parse_integer(line, "a fault index from 0 to 255")?,
         node: parse_node(line)?,
         number: parse_integer(line, "a number from -32768 to 32767")?,
-        variant: parse_integer(line, "the position of a variant, from 0 to 255")?,
+        variant: parse_integer(line, "a variant index from 0 to 255")?,
     })
 }
 
@@ -69,7 +69,7 @@ fn parse_integer<T: FromStr>(line: &mut Line<'_>, expected: &str) -> Result<T, T
 fn parse_number(line: &mut Line<'_>, row: &FaultKind) -> Result<i16, TextError> {
     match row.number {
         Number::None => Ok(0),
-        // The count may be missing although the variant follows.
+        // The count may be omitted even if a variant follows.
         Number::Count
             if row
                 .variants
@@ -123,7 +123,7 @@ mod tests {
     use crate::schedule::{Rng, Schedule};
 
     #[test]
-    fn a_fault_has_the_words_of_its_row() {
+    fn faults_use_the_keywords_in_their_row() {
         for (text, shown) in [
             ("block n2 writes", "block n2 writes"),
             ("stop-at n2 machine", "stop-at n2 1 machine"),
@@ -133,7 +133,7 @@ mod tests {
             ("hold n1 -> n3", "hold n1->n3"),
             ("reinstall n256", "reinstall n256"),
             ("fault 1 n2 3 0", "stop-at n2 3 process"),
-            // These faults do not fit the table.
+            // These faults are invalid for the table.
             ("fault 1 n2 9 0", "fault 1 n2 9 0"),
             ("fault 1 n2 -3 0", "fault 1 n2 -3 0"),
             ("fault 0 n2 0 2", "fault 0 n2 0 2"),

@@ -1,4 +1,4 @@
-//! Splits a line of a schedule into tokens.
+//! Splits a schedule line into tokens.
 
 use super::text::TextError;
 
@@ -53,7 +53,7 @@ impl<'a> Line<'a> {
         })
     }
 
-    /// Consumes a text if it comes next, and if a space or the end of the line follows it.
+    /// Consumes `text` if it comes next and is followed by a space or the end of the line.
     pub(super) fn accept_text(&mut self, text: &str) -> bool {
         let found = self
             .rest
@@ -78,7 +78,7 @@ impl<'a> Line<'a> {
         self.clone().next()
     }
 
-    /// Consumes and returns a number of bytes.
+    /// Consumes and returns the next `bytes` bytes.
     fn advance(&mut self, bytes: usize) -> &'a str {
         let (consumed, rest) = self.rest.split_at(bytes);
         self.column += consumed.chars().count();
@@ -120,7 +120,7 @@ impl<'a> Line<'a> {
     }
 }
 
-/// Returns the length in bytes of the token at the start of a text.
+/// Returns the length of the first token, in bytes.
 fn token_length(text: &str) -> usize {
     let word = text
         .find(|character: char| !character.is_alphanumeric())

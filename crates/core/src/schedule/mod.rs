@@ -23,7 +23,7 @@ use codec::CHOICE_BYTES;
 pub use configuration::Configuration;
 pub use rng::Rng;
 
-/// The choices of one execution, in order. This is the input of the fuzzer.
+/// The sequence of choices that drives one execution. This is the fuzzer's input.
 ///
 /// ```
 /// # mod modelfuzz {
@@ -63,7 +63,7 @@ impl fmt::Display for Schedule {
     }
 }
 
-// `cargo fuzz fmt` prints inputs with `{:#?}`, so the debug output is the text format too.
+// Uses the text format, because `cargo fuzz fmt` prints inputs with `{:#?}`.
 impl fmt::Debug for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -84,7 +84,7 @@ impl<'a> Arbitrary<'a> for Choice {
     }
 }
 
-// `Vec<Choice>` would spend a byte on each choice to decide whether the list goes on.
+// `Vec<Choice>` would spend an extra byte per choice on a continuation flag.
 impl<'a> Arbitrary<'a> for Schedule {
     fn arbitrary(u: &mut Unstructured<'a>) -> arbitrary::Result<Schedule> {
         let mut choices = Vec::with_capacity(u.len() / CHOICE_BYTES);
@@ -92,7 +92,7 @@ impl<'a> Arbitrary<'a> for Schedule {
             choices.push(u.arbitrary()?);
         }
 
-        // The last bytes are no complete choice.
+        // Discard the incomplete choice at the end.
         u.bytes(u.len())?;
         Ok(Schedule(choices))
     }

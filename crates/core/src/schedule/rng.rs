@@ -8,8 +8,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The second parameter of PCG32, which selects the stream.
 const STREAM: u64 = 0x0a02_bdbf_7bb3_c0a7;
 
-/// A random number generator with a fixed algorithm. A seed gives the same schedules on every
-/// machine and in every version of modelfuzz.
+/// A random number generator with a fixed algorithm, so that a seed produces the same schedules on
+/// every machine and in every version of modelfuzz.
 ///
 /// The algorithm is PCG32 (XSH RR 64/32, O'Neill 2014). Its initial state is the XXH3-64 hash of
 /// the seed's eight little-endian bytes, so that consecutive seeds give unrelated numbers. Numbers
@@ -67,8 +67,8 @@ impl Rng {
         items.get(index)
     }
 
-    /// Returns the index of a weight, with a probability in proportion to the weight. Returns
-    /// `None` if all weights are zero.
+    /// Returns a random index with probability proportional to its weight, or `None` if all weights
+    /// are zero.
     pub fn weighted(&mut self, weights: impl IntoIterator<Item = u32> + Clone) -> Option<usize> {
         let total: usize = weights
             .clone()

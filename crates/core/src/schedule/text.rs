@@ -1,4 +1,4 @@
-//! The text format of schedules, with one choice per line:
+//! The text format for schedules, with one choice per line:
 //!
 //! ```text
 //! deliver n1->n2 3      deliver the next 3 messages from n1 to n2
@@ -17,7 +17,7 @@
 //! configure batch=4     start the nodes with this value of an option; only as the first choice
 //! ```
 //!
-//! Calls and [faults](super::fault) have the words of their target: see [`TextFormat`].
+//! Calls and [faults](super::fault) use target-specific names: see [`TextFormat`].
 //!
 //! A missing count means 1, and a tick without a node means n1. The parser ignores blank lines,
 //! extra spaces and comments, which start with `#`:
@@ -30,9 +30,8 @@
 //! # Ok::<(), modelfuzz_core::schedule::text::TextError>(())
 //! ```
 //!
-//! The text shows operands as they are stored, so parsing it returns exactly the same choices. A
-//! schedule for three nodes may therefore contain `n14->n3`. [`LinkRef::resolve`] says which link
-//! this means.
+//! Operands are printed as stored, so the text round-trips exactly. A three-node schedule may
+//! therefore contain `n14->n3`, which [`LinkRef::resolve`] maps to an actual link.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -48,12 +47,12 @@ use crate::node::{MAX_NODES, NodeId, NodeSet};
 use crate::operation::Operations;
 use crate::{Options, Profile, Target, TargetError, TargetOption};
 
-/// The text format for one target, which has the words of its operations and faults.
+/// The text format for a particular target, including its operation and fault names.
 ///
-/// `Display` and `FromStr` use the default format, in which calls and faults have only numbers.
+/// `Display` and `FromStr` use the default format, in which calls and faults are purely numeric.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TextFormat {
-    /// The operations that calls name.
+    /// The operations that calls refer to.
     pub operations: Operations,
     /// The faults.
     pub faults: FaultTable,
@@ -62,7 +61,7 @@ pub struct TextFormat {
 }
 
 impl TextFormat {
-    /// Creates the format for the operations and faults of a target.
+    /// Creates the format for a target's operations and faults.
     pub fn new(target: &dyn Target, profile: &Profile) -> TextFormat {
         let description = target.description();
         TextFormat {
@@ -72,16 +71,16 @@ impl TextFormat {
         }
     }
 
-    /// Asks a target for its profile, and creates the format.
+    /// Creates the format from the target's profile for these options.
     ///
     /// # Errors
     ///
-    /// Fails like [`Target::profile`].
+    /// Fails if [`Target::profile`] does.
     pub fn of(target: &dyn Target, options: &Options) -> Result<TextFormat, TargetError> {
         Ok(TextFormat::new(target, &target.profile(options)?))
     }
 
-    /// Returns the text of a choice.
+    /// Formats a choice.
     pub fn show(&self, choice: Choice) -> String {
         match choice {
             Choice::Call { node, call } => show_call(node, call, &self.operations),
@@ -92,14 +91,14 @@ impl TextFormat {
         }
     }
 
-    /// Returns the text of a schedule, with one choice per line.
+    /// Formats a schedule, one choice per line.
     pub fn show_schedule(&self, schedule: &Schedule) -> String {
         Vec::from_iter(schedule.0.iter().map(|choice| self.show(*choice))).join("\n")
     }
 
-    /// Returns the names of the faults and operations in some choices, such as `partition` and `put`.
+    /// Returns the names of the faults and operations in `choices`, such as `partition` and `put`.
     ///
-    /// Each kind of crash has the name `crash`, because the minimiser replaces one kind by another.
+    /// Every kind of crash is called `crash`, because the minimiser may substitute one for another.
     pub fn faults_and_operations(&self, choices: &[Choice]) -> BTreeSet<String> {
         let names = choices.iter().filter_map(|choice| self.name(*choice));
         names.map(str::to_owned).collect()
@@ -168,7 +167,7 @@ impl From<FaultTable> for TextFormat {
     }
 }
 
-/// The error for a text that is not a schedule.
+/// A syntax error in a text schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TextError {
@@ -176,9 +175,9 @@ pub struct TextError {
     pub line: usize,
     /// The column in characters, starting at 1.
     pub column: usize,
-    /// A description of the text that the parser expected at this place.
+    /// What the parser expected.
     pub expected: String,
-    /// The text that the parser found instead.
+    /// What it found instead.
     pub found: String,
 }
 
@@ -304,7 +303,7 @@ fn parse_words(line: &mut Line<'_>, format: &TextFormat) -> Result<Choice, TextE
         ChoiceKind::Timeout => Choice::Timeout {
             node: parse_node(line)?,
         },
-        // The tick of a cluster of servers concerns all nodes.
+        // In a server cluster, a tick applies to every node.
         ChoiceKind::Tick if line.accept("0") => Choice::INSTANT,
         ChoiceKind::Tick if !line.peek().text.starts_with(char::is_alphabetic) => Choice::Tick {
             node: NodeRef(0),
@@ -344,7 +343,7 @@ fn parse_kind(line: &mut Line<'_>, faults: FaultTable) -> Result<ChoiceKind, Tex
     Err(line.error(token, format!("one of {}", words.join(", "))))
 }
 
-/// Parses one of the first `nodes` nodes and returns its number, which starts at 0.
+/// Parses one of the first `nodes` nodes and returns its zero-based index.
 fn parse_node_number(line: &mut Line<'_>, nodes: u16) -> Result<u8, TextError> {
     let token = line.next();
     match token.text.parse() {
@@ -419,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_have_a_place_and_the_expected_text() {
+    fn errors_give_the_location_and_what_was_expected() {
         let kinds = "deliver, reorder, drop, duplicate, timeout, tick, crash, \
                      restart, partition, heal, call";
         let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");

@@ -1,4 +1,4 @@
-//! The interface of a whole system that executes choices.
+//! The interface to a whole system under test.
 
 mod output;
 mod pending;
@@ -17,44 +17,43 @@ use crate::{CheckError, TargetError};
 /// The result of applying a choice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Applied {
-    /// The system did something. The choice names exactly the nodes and links that were affected.
+    /// The choice took effect. Its operands are resolved to the nodes and links that were affected.
     Done(Choice),
     /// The choice was not possible, and nothing changed.
     Skipped,
 }
 
-/// Something that happened to a message. Diagrams of an execution show it.
+/// A step in a message's life, as drawn in execution diagrams.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Movement {
-    /// The number of the message: 1, 2, 3 and so on, in the order in which messages are sent and
-    /// copied.
+    /// The message number. Messages are numbered from 1 as they are sent or duplicated.
     pub message: u64,
     /// The sender.
     pub from: NodeId,
     /// The receiver.
     pub to: NodeId,
-    /// The thing that happened.
+    /// What happened.
     pub what: Moved,
 }
 
-/// The things that can happen to a message.
+/// What can happen to a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Moved {
-    /// The sender sent the message.
+    /// The message was sent.
     Sent {
         /// The message, as it appears in events.
         content: Value,
-        /// The text for reports, if `content` would mislead a reader.
+        /// A label to show in reports where `content` would be misleading.
         label: Option<String>,
         /// Whether the message waits until its sender's disk is synced.
         waits: bool,
     },
-    /// The network made the message as a copy of another message.
+    /// The network created the message by duplicating another.
     Copied {
-        /// The number of the other message.
+        /// The original message's number.
         of: u64,
     },
-    /// The receiver received the message.
+    /// The message was delivered.
     Delivered,
     /// The network dropped the message, or the receiver was down.
     Lost,
@@ -63,36 +62,36 @@ pub enum Moved {
     Unsent,
 }
 
-/// The facts about a running system that the stable phase needs.
+/// What the stable phase needs to know about a running system.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Status {
     /// The nodes that are down.
     pub down: Vec<NodeId>,
-    /// The nodes that have got a damaged file or a new disk.
+    /// The nodes that have had a file corrupted or their disk replaced.
     pub damaged: Vec<NodeId>,
-    /// The damaged nodes that refuse to work. A restart may not help.
+    /// The nodes in `damaged` that refuse to run. A restart may not help.
     pub refusing: Vec<NodeId>,
-    /// The nodes that were no members at the start, and may not be members now.
+    /// The nodes that were not initial members, and may still not have joined.
     pub new_nodes: Vec<NodeId>,
     /// One side of the current partition, as in [`Choice::Partition`].
     pub partition: Option<NodeSet>,
-    /// The way in which time passes.
+    /// How time advances.
     pub time: Time,
 }
 
-/// The way in which time passes in a system.
+/// How time advances in a system.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Time {
-    /// The choice `tick` advances the clock of one node.
+    /// A `tick` choice advances one node's clock.
     Ticks,
-    /// The choice `timeout` fires the earliest timer of a node.
+    /// A `timeout` choice fires a node's earliest timer.
     Timers {
         /// The time since the start of the execution.
         now: Duration,
-        /// The nodes that have set timers. The node with the earliest timer comes first.
+        /// The nodes with pending timers, earliest deadline first.
         waiting: Vec<NodeId>,
     },
-    /// Each tick lets all nodes run for this time.
+    /// Each tick runs all nodes for this long.
     ClusterTicks(Duration),
 }
 
@@ -108,25 +107,26 @@ impl Default for Time {
 
 /// A system under test that executes choices.
 ///
-/// A system must be deterministic: the same choices give the same events and results in every run
-/// and on every machine. The simulator's `Cluster` implements this trait for systems that consist
+/// A system must be deterministic: the same choices must produce the same events and results in
+/// every run and on every machine. The simulator's `Cluster` implements this trait for systems made
 /// of `Node`s.
 pub trait System {
     /// Returns the number of nodes.
     fn nodes(&self) -> u8;
 
-    /// Resets the system to its initial state, with empty disks and an empty network. Appends the
-    /// events of the start to `trace`.
+    /// Resets the system to its initial state, with empty disks and an empty network, and appends
+    /// the start-up events to `trace`.
     fn reset(&mut self, trace: &mut Trace);
 
-    /// Resets the system like [`System::reset`], for a schedule that has this configuration.
+    /// Like [`System::reset`], for a schedule with this configuration.
     fn reset_to(&mut self, configuration: Configuration, trace: &mut Trace) {
         let _ = configuration;
         self.reset(trace);
     }
 
-    /// Drops the nodes, if they must not outlive the thread of their execution. The system needs a
-    /// reset afterwards. After a panic, another call drops the remaining nodes.
+    /// Drops any nodes that must not outlive their execution's thread. The system must be reset
+    /// before it is used again. If a destructor panics, call this again to drop the remaining
+    /// nodes.
     fn stop(&mut self) {}
 
     /// Applies a choice and appends the events that it causes to `trace`.
@@ -157,18 +157,19 @@ pub trait System {
         Ok(())
     }
 
-    /// Returns the faults that last, and the state of the clock.
+    /// Returns the ongoing faults and the state of the clock.
     fn status(&self) -> Status {
         Status::default()
     }
 
-    /// Returns the simulated time since the start of the execution, for reports. If each node has
-    /// its own clock, the clock that has advanced most counts.
+    /// Returns the simulated time since the start of the execution, for reports. If nodes have
+    /// separate clocks, the one that has advanced furthest is used.
     fn elapsed(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// Returns whether a call of an operation would go to this node now, and not to another node.
+    /// Returns whether this node would currently accept a call to the operation, rather than leave
+    /// it to another node.
     fn accepts_call(&self, node: NodeId, operation: &str) -> bool {
         let _ = (node, operation);
         true
@@ -176,8 +177,8 @@ pub trait System {
 
     /// Returns a message for the user if modelfuzz can no longer run the system correctly.
     ///
-    /// For example, a server made a system call that modelfuzz does not simulate. The events then
-    /// say nothing about the system, so the command stops without a verdict.
+    /// This happens, for example, when a server makes an unsupported system call. The events are
+    /// meaningless from that point on, so the command stops without a verdict.
     fn setup_error(&self) -> Option<String> {
         None
     }
@@ -185,34 +186,34 @@ pub trait System {
     /// Returns a hash of the complete state of the system, including its disks, if the system
     /// supports it.
     ///
-    /// modelfuzz uses it to detect systems that are not deterministic.
+    /// modelfuzz uses it to detect nondeterminism.
     fn digest(&mut self) -> Option<u64> {
         None
     }
 
-    /// Saves the current state as a snapshot, which replaces the previous snapshot. Returns whether
-    /// the system saved the state.
+    /// Saves a snapshot of the current state, replacing any previous one. Returns whether a
+    /// snapshot was taken.
     ///
-    /// The search tries several tails after one prefix. Without a snapshot, the system repeats the
-    /// prefix for each tail. So return `false` if repeating the choices since the last reset is
-    /// cheaper. The result must depend only on these choices.
+    /// The search tries several tails after one prefix, and without a snapshot it replays the
+    /// prefix for each. Return `false` if replaying the choices since the last reset would be
+    /// cheaper. The decision must depend only on those choices.
     fn save_snapshot(&mut self) -> bool {
         false
     }
 
-    /// Returns to the snapshot. Later choices have the same events and movements as they would have
-    /// directly after [`System::save_snapshot`].
+    /// Restores the snapshot. Subsequent choices must produce the same events and movements as they
+    /// would have immediately after [`System::save_snapshot`].
     ///
     /// A snapshot can be restored several times, until the next [`System::reset`].
     fn restore_snapshot(&mut self) {
         panic!("a system that saves snapshots must implement `restore_snapshot`");
     }
 
-    /// Adds the links that can deliver messages now to an empty list, ordered by sender and then by
-    /// receiver.
+    /// Fills an empty list with the links that have deliverable messages, ordered by sender and
+    /// then by receiver.
     ///
-    /// Schedulers use the links to avoid choices without effect. The stable phase delivers only
-    /// the messages of these links.
+    /// Schedulers use the list to avoid choices that would do nothing, and the stable phase
+    /// delivers messages only on these links.
     fn pending(&self, links: &mut PendingLinks) {
         let _ = links;
     }
@@ -237,24 +238,25 @@ pub trait System {
     }
 }
 
-/// The things that a [`System`] has only if its nodes are processes.
+/// The additional interface of a [`System`] whose nodes are processes.
 pub trait Processes {
     /// Returns the complete lines that nodes have printed since the last call or reset, in order
     /// and without their line breaks. `replay` shows them beside the choices.
     ///
-    /// A system records lines only while [`System::watch_messages`] is on. The number after the
-    /// last node stands for the client.
+    /// Lines are recorded only while [`System::watch_messages`] is enabled. The ID after the last
+    /// node's denotes the client.
     fn take_output(&mut self) -> Vec<(NodeId, String)>;
 
-    /// Looks for a thread that still spins after the stable phase, and adds its stack to the
-    /// [notes](Processes::notes). Without a failure to report, the system prints a warning.
+    /// Looks for a thread that is still busy-waiting after the stable phase, and adds its stack
+    /// trace to the [notes](Processes::notes). If there is no failure to report, prints a warning
+    /// instead.
     ///
     /// The execution cannot continue afterwards.
     fn report_spinning_thread(&mut self, has_failed: bool) {
         let _ = has_failed;
     }
 
-    /// Returns sentences for the report of a failure, such as the name of a damaged file.
+    /// Returns notes for the failure report, such as the name of a corrupted file.
     fn notes(&self) -> Vec<String> {
         Vec::new()
     }
@@ -265,25 +267,25 @@ pub trait Processes {
         Vec::new()
     }
 
-    /// Returns the lines that nodes printed before the state to which [`System::reset`] returns.
+    /// Returns the nodes' start-up output, up to the state that [`System::reset`] restores.
     fn start_output(&self) -> &[(NodeId, String)] {
         &[]
     }
 
-    /// Lists the things outside of the target on which executions depend, each with a name and a
-    /// version, such as `("program etcd", "1:8f3d0c5b7a9e1f24")`.
+    /// Lists the external dependencies that affect executions, as `(name, version)` pairs such as
+    /// `("program etcd", "1:8f3d0c5b7a9e1f24")`.
     ///
     /// A stored failure records the list, and `replay` warns if a version differs.
     fn dependencies(&self) -> Vec<(String, String)>;
 
-    /// Measures the system and proposes values for its settings, for `check-target`. The first line
-    /// of each text has a proposal, and the other lines say how it was found.
+    /// Measures the system and suggests settings, for `check-target`. Each string has a suggestion
+    /// on its first line, followed by the evidence for it.
     ///
-    /// The system needs a reset afterwards.
+    /// The system must be reset afterwards.
     fn propose_settings(&mut self) -> Vec<String>;
 
-    /// Creates a directory, and writes the current files and memory of all nodes to it. Returns the
-    /// commands that open the memory in a debugger, each as a list of words.
+    /// Writes every node's files and core dumps to a new directory. Returns the debugger commands
+    /// that open the core dumps, as argument lists.
     ///
     /// # Errors
     ///

@@ -1,18 +1,18 @@
-//! The kinds of lines that servers print.
+//! Groups servers' log lines by log template.
 //!
 //! ```text
 //! 12:00:03 INFO raft 8e9e05c52164694d became leader at term 2
 //! 12:00:09 INFO raft 91bc3c398fb3c146 became leader at term 7
 //! ```
 //!
-//! Both lines have the kind `INFO raft became leader at term`.
+//! Both lines have the template `INFO raft became leader at term`.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// The number of words that decide the kind. Later words are often data, such as a list of keys.
+/// The number of words in a template. Later words are often data, such as a list of keys.
 const MAX_WORDS: usize = 16;
 
-/// Returns a hash of the first words of a line, without numbers and names that have digits.
+/// Hashes the first words of a line, skipping numbers and names that contain digits.
 pub fn log_template(line: &str) -> u64 {
     let words = line.split(|character: char| !character.is_alphanumeric());
 
@@ -23,8 +23,8 @@ pub fn log_template(line: &str) -> u64 {
     hash
 }
 
-/// Returns whether a word may be a number or a name with a number. A short hexadecimal number can
-/// consist only of letters.
+/// Returns whether a word could be a number or a numbered name. A short hexadecimal number may
+/// consist entirely of letters.
 fn is_number(word: &str) -> bool {
     word.bytes().any(|byte| byte.is_ascii_digit())
         || word.bytes().all(|byte| byte.is_ascii_hexdigit())
@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_words_decide_the_kind() {
+    fn only_words_determine_the_template() {
         let kind = log_template("12:00:03 INFO raft 8e9e05c5 became leader at term 2");
 
         for same in [

@@ -1,4 +1,4 @@
-//! The links of a system that can deliver messages.
+//! Links with deliverable messages.
 
 use std::fmt;
 use std::ops::Deref;
@@ -6,15 +6,15 @@ use std::ops::Deref;
 use super::System;
 use crate::node::NodeId;
 
-/// A link that can deliver messages.
+/// A link with deliverable messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pending {
     /// The sender.
     pub from: NodeId,
     /// The receiver.
     pub to: NodeId,
-    /// The numbers of the messages, in the order of delivery. Each message of an execution has a
-    /// different number, and later messages have greater numbers.
+    /// The message numbers, in delivery order. Numbers are unique within an execution and increase
+    /// over time.
     pub messages: Vec<u64>,
 }
 
@@ -32,13 +32,13 @@ pub struct Pending {
 /// Schedulers ask for the links before most choices, so the list reuses its memory.
 #[derive(Clone, Default)]
 pub struct PendingLinks {
-    /// The first `len` links are in the list. The other links only keep their memory.
+    /// Only the first `len` links are live. The rest are kept for their allocations.
     links: Vec<Pending>,
     len: usize,
 }
 
 impl PendingLinks {
-    /// Adds a link with the numbers of its messages, in the order of delivery.
+    /// Adds a link and its message numbers, in delivery order.
     #[inline]
     pub fn push(&mut self, from: NodeId, to: NodeId, messages: impl IntoIterator<Item = u64>) {
         if self.len == self.links.len() {
@@ -54,7 +54,7 @@ impl PendingLinks {
         self.len += 1;
     }
 
-    /// Replaces the list by the current links of a system, and returns these links.
+    /// Refills the list from a system and returns its contents.
     pub fn read(&mut self, system: &dyn System) -> &[Pending] {
         self.clear();
         system.pending(self);
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_has_nothing_of_its_earlier_content() {
+    fn refilling_a_list_discards_its_old_contents() {
         let (n1, n2) = (NodeId(0), NodeId(1));
         let mut links = PendingLinks::default();
         links.push(n1, n2, [1, 2]);

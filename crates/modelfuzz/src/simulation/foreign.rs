@@ -11,24 +11,24 @@ use modelfuzz_simulator::foreign::ForeignCode;
 
 use super::{FromOptions, Nodes, Simulation};
 
-/// Nodes whose code is a library or a Go program.
+/// Nodes implemented by a library or a Go program.
 struct ForeignNodes<C> {
     load: FromOptions<C>,
-    /// The code for the latest options. A command needs the code several times, and a Go program
-    /// loads slowly.
+    /// Caches the code for the most recent options, because a command needs it several times and Go
+    /// programs are slow to load.
     loaded: RefCell<Option<(Options, Rc<C>)>>,
     api_directory: PathBuf,
 }
 
 impl<C: ForeignCode + 'static> Simulation<C> {
-    /// Creates a simulation of three nodes in another language than Rust. `load` returns a
-    /// [`Library`](crate::Library) with the C interface, or a `go::Program`:
+    /// Creates a three-node simulation of a system written in another language. `load` returns
+    /// either a [`Library`](crate::Library) that implements the C interface or a `go::Program`:
     ///
     /// ```ignore
     /// Simulation::foreign("register", |_| Ok(modelfuzz::linked_library!()?))
     /// ```
     ///
-    /// The library or the program declares the operations and the API spec.
+    /// The library or program declares its own operations and API spec.
     pub fn foreign(
         name: &'static str,
         load: impl Fn(&Options) -> Result<C, TargetError> + 'static,
@@ -44,8 +44,8 @@ impl<C: ForeignCode + 'static> Simulation<C> {
         simulation
     }
 
-    /// Sets the directory at which the path of the declared API spec starts, if this spec is a file.
-    /// The default is the current directory.
+    /// Sets the base directory for the declared API spec, if that spec is a file. Defaults to the
+    /// current directory.
     pub fn api_directory(mut self, directory: impl Into<PathBuf>) -> Self {
         self.nodes_mut::<ForeignNodes<C>>().api_directory = directory.into();
         self

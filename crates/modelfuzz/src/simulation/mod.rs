@@ -1,4 +1,4 @@
-//! A target that consists of nodes in the process of modelfuzz, with its checks.
+//! A target made of in-process nodes and their checks.
 
 mod foreign;
 pub(crate) mod rust;
@@ -21,38 +21,38 @@ use modelfuzz_simulator::{NODES, check_nodes};
 
 use varying::Varying;
 
-/// The events of the simulated network. Most specs never remove a message, so they need no action
-/// for these events.
+/// Events emitted by the simulated network. Most specs never remove a message, so they need no
+/// matching actions.
 const NETWORK_EVENTS: [&str; 2] = ["DropMessage", "DuplicateMessage"];
 
-/// A function of the user that returns a value for the options of a run.
+/// A user-supplied function that computes a value from the run's options.
 type FromOptions<T> = Box<dyn Fn(&Options) -> Result<T, TargetError>>;
 
 /// The part of a simulation that depends on the language of its nodes.
 ///
-/// The code of a trait object is compiled once, in the crate that creates the simulation. Generic
-/// methods would be compiled again in each binary and each test.
+/// A trait object is compiled once, in the crate that creates the simulation, whereas generic
+/// methods would be recompiled in every binary and test.
 pub(crate) trait Nodes: Any {
-    /// Returns the facts that follow from the nodes alone.
+    /// Returns the part of the profile that the nodes determine.
     fn profile(&self, options: &Options) -> Result<Profile, TargetError>;
 
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
 }
 
-/// A cluster of nodes, with the checks that it must pass.
+/// A builder for a simulated cluster and the checks that it must pass.
 ///
-/// `N` is a type that implements [`Node`](crate::Node), or the code of nodes in
-/// [another language](Simulation::foreign).
+/// `N` is either a [`Node`](crate::Node) implementation or code written in [another
+/// language](Simulation::foreign).
 ///
-/// The documentation of the [crate](crate) has an example. Pass the simulation to [`test`] or
-/// [`fuzz_target!`].
+/// Pass the finished simulation to [`test`] or [`fuzz_target!`]. See the [crate
+/// documentation](crate) for an example.
 ///
 /// [`test`]: crate::test()
 /// [`fuzz_target!`]: crate::fuzz_target
 #[must_use]
 pub struct Simulation<N> {
     name: &'static str,
-    /// The nodes. A running system shares them, because it may need to start them again.
+    /// Shared with the running system, which may need to start the nodes again.
     nodes: Rc<dyn Nodes>,
     node_type: PhantomData<fn() -> N>,
     description: Description,
@@ -98,7 +98,7 @@ impl<N> Simulation<N> {
         }
     }
 
-    /// Returns the nodes for a change. `T` is the type that the constructor has created.
+    /// Borrows the nodes mutably. `T` must be the type that the constructor created.
     pub(crate) fn nodes_mut<T: Nodes>(&mut self) -> &mut T {
         let nodes =
             Rc::get_mut(&mut self.nodes).expect("no system runs while a simulation is built");
@@ -120,8 +120,8 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Sets the number of nodes, unless [`Simulation::nodes`] sets it. Generated code calls this
-    /// method with the number of nodes in the configuration of the spec.
+    /// Sets the number of nodes unless [`Simulation::nodes`] overrides it. Generated code uses this
+    /// to match the spec's configuration.
     pub fn default_nodes(mut self, nodes: u8) -> Self {
         if !self.has_nodes {
             self.description.defaults.nodes = nodes;
@@ -129,7 +129,7 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Limits the numbers of nodes that `--nodes` may select. The default is `1..=16`.
+    /// Restricts the cluster sizes that `--nodes` accepts. The default is `1..=16`.
     pub fn node_range(mut self, supported: RangeInclusive<u8>) -> Self {
         self.node_range = supported;
         self
@@ -141,10 +141,10 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Adds options to the command line of the fuzz target. A test uses their defaults.
+    /// Adds command-line options to the fuzz target. Tests use their default values.
     ///
-    /// The functions of [`Simulation::from_options`] and [`Simulation::spec`] read the values with
-    /// [`Options::is_on`] and [`Options::extra_or`].
+    /// Read them with [`Options::is_on`] and [`Options::extra_or`] in the closures passed to
+    /// [`Simulation::from_options`] and [`Simulation::spec`].
     ///
     /// # Panics
     ///
@@ -158,37 +158,38 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Lists the bugs that `--inject` may select, as pairs of name and description.
+    /// Declares the bugs that `--inject` can enable, as `(name, description)` pairs.
     ///
-    /// The selected name is [`Options::injected_bug`]. The macro
-    /// [`injected_bugs!`](crate::injected_bugs) defines such a list together with an enum.
+    /// The selected bug is available as [`Options::injected_bug`]. The
+    /// [`injected_bugs!`](crate::injected_bugs) macro generates this list along with a matching
+    /// enum.
     pub fn injected_bugs(mut self, bugs: &'static [(&'static str, &'static str)]) -> Self {
         self.description.injected_bugs = bugs;
         self
     }
 
-    /// Selects one of the [injected bugs](Simulation::injected_bugs), as `--inject` does.
+    /// Enables one of the [injected bugs](Simulation::injected_bugs), like `--inject`.
     pub fn inject(mut self, bug: &str) -> Self {
         self.description.defaults.injected_bug = Some(bug.to_owned());
         self
     }
 
-    /// Checks the results of all calls against an API spec, which has one action for each
-    /// operation:
+    /// Checks the client history against an API spec, which has one action per operation:
     ///
     /// ```ignore
     /// simulation.api(ApiSpec::built_in("KeyValue"))
     /// simulation.api(ApiSpec::module("Store.tla", include_str!("Store.tla")))
     /// ```
     ///
-    /// The calls must be linearizable. For other settings, pass an [`Api`].
+    /// By default the history must be linearizable. Pass an [`Api`] to change the consistency model
+    /// or other settings.
     pub fn api(mut self, api: impl Into<Api>) -> Self {
         self.api = Some(api.into());
         self
     }
 
-    /// Checks each event against a TLA+ spec, whose states also guide the search. `files` returns
-    /// the spec for the options of a run:
+    /// Checks every event against a TLA+ spec, whose states also guide the search. `files` receives
+    /// the run's options and returns the spec:
     ///
     /// ```ignore
     /// simulation.spec(|options| {
@@ -196,9 +197,9 @@ impl<N> Simulation<N> {
     /// })
     /// ```
     ///
-    /// Each event must be a step of the action with the same name. The cluster reports a crash as
-    /// the event `Crash(i, kept)`. If the spec has no action for this event, use
-    /// [`Simulation::disable`] or [`Simulation::ignore_events`].
+    /// Every event must be a valid step of the action with the same name. The cluster itself emits
+    /// `Crash(i, kept)` when a node crashes. If your spec has no such action, either turn crashes
+    /// off with [`Simulation::disable`] or skip the event with [`Simulation::ignore_events`].
     pub fn spec(
         mut self,
         files: impl Fn(&Options) -> Result<SpecFiles, TargetError> + 'static,
@@ -208,68 +209,73 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Reports each event of the crate `tracing` with this target, as `cx.emit` does:
+    /// Treats every `tracing` event with this target as if it had been passed to `cx.emit`:
     ///
     /// ```ignore
     /// simulation.events_from_tracing("spec")
     ///
-    /// // In the system. On the node `n2`, this is the event `Store(i = n2, v = 7)`.
+    /// // In your system's code. On node `n2`, this emits `Store(i = n2, v = 7)`.
     /// tracing::info!(target: "spec", v = 7, "Store");
     /// ```
     ///
-    /// The message is the name of the action. If no field has the name of the first parameter, this
-    /// parameter gets the node. Log lists and records as JSON: `entries = %json!(entries)`.
+    /// The event's message names the action. If no field matches the action's first parameter, that
+    /// parameter is bound to the current node. Log lists and records as JSON, as in
+    /// `entries = %json!(entries)`.
     ///
-    /// Events count in each method and timer of a node that has a [`Context`](crate::Context). Other
-    /// subscribers get nothing from this thread meanwhile. The simulation does not start if a
-    /// feature of `tracing` such as `max_level_info` removes events at compile time.
+    /// Events are captured in every node method and timer that receives a
+    /// [`Context`](crate::Context), during which other subscribers see nothing from this thread.
+    /// The simulation refuses to start if a `tracing` feature such as `max_level_info` compiles
+    /// events out.
     #[cfg(feature = "tracing")]
     pub fn events_from_tracing(mut self, target: &str) -> Self {
         self.tracing_target = Some(target.to_owned());
         self
     }
 
-    /// Promises that the other nodes make progress while a minority is down or cut off. The stable
-    /// phase then begins with such faults, if the schedule has not ended them.
+    /// Requires the cluster to make progress while a minority of its nodes is down or partitioned
+    /// away. If a schedule ends during such an outage, the stable phase starts with the outage
+    /// still in place.
     pub fn tolerates_minority(mut self) -> Self {
         self.liveness.tolerates_minority = true;
         self
     }
 
-    /// Names the operations that must succeed in the stable phase, in the order of their calls. With
-    /// an empty list, the phase makes no calls.
+    /// Sets the operations that must succeed in the stable phase, in the order they are called.
+    /// Pass an empty list to make no calls.
     ///
-    /// The default is the first operation with a [fresh](crate::Domain::Fresh) argument, and then the
-    /// operation `get` or `read`.
+    /// The default is the first operation with a [fresh](crate::Domain::Fresh) argument, followed
+    /// by `get` or `read`.
     pub fn stable_calls(mut self, operations: &[&str]) -> Self {
         self.liveness.calls = Some(operations.iter().map(ToString::to_string).collect());
         self
     }
 
-    /// Sets the number of rounds that the system needs to reach a goal of the stable phase. A goal
-    /// fails after four times as many rounds.
+    /// Sets how many rounds the system needs to reach each goal in the stable phase. A liveness
+    /// failure is reported after four times that many.
     ///
-    /// A round is one tick of each node, or else one timer. The default is 200 for ticks and 500 for
-    /// timers. A system with short timers and long timeouts may need more.
+    /// A round is one tick on every node or, in a system without ticks, one timer firing. The
+    /// default is 200 rounds with ticks and 500 with timers. Systems that combine short timers with
+    /// long timeouts may need more.
     ///
     /// # Panics
     ///
     /// Panics if `rounds` is 0.
     pub fn stable_rounds(mut self, rounds: usize) -> Self {
-        assert!(rounds > 0, "`stable_rounds` needs a number above 0");
+        assert!(rounds > 0, "`stable_rounds` must be greater than 0");
         self.liveness.rounds = Some(rounds);
         self
     }
 
-    /// Translates events into [observations](crate::observation), such as "this node has applied an
-    /// entry". The oracles that `--oracles` selects check these observations without a spec.
+    /// Sets a function that translates events into [observations](crate::observation), such as
+    /// "this node applied an entry". The oracles selected with `--oracles` can check these without
+    /// a spec.
     pub fn observe(mut self, observe: Observe) -> Self {
         self.observe = Some(observe);
         self
     }
 
-    /// Names events that need no action in the spec. `DropMessage` and `DuplicateMessage` never
-    /// need an action. If the spec has an action for an event, the spec still checks the event.
+    /// Allows these events to have no matching action in the spec, as `DropMessage` and
+    /// `DuplicateMessage` always may. An event that does have an action is still checked.
     pub fn ignore_events(mut self, names: &[&'static str]) -> Self {
         self.ignored_events.extend(names);
         self
@@ -291,23 +297,25 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Names actions of the spec and [assertions](crate::assert_sometimes) that must happen at least
-    /// once in a run:
+    /// Requires each of these spec actions and [`sometimes` assertions](crate::assert_sometimes) to
+    /// occur at least once in a run:
     ///
     /// ```ignore
     /// simulation.require(&["BecomeLeader", "a follower installs a snapshot"])
     /// ```
     ///
-    /// Otherwise the verdict is "unknown": a test fails, and a fuzz run exits with code 5. An action
-    /// happens when a node reports an event with the name of the action.
+    /// If one never does, the verdict is "unknown": a test fails, and a fuzz run exits with code 5.
+    /// An action occurs when a node emits an event with its name.
     pub fn require(mut self, names: &[&str]) -> Self {
         self.required
             .extend(names.iter().map(|name| (*name).to_owned()));
         self
     }
 
-    /// Removes kinds of choice from all schedules, for faults that the system need not survive. For
-    /// example, nodes never crash without [`ChoiceKind::Crash`]. The stable phase still restarts nodes
+    /// Disables these choice kinds in every schedule.
+    ///
+    /// Use this for faults that the system is not designed to tolerate. For example, disabling
+    /// [`ChoiceKind::Crash`] means that nodes never crash. The stable phase still restarts nodes
     /// and fires timers.
     pub fn disable(mut self, kinds: &[ChoiceKind]) -> Self {
         self.disabled.extend(kinds);
@@ -317,10 +325,10 @@ impl<N> Simulation<N> {
         self
     }
 
-    /// Names kinds of choice that have no effect on the nodes, such as [`ChoiceKind::Tick`] for nodes
-    /// without a clock. The search then spends no time on them.
+    /// Tells the search not to waste time on choice kinds that have no effect, such as
+    /// [`ChoiceKind::Tick`] for nodes without a clock.
     ///
-    /// `modelfuzz check-target` reports a kind that has an effect after all.
+    /// `modelfuzz check-target` reports any that turn out to have an effect.
     pub fn unused(mut self, kinds: &[ChoiceKind]) -> Self {
         self.unused.extend(kinds);
         self

@@ -11,7 +11,7 @@ use modelfuzz_simulator::{Checks, Cluster, Faults, Links, Node, Verdict};
 
 use super::{FromOptions, Nodes, Simulation};
 
-/// Nodes of the type `N`, with their operations and their checks.
+/// Nodes of type `N`, with their operations and checks.
 pub(crate) struct RustNodes<N: Node> {
     node_options: FromOptions<N::Options>,
     pub operations: Vec<Operation>,
@@ -33,9 +33,11 @@ impl<N: Node> RustNodes<N> {
 }
 
 impl<N: Node + 'static> Simulation<N> {
-    /// Creates a simulation of three nodes, in which only panics and [`Node::check`] are failures.
+    /// Creates a three-node simulation. Until you add checks, only panics and errors from
+    /// [`Node::check`] count as failures.
     ///
-    /// The name selects the directory of stored failures. A fuzz target must have the same name.
+    /// `name` determines the directory where failures are stored. In a fuzz target, it must match
+    /// the target's name.
     pub fn new(name: &'static str) -> Simulation<N>
     where
         N::Options: Default,
@@ -51,8 +53,8 @@ impl<N: Node + 'static> Simulation<N> {
         Simulation::from_options(name, move |_| Ok(options.clone()))
     }
 
-    /// Creates a simulation whose nodes depend on the command line. `node_options` returns the
-    /// value for [`Node::start`]:
+    /// Creates a simulation whose nodes are configured from the command line. `node_options`
+    /// computes the value that is passed to [`Node::start`]:
     ///
     /// ```ignore
     /// Simulation::from_options("raft", |options| options.is_on("pre-vote"))
@@ -66,7 +68,7 @@ impl<N: Node + 'static> Simulation<N> {
         Simulation::of(name, Rc::new(nodes))
     }
 
-    /// Adds an operation that clients can call. [`Node::call`] receives the calls.
+    /// Adds an operation that clients can call. Handle it in [`Node::call`].
     ///
     /// ```ignore
     /// simulation.operation(Operation::write())
@@ -77,10 +79,11 @@ impl<N: Node + 'static> Simulation<N> {
         self
     }
 
-    /// Adds a condition that must hold after each choice.
+    /// Adds a safety check: a condition that must hold after every choice.
     ///
-    /// The condition reads nodes and disks with [`Cluster::running`], [`Cluster::node`] and
-    /// [`Cluster::disks`]. It returns a `bool`, or a `Result` whose error appears in the report.
+    /// The condition can inspect nodes and disks with [`Cluster::running`], [`Cluster::node`] and
+    /// [`Cluster::disks`]. It returns either a `bool` or a `Result`, whose error is shown in the
+    /// report.
     pub fn invariant<V: Verdict>(
         mut self,
         name: &'static str,
@@ -90,11 +93,12 @@ impl<N: Node + 'static> Simulation<N> {
         self
     }
 
-    /// Adds a condition that must become true after the cluster has healed.
+    /// Adds a liveness check: a condition that must eventually hold once the cluster has healed.
     ///
-    /// In the stable phase, modelfuzz restarts all nodes and repairs the network. Then it delivers
-    /// all messages and fires timers in order, until all these conditions hold at the same time. A
-    /// condition may be false at first, so it must return its result instead of asserting.
+    /// Every schedule is followed by a stable phase, in which modelfuzz restarts crashed nodes,
+    /// heals the network, and then delivers messages and fires timers in order until all of these
+    /// conditions hold at once. A condition may well be false at first, so return the result
+    /// instead of asserting it.
     pub fn after_healing<V: Verdict>(
         mut self,
         name: &'static str,
@@ -104,18 +108,21 @@ impl<N: Node + 'static> Simulation<N> {
         self
     }
 
-    /// Lets disks be slow: a node may get further inputs before its writes are synced.
+    /// Enables slow-disk faults, in which a node may receive more inputs before its writes are
+    /// synced.
     ///
-    /// The disk is still synced before a message of [`send_after_sync`](crate::Context::send_after_sync)
-    /// leaves the node.
+    /// Messages sent with [`send_after_sync`](crate::Context::send_after_sync) still wait for the
+    /// sync.
     pub fn slow_disks(mut self) -> Self {
         self.rust_nodes().faults.has_slow_disks = true;
         let faults = self.rust_nodes().faults.table();
         self.with_faults(faults)
     }
 
-    /// Declares the names that nodes pass to [`Context::decide`](crate::Context::decide). Each name
-    /// is one word. Add new names at the end, and the corpus keeps its meaning.
+    /// Declares the names that nodes may pass to [`Context::decide`](crate::Context::decide).
+    ///
+    /// Each name must be a single word. Add new names at the end, so that an existing corpus keeps
+    /// its meaning.
     pub fn decisions(mut self, names: &'static [&'static str]) -> Self {
         self.rust_nodes().faults.decisions = names;
         let faults = self.rust_nodes().faults.table();
@@ -124,8 +131,8 @@ impl<N: Node + 'static> Simulation<N> {
 
     /// Runs all executions on the calling thread, which is faster for small systems.
     ///
-    /// By default, each execution has a new thread, so that `HashMap` and `rand` get the same seeds
-    /// again. Call this method only if the nodes depend on neither.
+    /// By default, every execution runs on a fresh thread, which resets the thread-local seeds of
+    /// `HashMap` and `rand`. Use this method only if your nodes depend on neither.
     pub fn reuse_thread(mut self) -> Self {
         self.rust_nodes().needs_new_threads = false;
         self

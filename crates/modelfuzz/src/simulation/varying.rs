@@ -1,4 +1,4 @@
-//! A system whose schedules choose the values of some options.
+//! A system with options that vary from schedule to schedule.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -9,21 +9,21 @@ use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status,
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, Options, TargetError, TargetOption};
 
-/// Starts the nodes for options that all have their values.
+/// Starts the nodes with fully resolved options.
 pub(super) type Start = Rc<dyn Fn(&Options) -> Result<Box<dyn System>, TargetError>>;
 
-/// Starts a new system whenever an execution has another configuration.
+/// Recreates the system whenever the configuration changes between executions.
 pub(super) struct Varying {
     start: Start,
     varying: Vec<TargetOption>,
     options: Options,
     configuration: Configuration,
-    /// The system. It is only missing during its replacement.
+    /// `None` only while the system is being replaced.
     system: Option<Box<dyn System>>,
-    /// Whether the execution has had no choice yet.
+    /// Whether no choice has been applied yet in this execution.
     is_at_start: bool,
     watches_messages: bool,
-    /// The reason why the nodes did not start with some configuration.
+    /// Why the nodes failed to start with a configuration.
     error: Option<String>,
 }
 
@@ -85,7 +85,7 @@ impl Varying {
     }
 }
 
-// A method that is not forwarded would silently get its default.
+// Any method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl System for Varying {
     fn nodes(&self) -> u8 {
@@ -97,7 +97,7 @@ impl System for Varying {
     }
 
     fn reset_to(&mut self, configuration: Configuration, trace: &mut Trace) {
-        // A panic in the start of a node leaves no system.
+        // There is no system if a node panicked while starting.
         let (used, options) = self.resolve(configuration);
         if used != self.configuration || self.system.is_none() {
             self.replace_system(used, &options);
@@ -145,7 +145,7 @@ impl System for Varying {
     }
 
     fn elapsed(&self) -> Duration {
-        // The execution also asks for the time after a panic.
+        // This may be called after a panic.
         self.system
             .as_deref()
             .map_or(Duration::ZERO, System::elapsed)
@@ -176,7 +176,7 @@ impl System for Varying {
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {
-        // The execution also asks for the movements after a panic.
+        // This may be called after a panic.
         let system = self.system.as_mut();
         system.map_or_else(Vec::new, |system| system.take_movements())
     }

@@ -1,4 +1,4 @@
-//! Minimises, stores and explains the failures of a test.
+//! Minimises, stores and explains test failures.
 
 use std::path::{Path, PathBuf};
 
@@ -11,11 +11,11 @@ use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, file_name, ht
 use super::sanity::DETERMINISM_HELP;
 use super::{TestError, stored};
 
-/// A failure of the search.
+/// A failure found by the search.
 pub struct Found<'a> {
     pub failure: Failure,
     pub schedule: &'a Schedule,
-    /// The number of schedules that the search needed.
+    /// The number of schedules it took to find.
     pub executions: u64,
 }
 
@@ -39,7 +39,7 @@ pub fn report_new(
     let explanation = explain(runner, schedule)?;
     let failure = explanation.failure.as_ref().unwrap_or(&found.failure);
     let mut report = format!(
-        "modelfuzz found a failure of {} in run {}",
+        "modelfuzz found a failure in {} on run {}",
         runner.target().name(),
         found.executions
     );
@@ -49,7 +49,7 @@ pub fn report_new(
         report += &describe(&explanation, schedule);
     } else {
         report += &format!(
-            ":\n\n{failure}\nThe failure did not happen again, so the system is not deterministic.\n\
+            ":\n\n{failure}\nThe failure did not reproduce, so the system is not deterministic.\n\
              {DETERMINISM_HELP}\n"
         );
     }
@@ -63,7 +63,7 @@ pub fn report_new(
     }
 
     if let Some(directory) = directory {
-        // The file has no events, because a fix changes them.
+        // Omit the events, because fixing the bug will change them.
         let mut file = ReproFile::new(runner.target(), runner.options(), schedule);
         file.nodes = Some(runner.execution().nodes().to_string());
         report += &store(directory, &file.with_signature(&failure.signature));
@@ -75,7 +75,7 @@ pub fn report_new(
     })
 }
 
-/// Stores a schedule, and returns the line of the report about it.
+/// Stores a schedule, and returns the report line that points to it.
 fn store(directory: &Path, file: &ReproFile) -> String {
     match stored::store(directory, file) {
         Ok(path) => format!(
@@ -112,7 +112,7 @@ pub fn report_stored(
     Ok(Some(TestError::Failure {
         signature: failure.signature.to_string(),
         explanation: format!(
-            "a stored schedule of {} fails with its {} nodes:\n\n{}schedule: {}",
+            "a stored schedule for {} fails with {} nodes:\n\n{}schedule: {}",
             runner.target().name(),
             explanation.subject.nodes,
             describe(&explanation, schedule),
@@ -136,23 +136,23 @@ fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, 
     let mut explanation = Explanation::new(subject, schedule, recording, failure)
         .with_history(runner.execution().explanation());
 
-    // A test shows minimised schedules, so the page must not grey out any step.
+    // Test schedules are already minimised, so the HTML report must not grey out any step.
     explanation.cone.fill(true);
     Ok(explanation)
 }
 
-/// Returns the steps and the failure as text, with the path of a page that draws them.
+/// Formats the steps and the failure, followed by the path of the HTML report.
 fn describe(explanation: &Explanation, schedule: &Schedule) -> String {
     let mut description = text(explanation) + "\n";
 
-    // The text explains the failure, too. So a directory that is read-only is no error.
+    // The text report is enough on its own, so a read-only directory is not an error.
     if let Ok(page) = write_page(explanation, schedule) {
         description += &format!("diagram: {}\n", page.display());
     }
     description
 }
 
-/// Writes the page beside the binary of the test, where `cargo clean` removes it.
+/// Writes the HTML report next to the test binary, where `cargo clean` will remove it.
 fn write_page(explanation: &Explanation, schedule: &Schedule) -> std::io::Result<PathBuf> {
     let name = format!("modelfuzz-{:.16}.html", file_name(&schedule.to_bytes()));
     let path = std::env::current_exe()?.with_file_name(name);

@@ -1,4 +1,4 @@
-//! The search for failures in `cargo test`.
+//! Searches for failures under `cargo test`.
 
 mod failure;
 mod sanity;
@@ -20,10 +20,10 @@ use sanity::SanityChecks;
 
 const DEFAULT_RUNS: u64 = 1000;
 
-/// The directory in the user's package that has a directory of failures for each target.
+/// Where failures are stored in the user's package, with one subdirectory per target.
 const FAILURES: &str = "modelfuzz-failures";
 
-/// Prepares a test of a simulation.
+/// Creates a test for a simulation. Call [`Test::run`] to start it.
 ///
 /// ```no_run
 /// # fn check(simulation: &modelfuzz::Simulation<()>) {
@@ -31,22 +31,22 @@ const FAILURES: &str = "modelfuzz-failures";
 /// # }
 /// ```
 ///
-/// The test first replays the schedules in the directory `modelfuzz-failures/NAME` of your package.
-/// Then it searches for a new failure, which it minimises and stores in this directory. Commit the
-/// directory: each schedule is a regression test, and passes when its bug is fixed.
+/// The test first replays the schedules in your package's `modelfuzz-failures/NAME` directory, then
+/// searches for a new failure. If it finds one, it minimises the schedule and saves it there.
+/// Commit this directory: each schedule is a regression test that passes once its bug is fixed.
 ///
-/// The same code, seed and number of runs always give the same result. These environment variables
-/// replace the settings in the code:
+/// Given the same code, seed and number of runs, the result is always the same. These environment
+/// variables override the settings in your code:
 ///
-/// | variable | replaces |
+/// | variable | overrides |
 /// | --- | --- |
 /// | `MODELFUZZ_RUNS` | [`Test::runs`] |
 /// | `MODELFUZZ_SECONDS` | [`Test::time`] |
 /// | `MODELFUZZ_SEED` | [`Test::seed`] |
 ///
-/// The test runs in the current process. It cannot store the schedule of an endless loop or a stack
-/// overflow, and it does not see panics in other threads. A [fuzz target](crate::fuzz_target)
-/// handles these failures, too.
+/// Because the test runs in the current process, it cannot save the schedule behind an infinite
+/// loop or a stack overflow, and it does not detect panics on other threads. Use a [fuzz
+/// target](crate::fuzz_target) to catch those.
 pub fn test<N>(simulation: &Simulation<N>) -> Test<'_> {
     Test {
         target: ScopedTarget {
@@ -59,7 +59,7 @@ pub fn test<N>(simulation: &Simulation<N>) -> Test<'_> {
     }
 }
 
-/// The settings of a test. [`test()`] creates them.
+/// A test builder, created by [`test()`].
 #[must_use = "call `run` to start the test"]
 pub struct Test<'a> {
     target: ScopedTarget<'a>,
@@ -75,7 +75,7 @@ enum Budget {
     Time(Duration),
 }
 
-/// The work of a test that found no failure.
+/// Statistics from a test that found no failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Summary {
@@ -85,34 +85,33 @@ pub struct Summary {
     pub executions: u64,
     /// The number of distinct features that the new schedules reached.
     pub features: usize,
-    /// A table with the calls of each operation and their outcomes. The text is empty if the target
-    /// has neither calls nor known failures.
+    /// A table of call outcomes by operation. Empty if the target has neither calls nor known
+    /// failures.
     pub totals: String,
-    /// The reasons why the test has checked less than it seems. For example, an operation almost
-    /// never succeeds.
+    /// Signs that the test checked less than it appears to, such as an operation that almost never
+    /// succeeds.
     pub warnings: Vec<String>,
-    /// A line with the actions that never happened, and a line with the assertions that never held.
-    /// An empty list has no line.
+    /// Up to two lines, listing any actions that never occurred and any assertions that never held.
     pub missing: Vec<String>,
 }
 
-/// The reason why a test does not pass.
+/// Why a test did not pass.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TestError {
     /// The system failed a check.
     #[non_exhaustive]
     Failure {
-        /// The check and the cause, such as `invariant: Durable`.
+        /// The failure signature, such as `invariant: Durable`.
         signature: String,
-        /// The steps of the execution, the failure, and the path of the schedule.
+        /// The full report: the execution's steps, the failure, and the path to the schedule.
         explanation: String,
     },
-    /// The test has no verdict. For example, the spec has a syntax error, or the system is not
-    /// deterministic.
+    /// The test could not reach a verdict, for example because the spec has a syntax error or the
+    /// system is nondeterministic.
     Setup(String),
-    /// The test found no failure, but has checked too little: no call succeeded, or something that
-    /// [`Simulation::require`] names never happened.
+    /// The test found no failure but checked too little: either no call succeeded, or something
+    /// passed to [`Simulation::require`] never occurred.
     Unknown(String),
 }
 
@@ -152,27 +151,28 @@ impl fmt::Display for TestError {
 impl std::error::Error for TestError {}
 
 impl Test<'_> {
-    /// Limits the search to a number of new schedules. The default is 1,000. With 0, the test only
-    /// replays stored schedules.
+    /// Sets how many new schedules to try. The default is 1,000. Pass 0 to replay stored schedules
+    /// without searching.
     pub fn runs(mut self, runs: u64) -> Self {
         self.budget = Budget::Runs(runs);
         self
     }
 
-    /// Limits the search by time instead of runs. The result then depends on the speed of the
-    /// machine.
+    /// Limits the search by wall-clock time instead of runs, which makes the result depend on the
+    /// machine's speed.
     pub fn time(mut self, time: Duration) -> Self {
         self.budget = Budget::Time(time);
         self
     }
 
-    /// Sets the start value for random numbers. The default is 0.
+    /// Sets the random seed for the search. The default is 0.
     pub fn seed(mut self, seed: u64) -> Self {
         self.seed = seed;
         self
     }
 
-    /// Sets the directory of stored failures. In `cargo test`, a relative path starts at the package.
+    /// Sets the directory where failures are stored. Under `cargo test`, relative paths are
+    /// resolved from the package root.
     pub fn failures(mut self, directory: impl Into<PathBuf>) -> Self {
         self.failures = Some(directory.into());
         self
@@ -182,7 +182,7 @@ impl Test<'_> {
     ///
     /// # Panics
     ///
-    /// Panics with the explanation if the system fails, or if the test has no verdict.
+    /// Panics with a report if the system fails a check or the test cannot reach a verdict.
     #[track_caller]
     pub fn run(self) {
         let name = self.target.name();
@@ -191,7 +191,7 @@ impl Test<'_> {
             Err(error) => panic!("{error}"),
         };
 
-        // `cargo test` hides the output of `eprintln!` in a test that passes.
+        // `cargo test` would hide `eprintln!` output from a passing test.
         for warning in &summary.warnings {
             print_message(format_args!("modelfuzz: warning: {name}: {warning}\n"));
         }
@@ -200,18 +200,21 @@ impl Test<'_> {
         }
         print!("{}", summary.totals);
         println!(
-            "modelfuzz: {name} passed {} stored and {} new schedules, with {} features (kinds of \
-             situations)",
+            "modelfuzz: {name} passed {} stored and {} new schedules, with {} features \
+             (distinct situations)",
             summary.replayed, summary.executions, summary.features
         );
     }
 
-    /// Checks that the search finds an injected bug, whose [cause](TestError::Failure) contains a
-    /// text. This test neither replays nor stores schedules, and reads no environment variables.
+    /// Asserts that the search finds a failure whose [signature](TestError::Failure) contains
+    /// `text`.
+    ///
+    /// Use this to confirm that your checks catch an injected bug. It neither replays nor stores
+    /// schedules, and ignores the environment variables.
     ///
     /// # Panics
     ///
-    /// Panics if the search finds no failure, or a failure with another cause.
+    /// Panics if the search finds no failure, or finds one with a different signature.
     #[track_caller]
     pub fn expect_failure(mut self, text: &str) {
         self.failures = None;
@@ -219,21 +222,22 @@ impl Test<'_> {
         match self.try_run() {
             Err(TestError::Failure { signature, .. }) if signature.contains(text) => {}
             Err(other) => panic!(
-                "expected a failure with `{text}`
+                "expected a failure matching `{text}`
 {other}"
             ),
             Ok(summary) => panic!(
-                "expected a failure with `{text}`, but {} schedules passed",
+                "expected a failure matching `{text}`, but {} schedules passed",
                 summary.executions
             ),
         }
     }
 
-    /// Runs the test like [`Test::run`], but returns the result and reads no environment variables.
+    /// Like [`Test::run`], but returns the result instead of panicking, and ignores the environment
+    /// variables.
     ///
     /// # Errors
     ///
-    /// Returns the first failure, or the reason why the test has no verdict.
+    /// Returns the first failure, or the reason that the test could not reach a verdict.
     pub fn try_run(self) -> Result<Summary, TestError> {
         let _scope = Owner::Modelfuzz.enter();
 
@@ -249,7 +253,7 @@ impl Test<'_> {
 
         if replayed == 0 && statistics.executions == 0 {
             return Err(TestError::setup(
-                "the test ran no schedule, because its budget is 0 and no schedule is stored",
+                "the test ran no schedules, because its budget is 0 and none are stored",
             ));
         }
 

@@ -1,5 +1,5 @@
-//! Checks that a test without a failure means something: the system is deterministic, its nodes do
-//! something, and the spec has seen their events.
+//! Guards against vacuous passes by checking that the system is deterministic, that its nodes do
+//! something, and that their events reach the spec.
 
 use modelfuzz_core::assertion;
 use modelfuzz_core::schedule::Schedule;
@@ -14,21 +14,21 @@ use modelfuzz_simulator::EVENTS;
 
 use super::TestError;
 
-/// The number of schedules that run twice more, to see whether the system is deterministic.
+/// The number of schedules that are rerun twice to check determinism.
 const REPEATED_SCHEDULES: usize = 10;
 
-/// The advice for a system that is not deterministic.
+/// The help text for a nondeterministic system.
 pub const DETERMINISM_HELP: &str = "help: look for global variables, files, and maps whose hashers \
-    use addresses, such as those of `ahash` and `hashbrown`: see docs/concepts/determinism.md";
+    use addresses, as in `ahash` and `hashbrown`: see docs/concepts/determinism.md";
 
 pub struct SanityChecks {
     schedules: usize,
     ignored_events: Vec<&'static str>,
-    /// Whether the target has a spec that has not seen an event of a node yet.
+    /// Whether the target has a spec that has yet to see an event from a node.
     lacks_events: bool,
     /// Whether the cluster has several nodes, and none has sent a message or reported an event yet.
     lacks_activity: bool,
-    /// The messages of the current execution.
+    /// The messages sent in the current execution.
     sent: Vec<Value>,
 }
 
@@ -43,8 +43,8 @@ impl SanityChecks {
         }
     }
 
-    /// Runs a schedule that has passed again, if there is still something to check. Returns the
-    /// failure if the schedule fails this time.
+    /// Reruns a passing schedule if any sanity check is outstanding. Returns the failure if it
+    /// fails this time.
     pub fn check(
         &mut self,
         runner: &mut Runner<'_>,
@@ -99,7 +99,7 @@ impl SanityChecks {
             return Err(TestError::Setup(format!(
                 "no node sent a message to another node or reported an event in {schedules} \
                  schedules\n\
-                 help: call your code in the methods of `Node`, and pass its messages to `cx.send`"
+                 help: call your code from the `Node` methods, and pass its messages to `cx.send`"
             )));
         }
         Ok(())
@@ -121,7 +121,7 @@ impl Observer for SanityChecks {
     fn event(&mut self, event: &Event) {
         let name = &*event.name;
 
-        // The cluster reports each call, even if the node does nothing.
+        // The cluster reports every call, even if the node ignores it.
         if !EVENTS.contains(&name) && name != "observe Called" && name != assertion::EVENT {
             self.lacks_activity = false;
             self.lacks_events &=

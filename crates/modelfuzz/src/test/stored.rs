@@ -1,4 +1,4 @@
-//! Stores the schedules of failures, and replays them as regression tests.
+//! Stores failing schedules and replays them as regression tests.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -19,13 +19,14 @@ pub fn store(directory: &Path, file: &ReproFile) -> io::Result<PathBuf> {
     fs::create_dir_all(directory)?;
 
     match modelfuzz_report::create(&path, text.as_bytes()) {
-        // The name is a hash of the text, so another test has stored the same failure.
+        // The name is a hash of the contents, so another test has already stored this failure.
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(path),
         result => result.map(|()| path),
     }
 }
 
-/// Runs all schedules in a directory and returns their number. The directory need not exist.
+/// Replays every schedule in a directory and returns how many there were. The directory need not
+/// exist.
 ///
 /// # Errors
 ///
@@ -45,12 +46,12 @@ pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<usize, TestEr
             return Err(failure);
         }
 
-        // The choices that did not run might still cause the failure.
+        // The skipped choices might still trigger the failure.
         let disabled = &runner.execution().profile().disabled;
         if let Some(disabled) = disabled.describe_in(&schedule.0) {
             return Err(TestError::Setup(format!(
                 "could not replay {}: {disabled}\n\
-                 help: allow these choices again, or delete the file",
+                 help: re-enable these choices, or delete the file",
                 path.display()
             )));
         }
@@ -58,7 +59,7 @@ pub fn replay_all(target: &dyn Target, directory: &Path) -> Result<usize, TestEr
     Ok(paths.len())
 }
 
-/// Lists the files in a directory by name, without hidden files such as `.gitattributes`.
+/// Lists a directory's files in name order, skipping hidden files such as `.gitattributes`.
 fn files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
@@ -85,25 +86,25 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
     }
     let bytes = fs::read(path).map_err(|error| error.to_string())?;
 
-    // Any bytes are an input of libFuzzer, so a damaged file would silently become another
-    // schedule.
+    // Any byte string is a valid libFuzzer input, so a corrupt file would silently decode as a
+    // different schedule.
     if !ReproFile::is_text(&bytes) {
         return Err(
-            "expected a schedule as text, which starts with `# modelfuzz schedule`\n\
-             help: for a failure of a fuzz run, use the file whose name ends with `.txt`"
+            "expected a text schedule starting with `# modelfuzz schedule`\n\
+             help: if the failure came from a fuzz run, use its `.txt` file"
                 .to_owned(),
         );
     }
     let text = String::from_utf8_lossy(&bytes);
     let file = ReproFile::parse_comments(&text).map_err(|error| error.to_string())?;
 
-    // The file of a fuzz run records its options. These three do not change the system.
+    // Files from fuzz runs record their options. These three do not affect the system.
     for option in &file.options {
-        let name = option.split('=').next().expect("a text has a first part");
+        let name = option.split('=').next().expect("`split` is never empty");
         if !["--nodes", "--max-choices", "--coverage"].contains(&name) {
             return Err(format!(
                 "a test cannot apply the option `{}`\n\
-                 help: make the option a default of the target, and remove it from the file",
+                 help: make this value the target's default, and remove the option from the file",
                 modelfuzz_report::printable(option)
             ));
         }

@@ -17,10 +17,10 @@ impl<T: Any + Debug + Send> Content for T {}
 
 type CopyContent = fn(&dyn Any) -> Box<dyn Content>;
 
-/// The caller of a request, the number of its restarts, and the number of the request.
+/// The caller, its restart count, and the request number.
 type RequestId = (NodeId, u64, u64);
 
-/// A typed message in the network.
+/// A typed message in flight.
 pub(super) struct Envelope {
     purpose: Purpose,
     content: Box<dyn Content>,
@@ -34,7 +34,7 @@ enum Purpose {
     Response(RequestId),
 }
 
-/// The content of a response if the server has dropped its [`Reply`].
+/// The response that is sent when the server drops its [`Reply`].
 #[derive(Debug)]
 struct NoReply;
 
@@ -69,7 +69,7 @@ impl Clone for Envelope {
 pub(super) struct Mailboxes {
     by_type: BTreeMap<TypeId, Mailbox>,
     last_request: RequestId,
-    /// The server of each request that waits for its response.
+    /// The server and response channel for each outstanding request.
     open_requests: BTreeMap<RequestId, (NodeId, oneshot::Sender<Envelope>)>,
     pub outbox: Vec<(NodeId, Envelope)>,
 }
@@ -106,7 +106,8 @@ impl Mailboxes {
         }
     }
 
-    /// Fails the request to which a lost message belongs. Returns whether this node had made it.
+    /// Fails the request that a lost message belongs to. Returns whether it was this node's
+    /// request.
     pub fn lose(&mut self, envelope: &Envelope) -> bool {
         match envelope.purpose {
             Purpose::Message(..) => false,
@@ -116,7 +117,7 @@ impl Mailboxes {
         }
     }
 
-    /// Fails all requests to a peer. Returns whether there was such a request.
+    /// Fails all outstanding requests to a peer, and returns whether there were any.
     pub fn disconnect(&mut self, peer: NodeId) -> bool {
         let before = self.open_requests.len();
         self.open_requests.retain(|_, (server, _)| *server != peer);
@@ -138,7 +139,7 @@ impl Mailboxes {
 }
 
 impl Host {
-    /// Returns the channel for messages of the type `M`. Reports show the messages with `Debug`.
+    /// Returns the channel for messages of type `M`. Reports show their `Debug` output.
     pub fn channel<M: Any + Debug + Send>(&self) -> Channel<M> {
         Channel {
             host: self.clone(),
@@ -147,7 +148,7 @@ impl Host {
         }
     }
 
-    /// Returns the service for requests of the type `Q` with responses of the type `R`.
+    /// Returns the service with request type `Q` and response type `R`.
     pub fn service<Q: Any + Debug + Send, R: Any + Debug + Send>(&self) -> Service<Q, R> {
         Service {
             host: self.clone(),
@@ -185,7 +186,8 @@ impl Host {
     }
 }
 
-/// Messages of one type between all nodes. The schedule can delay, reorder and lose them.
+/// A typed message channel that connects all nodes. The schedule may delay, reorder or drop its
+/// messages.
 ///
 /// ```
 /// # async fn greet(host: modelfuzz::tokio::Host) {
@@ -202,7 +204,7 @@ pub struct Channel<M> {
 }
 
 impl<M: Any + Debug + Send> Channel<M> {
-    /// Lets the schedule duplicate the messages that this channel sends.
+    /// Allows the schedule to duplicate messages sent through this channel.
     #[must_use]
     pub fn with_duplicates(mut self) -> Channel<M>
     where
@@ -221,7 +223,7 @@ impl<M: Any + Debug + Send> Channel<M> {
         self.send_now(to, message);
     }
 
-    /// Sends a message from a function that is not async.
+    /// Sends a message from synchronous code.
     pub fn send_now(&self, to: NodeId, message: M) {
         let purpose = Purpose::Message(TypeId::of::<Self>(), self.copy);
         self.host.post(to, purpose, Box::new(message));
@@ -234,7 +236,7 @@ impl<M: Any + Debug + Send> Channel<M> {
     }
 }
 
-// A derived implementation would require that messages implement `Clone`, too.
+// Deriving this would add an `M: Clone` bound.
 impl<M> Clone for Channel<M> {
     fn clone(&self) -> Channel<M> {
         Channel {
@@ -244,7 +246,8 @@ impl<M> Clone for Channel<M> {
     }
 }
 
-/// Requests with responses between all nodes, as with gRPC. A request arrives at most once.
+/// A gRPC-style request/response service that connects all nodes. Requests are delivered at most
+/// once.
 ///
 /// ```
 /// # async fn double(host: modelfuzz::tokio::Host) -> std::io::Result<()> {
@@ -270,8 +273,8 @@ impl<Q: Any + Debug + Send, R: Any + Debug + Send> Service<Q, R> {
     ///
     /// # Errors
     ///
-    /// Fails if one of the two messages is lost, if the server restarts, or if the server drops its
-    /// [`Reply`]. The request may still have had an effect.
+    /// Fails if the request or response is lost, the server restarts, or the server drops its
+    /// [`Reply`]. The request may still have taken effect.
     pub async fn call(&self, to: NodeId, request: Q) -> io::Result<R> {
         self.host.take_turn().await;
         if to.0 >= self.host.options().nodes {
@@ -312,7 +315,7 @@ impl<Q, R> Clone for Service<Q, R> {
     }
 }
 
-/// The handle with which a server answers one request.
+/// A handle for responding to one request.
 #[derive(Debug)]
 pub struct Reply<R> {
     host: Host,
@@ -322,7 +325,7 @@ pub struct Reply<R> {
 }
 
 impl<R> Reply<R> {
-    /// Returns the node that has sent the request.
+    /// Returns the node that sent the request.
     pub fn caller(&self) -> NodeId {
         self.caller
     }

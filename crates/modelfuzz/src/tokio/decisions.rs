@@ -1,4 +1,4 @@
-//! The decisions with which a schedule changes the order of tasks, and divides the data of TCP.
+//! Decisions that let a schedule reorder tasks and split TCP writes.
 //!
 //! ```text
 //! decide n1 2 yield        the second use of the network waits until all other tasks wait
@@ -6,7 +6,7 @@
 //! decide n1 2 split        the next two writes to TCP connections arrive in two parts each
 //! ```
 //!
-//! tokio offers no way to sort its queue of tasks.
+//! tokio offers no way to reorder its run queue directly.
 
 use std::cell::Cell;
 
@@ -19,22 +19,22 @@ const SPLIT: &str = "split";
 pub(super) const DECISIONS: &[&str] = &[YIELD, INTERRUPT, SPLIT];
 
 thread_local! {
-    /// The number of uses of the network until a task yields, or 0.
+    /// The number of network operations until a task yields, or 0.
     static UNTIL_YIELD: Cell<usize> = const { Cell::new(0) };
 }
 
-/// Takes the decision `interrupt`. Returns the number of polls after which the node stops.
+/// Consumes the `interrupt` decision, and returns the number of polls before the node is paused.
 pub(super) fn take_interrupt<N: Node>(cx: &mut Context<'_, N>) -> Option<usize> {
     take_count(cx, INTERRUPT).checked_sub(1)
 }
 
-/// Takes the decision `split`. Returns the number of writes.
+/// Consumes the `split` decision, and returns the number of writes to split.
 pub(super) fn take_splits<N: Node>(cx: &mut Context<'_, N>) -> usize {
     take_count(cx, SPLIT)
 }
 
-/// Runs the tasks of a node with the decision `yield`. `until_yield` keeps the count for the next
-/// input of the node.
+/// Runs a node's tasks under the `yield` decision. `until_yield` carries the count over to the
+/// node's next input.
 pub(super) fn with_yield<N: Node, T>(
     cx: &mut Context<'_, N>,
     until_yield: &Cell<usize>,
@@ -54,7 +54,7 @@ fn take_count<N: Node>(cx: &mut Context<'_, N>, decision: &str) -> usize {
     (0..).take_while(|_| cx.decide(decision)).count()
 }
 
-/// Counts a use of the network. Returns whether the task must let all other tasks run first.
+/// Counts a network operation, and returns whether the task must yield to all other tasks.
 pub(super) fn must_yield() -> bool {
     UNTIL_YIELD.replace(UNTIL_YIELD.get().saturating_sub(1)) == 1
 }

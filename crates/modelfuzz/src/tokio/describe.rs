@@ -1,16 +1,17 @@
-//! Converts messages to values. Reports show the values, and their kinds and numbers guide the search.
+//! Converts messages to values, which appear in reports and whose kinds and numbers guide the
+//! search.
 
 use std::fmt::Debug;
 
 use crate::Value;
 
-/// The maximum number of characters of a text that a report shows.
+/// The maximum string length shown in reports, in characters.
 const MAX_CHARACTERS: usize = 200;
 
-/// The maximum depth of brackets.
+/// The maximum nesting depth.
 const MAX_DEPTH: usize = 32;
 
-/// Returns the text in some bytes, or else their number.
+/// Returns the bytes as a string if they are text, or else their length.
 pub(super) fn from_bytes(bytes: &[u8]) -> Value {
     let is_printable = |character: char| !character.is_control() || character.is_whitespace();
 
@@ -68,7 +69,7 @@ impl<'a> Parser<'a> {
         })
     }
 
-    /// Parses the rest of a list. An entry of a map becomes a pair.
+    /// Parses the rest of a list. Map entries become pairs.
     fn items(&mut self, close: &str, depth: usize) -> Option<Vec<Value>> {
         let mut items = Vec::new();
         while !self.skip(close) {
@@ -96,7 +97,7 @@ impl<'a> Parser<'a> {
         Some(Value::Record(fields))
     }
 
-    /// Parses the rest of a string. Escape sequences stay as they are.
+    /// Parses the rest of a string, leaving escape sequences intact.
     fn string(&mut self) -> Option<Value> {
         let mut is_escaped = false;
         for (position, character) in self.rest.char_indices() {
@@ -110,7 +111,7 @@ impl<'a> Parser<'a> {
         None
     }
 
-    /// Parses a name, a number, or a text such as `127.0.1.1:7000`.
+    /// Parses a name, a number, or a token such as `127.0.1.1:7000`.
     fn word(&mut self) -> Option<&'a str> {
         let mut words = self.rest.split([' ', ',', '(', ')', '[', ']', '{', '}']);
         let word = words.next()?.trim_end_matches(':');
@@ -119,7 +120,7 @@ impl<'a> Parser<'a> {
         (!word.is_empty()).then_some(word)
     }
 
-    /// Skips spaces, and then a token if it follows.
+    /// Skips whitespace, then `token` if it comes next.
     fn skip(&mut self, token: &str) -> bool {
         self.rest = self.rest.trim_start();
 

@@ -1,4 +1,4 @@
-//! The disk of an async node, which stores values by name.
+//! An async node's disk, which stores values by name.
 
 use std::any::{Any, type_name};
 use std::collections::BTreeMap;
@@ -22,10 +22,10 @@ impl Durable for Contents {
     }
 }
 
-/// The contents that a running node sees, including the writes that are not synced.
+/// The contents that a running node sees, including unsynced writes.
 pub(super) struct Cache {
     contents: Contents,
-    /// The writes that the disk of the cluster does not have yet.
+    /// The writes that have not been passed to the simulated disk yet.
     writes: Vec<(String, Stored)>,
     is_dirty: bool,
     waiting: Vec<oneshot::Sender<()>>,
@@ -48,7 +48,7 @@ impl Cache {
         }
     }
 
-    /// Wakes the tasks that wait for a sync. Returns whether there was such a task.
+    /// Wakes the tasks waiting for a sync, and returns whether there were any.
     pub fn end_sync(&mut self) -> bool {
         let has_waiting = !self.waiting.is_empty();
 
@@ -59,7 +59,7 @@ impl Cache {
 }
 
 impl Host {
-    /// Writes a value to the disk. A crash may lose the write until [`Host::sync`] returns.
+    /// Writes a named value to disk. It may be lost in a crash until [`Host::sync`] returns.
     pub fn write<T: Any + Send + Sync>(&self, name: &str, value: T) {
         let write: (String, Stored) = (name.to_owned(), Arc::new(value));
 
@@ -69,11 +69,11 @@ impl Host {
         disk.is_dirty = true;
     }
 
-    /// Returns the last value that was written with this name.
+    /// Returns the last value written under this name, if any.
     ///
     /// # Panics
     ///
-    /// Panics if the value has another type.
+    /// Panics if the value is not a `T`.
     #[track_caller]
     pub fn read<T: Any + Clone>(&self, name: &str) -> Option<T> {
         let stored = Arc::clone(self.state().disk.contents.0.get(name)?);
@@ -84,7 +84,7 @@ impl Host {
         }
     }
 
-    /// Waits until all writes so far are durable. The node may crash meanwhile.
+    /// Waits until all earlier writes are durable. The node may crash while waiting.
     pub async fn sync(&self) {
         if !self.state().disk.is_dirty {
             return;

@@ -1,4 +1,4 @@
-//! The handle with which the tasks of a node reach the simulation.
+//! The handle through which a node's tasks access the simulation.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,7 +11,7 @@ use super::decisions;
 use super::disk::Cache;
 use crate::{Event, NodeId, Options};
 
-/// The machine on which a node runs. Each task can have a clone.
+/// A handle to the simulated machine that a node runs on. Clone it to share it between tasks.
 #[derive(Clone)]
 pub struct Host(Arc<Shared>);
 
@@ -27,7 +27,7 @@ struct Shared {
 pub(super) struct State {
     pub mailboxes: Mailboxes,
     pub disk: Cache,
-    /// The events of tasks that ran for a condition. The next input reports them.
+    /// Events emitted while a condition was being evaluated. They are reported with the next input.
     pub late_events: Vec<Event>,
     has_yielded: bool,
 }
@@ -50,7 +50,7 @@ impl Host {
         }))
     }
 
-    /// Returns the number of this node.
+    /// Returns this node's ID.
     pub fn id(&self) -> NodeId {
         self.0.id
     }
@@ -62,17 +62,17 @@ impl Host {
         nodes.filter(move |peer| *peer != id)
     }
 
-    /// Returns how often this node has restarted in the execution.
+    /// Returns how many times this node has restarted in the current execution.
     pub fn restarts(&self) -> u64 {
         self.0.restarts
     }
 
-    /// Returns the options of the run, such as the number of nodes and the injected bug.
+    /// Returns the run's options, such as the cluster size and the injected bug.
     pub fn options(&self) -> &Options {
         &self.0.options
     }
 
-    /// Reports an event, which must be a step of the spec.
+    /// Emits an event, which must be a valid step of the spec.
     pub fn emit(&self, event: Event) {
         if callback::running_node().is_some() {
             callback::emit(event);
@@ -85,7 +85,7 @@ impl Host {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Lets all other tasks run first, if the schedule has decided so.
+    /// Yields to all other tasks if the schedule calls for it.
     pub(super) async fn take_turn(&self) {
         tokio::task::coop::consume_budget().await;
 
@@ -95,7 +95,7 @@ impl Host {
         }
     }
 
-    /// Wakes the task that has yielded. Returns whether there was such a task.
+    /// Wakes the task that yielded, and returns whether there was one.
     pub(super) fn end_yield(&self) -> bool {
         self.0.after_yield.notify_waiters();
         std::mem::take(&mut self.state().has_yielded)

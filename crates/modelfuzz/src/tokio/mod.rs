@@ -1,4 +1,4 @@
-//! Nodes that are async functions.
+//! Runs async tokio code as simulated nodes.
 //!
 //! In this example, each node greets its peers once a second, and remembers who has greeted it:
 //!
@@ -39,11 +39,12 @@
 //! modelfuzz::test(&simulation).runs(10).run();
 //! ```
 //!
-//! Each node has its own runtime, whose clock stands still until the schedule advances it. The UDP
-//! and TCP sockets of `tokio::net` use the simulated network, also in dependencies. If your code has
-//! a trait for its transport, a [`Channel`] or a [`Service`] gives better reports than bytes.
+//! Each node has its own runtime, whose clock is paused until the schedule advances it. UDP and TCP
+//! sockets from `tokio::net` use the simulated network, even inside dependencies. If your transport
+//! is behind a trait, implement it with a [`Channel`] or [`Service`] so that reports show typed
+//! messages instead of raw bytes.
 //!
-//! A crash drops all tasks of a node. A panic in any task is a failure.
+//! A crash drops all of a node's tasks, and a panic in any task counts as a failure.
 
 mod channel;
 mod decisions;

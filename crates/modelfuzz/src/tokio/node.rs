@@ -1,4 +1,4 @@
-//! Connects the runtime of an async node to the simulated cluster.
+//! Connects an async node's runtime to the simulated cluster.
 
 use std::any::Any;
 use std::cell::{Cell, OnceCell, RefCell, RefMut};
@@ -21,43 +21,44 @@ use crate::{
     TargetOption, Timer, Unsynced, Value,
 };
 
-/// The number of polls after which time passes, so that a task can wait in a loop with `yield_now`.
+/// The number of polls after which time advances anyway, so that a task can busy-wait with
+/// `yield_now`.
 const MAX_POLLS: usize = 1000;
 
 /// The time that passes after [`MAX_POLLS`].
 const BUSY_TIME: Duration = Duration::from_millis(1);
 
-/// The longest wait for a timer. After a jump of days, each `interval` of the other nodes would
-/// make up for millions of ticks.
+/// The longest wait for a timer. If the clock jumped by days, every `interval` on the other nodes
+/// would have millions of ticks to catch up on.
 const MAX_WAIT: Duration = Duration::from_secs(16);
 
-/// The number of evaluations in which a condition may fail to return.
+/// How many times a condition may fail to complete before it is reported as stuck.
 const MAX_STUCK_CONDITIONS: usize = 1000;
 
-pub(super) const STUCK_CONDITION: &str = "a condition of `after_healing` does not return\n\
+pub(super) const STUCK_CONDITION: &str = "an `after_healing` condition does not return\n\
     help: a condition cannot wait for timers, for the network, or for a lock whose owner waits for \
     them; use an operation instead";
 
-/// The option with which a schedule selects the random numbers of the nodes.
+/// The varying option that seeds the nodes' random numbers.
 pub(super) const RANDOM: TargetOption = TargetOption::varying(
     "random",
     &[
         "0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14", "15",
     ],
-    "the seed of `HashMap`, `rand` and `select!` in the nodes",
+    "seed for `HashMap`, `rand` and `select!` in the nodes",
 );
 
 type Task<T> = Pin<Box<dyn Future<Output = Result<T, Error>>>>;
 
-/// The value that the function of a node returns.
+/// The value returned by a node's start function.
 pub(super) type Handle = Rc<dyn Any>;
 
 pub(super) type Handler = Box<dyn Fn(Handle, Request) -> Task<Value>>;
 
-/// The number of a call, and the result of its handler.
+/// A call number and its handler's result.
 type Outcome = (u64, Result<Value, Error>);
 
-/// The async functions of the user.
+/// The user's async functions.
 pub(super) struct Functions {
     pub start: Box<dyn Fn(Host) -> Task<Handle>>,
     pub operations: RefCell<BTreeMap<String, Handler>>,
@@ -96,24 +97,24 @@ pub(super) enum Message {
 pub(super) struct AsyncNode {
     pub host: Host,
     functions: Rc<Functions>,
-    /// The runtime, or `None` after an error of the setup.
+    /// The runtime, or `None` after a setup error.
     pub runtime: Option<Runtime>,
     sockets: Rc<RefCell<Sockets>>,
-    /// The result of the node's function.
+    /// The result of the node's start function.
     started: Rc<OnceCell<Result<Handle, Error>>>,
     outcomes: Rc<RefCell<Vec<Outcome>>>,
     timer: Option<Timer>,
     /// The timer for TCP timeouts and keepalive probes.
     tcp_timer: Option<Timer>,
     until_yield: Cell<usize>,
-    /// Whether the schedule has stopped the node while tasks were ready.
+    /// Whether the schedule paused the node while tasks were still runnable.
     pub is_interrupted: bool,
-    /// The number of evaluations in which a condition has not returned.
+    /// How many times a condition has failed to complete.
     pub stuck_conditions: Cell<usize>,
 }
 
 impl AsyncNode {
-    /// Returns the value of the node's function, if the function has returned.
+    /// Returns the start function's value, once it has returned.
     pub fn handle(&self) -> Option<&Handle> {
         self.started.get()?.as_ref().ok()
     }
@@ -139,7 +140,7 @@ impl AsyncNode {
         }
     }
 
-    /// Runs the tasks at the time of the cluster, and sets a timer for their next run.
+    /// Runs the tasks at the current cluster time, and sets a timer for their next wake-up.
     fn step(&mut self, cx: &mut Context<'_, Self>) {
         let Some(runtime) = &self.runtime else { return };
         runtime.now.set(cx.now());
@@ -209,7 +210,7 @@ impl AsyncNode {
         }
     }
 
-    /// Sends the waiting packets, and sets the TCP timer.
+    /// Sends the queued packets and sets the TCP timer.
     fn flush_sockets(&mut self, cx: &mut Context<'_, Self>) {
         let mut sockets = self.sockets.borrow_mut();
         for (to, packet) in sockets.outbox.drain(..) {
@@ -255,7 +256,7 @@ impl Node for AsyncNode {
         environment::set_seed(settings.seed);
         let runtime = Runtime::starting_at(cx.now());
         if let Err(error) = &runtime {
-            cx.report_setup_error(format!("could not create the runtime of {id}: {error}"));
+            cx.report_setup_error(format!("could not create the runtime for {id}: {error}"));
         }
 
         let options = Arc::clone(&settings.options);
@@ -342,7 +343,7 @@ impl Node for AsyncNode {
         };
 
         let id = self.host.id();
-        Err(format!("the function of a node returns an error\n{id}: {error:#}").into())
+        Err(format!("a node's start function returns an error\n{id}: {error:#}").into())
     }
 
     fn crash(mut self, unsynced: Unsynced, cx: &mut Context<'_, Self>) {
@@ -376,7 +377,7 @@ impl Drop for AsyncNode {
     fn drop(&mut self) {
         let _sockets = sockets::enter(&self.sockets);
 
-        // The destructors of the system may use the runtime and the sockets.
+        // The system's destructors may use the runtime and the sockets.
         if let Some(runtime) = self.runtime.take() {
             let started = std::mem::take(&mut self.started);
             runtime.enter(|| environment::ignore_panics(|| drop(started)));

@@ -1,8 +1,8 @@
-//! A runtime of tokio that runs until all its tasks wait.
+//! A tokio runtime that runs until all its tasks are idle.
 //!
-//! After each poll of a task, tokio calls `epoll_wait`. The timeout of the call is 0 if more tasks
-//! are ready, and otherwise the time until the next timer. Our `epoll_wait` never waits. It records
-//! the timeout, and ends the run.
+//! tokio calls `epoll_wait` after every task poll, with a timeout of 0 if more tasks are runnable,
+//! or else the time until the next timer. Our `epoll_wait` never blocks: it records the timeout and
+//! stops the run.
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
@@ -22,19 +22,19 @@ thread_local! {
     static RUN: RefCell<Option<Run>> = const { RefCell::new(None) };
 }
 
-/// The state of one call of [`Runtime::run_until_stop`].
+/// The state of one call to [`Runtime::run_until_stop`].
 struct Run {
     remaining_polls: usize,
     stop: Option<Stop>,
     waker: Waker,
 }
 
-/// The reason why a run has ended.
+/// Why a run stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stop {
-    /// All tasks wait. The value is a lower bound of the time until the next timer.
+    /// All tasks are idle. The value is a lower bound on the time until the next timer.
     Idle(Option<Duration>),
-    /// The run has reached its limit of polls.
+    /// The run reached its poll limit.
     Busy,
 }
 
@@ -57,7 +57,7 @@ replace! {
 }
 
 impl Run {
-    /// Records a call of `epoll_wait`. A negative timeout means that the runtime has no timer.
+    /// Records a call to `epoll_wait`. A negative timeout means that no timer is pending.
     fn record_wait(&mut self, milliseconds: c_int) {
         self.remaining_polls = self.remaining_polls.saturating_sub(1);
 
@@ -74,10 +74,11 @@ impl Run {
     }
 }
 
-/// The runtime of one node, with one thread and a clock that stands still.
+/// A single-threaded tokio runtime with a paused clock.
 ///
-/// [`Simulation::tokio`](crate::Simulation::tokio) gives each node such a runtime. Use this type in
-/// a [`Node`](crate::Node) only if your adapter must look at the system before and after each input.
+/// [`Simulation::tokio`](crate::Simulation::tokio) creates one for each node. You only need to use
+/// it directly, inside a [`Node`](crate::Node), if your adapter must inspect the system before and
+/// after every input.
 ///
 /// ```
 /// use std::time::Duration;
@@ -94,7 +95,7 @@ impl Run {
 /// ```
 #[derive(Debug)]
 pub struct Runtime {
-    /// The runtime. It is only missing in the destructor.
+    /// `None` only during `drop`.
     inner: Option<LocalRuntime>,
     pub(super) now: Cell<Duration>,
 }
@@ -104,7 +105,7 @@ impl Runtime {
     ///
     /// # Errors
     ///
-    /// Fails if the process cannot open more files.
+    /// Fails if the process has run out of file descriptors.
     pub fn new() -> io::Result<Runtime> {
         Runtime::starting_at(Duration::ZERO)
     }
@@ -112,7 +113,8 @@ impl Runtime {
     pub(super) fn starting_at(now: Duration) -> io::Result<Runtime> {
         let _clock = environment::enter(Some(Clock::Own(now)));
 
-        // A run can end after each poll, and the task of a new input overtakes the ready tasks.
+        // Allow a run to stop after any poll, and let the task for a new input overtake runnable
+        // tasks.
         let inner = seed::builder()?
             .enable_all()
             .event_interval(1)
@@ -125,25 +127,26 @@ impl Runtime {
         })
     }
 
-    /// Adds a task, which starts in the next run.
+    /// Spawns a task, which starts the next time the runtime runs.
     pub fn spawn<F: Future + 'static>(&self, task: F) -> tokio::task::JoinHandle<F::Output> {
         self.inner().spawn_local(task)
     }
 
-    /// Runs `work` and all tasks until they wait. Returns `None` if `work` waits, too.
+    /// Runs `work` and all tasks until none can make progress. Returns `None` if `work` is still
+    /// pending.
     pub fn run<T>(&self, work: impl Future<Output = T>) -> Option<T> {
         let mut result = None;
         self.run_until_stop(usize::MAX, pin!(async { result = Some(work.await) }));
         result
     }
 
-    /// Advances the clock, and runs all tasks until they wait.
+    /// Advances the clock, then runs all tasks until none can make progress.
     pub fn advance(&self, time: Duration) {
         self.now.set(self.now.get() + time);
         self.run(async {});
     }
 
-    /// Runs `work` and all tasks until they wait, with at most `polls` polls of tasks.
+    /// Runs `work` and all tasks until they are idle, for at most `polls` task polls.
     pub(super) fn run_until_stop(
         &self,
         polls: usize,
@@ -152,7 +155,7 @@ impl Runtime {
         let _clock = environment::enter(Some(Clock::Own(self.now.get())));
         let mut work = Some(work);
 
-        // A panic may have left the last run behind.
+        // A panic may have left stale state from the previous run.
         RUN.set(None);
         let stop = self.inner().block_on(poll_fn(|cx| {
             let stop = RUN.with_borrow_mut(|run| {
@@ -175,7 +178,8 @@ impl Runtime {
         stop
     }
 
-    /// Calls a function that may use tokio, for example to set a timer. No task runs.
+    /// Calls a function in the runtime's context, for example to create a timer, without running
+    /// any tasks.
     pub(super) fn enter<T>(&self, function: impl FnOnce() -> T) -> T {
         let _runtime = self.inner().enter();
         function()
@@ -190,7 +194,7 @@ impl Drop for Runtime {
     fn drop(&mut self) {
         let _clock = environment::enter(Some(Clock::Own(self.now.get())));
 
-        // The usual destructor would wait for the threads of `spawn_blocking`.
+        // The default destructor would wait for `spawn_blocking` threads.
         if let Some(inner) = self.inner.take() {
             environment::ignore_panics(|| inner.shutdown_background());
         }

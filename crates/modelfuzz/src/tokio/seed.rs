@@ -1,8 +1,8 @@
-//! Sets the seed with which `select!` chooses between branches that are ready.
+//! Seeds the generator that `select!` uses to choose between ready branches.
 //!
-//! tokio derives the seed from a counter of the process, and `Builder::rng_seed` exists only with
-//! `--cfg tokio_unstable`. Users should not need this flag. So this module compares new builders to
-//! find the seed, which is their only random part.
+//! tokio derives the seed from a process-wide counter, and `Builder::rng_seed` requires
+//! `--cfg tokio_unstable`. To spare users that flag, this module locates the seed by comparing
+//! fresh builders, of which it is the only random part.
 
 use std::sync::LazyLock;
 use std::{io, thread};
@@ -12,18 +12,19 @@ use tokio::runtime::Builder;
 
 const WORDS: usize = size_of::<Builder>() / size_of::<u32>();
 
-/// The number of compared builders. A random bit is equal in all of them with a chance of 2^-63.
+/// The number of builders to compare. A random bit is the same in all of them with probability
+/// 2^-63.
 const SAMPLES: usize = 64;
 
-/// The positions of the random words in a builder. Padding may have further copies of the seed.
+/// The offsets of the random words in a builder. Padding may contain extra copies of the seed.
 static RANDOM_WORDS: LazyLock<Vec<usize>> = LazyLock::new(|| {
-    // Each builder changes the seed of its thread's next `HashMap`, so another thread does this.
+    // Creating a builder changes the seed of the thread's next `HashMap`, so use a separate thread.
     let _real = environment::enter(None);
     let positions = thread::scope(|scope| scope.spawn(random_words).join());
     positions.expect("a new builder does not panic")
 });
 
-/// Returns a builder for a runtime with one thread, whose seed comes from the simulation.
+/// Returns a current-thread runtime builder seeded from the simulation.
 pub(super) fn builder() -> io::Result<Builder> {
     if RANDOM_WORDS.len() < 2 {
         return Err(io::Error::other(
@@ -36,7 +37,8 @@ pub(super) fn builder() -> io::Result<Builder> {
 
     let mut builder = Builder::new_current_thread();
     for position in &*RANDOM_WORDS {
-        // SAFETY: the word is in the builder. All its bits vary, so it is no pointer, length or tag.
+        // SAFETY: the word lies within the builder. All its bits vary, so it is not a pointer,
+        // length or tag.
         unsafe { (&raw mut builder).cast::<u32>().add(*position).write(seed) };
     }
     Ok(builder)

@@ -17,13 +17,13 @@ use crate::simulation::Nodes;
 use crate::simulation::rust::RustNodes;
 use crate::{Cluster, Operation, Request, Simulation, Value, Verdict};
 
-/// The number of times that a condition can wait for the tasks of the nodes.
+/// How many times a condition may wait for the nodes' tasks.
 const MAX_QUERIES: usize = 256;
 
-/// Any error. The operator `?` converts other errors to this type.
+/// A boxed error, which `?` can convert any other error into.
 pub type Error = Box<dyn std::error::Error>;
 
-/// The error of a call that has had no effect, and will never have one.
+/// An error indicating that a call definitely failed: it had no effect and never will.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refused(pub String);
 
@@ -35,7 +35,8 @@ impl fmt::Display for Refused {
 
 impl std::error::Error for Refused {}
 
-/// The nodes of [`Simulation::tokio`]. `T` is the value that the function of a node returns.
+/// The node type for [`Simulation::tokio`]. `T` is the value that each node's start function
+/// returns.
 #[derive(Debug)]
 pub struct Tokio<T>(PhantomData<T>);
 
@@ -52,8 +53,8 @@ impl AsyncNodes {
         let mut nodes = RustNodes::new(Box::new(move |options| Settings::new(&shared, options)));
         nodes.faults.decisions = decisions::DECISIONS;
 
-        // Other checks do not see a node until then. So they could pass without checking anything.
-        let name = "the function of each node returns";
+        // Other checks cannot see a node until it has started, so they could pass vacuously.
+        let name = "every node's start function returns";
         nodes.checks.add_after_healing(name, have_started);
 
         AsyncNodes { nodes, functions }
@@ -71,10 +72,12 @@ impl Nodes for AsyncNodes {
 }
 
 impl<T: 'static> Simulation<Tokio<T>> {
-    /// Creates a simulation of three async nodes. The [module](crate::tokio) has an example.
+    /// Creates a simulation of three async nodes. See the [module documentation](crate::tokio) for
+    /// an example.
     ///
-    /// `start` runs when a node starts or restarts. It spawns the tasks of the node, and returns a
-    /// value for [operations and conditions](AsyncSimulation). An error of `start` is a failure.
+    /// `start` runs whenever a node starts or restarts. It should spawn the node's tasks and return
+    /// a handle for [operations and conditions](AsyncSimulation) to use. If it returns an error,
+    /// the execution fails.
     pub fn tokio(
         name: &'static str,
         start: impl AsyncFn(Host) -> Result<T, Error> + 'static,
@@ -95,10 +98,12 @@ impl<T: 'static> Simulation<Tokio<T>> {
     }
 }
 
-/// The operations and the conditions of async nodes whose function returns a `T`.
-// As inherent methods, they would be ambiguous wherever the compiler infers the type of a `Node`.
+/// An extension trait that adds operations and conditions to async nodes whose start function
+/// returns a `T`.
+// These are not inherent methods because they would be ambiguous wherever a `Node` type is
+// inferred.
 pub trait AsyncSimulation<T> {
-    /// Adds an operation that clients can call. Each call is a new task on its node.
+    /// Adds an operation that clients can call. Each call runs as a new task on its node.
     ///
     /// ```ignore
     /// simulation.operation(Operation::write(), async |store, request| {
@@ -106,8 +111,8 @@ pub trait AsyncSimulation<T> {
     /// })
     /// ```
     ///
-    /// After an error, the outcome of the call is unknown. Return [`Refused`] if the call has
-    /// certainly had no effect.
+    /// If the handler returns an error, the call's outcome is treated as unknown. Return
+    /// [`Refused`] if it definitely had no effect.
     #[must_use]
     fn operation<V: Into<Value>>(
         self,
@@ -115,8 +120,8 @@ pub trait AsyncSimulation<T> {
         handler: impl AsyncFn(&T, Request) -> Result<V, Error> + 'static,
     ) -> Self;
 
-    /// Adds a condition that must hold after each choice. The condition gets the values of all
-    /// running nodes that have started.
+    /// Adds a condition that must hold after every choice. It receives the handles of all running
+    /// nodes that have finished starting.
     #[must_use]
     fn invariant<V: Verdict>(
         self,
@@ -124,11 +129,11 @@ pub trait AsyncSimulation<T> {
         condition: impl Fn(&[&T]) -> V + 'static,
     ) -> Self;
 
-    /// Adds a condition that must become true after the cluster has healed. The condition gets the
-    /// values of all nodes, in order.
+    /// Adds a condition that must eventually hold once the cluster has healed. It receives every
+    /// node's handle, in node order.
     ///
-    /// The condition can wait for locks and for the answers of tasks, but not for timers or for the
-    /// network. It must not change the nodes.
+    /// The condition may await locks and replies from tasks, but not timers or the network. It must
+    /// not modify the nodes.
     #[must_use]
     fn after_healing<V: Verdict>(
         self,
@@ -185,7 +190,7 @@ impl<T: 'static> AsyncSimulation<T> for Simulation<Tokio<T>> {
 
 fn value_of<T: 'static>(handle: &Handle) -> &T {
     let value = handle.downcast_ref();
-    value.expect("the function of the node returns this type")
+    value.expect("the start function returns this type")
 }
 
 fn values<T: 'static>(cluster: &Cluster<AsyncNode>) -> Vec<&T> {
@@ -198,21 +203,21 @@ fn have_started(cluster: &Cluster<AsyncNode>) -> Result<(), String> {
         let id = node.host.id();
         if node.handle().is_none() {
             return Err(format!(
-                "the function of {id} still waits\n\
-                 help: if the function has an endless loop, pass the loop to `tokio::spawn`"
+                "{id}'s start function has not returned\n\
+                 help: if it loops forever, move the loop into a task with `tokio::spawn`"
             ));
         }
 
-        // Later conditions run tasks, which must then have no other work.
+        // Later conditions run the tasks, so no other work may be pending.
         if node.is_interrupted {
-            return Err(format!("{id} has tasks that are ready"));
+            return Err(format!("{id} still has runnable tasks"));
         }
     }
     Ok(())
 }
 
-/// Polls a condition, and runs the tasks of all nodes whenever the condition waits. Returns `None`
-/// if no task wakes the condition.
+/// Polls a condition, running every node's tasks whenever it is pending. Returns `None` if no task
+/// wakes it.
 fn evaluate<V>(cluster: &Cluster<AsyncNode>, condition: impl Future<Output = V>) -> Option<V> {
     let mut condition = pin!(condition);
     let woken = Arc::new(Woken::default());

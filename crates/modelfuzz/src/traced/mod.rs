@@ -1,4 +1,4 @@
-//! A system that reports its events with the crate `tracing`.
+//! A system that emits its events through the `tracing` crate.
 
 mod subscriber;
 mod vocabulary;
@@ -17,7 +17,7 @@ use tracing::subscriber::NoSubscriber;
 use subscriber::EventSubscriber;
 use vocabulary::Vocabulary;
 
-/// A system whose nodes run with our subscriber as the default of the thread.
+/// A system whose nodes run with our subscriber as the thread's default.
 pub(crate) struct Traced {
     system: Box<dyn System>,
     dispatch: Dispatch,
@@ -27,7 +27,7 @@ pub(crate) struct Traced {
 }
 
 impl Traced {
-    /// Adds the events of `tracing` with this target to the events of a system.
+    /// Wraps a system to capture the `tracing` events with this target.
     pub fn new(
         system: Box<dyn System>,
         target: &str,
@@ -52,21 +52,22 @@ impl Traced {
     }
 }
 
-/// Rejects a build without some levels, because nothing shows which events the compiler has removed.
+/// Rejects builds that compile out any level, since there is no way to tell which events are
+/// missing.
 fn check_max_level(level: LevelFilter) -> Result<(), TargetError> {
     if level == LevelFilter::TRACE {
         return Ok(());
     }
 
     Err(TargetError::Other(format!(
-        "`events_from_tracing` could miss events, because the crate `tracing` was compiled with \
-         the feature `max_level_{level}` or `release_max_level_{level}`\n\
+        "`events_from_tracing` could miss events, because the `tracing` crate was compiled with \
+         the `max_level_{level}` or `release_max_level_{level}` feature\n\
          help: turn this feature off for tests and fuzz targets; `cargo tree -e features -i tracing` \
          shows the package that enables it"
     )))
 }
 
-// A method that is not forwarded would silently get its default.
+// Any method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl System for Traced {
     fn reset(&mut self, trace: &mut Trace) {

@@ -1,4 +1,4 @@
-//! Receives the events of `tracing`, and reports them as events of the running node.
+//! Forwards `tracing` events to the running node's trace.
 
 use std::fmt::Debug;
 
@@ -10,7 +10,7 @@ use tracing::{Metadata, Subscriber};
 
 use super::vocabulary::Vocabulary;
 
-/// A subscriber for the events of one target. It disables all other events and all spans.
+/// A subscriber for a single `tracing` target. It disables all other events and all spans.
 pub(super) struct EventSubscriber {
     pub target: String,
     pub vocabulary: Vocabulary,
@@ -22,7 +22,7 @@ impl Subscriber for EventSubscriber {
     }
 
     fn event(&self, logged: &tracing::Event<'_>) {
-        // For example, the nodes of the last execution can log while they are dropped.
+        // For example, the previous execution's nodes may log while being dropped.
         let Some(node) = callback::running_node() else {
             return;
         };
@@ -34,7 +34,7 @@ impl Subscriber for EventSubscriber {
         };
         logged.record(&mut fields);
 
-        // The name in the metadata is the place of the macro, which helps to find the mistake.
+        // The metadata name is the macro's source location, which helps to track down the mistake.
         let mut event = Event::new(fields.name.as_deref().unwrap_or(logged.metadata().name()));
 
         let parameter = self.vocabulary.node_parameter(&event.name);

@@ -1,4 +1,4 @@
-//! Gives the fields of `tracing` the meaning that they have in a log.
+//! Interprets `tracing` fields in the same way as fields in a log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use serde_json::Value as Json;
 
-/// The names of a spec that decide what a field means.
+/// The names in a spec that determine how fields are interpreted.
 #[derive(Default)]
 pub(super) struct Vocabulary {
     constants: BTreeSet<String>,
@@ -37,12 +37,12 @@ impl Vocabulary {
         })
     }
 
-    /// Returns the field that gets the node, unless the event has this field.
+    /// Returns the field that defaults to the current node if the event omits it.
     pub fn node_parameter(&self, event: &str) -> &str {
         self.first_parameters.get(event).map_or("i", String::as_str)
     }
 
-    /// Converts the text of a field. `tracing` has no lists or objects, so they arrive as JSON.
+    /// Converts a string field. `tracing` has no lists or objects, so those arrive as JSON.
     pub fn field_value(&self, text: &str) -> Value {
         if text.starts_with(['[', '{'])
             && let Ok(json) = serde_json::from_str(text)

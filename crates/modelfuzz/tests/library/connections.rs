@@ -1,13 +1,13 @@
-//! Tests of the connections of the simulated cluster.
+//! Tests for connections in the simulated cluster.
 
 use modelfuzz::{
     AdapterError, Boot, Context, Links, Node, NodeId, Operation, Request, Simulation, Value,
 };
 
-/// A node that numbers the messages of each connection, and panics at a gap.
+/// A node that numbers the messages on each connection, and panics if it sees a gap.
 #[derive(Default)]
 struct Counter<const CONNECTIONS: bool> {
-    /// The number of sent and of received messages, for each peer that is connected.
+    /// The sent and received message counts for each connected peer.
     sessions: [Option<(u32, u32)>; 3],
 }
 
@@ -77,7 +77,7 @@ impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
 }
 
 #[test]
-fn a_connection_has_no_gaps_and_always_returns() {
+fn a_connection_has_no_gaps_and_always_reconnects() {
     let simulation = Simulation::<Counter<true>>::new("connections")
         .operation(Operation::write())
         .max_choices(60)

@@ -19,7 +19,7 @@ use modelfuzz_engine::runner::Runner;
 
 type Source = fn() -> String;
 
-/// A node that sends the result of a function, at its start and once a second.
+/// A node that sends a function's result on start-up and then once a second.
 struct Sender {
     source: Source,
     start: (Instant, SystemTime, Duration),
@@ -78,7 +78,7 @@ fn number() -> String {
 }
 
 #[test]
-fn maps_and_random_numbers_repeat_only_on_new_threads() {
+fn maps_and_random_numbers_are_deterministic_only_on_fresh_threads() {
     for source in [set, number] {
         run(&simulation(source)).unwrap();
 
@@ -88,10 +88,10 @@ fn maps_and_random_numbers_repeat_only_on_new_threads() {
 }
 
 #[test]
-fn clocks_and_the_system_call_for_random_bytes_repeat() {
+fn clocks_and_getrandom_are_deterministic() {
     let source = || {
         let mut seed = 0_u64;
-        // SAFETY: the number has eight bytes.
+        // SAFETY: the integer is eight bytes long.
         unsafe { libc::syscall(libc::SYS_getrandom, &raw mut seed, 8_usize, 0) };
 
         assert_ne!(seed, 0);
@@ -101,7 +101,7 @@ fn clocks_and_the_system_call_for_random_bytes_repeat() {
 }
 
 #[test]
-fn a_static_that_the_start_initialises_does_not_change_the_first_execution() {
+fn a_static_initialised_at_startup_does_not_affect_the_first_execution() {
     static REGISTRY: LazyLock<HashSet<u8>> = LazyLock::new(HashSet::new);
     static LAST: Mutex<String> = Mutex::new(String::new());
 
@@ -137,7 +137,7 @@ fn other_code_keeps_the_real_environment() {
 }
 
 #[test]
-fn threads_and_sockets_are_errors_of_the_setup() {
+fn threads_and_sockets_are_setup_errors() {
     let thread: Source = || std::thread::spawn(String::new).join().unwrap();
     let socket: Source = || format!("{:?}", TcpListener::bind("127.0.0.1:0").unwrap());
 
@@ -146,6 +146,6 @@ fn threads_and_sockets_are_errors_of_the_setup() {
             panic!("expected an error for a node that {expected}");
         };
         assert!(error.contains(expected), "{error}");
-        assert!(error.contains("the mode for servers"), "{error}");
+        assert!(error.contains("server mode"), "{error}");
     }
 }

@@ -40,7 +40,7 @@ NEXT Next
 INVARIANT Exclusive
 ";
 
-/// The steps of the spec that nodes report.
+/// The spec steps that nodes emit.
 #[derive(Serialize)]
 enum LockEvent {
     Grant { i: NodeId },
@@ -60,7 +60,7 @@ enum Message {
 /// The contents of a disk.
 #[derive(Clone, Default)]
 struct Stored {
-    /// The node that has the lock. Only the server stores it.
+    /// The node that holds the lock. Only the server stores it.
     holder: Option<NodeId>,
     /// The number of the latest grant.
     grant: u64,
@@ -81,7 +81,7 @@ struct LockNode {
     holding: bool,
     /// An injected bug: the server writes nothing to its disk.
     forgetful: bool,
-    /// The decision of the server that is not on its disk yet.
+    /// The server's decision, while it is not yet durable.
     decision: Option<Event>,
 }
 
@@ -168,8 +168,7 @@ impl Node for LockNode {
 }
 
 impl LockNode {
-    /// Gives the lock to a client or takes it back. The event is emitted when the decision is on
-    /// disk.
+    /// Grants or reclaims the lock. The event is emitted once the decision is on disk.
     fn decide(&mut self, step: LockEvent, stored: Stored, cx: &mut Context<'_, Self>) {
         let event = Event::from_serde(&step);
         self.stored = stored;

@@ -1,5 +1,5 @@
-//! Calls of named operations in the simulated cluster: their order, their stored schedules, and
-//! mistakes in adapters.
+//! Calls to named operations in the simulated cluster: ordering, stored schedules and adapter
+//! errors.
 
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
@@ -16,8 +16,8 @@ use modelfuzz_core::system::{Applied, System};
 use modelfuzz_simulator::Restorable;
 use tempfile::tempdir;
 
-/// A list on each node. `push` returns the position of its value when the value is durable. `drop`
-/// needs a position, and panics for the second one. Only n3 accepts `watch`.
+/// A per-node list. `push` returns its value's index once the value is durable. `drop` takes an
+/// index, and panics on the second one. Only n3 accepts `watch`.
 #[derive(Clone)]
 struct List {
     id: NodeId,
@@ -100,7 +100,7 @@ fn cluster() -> Cluster<List> {
     Cluster::new(3, ()).unwrap().with_operations(operations)
 }
 
-/// Applies choices. Returns each choice that has had an effect, followed by its events.
+/// Applies choices, and returns each one that took effect, followed by its events.
 fn apply(cluster: &mut Cluster<List>, choices: &str) -> String {
     let format = TextFormat::from(Operations::new(list_operations()).unwrap());
 
@@ -196,7 +196,7 @@ fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
         .chain(list_operations());
     let stored = error(&simulation(more), directory.path()).to_string();
     assert!(
-        stored.starts_with("a stored schedule of list fails"),
+        stored.starts_with("a stored schedule for list fails"),
         "{stored}"
     );
 
@@ -250,12 +250,12 @@ fn the_summary_says_if_the_keys_were_checked_separately() {
 }
 
 #[test]
-fn mistakes_in_an_adapter_are_no_failures() {
+fn adapter_errors_are_not_failures() {
     let with = |name| simulation([Operation::new(name)]);
     check_mistake(&with("push"), "reads the argument `value` of `push`, but");
     check_mistake(&with("pop"), "declares the operation `pop`, but");
     check_mistake(&with("confuse"), "no client has made call 1001");
-    check_mistake(&with("a b"), "`a b` is not a name");
+    check_mistake(&with("a b"), "`a b` is not a valid name");
 }
 
 #[track_caller]

@@ -1,4 +1,4 @@
-//! The options, the range of nodes and the known failures of a simulation.
+//! A simulation's options, cluster sizes and known failures.
 
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
@@ -47,7 +47,7 @@ fn simulation() -> Simulation<Counter> {
         })
 }
 
-/// Returns whether one timeout passes, or the error of the options.
+/// Returns whether a single timeout passes, or an error if the options are invalid.
 fn passes(options: &Options) -> Result<bool, String> {
     let mut execution =
         Execution::new(&simulation(), options).map_err(|error| error.to_string())?;
@@ -57,7 +57,7 @@ fn passes(options: &Options) -> Result<bool, String> {
 }
 
 #[test]
-fn the_nodes_get_the_options_of_the_command_line() {
+fn nodes_receive_command_line_options() {
     let mut options = simulation().defaults();
     assert_eq!(options.extra["double"], "off");
     assert_eq!(passes(&options), Ok(true));
@@ -74,13 +74,13 @@ fn the_nodes_get_the_options_of_the_command_line() {
 }
 
 #[test]
-fn other_numbers_of_nodes_are_refused() {
+fn unsupported_cluster_sizes_are_rejected() {
     let error = passes(&simulation().nodes(5).defaults()).unwrap_err();
     assert_eq!(error, "invalid number of nodes 5: expected 2 to 4");
 }
 
 #[test]
-fn the_search_goes_on_after_a_known_failure() {
+fn the_search_continues_after_a_known_failure() {
     let directory = tempfile::tempdir().unwrap();
     let run = |simulation: Simulation<Counter>| {
         let test = modelfuzz::test(&simulation).failures(directory.path());

@@ -1,4 +1,4 @@
-//! Tests with nodes that own a resource, such as the directory of a database.
+//! Tests with nodes that own a resource, such as a database directory.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -9,7 +9,7 @@ thread_local! {
     static LOCKED: RefCell<BTreeSet<NodeId>> = RefCell::default();
 }
 
-/// A node that holds a lock while it exists. After a bug in `write`, its destructor panics, too.
+/// A node that holds a lock for its lifetime. After the bug in `write`, its destructor also panics.
 struct Owner {
     id: NodeId,
     is_broken: bool,

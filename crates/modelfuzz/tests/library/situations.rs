@@ -1,4 +1,4 @@
-//! Tests of the situations that an adapter asks for: varying options, slow disks and decisions.
+//! Tests for what an adapter can opt into: varying options, slow disks and decisions.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
@@ -16,7 +16,7 @@ struct Settings {
     has_bug: bool,
 }
 
-/// A node that reports its settings, and the situation of each write.
+/// A node that reports its settings and the circumstances of each write.
 struct Writer(Settings);
 
 impl Node for Writer {
@@ -117,7 +117,7 @@ fn only_the_first_choice_configures_the_nodes() {
 }
 
 #[test]
-fn the_command_line_can_fix_an_option() {
+fn the_command_line_can_pin_an_option() {
     let target = with_faults(false);
     let mut options = target.defaults();
     options.extra.insert("batch".into(), "7".into());
@@ -127,7 +127,7 @@ fn the_command_line_can_fix_an_option() {
 }
 
 #[test]
-fn a_value_that_the_adapter_rejects_is_an_error_of_the_setup() {
+fn a_value_that_the_adapter_rejects_is_a_setup_error() {
     let execution = &mut start(&writers(false, &["1", "many"]));
     let error = run(execution, "configure batch=many");
     assert!(

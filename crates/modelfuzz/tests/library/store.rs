@@ -1,5 +1,5 @@
-//! A complete target without a spec of the protocol: a key-value store, its operations, and an API
-//! spec that checks their results.
+//! A complete target without a protocol spec: a key-value store, its operations, and an API spec
+//! that checks their results.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,9 +20,9 @@ enum Command {
 
 #[derive(Clone, Serialize)]
 enum Message {
-    /// Passes a call on to the primary.
+    /// Forwards a call to the primary.
     Forward { call: u64, command: Command },
-    /// Returns the result to the node that got the call.
+    /// Returns the result to the node that received the call.
     Answer { call: u64, result: Option<u64> },
 }
 
@@ -37,11 +37,11 @@ enum Bug {
     TimeoutFails,
 }
 
-/// The primary has the data. The other nodes forward the calls of their clients.
+/// The primary holds the data, and the other nodes forward their clients' calls to it.
 struct Store {
     data: BTreeMap<String, u64>,
     bug: Bug,
-    /// The call that waits for the disk, with the node that got it.
+    /// The call that is waiting for a sync, and the node that received it.
     waiting: Option<(NodeId, u64)>,
 }
 
@@ -162,7 +162,7 @@ fn a_lost_write_is_found() {
     modelfuzz::test(&simulation(Bug::AnswersEarly)).expect_failure("linearizability: ");
 }
 
-/// The same promises as those of `KeyValue`, as a user would write them.
+/// The same guarantees as `KeyValue`, as a user would write them.
 const API: &str = r#"
 ---- MODULE Store ----
 CONSTANT Nil
@@ -176,7 +176,7 @@ Get(key) == result' = store[key] /\ UNCHANGED store
 "#;
 
 #[test]
-fn a_spec_of_the_user_checks_the_results() {
+fn a_custom_spec_checks_the_results() {
     let with_spec = |bug| simulation(bug).api(ApiSpec::module("Store.tla", API));
 
     modelfuzz::test(&with_spec(Bug::None)).runs(100).run();

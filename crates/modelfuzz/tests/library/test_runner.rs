@@ -1,4 +1,4 @@
-//! Tests of `modelfuzz::test`, with nodes that spread the highest value.
+//! Tests for `modelfuzz::test`, using nodes that gossip the highest value.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
@@ -24,7 +24,7 @@ enum Bug {
     GoesBack,
     /// An assertion fails for a duplicate.
     Asserts,
-    /// A thread that has nothing to do with the system panics, as in another test.
+    /// An unrelated thread panics, as another test's might.
     OtherThreadPanics,
     /// The events depend on earlier executions.
     GlobalCounter,
@@ -190,7 +190,7 @@ fn a_failure_is_a_regression_test_that_passes_after_the_fix() {
     assert!(fs::read_to_string(page.unwrap()).unwrap().contains("<svg"));
 
     let replayed = run(&buggy, directory.path(), 0).unwrap_err().to_string();
-    assert!(replayed.starts_with("a stored schedule of gossip fails"));
+    assert!(replayed.starts_with("a stored schedule for gossip fails"));
 
     let fixed = run(&simulation(Bug::None), directory.path(), 0).unwrap();
     assert_eq!((fixed.replayed, fixed.executions), (1, 0));
@@ -211,7 +211,7 @@ fn a_stored_schedule_keeps_its_nodes_and_all_its_choices() {
 }
 
 #[test]
-fn a_stored_schedule_does_not_pass_without_a_choice_that_is_disabled() {
+fn a_stored_schedule_with_a_disabled_choice_does_not_pass() {
     let directory = tempdir().unwrap();
     let text = "# modelfuzz schedule, format 1\ncall n1 write\ncrash n1 lose\n";
     fs::write(directory.path().join("found.txt"), text).unwrap();
@@ -223,7 +223,7 @@ fn a_stored_schedule_does_not_pass_without_a_choice_that_is_disabled() {
 
 #[test]
 fn a_cluster_that_does_not_recover_is_a_failure() {
-    // Each later write repairs the lost message, so few schedules show the bug.
+    // Any later write makes up for the lost message, so few schedules expose the bug.
     let simulation = simulation(Bug::NoRetry).disable(&[ChoiceKind::Crash]);
     let result = run(&simulation, tempdir().unwrap().path(), 3000);
     let text = result.unwrap_err().to_string();
@@ -240,7 +240,7 @@ fn a_cluster_that_does_not_recover_is_a_failure() {
 }
 
 #[test]
-fn the_stable_phase_uses_choices_that_schedules_leave_out() {
+fn the_stable_phase_still_uses_disabled_choices() {
     let simulation = simulation(Bug::None).disable(&[
         ChoiceKind::Heal,
         ChoiceKind::Restart,
@@ -250,14 +250,14 @@ fn the_stable_phase_uses_choices_that_schedules_leave_out() {
 }
 
 #[test]
-fn the_nodes_of_the_user_win_over_the_nodes_of_the_spec() {
+fn an_explicit_cluster_size_overrides_the_spec() {
     let nodes = |simulation: Simulation<Replica>| simulation.default_nodes(2).defaults().nodes;
     assert_eq!(nodes(simulation(Bug::None)), 2);
     assert_eq!(nodes(simulation(Bug::None).nodes(5)), 5);
 }
 
 #[test]
-fn a_panic_of_the_system_is_minimised() {
+fn a_panic_in_the_system_is_minimised() {
     let text = error(&simulation(Bug::Asserts)).to_string();
     assert!(
         text.contains("failure: crash: panic at test_runner.rs:"),
@@ -289,7 +289,7 @@ fn an_expected_failure_is_not_stored() {
 }
 
 #[test]
-#[should_panic = "expected a failure with `all nodes agree`\nmodelfuzz found"]
+#[should_panic = "expected a failure matching `all nodes agree`\nmodelfuzz found"]
 fn a_failure_with_another_cause_is_not_expected() {
     modelfuzz::test(&simulation(Bug::GoesBack)).expect_failure("all nodes agree");
 }
@@ -302,13 +302,13 @@ fn an_expected_failure_must_happen() {
 }
 
 #[test]
-fn a_panic_of_another_test_is_no_failure() {
+fn a_panic_in_another_test_is_not_a_failure() {
     let simulation = simulation(Bug::OtherThreadPanics);
     run(&simulation, tempdir().unwrap().path(), 5).unwrap();
 }
 
 #[test]
-fn a_seed_repeats_a_test() {
+fn a_seed_reproduces_a_test() {
     let simulation = simulation(Bug::None);
     let directory = tempdir().unwrap();
     let features = |seed| {
@@ -334,10 +334,10 @@ fn a_system_that_is_not_deterministic_has_no_verdict() {
 }
 
 #[test]
-fn a_failure_that_does_not_repeat_still_fails_the_test() {
+fn an_unreproducible_failure_still_fails_the_test() {
     let text = error(&simulation(Bug::FailsOnce)).to_string();
     assert!(text.contains("`values only grow` is false"), "{text}");
-    assert!(text.contains("did not happen again"), "{text}");
+    assert!(text.contains("did not reproduce"), "{text}");
 }
 
 #[test]
@@ -371,7 +371,7 @@ fn a_test_that_checks_nothing_does_not_pass() {
 fn a_file_that_cannot_be_replayed_is_an_error() {
     let head = "# modelfuzz schedule, format 1\n";
     for (text, expected) in [
-        ("call n1 write".to_owned(), "expected a schedule as text"),
+        ("call n1 write".to_owned(), "expected a text schedule"),
         (format!("{head}<<<<<<< HEAD\n"), "line 2"),
         (format!("{head}# nodes many\n"), "invalid value \"many\""),
         (
@@ -394,7 +394,7 @@ fn a_short_test_passes() {
 }
 
 #[test]
-fn environment_variables_replace_the_settings() {
+fn environment_variables_override_the_settings() {
     let output = |variable: &str, value: &str| {
         let output = Command::new(std::env::current_exe().unwrap())
             .args(["--exact", "test_runner::a_short_test_passes", "--nocapture"])

@@ -1,4 +1,4 @@
-//! Tests of the clock and the timers of the simulated cluster.
+//! Tests for the simulated cluster's clock and timers.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
@@ -16,7 +16,7 @@ use modelfuzz_report::{Explanation, Recording, Subject, html, text};
 const HEARTBEAT: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_millis(250);
 
-/// A failure detector: `n1` sends heartbeats, and the other nodes suspect `n1` after a silence.
+/// A failure detector: `n1` sends heartbeats, and the other nodes suspect it when they stop.
 struct Detector {
     suspicion: Option<Timer>,
     /// The number of heartbeats since the last suspicion.
@@ -100,7 +100,7 @@ fn events(choices: &[&str]) -> String {
 }
 
 #[test]
-fn text_and_page_show_the_time_and_fold_the_stable_phase() {
+fn both_reports_show_the_time_and_fold_the_stable_phase() {
     let simulation = Simulation::<Detector>::new("detector")
         .nodes(2)
         .after_healing("never", |_| false);
@@ -173,8 +173,8 @@ fn timers_are_not_late_while_the_cluster_heals() {
     test.runs(100).run();
 }
 
-/// A node that completes a write when its disk is synced. Only `n1` writes, and its timer is far
-/// away.
+/// A node that completes a write when its disk is synced. Only `n1` writes, and its timer is far in
+/// the future.
 struct Writer {
     is_writing: bool,
 }

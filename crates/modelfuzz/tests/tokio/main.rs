@@ -33,7 +33,8 @@ fn say(host: &Host, text: impl Display) {
     host.emit(Event::new(format!("{}: {text}", host.id())));
 }
 
-/// Runs choices without a stable phase. Returns the lines of [`say`], and the cause of a failure.
+/// Runs choices without a stable phase. Returns the lines from [`say`], followed by any failure
+/// signature.
 fn replay<T>(simulation: &Simulation<T>, choices: &str) -> Vec<String> {
     let mut runner = Runner::new(simulation, &simulation.defaults()).unwrap();
     let format = runner.execution().text_format();

@@ -42,7 +42,7 @@ async fn sync_and_fail(host: &Host, value: u64, error: Error) -> Result<(), Erro
 }
 
 #[test]
-fn a_crash_loses_a_write_without_a_sync() {
+fn a_crash_loses_an_unsynced_write() {
     modelfuzz::test(&store(async |_, _| Ok(()))).expect_failure("linearizability");
 }
 
@@ -57,7 +57,7 @@ fn only_a_refusal_promises_that_a_call_had_no_effect() {
 }
 
 #[test]
-fn a_missing_argument_is_an_error_of_the_setup() {
+fn a_missing_argument_is_a_setup_error() {
     let simulation = Simulation::tokio("typo", async |_| Ok(()))
         .operation(Operation::write(), async |(), call| {
             Ok(call.argument::<u64>("valeu")?)
@@ -109,7 +109,7 @@ fn a_condition_can_ask_a_task() {
 }
 
 #[test]
-fn a_condition_that_waits_for_a_timer_is_an_error_of_the_setup() {
+fn a_condition_that_waits_for_a_timer_is_a_setup_error() {
     let simulation = pair(async |host| {
         loop {
             host.channel().send(N2, ()).await;

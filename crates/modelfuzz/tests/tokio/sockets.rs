@@ -1,4 +1,4 @@
-//! The sockets of `tokio::net`.
+//! Tests for `tokio::net` sockets.
 
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
@@ -23,7 +23,7 @@ async fn use_loopback() -> io::Result<Vec<String>> {
     note(&TcpListener::bind(port).await.err());
     note(&TcpListener::bind("192.0.2.1:0").await.err());
 
-    // One direction of a connection outlives the other direction.
+    // A half-closed connection still works in the other direction.
     let mut client = TcpStream::connect(port).await?;
     let (mut server, peer) = listener.accept().await?;
     note(&(peer == client.local_addr()?, client.peer_addr()? == port));
@@ -95,7 +95,7 @@ async fn use_loopback() -> io::Result<Vec<String>> {
 }
 
 #[test]
-fn sockets_have_the_results_of_the_real_kernel() {
+fn sockets_match_the_real_kernel() {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_io()
         .build();
@@ -157,7 +157,7 @@ async fn exchange(server: SocketAddr, settings: &[Setting]) -> io::Result<()> {
     Ok(())
 }
 
-/// The client has no timeout. So it finishes only if it learns of each broken connection.
+/// The client has no timeout, so it finishes only if it detects every broken connection.
 fn echo_cluster(settings: &'static [Setting]) -> Simulation<Tokio<()>> {
     let start = async move |host: Host| {
         tokio::spawn(echo(TcpListener::bind("0.0.0.0:7").await?));
@@ -193,11 +193,11 @@ fn the_stable_phase_of_an_idle_cluster_waits_for_the_default_keepalive() {
 
 #[test]
 fn a_client_without_keepalive_hangs_on_a_half_open_connection() {
-    modelfuzz::test(&echo_cluster(&[])).expect_failure("the function of each node returns");
+    modelfuzz::test(&echo_cluster(&[])).expect_failure("every node's start function returns");
 }
 
 #[test]
-fn other_sockets_are_errors_of_the_setup() {
+fn other_sockets_are_setup_errors() {
     let unix = pair(async |_| UnixDatagram::unbound().unwrap());
     assert!(setup_error(&unix).contains("opens a real socket"));
 
@@ -232,7 +232,7 @@ fn a_read_can_return_a_part_of_a_write() {
 }
 
 #[test]
-fn an_endless_writer_is_an_error_of_the_setup() {
+fn an_endless_writer_is_a_setup_error() {
     let simulation = pair(async |_| -> io::Result<()> {
         let _listener = TcpListener::bind("0.0.0.0:7").await?;
         let mut stream = TcpStream::connect("127.0.0.1:7").await?;

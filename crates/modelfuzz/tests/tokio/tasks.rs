@@ -157,11 +157,11 @@ fn a_function_that_fails_or_never_returns_does_not_pass() {
 
     let endless = Simulation::tokio("endless", async |_| Ok(std::future::pending::<u8>().await));
     let error = search(&endless, 5).unwrap_err().to_string();
-    assert!(error.contains("pass the loop to `tokio::spawn`"), "{error}");
+    assert!(error.contains("into a task with `tokio::spawn`"), "{error}");
 }
 
 #[test]
-fn a_blocking_task_is_an_error_of_the_setup() {
+fn a_blocking_task_is_a_setup_error() {
     let simulation = pair(async |_| tokio::task::spawn_blocking(|| {}).await);
     assert!(setup_error(&simulation).contains("starts a thread"));
 }
@@ -176,7 +176,7 @@ fn the_search_varies_the_first_random_numbers() {
 }
 
 #[test]
-fn a_panic_of_a_task_ends_the_execution() {
+fn a_panic_in_a_task_ends_the_execution() {
     let simulation = Simulation::<Tokio<()>>::tokio("early", async |_| panic!("no configuration"));
 
     let error = search(&simulation, 5).unwrap_err().to_string();

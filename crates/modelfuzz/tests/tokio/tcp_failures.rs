@@ -12,7 +12,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 use crate::{N1, N2, pair, replay, say, search};
 
-/// The level, the name and the value of a socket option.
+/// A socket option's level, name and value.
 pub type Setting = (c_int, c_int, c_int);
 
 const KEEPALIVE: Setting = (SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -35,7 +35,7 @@ pub fn configure(socket: &impl AsRawFd, settings: &[Setting]) -> io::Result<()> 
     for &(level, name, value) in settings {
         let value = (&raw const value).cast();
 
-        // SAFETY: the value has four bytes.
+        // SAFETY: the value is four bytes long.
         if unsafe { libc::setsockopt(socket.as_raw_fd(), level, name, value, 4) } != 0 {
             return Err(io::Error::last_os_error());
         }
@@ -168,7 +168,7 @@ fn connecting_is_refused_by_a_machine_and_times_out_in_silence() {
         );
     }
 
-    // The repeated SYN reaches the new process.
+    // The retransmitted SYN reaches the new process.
     let retry = [POWER_OFF, "deliver n1->n2 1; restart n2", CONNECT, KILL];
     assert_eq!(observe(Client::Reads, &[], &retry), "UnexpectedEof at 1");
 }

@@ -20,9 +20,9 @@ pub struct Config {
     pub size: u32,
     /// The number of nodes.
     pub nodes: u32,
-    /// The seed for random numbers that the system draws.
+    /// The seed for the system's own random numbers.
     pub seed: u64,
-    /// Lines of the form `key=value`, terminated by a zero byte.
+    /// A NUL-terminated string of `key=value` lines.
     pub options: *const c_char,
 }
 
@@ -38,7 +38,7 @@ pub enum StepKind {
     Timeout = 2,
     /// Advance the clock by one tick.
     Tick = 3,
-    /// Handle a call of an operation.
+    /// Handle a client call.
     Call = 4,
     /// Continue after the disk was synced.
     Sync = 5,
@@ -62,7 +62,7 @@ pub struct NodeStep {
     pub reserved: u8,
     /// The length of the message in bytes.
     pub length: u32,
-    /// The number of a call, or whether a crash keeps unsynced writes (0 or 1).
+    /// The call number, or whether a crash keeps unsynced writes (0 or 1).
     pub value: u64,
     /// The message, the `mf_call` of a call, or null.
     pub bytes: *const c_void,
@@ -88,14 +88,14 @@ pub struct Functions {
     pub mf_destroy: unsafe extern "C" fn(*mut Opaque),
 }
 
-/// Returns the [`Library`](crate::foreign::Library) that is linked into the program.
+/// Returns the [`Library`](crate::foreign::Library) that is linked into this binary.
 ///
-/// A build script compiles the library with `sdk/c/modelfuzz.h`. See `targets/examples/c_register` for an
-/// example.
+/// Compile the library against `sdk/c/modelfuzz.h` in a build script. See
+/// `targets/examples/c_register` for an example.
 ///
 /// # Errors
 ///
-/// Returns the errors of [`Library::linked`](crate::foreign::Library::linked).
+/// Fails in the same cases as [`Library::linked`](crate::foreign::Library::linked).
 #[macro_export]
 macro_rules! linked_library {
     () => {{

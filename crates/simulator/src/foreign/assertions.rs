@@ -1,4 +1,4 @@
-//! Receives the assertions that a library evaluates with the macros of `sdk/c/modelfuzz.h`.
+//! Receives the outcomes of the assertion macros in `sdk/c/modelfuzz.h`.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -9,17 +9,17 @@ use modelfuzz_assert::recording::{self, Claim, Site};
 
 use modelfuzz_core::interned::permanent;
 
-/// `mf_assertion_handler`: the variable of a library that points to the handler of modelfuzz.
+/// `mf_assertion_handler`: the library's pointer to our handler.
 pub type AssertionHandler = AtomicPtr<c_void>;
 
 thread_local! {
-    /// The assertions so far, by the address of their name and by their claim. Libraries are never
-    /// unloaded, so an address keeps its text.
+    /// The assertions seen so far, keyed by name address and claim. Libraries are never unloaded,
+    /// so the addresses stay valid.
     static SITES: RefCell<BTreeMap<(usize, Claim), Site>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-/// Lets a library report its assertions. The macro [`linked_library!`](crate::linked_library) calls
-/// this function.
+/// Installs the assertion handler in a library. Called by
+/// [`linked_library!`](crate::linked_library).
 pub fn connect_assertions(handler: &AssertionHandler) {
     handler.store(handle as *mut c_void, Ordering::Relaxed);
 }
@@ -28,7 +28,7 @@ pub fn connect_assertions(handler: &AssertionHandler) {
 ///
 /// # Safety
 ///
-/// `name` must point to a string literal of C.
+/// `name` must point to a C string literal.
 unsafe extern "C" fn handle(claim: u32, name: *const c_char, holds: c_int) {
     if !recording::is_on() {
         return;

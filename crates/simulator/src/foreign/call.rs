@@ -14,7 +14,7 @@ const NODE: u32 = 2;
 const TEXT: u32 = 8;
 const NIL: u32 = 9;
 
-/// `mf_call`, followed by fields that the library does not know.
+/// `mf_call`, followed by fields that are hidden from the library.
 #[repr(C)]
 struct CCall<'a> {
     operation: *const c_char,
@@ -23,16 +23,17 @@ struct CCall<'a> {
     request: &'a Request,
     /// The strings that the library has received. They must stay valid until the end of the step.
     texts: RefCell<Vec<CString>>,
-    /// The first wrong name or kind.
+    /// The first lookup with an invalid name or kind.
     mistake: RefCell<Option<AdapterError>>,
 }
 
-/// Calls `step` with the address of an `mf_call`. Fails if the library asks for a wrong argument.
+/// Calls `step` with a pointer to an `mf_call`. Fails if the library makes an invalid argument
+/// lookup.
 pub(super) fn with_c_call(
     request: &Request,
     step: impl FnOnce(*const c_void),
 ) -> Result<(), AdapterError> {
-    let operation = CString::new(request.name()).expect("a name has no zero byte");
+    let operation = CString::new(request.name()).expect("names have no NUL bytes");
     let call = CCall {
         operation: operation.as_ptr(),
         argument,
@@ -49,7 +50,7 @@ pub(super) fn with_c_call(
 ///
 /// # Safety
 ///
-/// `name` must point to a text that ends with a zero byte.
+/// `name` must point to a NUL-terminated string.
 unsafe extern "C" fn argument(
     call: &CCall<'_>,
     name: *const c_char,
@@ -74,7 +75,7 @@ impl CCall<'_> {
     fn text(&self, name: &str) -> Result<*const c_char, AdapterError> {
         let text: String = self.request.argument(name)?;
         let text = CString::new(text)
-            .map_err(|_| AdapterError(format!("the argument `{name}` contains a zero byte")))?;
+            .map_err(|_| AdapterError(format!("the argument `{name}` contains a NUL byte")))?;
 
         let mut texts = self.texts.borrow_mut();
         texts.push(text);
@@ -89,7 +90,7 @@ impl CCall<'_> {
             NODE => Ok(request.argument::<NodeId>(name)?.0.into()),
             NIL => Ok((request.argument::<Value>(name)? == Value::NIL).into()),
             _ => Err(AdapterError(format!(
-                "the adapter reads the argument `{name}` with the kind {kind}: expected MF_BOOL, \
+                "the adapter reads the argument `{name}` as kind {kind}: expected MF_BOOL, \
                  MF_INT, MF_NODE or MF_NIL\n\
                  help: read a string with `mf_text_argument`"
             ))),

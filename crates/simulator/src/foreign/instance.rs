@@ -24,7 +24,7 @@ pub(super) struct Instance {
     plan: Plan,
     /// The result of `mf_create`. It is never null.
     system: *mut Opaque,
-    /// The error after which the cluster cannot continue until the next reset.
+    /// A fatal error, which stops the cluster until the next reset.
     error: Option<String>,
 }
 
@@ -52,7 +52,7 @@ impl Instance {
             return;
         }
 
-        // If no new cluster can be created, the old cluster stays, so that `system` remains valid.
+        // If creation fails, keep the old cluster so that `system` remains valid.
         match create(&self.plan) {
             Ok(system) => {
                 // SAFETY: `system` is a valid cluster of this library and is not used again.
@@ -75,18 +75,18 @@ impl Instance {
         // outlive the call.
         let failed = unsafe { (self.functions().mf_apply)(self.system, step, 1) } != 0;
 
-        // The records of a step that failed are read too, because they explain the failure.
+        // Read the records even if the step failed, because they explain the failure.
         if let Err(message) = self.read_records(NodeId(step.node), each) {
-            self.error = Some(format!("invalid output of the library: {message}"));
+            self.error = Some(format!("invalid output from the library: {message}"));
         } else if failed {
-            // SAFETY: `system` is valid; the text is read before any other call.
+            // SAFETY: `system` is valid; the string is read before any other call.
             let message = unsafe { text((self.functions().mf_error)(self.system)) };
             let no_message = "mf_apply failed, but mf_error returned NULL";
             self.error = Some(message.unwrap_or_else(|| no_message.to_owned()));
         }
     }
 
-    /// Checks the records of the last step of `node`, and calls `each` for them.
+    /// Validates the records from `node`'s last step, and passes them to `each`.
     fn read_records(
         &mut self,
         node: NodeId,
@@ -95,15 +95,15 @@ impl Instance {
         let mut length = 0;
         // SAFETY: `system` is valid, `length` is written by the call.
         let at = unsafe { (self.functions().mf_take)(self.system, &raw mut length) };
-        // SAFETY: the words are valid until the next call of the library, which happens after they
-        // are read.
+        // SAFETY: the words stay valid until the next call into the library, and are read before
+        // then.
         let words = unsafe { words(at, length) }?;
 
         let mut reader = Reader::new(words, &self.plan.library.names);
         while !reader.is_empty() {
             let (about, record) = reader.record()?;
             if about != node {
-                return Err(format!("a step of {node} has a record about {about}"));
+                return Err(format!("a step on {node} wrote a record for {about}"));
             }
             if let Record::Send { to, .. } = &record
                 && (*to == node || to.0 >= self.plan.nodes)
@@ -126,13 +126,13 @@ impl Instance {
             && unsafe { (self.functions().mf_accepts_tick)(self.system, node.0) } != 0
     }
 
-    /// Returns whether a running node accepts a call of an operation now.
+    /// Returns whether a running node currently accepts calls to an operation.
     pub(super) fn accepts_call(&self, node: NodeId, operation: &str) -> bool {
         if self.error.is_some() {
             return false;
         }
 
-        let operation = CString::new(operation).expect("a name has no zero byte");
+        let operation = CString::new(operation).expect("names have no NUL bytes");
         let accepts = self.functions().mf_accepts_call;
         // SAFETY: `system` is valid, and the name outlives the call.
         unsafe { accepts(self.system, node.0, operation.as_ptr()) != 0 }
@@ -145,8 +145,8 @@ impl Instance {
         // SAFETY: `system` is valid; the message is at least `bytes` long and outlives the call,
         // which writes `length`.
         let at = unsafe { describe(self.system, message.as_ptr().cast(), bytes, &raw mut length) };
-        // SAFETY: the words are valid until the next call of the library, which happens after they
-        // are read.
+        // SAFETY: the words stay valid until the next call into the library, and are read before
+        // then.
         let words = unsafe { words(at, length) };
 
         // A library does not have to describe its messages.
@@ -168,13 +168,13 @@ impl Instance {
         Some(digest)
     }
 
-    /// Returns the error of the cluster, if there is one.
+    /// Returns the cluster's error, if any.
     pub(super) fn check(&self) -> Result<(), String> {
         if let Some(error) = &self.error {
             return Err(error.clone());
         }
 
-        // SAFETY: `system` is valid; the text is read before any other call.
+        // SAFETY: `system` is valid; the string is read before any other call.
         match unsafe { text((self.functions().mf_check)(self.system)) } {
             Some(message) => Err(message),
             None => Ok(()),
@@ -197,31 +197,30 @@ fn create(plan: &Plan) -> Result<*mut Opaque, String> {
         options: plan.options.as_ptr(),
     };
 
-    // SAFETY: `config` and its text outlive the call.
+    // SAFETY: `config` and its options string outlive the call.
     let system = unsafe { (plan.library.functions.mf_create)(&raw const config) };
     if !system.is_null() {
         return Ok(system);
     }
 
-    // SAFETY: `mf_error` accepts NULL after `mf_create` failed. The text is read before any other
+    // SAFETY: `mf_error` accepts NULL after `mf_create` fails. The string is read before any other
     // call.
     let message = unsafe { text((plan.library.functions.mf_error)(ptr::null_mut())) };
     Err(message
         .unwrap_or_else(|| "mf_create returned NULL, but mf_error has no message".to_owned()))
 }
 
-/// Copies a text of the library. Returns `None` for a null pointer.
+/// Copies a C string from the library. Returns `None` for a null pointer.
 ///
 /// # Safety
 ///
-/// The pointer must be null, or point to a text that ends with a zero byte and stays valid during
-/// the call.
+/// The pointer must be null, or point to a NUL-terminated string that stays valid during the call.
 unsafe fn text(at: *const c_char) -> Option<String> {
     if at.is_null() {
         return None;
     }
 
-    // SAFETY: the pointer is not null, so the caller guarantees a valid text.
+    // SAFETY: the pointer is not null, so the caller guarantees a valid string.
     let text = unsafe { CStr::from_ptr(at) };
     Some(text.to_string_lossy().into_owned())
 }

@@ -1,5 +1,4 @@
-//! Libraries that export the C interface. They are linked into the program or loaded from a shared
-//! object.
+//! Libraries that export the C interface, either linked in or loaded from a shared object.
 
 use std::ffi::CStr;
 use std::fmt;
@@ -12,7 +11,7 @@ use super::records::{self, Line, SchemaError};
 use modelfuzz_core::TargetError;
 use modelfuzz_core::operation::Declaration;
 
-/// A library that can create clusters.
+/// A library that implements its nodes behind the C interface in `sdk/c/modelfuzz.h`.
 #[derive(Clone, Debug)]
 pub struct Library {
     pub(super) functions: Functions,
@@ -22,7 +21,7 @@ pub struct Library {
     pub(super) options: Vec<(String, String)>,
 }
 
-/// The error for a library that cannot be used.
+/// An error in loading a [`Library`].
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum LibraryError {
@@ -31,14 +30,14 @@ pub enum LibraryError {
     Load(libloading::Error),
     /// The library does not export a function that the header requires.
     Missing(PathBuf, &'static str),
-    /// The library was compiled with an unknown version of the header.
+    /// The library was compiled against an unsupported version of the header.
     Version(u32),
     /// `mf_schema` returned `NULL`.
     NoSchema,
     /// The schema has an invalid line.
     #[doc(hidden)]
     Schema(SchemaError),
-    /// The schema has an invalid declaration of an operation or of the API spec.
+    /// The schema contains an invalid operation or API spec declaration.
     Declaration(TargetError),
 }
 
@@ -53,13 +52,12 @@ impl fmt::Display for LibraryError {
             LibraryError::Version(found) => {
                 write!(
                     f,
-                    "the library uses version {found} of sdk/c/modelfuzz.h, but this program \
-                     needs version {ABI}: compile the library with the header of this \
-                     program"
+                    "the library uses version {found} of sdk/c/modelfuzz.h, but modelfuzz needs \
+                     version {ABI}: recompile the library against the matching header"
                 )
             }
             LibraryError::NoSchema => {
-                f.write_str("mf_schema returned NULL: it must return the names of events")
+                f.write_str("mf_schema returned NULL: it must return the event names")
             }
             LibraryError::Schema(error) => error.fmt(f),
             LibraryError::Declaration(error) => write!(f, "mf_schema: {error}"),
@@ -75,7 +73,7 @@ impl From<LibraryError> for TargetError {
     }
 }
 
-/// Returns the message of the operating system, which names the file.
+/// Returns the operating system's error message, which includes the file name.
 fn reason(error: &libloading::Error) -> String {
     match std::error::Error::source(error) {
         Some(source) => source.to_string(),
@@ -84,8 +82,8 @@ fn reason(error: &libloading::Error) -> String {
 }
 
 impl Library {
-    /// Creates a library from its functions. The macro [`linked_library!`](crate::linked_library)
-    /// calls it.
+    /// Creates a library from its function pointers. You would normally use
+    /// [`linked_library!`](crate::linked_library) instead.
     ///
     /// # Safety
     ///
@@ -93,19 +91,19 @@ impl Library {
     ///
     /// # Errors
     ///
-    /// Fails if the library uses an unknown version of the header, or if its schema is invalid.
+    /// Fails if the library uses an unsupported version of the header, or if its schema is invalid.
     #[doc(hidden)]
     pub unsafe fn linked(functions: Functions) -> Result<Library, LibraryError> {
         // SAFETY: the caller guarantees it. The function has no arguments.
         check_version(unsafe { (functions.mf_abi)() })?;
 
-        // SAFETY: the caller guarantees it. The text is always valid.
+        // SAFETY: guaranteed by the caller. The string stays valid forever.
         let text = unsafe { (functions.mf_schema)() };
         if text.is_null() {
             return Err(LibraryError::NoSchema);
         }
 
-        // SAFETY: the text is not null, and the header requires a zero byte at its end.
+        // SAFETY: the pointer is not null, and the header requires a NUL-terminated string.
         let text = unsafe { CStr::from_ptr(text) }.to_string_lossy();
         let names = records::parse_schema(&text).map_err(LibraryError::Schema)?;
 
@@ -122,15 +120,15 @@ impl Library {
         })
     }
 
-    /// Adds the line `name=value` to the options that `mf_create` gets. The texts must not contain
-    /// line breaks or zero bytes.
+    /// Adds a `name=value` line to the options passed to `mf_create`. Neither string may contain
+    /// newlines or NUL bytes.
     #[must_use]
     pub fn with_option(mut self, name: &str, value: &str) -> Library {
         self.options.push((name.to_owned(), value.to_owned()));
         self
     }
 
-    /// Sets the seed for random numbers that the library draws. The default is 0.
+    /// Sets the seed for the library's own random numbers. The default is 0.
     #[must_use]
     pub fn with_seed(self, seed: u64) -> Library {
         Library { seed, ..self }
@@ -140,11 +138,11 @@ impl Library {
     ///
     /// # Errors
     ///
-    /// Fails if the library cannot be loaded or lacks a function, and in the cases of
+    /// Fails if the library cannot be loaded, lacks a required function, or is rejected by
     /// [`Library::linked`].
     pub fn open(path: &Path) -> Result<Library, LibraryError> {
-        // The loader searches the system's directories for a name without a directory, but not the current
-        // directory.
+        // Given a bare file name, the dynamic linker searches the system directories but not the
+        // current one.
         let file = if path.components().count() == 1 {
             Path::new(".").join(path)
         } else {
@@ -155,7 +153,7 @@ impl Library {
         let library = unsafe { libloading::Library::new(&file) }.map_err(LibraryError::Load)?;
         let library: &'static libloading::Library = Box::leak(Box::new(library));
 
-        // The version comes first, because other versions may have other functions.
+        // Check the version first, because other versions may export different functions.
         // SAFETY: every version of the header declares the function with this type.
         if let Ok(mf_abi) = unsafe { library.get::<unsafe extern "C" fn() -> u32>(b"mf_abi\0") } {
             // SAFETY: the function has no arguments.
@@ -184,7 +182,7 @@ fn check_version(version: u32) -> Result<(), LibraryError> {
     Ok(())
 }
 
-/// Finds all functions. If one is missing, returns its name.
+/// Looks up every function, or returns the name of the first missing one.
 fn find(library: &'static libloading::Library) -> Result<Functions, &'static str> {
     macro_rules! functions {
         ($($name:ident),* $(,)?) => {

@@ -1,9 +1,9 @@
 //! Systems in C, C++, Zig, Go and other languages, behind the C interface in `sdk/c/modelfuzz.h`.
 //!
-//! A [`Library`] contains the state machines of the nodes and the contents of their disks. It is
-//! loaded from a shared object ([`Library::open`]) or linked into the program
-//! ([`linked_library!`](crate::linked_library)). Network, crashes and choices work as in every
-//! [`Cluster`].
+//! A [`Library`] holds the nodes' state machines and disk contents. It is either loaded from a
+//! shared object ([`Library::open`]) or linked into the binary
+//! ([`linked_library!`](crate::linked_library)). The network, crashes and choices work as in any
+//! other [`Cluster`].
 //!
 //! The header documents the interface. If a library writes invalid output, the execution ends with
 //! a failure: [`System::check`] returns the error.
@@ -35,15 +35,15 @@ use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, Options, Runtime, TargetError};
 use node::{LibraryNode, SharedInstance};
 
-/// The code of nodes in another language than Rust: a [`Library`] or a Go program.
+/// Node code written in a language other than Rust: a [`Library`] or a Go program.
 ///
-/// Only modelfuzz implements this trait.
+/// This trait is not meant to be implemented outside modelfuzz.
 pub trait ForeignCode {
-    /// The way in which the nodes run.
+    /// How the nodes run.
     #[doc(hidden)]
     const RUNTIME: Runtime;
 
-    /// The kinds of choice that have no effect on any such nodes.
+    /// The choice kinds that never affect nodes of this type.
     #[doc(hidden)]
     const UNUSED: &[ChoiceKind];
 
@@ -51,15 +51,15 @@ pub trait ForeignCode {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the code fails or its declaration is invalid.
+    /// Fails if running the code fails or its declaration is invalid.
     #[doc(hidden)]
     fn declaration(&self) -> Result<Declaration, TargetError>;
 
-    /// Starts a cluster that has the declared operations.
+    /// Starts a cluster that supports the declared operations.
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the nodes do not start with these options.
+    /// Fails if the nodes cannot start with these options.
     #[doc(hidden)]
     fn start(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
 }
@@ -91,7 +91,7 @@ impl Foreign {
     /// Fails if an option is invalid, if the library cannot create the cluster, or if
     /// [`Cluster::new`] fails.
     fn new(nodes: u8, library: &Library) -> Result<Foreign, TargetError> {
-        // Libraries keep their nodes in arrays of a fixed size, so they must not see other numbers.
+        // Libraries keep their nodes in fixed-size arrays, so validate the size before they see it.
         check_nodes(nodes, NODES)?;
 
         let options = option_lines(&library.options)?;
@@ -169,5 +169,5 @@ fn option_lines(options: &[(String, String)]) -> Result<CString, TargetError> {
         lines += &format!("{key}={value}\n");
     }
 
-    CString::new(lines).map_err(|_| "an option contains a zero byte".into())
+    CString::new(lines).map_err(|_| "an option contains a NUL byte".into())
 }

@@ -1,8 +1,8 @@
-//! The records that a library writes: events, messages, writes to the disk and outcomes of calls,
-//! encoded as words of 64 bits.
+//! Decodes the records that a library writes as 64-bit words: events, messages, disk writes and
+//! call outcomes.
 //!
-//! `sdk/c/modelfuzz.h` documents the format. Words refer to names by their line in the schema of
-//! the library.
+//! `sdk/c/modelfuzz.h` documents the format. Names are encoded as line numbers in the library's
+//! schema.
 
 use std::fmt;
 
@@ -33,13 +33,13 @@ pub(super) enum Declares {
     Event,
     /// An observation: an event for the oracles that need no spec.
     Observation,
-    /// A constant, a string, or a field of a record. A line of a [`Declaration`] counts as a name,
-    /// so that all lines have numbers.
+    /// A constant, string or record field. [`Declaration`] lines also count as names, so that every
+    /// line has a number.
     Name,
 }
 
-/// A line of a schema. The texts are never freed, because libraries are never unloaded and
-/// comparing names by their address is fast.
+/// A schema line. Its strings are never freed, because libraries are never unloaded and comparing
+/// names by address is fast.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Line {
     pub(super) declares: Declares,
@@ -50,7 +50,7 @@ pub(super) struct Line {
 /// The error for an invalid line in a schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaError {
-    /// The number of the line, starting at 1.
+    /// The line number, starting at 1.
     pub line: usize,
     /// The text of the line.
     pub text: String,
@@ -69,7 +69,7 @@ impl fmt::Display for SchemaError {
         }
         f.write_str(
             "expected `event NAME FIELD ...`, `observe NAME FIELD ...`, `name NAME`, \
-             `operation NAME ARGUMENT=RANGE ...` or `api SPEC`",
+             `operation NAME ARGUMENT=DOMAIN ...` or `api SPEC`",
         )
     }
 }
@@ -92,7 +92,7 @@ pub(super) fn parse_schema(text: &str) -> Result<Vec<Line>, SchemaError> {
     Ok(lines)
 }
 
-/// Returns whether a line of a schema belongs to the [`Declaration`] of the library.
+/// Returns whether a schema line is part of the library's [`Declaration`].
 pub(super) fn is_declaration(line: &str) -> bool {
     let keyword = line.split_ascii_whitespace().next();
     keyword.is_some_and(Declaration::is_keyword)
@@ -138,13 +138,13 @@ pub(super) enum Record<'a> {
     },
     /// The node wrote to its disk.
     Wrote,
-    /// The call with this number has a result.
+    /// The call with this number succeeded.
     Succeeded(u64, Value),
-    /// The call with this number has failed with an error.
+    /// The call with this number failed.
     Failed(u64, String),
     /// The outcome of the call with this number is unknown because of an error.
     GaveUp(u64, String),
-    /// The stream of the call with this number has a new item.
+    /// The call with this number streamed an item.
     Streamed(u64, Value),
 }
 
@@ -165,8 +165,8 @@ impl<'a> Reader<'a> {
 
     /// Decodes the next record and the node that wrote it.
     pub(super) fn record(&mut self) -> Result<(NodeId, Record<'a>), String> {
-        // From its lowest bit on, the head has the number of words in the body (32 bits), the kind
-        // (16), the node (8) and the receiver of a message (8).
+        // From the least significant bit up, the header holds the body length in words (32 bits),
+        // the kind (16), the node (8) and a message's receiver (8).
         let head = self.next()?;
         let [.., kind_low, kind_high, node, to] = head.to_le_bytes();
         let length = (head & 0xffff_ffff) as usize;
@@ -226,7 +226,7 @@ impl<'a> Reader<'a> {
         let is_call = line.declares == Declares::Observation && event.name == "observe Called";
         if is_call && !matches!(event.field("operation"), Some(Value::Str(_))) {
             return Err(format!(
-                "no operation in {event}: expected a field `operation` with a string such as \"get\""
+                "no operation in {event}: expected an `operation` field with a string such as \"get\""
             ));
         }
         Ok(event)
@@ -271,7 +271,7 @@ impl<'a> Reader<'a> {
         let left = self.words.len();
         if length.div_ceil(8) > left as u64 {
             return Err(format!(
-                "a text has {length} bytes, but only {left} words are left"
+                "a string has {length} bytes, but only {left} words are left"
             ));
         }
 
@@ -311,7 +311,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    // The vectors get their final capacity at once, because every event passes through here.
+    // Preallocate the vectors, because every event passes through here.
     fn items(&mut self, count: u64, depth: usize) -> Result<Vec<Value>, String> {
         let count = self.count(count)?;
         let mut items = Vec::with_capacity(count);
@@ -331,12 +331,12 @@ impl<'a> Reader<'a> {
         Ok(fields)
     }
 
-    /// Checks a number of values. Each value has at least one word.
+    /// Validates an element count, given that every value takes at least one word.
     fn count(&self, count: u64) -> Result<usize, String> {
         let left = self.words.len();
         if count > left as u64 {
             return Err(format!(
-                "{count} values are announced, but only {left} words are left"
+                "{count} values are declared, but only {left} words are left"
             ));
         }
         Ok(count as usize)
@@ -517,13 +517,13 @@ mod tests {
             ),
             (
                 &[1 << 32 | 2, 0, u64::MAX << 8 | 5],
-                "72057594037927935 values are announced, but only 0 words are left, \
+                "72057594037927935 values are declared, but only 0 words are left, \
                  in field i of Timeout",
             ),
             (&[2 << 32 | 2, 99, 0], "a message of 99 bytes has 1 words"),
             (
                 &[6 << 32 | 3, 1, 9 << 8 | 8, 0],
-                "a text has 9 bytes, but only 1 words are left",
+                "a string has 9 bytes, but only 1 words are left",
             ),
             (
                 &[5 << 32 | 3, 7, 9, 9],

@@ -1,4 +1,4 @@
-//! Error messages that show the source line and point at the error, and their hints for misspelt
+//! Diagnostics that quote the source line, point at the error and suggest corrections for misspelt
 //! names.
 
 use std::borrow::Cow;
@@ -16,16 +16,16 @@ mod tests;
 pub struct Diagnostic {
     /// The error, with the value that was found and what was expected.
     pub message: String,
-    /// The place of the error, or `None` if it has none (for example, if a file cannot be read).
+    /// The error's location, or `None` if it has none (for example, if a file cannot be read).
     pub span: Option<Span>,
-    /// Further places, each with a text that explains it.
+    /// Secondary locations, each with a label.
     pub labels: Vec<(Span, String)>,
-    /// Advice and further facts, printed below the source lines.
+    /// Hints and extra context, printed below the source lines.
     pub notes: Vec<String>,
 }
 
 impl Diagnostic {
-    /// Creates an error at a place.
+    /// Creates an error at a location.
     pub fn new(span: Span, message: impl Into<String>) -> Diagnostic {
         Diagnostic {
             message: message.into(),
@@ -35,7 +35,7 @@ impl Diagnostic {
         }
     }
 
-    /// Creates an error without a place.
+    /// Creates an error without a location.
     pub fn nowhere(message: impl Into<String>) -> Diagnostic {
         Diagnostic {
             message: message.into(),
@@ -45,7 +45,7 @@ impl Diagnostic {
         }
     }
 
-    /// Adds a further place with a text that explains it.
+    /// Adds a labelled secondary location.
     #[must_use]
     pub fn label(mut self, span: Span, text: impl Into<String>) -> Diagnostic {
         self.labels.push((span, text.into()));
@@ -59,7 +59,7 @@ impl Diagnostic {
         self
     }
 
-    /// Adds a note with the candidate that is most similar to a misspelt name, if there is one.
+    /// Adds a "did you mean" note if any candidate is close to the misspelt name.
     pub(crate) fn suggest<'c>(
         self,
         name: &str,
@@ -101,15 +101,14 @@ const ELLIPSIS: &str = "...";
 
 /// The longest word that is printed in full, in bytes.
 const MAX_WORD_BYTES: usize = 500;
-/// How much is printed of the start and of the end of a longer word, in bytes. The end of a path
-/// matters most.
+/// How many bytes to keep from the start and end of a longer word. The end of a path matters most.
 const HEAD_BYTES: usize = 300;
 const TAIL_BYTES: usize = 100;
 
 /// The longest line that is printed in full, in bytes.
 const MAX_LINE_BYTES: usize = 10_000;
 
-/// Shortens a text for a message. Cuts the middle out of very long words, and the end off very long
+/// Shortens a string for display by eliding the middle of very long words and truncating very long
 /// lines.
 pub fn shorten(text: &str) -> Cow<'_, str> {
     if text.len() <= MAX_WORD_BYTES {
@@ -152,7 +151,7 @@ pub fn floor_char_boundary(text: &str, byte: usize) -> usize {
     start
 }
 
-/// The longest name for which a similar one is searched, in bytes. The search takes quadratic time.
+/// The longest name to find suggestions for, in bytes. The search takes quadratic time.
 const MAX_NAME_BYTES: usize = 200;
 
 /// Finds the candidate that is most similar to a misspelt name, if one is similar enough.
@@ -182,7 +181,7 @@ pub fn nearest<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str>) ->
         }
     }
 
-    // Leaving out a character is the most common mistake, so longer candidates come first.
+    // Omitting a character is the most common typo, so longer candidates come first.
     similar.sort_by_key(|(edits, candidate)| (*edits, Reverse(candidate.chars().count())));
     similar.first().map(|(_, candidate)| *candidate)
 }
@@ -193,12 +192,12 @@ fn is_word(text: &str) -> bool {
     text.starts_with(char::is_alphabetic) || text.chars().all(is_name_char)
 }
 
-/// Returns the Levenshtein distance of two texts, ignoring case, if it is at most `max`.
+/// Returns the case-insensitive Levenshtein distance between two strings, if it is at most `max`.
 fn edit_distance(from: &str, to: &str, max: usize) -> Option<usize> {
     let from = from.to_lowercase();
     let to = to.to_lowercase();
 
-    // The length alone rejects long candidates, for which the distance would take long to compute.
+    // Compare lengths first, because the distance is expensive to compute for long candidates.
     if from.chars().count().abs_diff(to.chars().count()) > max {
         return None;
     }

@@ -1,4 +1,4 @@
-//! Tests of printed error messages and suggestions.
+//! Tests for rendered diagnostics and suggestions.
 
 use super::*;
 use std::path::Path;
@@ -165,7 +165,7 @@ fn the_gutter_is_as_wide_as_the_largest_number() {
 }
 
 #[test]
-fn an_error_without_a_place_has_no_source_line() {
+fn an_error_without_a_location_has_no_source_line() {
     let error = Diagnostic::nowhere("there is no file").note("look elsewhere");
     assert_eq!(
         error.render(&SourceMap::default()),
@@ -174,7 +174,7 @@ fn an_error_without_a_place_has_no_source_line() {
 }
 
 #[test]
-fn short_texts_are_not_changed() {
+fn short_strings_are_unchanged() {
     let text = format!(
         "{}\n\n  {} ",
         "a b ".repeat(2_000),

@@ -1,4 +1,4 @@
-//! The IP addresses of nodes, and their conversion for the C library.
+//! Node IP addresses, and conversions to and from `sockaddr`.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -7,7 +7,7 @@ use libc::{sockaddr, sockaddr_in, sockaddr_in6, socklen_t};
 use super::Errno;
 use crate::NodeId;
 
-/// Returns the address of a port of a node.
+/// Returns the socket address for a port on a node.
 ///
 /// ```
 /// use modelfuzz::NodeId;
@@ -33,13 +33,13 @@ pub fn node_at(address: SocketAddr) -> Option<NodeId> {
     }
 }
 
-/// Reads an address of the C library.
+/// Reads a `sockaddr`.
 ///
 /// # Safety
 ///
 /// `raw` must point to a complete address.
 pub(super) unsafe fn read(raw: *const sockaddr) -> Result<SocketAddr, Errno> {
-    // SAFETY: the family says which structure the caller has passed.
+    // SAFETY: the address family identifies the structure that the caller passed.
     let (ip, port) = unsafe {
         match (*raw).sa_family.into() {
             libc::AF_INET => {
@@ -60,7 +60,7 @@ pub(super) unsafe fn read(raw: *const sockaddr) -> Result<SocketAddr, Errno> {
     Ok(SocketAddr::new(ip.to_canonical(), u16::from_be(port)))
 }
 
-/// Writes an address for the C library, unless `raw` is null.
+/// Writes a `sockaddr`, unless `raw` is null.
 ///
 /// # Safety
 ///
@@ -76,7 +76,7 @@ pub(super) unsafe fn write(address: SocketAddr, raw: *mut sockaddr, length: *mut
                 },
                 sin_zero: [0; 8],
             };
-            // SAFETY: the caller fulfils the conditions.
+            // SAFETY: guaranteed by the caller.
             unsafe { write_value(value, raw.cast(), length) }
         }
         IpAddr::V6(ip) => {
@@ -89,7 +89,7 @@ pub(super) unsafe fn write(address: SocketAddr, raw: *mut sockaddr, length: *mut
                 },
                 sin6_scope_id: 0,
             };
-            // SAFETY: the caller fulfils the conditions.
+            // SAFETY: guaranteed by the caller.
             unsafe { write_value(value, raw.cast(), length) }
         }
     }
@@ -99,7 +99,7 @@ pub(super) unsafe fn write(address: SocketAddr, raw: *mut sockaddr, length: *mut
 ///
 /// # Safety
 ///
-/// `buffer` must be null, or have as many bytes as `length` says.
+/// `buffer` must be null or valid for writes of `*length` bytes.
 pub(super) unsafe fn write_value<T>(value: T, buffer: *mut u8, length: *mut socklen_t) {
     if buffer.is_null() {
         return;

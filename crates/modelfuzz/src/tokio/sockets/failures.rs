@@ -1,7 +1,7 @@
 //! The effects of crashes, partitions and lost messages on TCP connections.
 //!
-//! The kernel of a killed process closes its sockets, and answers later segments with a reset. A
-//! machine without power and a partition are both silent, so only [timers](super::timers) detect them.
+//! When a process is killed, the kernel closes its sockets and answers later segments with a reset.
+//! Power failures and partitions are silent, so only [timers](super::timers) can detect them.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ impl Sockets {
         self.machines[self.node.index()].set(Machine::Killed);
 
         for id in Vec::from_iter(self.by_id.keys().copied()) {
-            // A listener takes its waiting connections with it.
+            // Closing a listener also closes the connections in its backlog.
             if self.by_id.contains_key(&id) {
                 self.close_tcp(id);
             }
@@ -89,8 +89,8 @@ impl Sockets {
         }
     }
 
-    /// Fires the timers up to `now`. The kernel's timers are never late, so this must come before
-    /// each input and each change of the network.
+    /// Fires the timers up to `now`. Kernel timers are never late, so call this before every input
+    /// and every network change.
     pub fn advance_to(&mut self, now: Duration) {
         if std::mem::replace(&mut self.now, now) == now {
             return;

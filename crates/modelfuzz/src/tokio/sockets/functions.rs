@@ -1,6 +1,6 @@
-//! Replaces the functions of the C library with which tokio uses sockets.
+//! Interposes the libc socket functions that tokio uses.
 //!
-//! A function calls the original unless its descriptor belongs to the node that is running.
+//! Each function forwards to libc unless its file descriptor belongs to the running node.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -19,7 +19,7 @@ thread_local! {
     static CURRENT: RefCell<Option<Rc<RefCell<Sockets>>>> = const { RefCell::new(None) };
 }
 
-/// A guard for the time in which the tasks of a node run.
+/// A guard that is held while a node's tasks run.
 pub(in crate::tokio) struct Scope;
 
 impl Drop for Scope {
@@ -28,7 +28,7 @@ impl Drop for Scope {
     }
 }
 
-/// Lets the functions of this thread use the sockets of a node.
+/// Routes this thread's socket calls to a node's sockets.
 pub(in crate::tokio) fn enter(sockets: &Rc<RefCell<Sockets>>) -> Scope {
     CURRENT.set(Some(Rc::clone(sockets)));
     Scope
@@ -154,7 +154,7 @@ replace! {
         with_sockets(|sockets| {
             let Some(&id) = sockets.descriptors.get(&descriptor) else {
                 if action == libc::EPOLL_CTL_ADD {
-                    environment::report_unsupported("waits for a pipe, a process or a copied socket");
+                    environment::report_unsupported("waits for a pipe, a process or a cloned socket");
                 }
                 return None;
             };
@@ -240,7 +240,7 @@ replace! {
     }
 }
 
-/// Opens a socket of the running async node. Returns `None` if the socket cannot be simulated.
+/// Opens a socket for the running async node. Returns `None` if it cannot be simulated.
 pub(crate) fn open_socket(family: c_int, kind_and_flags: c_int) -> Option<c_int> {
     if family != libc::AF_INET && family != libc::AF_INET6 {
         return None;
@@ -257,7 +257,7 @@ pub(crate) fn open_socket(family: c_int, kind_and_flags: c_int) -> Option<c_int>
     })
 }
 
-/// Writes the events of the running node's sockets, and returns their number.
+/// Writes the running node's readiness events, and returns how many there are.
 ///
 /// # Safety
 ///
@@ -274,7 +274,7 @@ pub(in crate::tokio) unsafe fn write_events(events: *mut epoll_event, capacity: 
     count
 }
 
-/// Calls a function with the sockets of the running node. The function sees the real C library.
+/// Calls a function with the running node's sockets, with interposition disabled.
 fn with_sockets<T>(function: impl FnOnce(&mut Sockets) -> Option<T>) -> Option<T> {
     let _real = environment::enter(None);
     let _owner = Owner::Modelfuzz.enter();
@@ -296,7 +296,7 @@ fn call<T: From<i8>>(
 
         let must_wait = error == libc::EAGAIN || error == libc::EINPROGRESS;
         if must_wait && sockets.get(id).token.is_none() && is_blocking(descriptor) {
-            environment::report_unsupported("blocks its thread on a socket of `std::net`");
+            environment::report_unsupported("blocks its thread on a `std::net` socket");
         }
 
         set_errno(error);
@@ -304,7 +304,7 @@ fn call<T: From<i8>>(
     })
 }
 
-/// Calls a function like [`call`], and converts a success to 0.
+/// Like [`call`], but returns 0 on success.
 fn command(
     descriptor: c_int,
     function: impl FnOnce(&mut Sockets, SocketId) -> Result<(), Errno>,
@@ -316,12 +316,12 @@ fn refuse<T: From<i8>>(descriptor: c_int, action: &'static str) -> Option<T> {
     call(descriptor, |_, _| {
         environment::report_unsupported(action);
 
-        // After any other error, the caller might try again at once.
+        // With any other error, the caller might retry immediately.
         Err(libc::EAGAIN)
     })
 }
 
-/// Returns the value of an integer option of a TCP socket, unless the real descriptor stores it.
+/// Returns an integer TCP socket option, unless it is stored on the real file descriptor.
 fn simulated_option(descriptor: c_int, level: c_int, name: c_int) -> Option<c_int> {
     with_sockets(|sockets| {
         let socket = sockets.get(*sockets.descriptors.get(&descriptor)?);
@@ -338,7 +338,7 @@ fn simulated_option(descriptor: c_int, level: c_int, name: c_int) -> Option<c_in
 ///
 /// # Safety
 ///
-/// `value` must be null or point to `length` bytes, and any bytes must be a valid `T`.
+/// `value` must be null or point to `length` bytes, and every bit pattern must be a valid `T`.
 unsafe fn read_value<T>(value: *const c_void, length: socklen_t) -> Option<T> {
     let is_complete = !value.is_null() && length as usize >= size_of::<T>();
 
@@ -351,7 +351,7 @@ fn is_blocking(descriptor: c_int) -> bool {
     unsafe { libc::fcntl(descriptor, libc::F_GETFL) & libc::O_NONBLOCK == 0 }
 }
 
-/// Opens the real descriptor of a socket. Returns -1 after an error.
+/// Opens the real file descriptor behind a socket. Returns -1 on error.
 fn add_descriptor(sockets: &mut Sockets, id: SocketId, kind_and_flags: c_int) -> c_int {
     let is_v6 = sockets.get(id).is_v6;
     let family = if is_v6 { libc::AF_INET6 } else { libc::AF_INET };
@@ -359,7 +359,7 @@ fn add_descriptor(sockets: &mut Sockets, id: SocketId, kind_and_flags: c_int) ->
     // SAFETY: the function has no preconditions.
     let descriptor = unsafe { libc::socket(family, kind_and_flags, 0) };
     if descriptor < 0 {
-        environment::report_unsupported("gets no descriptor for a socket (see `ulimit -n`)");
+        environment::report_unsupported("runs out of file descriptors (see `ulimit -n`)");
     } else {
         sockets.descriptors.insert(descriptor, id);
     }
@@ -403,7 +403,7 @@ unsafe fn send_parts(descriptor: c_int, parts: &[iovec], to: *const sockaddr) ->
 
 /// # Safety
 ///
-/// Each part must be writable. `from` must be null, or have as many bytes as `from_length` says.
+/// Every part must be writable. `from` must be null or valid for writes of `*from_length` bytes.
 unsafe fn receive_parts(
     descriptor: c_int,
     parts: &[iovec],
@@ -420,12 +420,12 @@ unsafe fn receive_parts(
             let rest = &bytes[copied..];
             let length = rest.len().min(part.iov_len);
 
-            // SAFETY: the copy is not longer than the rest or the part.
+            // SAFETY: the copy fits within both the remaining data and the part.
             unsafe { part.iov_base.cast::<u8>().copy_from(rest.as_ptr(), length) };
             copied += length;
         }
 
-        // SAFETY: the caller fulfils the conditions.
+        // SAFETY: guaranteed by the caller.
         unsafe { address::write(sender, from, from_length) };
         Ok(copied as isize)
     })

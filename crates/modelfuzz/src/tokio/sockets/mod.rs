@@ -1,7 +1,7 @@
 //! The UDP and TCP sockets of one async node.
 //!
-//! Each socket has a real descriptor, which only stores options such as `TCP_NODELAY`. The kernel
-//! never sees its addresses or its data.
+//! Each socket is backed by a real file descriptor, which only stores options such as
+//! `TCP_NODELAY`. The kernel never sees its addresses or data.
 
 mod address;
 mod failures;
@@ -29,12 +29,12 @@ use options::Options;
 use tcp::{Segment, Stream};
 use udp::Datagram;
 
-/// The first port that a socket gets if it does not choose one.
+/// The first ephemeral port.
 const FIRST_FREE_PORT: u16 = 32768;
 
 type Errno = c_int;
 
-/// The number of a socket on its node. Unlike a descriptor, it is equal in each execution.
+/// Identifies a socket on its node. Unlike a file descriptor, it is the same in every execution.
 type SocketId = u64;
 
 /// A message between two sockets.
@@ -56,10 +56,10 @@ impl Packet {
 struct Socket {
     kind: Kind,
     is_v6: bool,
-    /// The own address. Its port is 0 until the socket is bound.
+    /// The local address. Its port is 0 until the socket is bound.
     local: SocketAddr,
     peer: Option<SocketAddr>,
-    /// The value with which tokio has registered the socket.
+    /// The epoll token that tokio registered the socket with.
     token: Option<u64>,
     options: Options,
 }
@@ -68,7 +68,7 @@ enum Kind {
     Udp(VecDeque<Datagram>),
     /// A TCP socket before `listen` or `connect`.
     NewTcp,
-    /// A TCP socket with the connections that wait for `accept`.
+    /// A listening TCP socket and its accept queue.
     Listener(VecDeque<SocketId>),
     Stream(Stream),
 }
@@ -108,7 +108,7 @@ pub(super) struct Sockets {
     nodes: u8,
     /// The state of each machine, which all nodes share.
     machines: Rc<[Cell<Machine>]>,
-    /// The machines that have no power, or are behind a partition.
+    /// The machines that are powered off or behind a partition.
     unreachable: Vec<NodeId>,
     /// The time up to which the TCP timers have fired.
     now: Duration,
@@ -120,11 +120,11 @@ pub(super) struct Sockets {
     next_port: u16,
     /// The sockets that the next `epoll_wait` reports.
     changed: BTreeSet<SocketId>,
-    /// The socket whose task lets the other tasks run first.
+    /// The socket whose task has yielded.
     yielded: Option<SocketId>,
-    /// The number of the next writes that arrive in two parts.
+    /// The number of upcoming writes to split in two.
     splits: usize,
-    /// The memory of all writes to connections since the last input, in bytes.
+    /// The memory used by TCP writes since the last input, in bytes.
     written: usize,
     pub outbox: Vec<(NodeId, Packet)>,
 }
@@ -143,7 +143,7 @@ impl Sockets {
             by_id: BTreeMap::new(),
             descriptors: BTreeMap::new(),
             last_id: 0,
-            // Linux draws the ports, so a restarted program rarely gets its old ports again.
+            // Linux randomises ephemeral ports, so a restarted process rarely reuses its old ones.
             next_port: FIRST_FREE_PORT + (restarts % 128) as u16 * 256,
             changed: BTreeSet::new(),
             yielded: None,
@@ -166,13 +166,13 @@ impl Sockets {
         }
     }
 
-    /// Wakes the task that has yielded. Returns whether there was such a task.
+    /// Wakes the task that yielded, and returns whether there was one.
     pub fn end_yield(&mut self) -> bool {
         self.changed.extend(self.yielded);
         self.yielded.take().is_some()
     }
 
-    /// Lets all other tasks run first, if the schedule has decided so.
+    /// Yields to all other tasks if the schedule calls for it.
     fn take_turn(&mut self, id: SocketId) -> Result<(), Errno> {
         if self.get(id).token.is_some() && decisions::must_yield() {
             self.yielded = Some(id);

@@ -22,7 +22,7 @@ pub(super) struct Options {
     probe_count: c_int,
     syn_retries: c_int,
     user_milliseconds: c_int,
-    /// Whether `SO_LINGER` is on, with a time of zero.
+    /// Whether `SO_LINGER` is enabled with a zero timeout.
     pub resets_on_close: bool,
 }
 
@@ -91,7 +91,7 @@ impl Options {
 }
 
 impl Sockets {
-    /// Sets an option that [`Options::integer`] knows.
+    /// Sets an option that [`Options::integer`] supports.
     pub(super) fn set_option(
         &mut self,
         id: SocketId,

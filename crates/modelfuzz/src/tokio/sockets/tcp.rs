@@ -1,4 +1,4 @@
-//! TCP. Each write is one message of the simulated network.
+//! TCP. Each write becomes one message on the simulated network.
 //!
 //! A late message has the same effect as a retransmission. [`failures`](super::failures) handles
 //! the messages that never arrive.
@@ -16,8 +16,8 @@ use super::timers::Timers;
 use super::{Errno, Kind, Packet, SocketId, Sockets, describe};
 use crate::{NodeId, Value};
 
-/// The number of bytes that a node may write for one input. Buffers never fill up, so a loop that
-/// waits for a full buffer would use all memory.
+/// The maximum number of bytes that a node may write per input. Buffers never fill up, so a loop
+/// that writes until it blocks would exhaust memory.
 const MAX_WRITTEN: usize = 8 << 20;
 
 /// The state that both ends of a connection share, in place of the packets that we do not simulate.
@@ -39,7 +39,7 @@ impl Connection {
 pub(in crate::tokio) struct Segment {
     connection: Rc<Connection>,
     pub(super) is_for_client: bool,
-    /// The number of earlier segments in the same direction.
+    /// The sequence number, counted in segments per direction.
     number: u64,
     content: Content,
 }
@@ -54,7 +54,7 @@ pub(super) enum Content {
 }
 
 impl Segment {
-    /// Returns whether a machine answers with a reset if no process has the connection.
+    /// Returns whether a machine answers with a reset if no process owns the connection.
     pub(super) fn provokes_reset(&self) -> bool {
         match self.content {
             Content::Reset => false,
@@ -85,17 +85,17 @@ pub(super) struct Stream {
     pub is_client: bool,
     pub peer: NodeId,
     pub timers: Timers,
-    /// The first segment that was lost because the peer had no power.
+    /// The first segment that was lost because the peer was powered off.
     pub to_retransmit: Option<Segment>,
     sent: u64,
     received: u64,
-    /// The segments that have overtaken an earlier segment.
+    /// The segments that arrived out of order.
     early: BTreeMap<u64, Content>,
     inbox: VecDeque<u8>,
     is_read_closed: bool,
     is_write_closed: bool,
     pub is_broken: bool,
-    /// The reason why the connection broke. As on Linux, only one call returns it.
+    /// Why the connection broke. As on Linux, the error is reported only once.
     pub error: Option<Errno>,
 }
 
@@ -296,7 +296,7 @@ impl Sockets {
         Ok(())
     }
 
-    /// Tells the peers of a socket that the socket is closed.
+    /// Notifies a socket's peers that it has closed.
     pub(super) fn close_tcp(&mut self, id: SocketId) {
         let resets_on_close = self.get(id).options.resets_on_close;
 
@@ -308,7 +308,7 @@ impl Sockets {
                 }
             }
             Kind::Stream(stream) if stream.is_connected() => {
-                // Linux resets a connection whose data nobody has read.
+                // Linux resets a connection that is closed with unread data.
                 if resets_on_close || !stream.inbox.is_empty() {
                     self.send_segment(id, Content::Reset);
                 } else if !stream.is_write_closed {

@@ -1,8 +1,8 @@
 //! The retransmission timer and the keepalive timer at one end of a TCP connection.
 //!
-//! Acknowledgements and probes are not messages of the simulated network, because they would crowd
-//! out the choices that matter. A reachable machine answers at once, so only a partition or a power
-//! failure causes a timeout. A message that the schedule merely delays does not.
+//! Acknowledgements and probes are not sent over the simulated network, because they would crowd
+//! out the choices that matter. A reachable machine answers immediately, so only a partition or a
+//! power failure causes a timeout; a message that the schedule merely delays does not.
 
 use std::ffi::c_int;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::options::Options;
 
 #[derive(Default)]
 pub(super) struct Timers {
-    /// The time since which this end has been retransmitting to an unreachable peer.
+    /// When this end began retransmitting to an unreachable peer.
     pub retransmits_since: Option<Duration>,
     idle_since: Duration,
     unanswered_probes: c_int,

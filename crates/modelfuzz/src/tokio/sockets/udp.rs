@@ -1,4 +1,4 @@
-//! UDP. Each datagram is one message of the simulated network.
+//! UDP. Each datagram becomes one message on the simulated network.
 
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -7,7 +7,7 @@ use modelfuzz_core::environment;
 
 use super::{Errno, Kind, Packet, SocketId, Sockets};
 
-/// The size of the largest datagram of IPv4.
+/// The maximum UDP payload over IPv4.
 const MAX_BYTES: usize = 65_507;
 
 #[derive(Clone)]

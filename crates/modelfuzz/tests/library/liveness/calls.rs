@@ -1,4 +1,4 @@
-//! The calls of the stable phase, and the outages in which they must succeed.
+//! Calls in the stable phase, and the outages during which they must succeed.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ enum Quirk {
     AllRefuseReads,
 }
 
-/// A node that confirms a write when a majority has seen the write.
+/// A node that acknowledges a write once a majority has seen it.
 struct Member {
     id: NodeId,
     quirk: Quirk,
@@ -123,7 +123,7 @@ fn members(quirk: Quirk) -> Simulation<Member> {
         .operation(Operation::read())
 }
 
-/// Adds a spec without actions that has these definitions.
+/// Adds a spec with these definitions and no actions.
 fn with_spec(simulation: Simulation<Member>, definitions: &'static str) -> Simulation<Member> {
     let module = format!(
         "---- MODULE M ----\nCONSTANTS n1, n2, n3\nVARIABLE crashed\nInit == crashed = {{}}\n\
@@ -160,7 +160,7 @@ fn a_majority_must_work_while_a_minority_is_down_or_cut_off() {
             NO_WRITE
         );
 
-        // Without the promise, all faults end first.
+        // Without `tolerates_minority`, all faults are healed first.
         assert_eq!(signature(&members(Quirk::NeedsAllNodes), schedule), "");
     }
 }
@@ -191,7 +191,7 @@ fn the_report_has_the_outage_and_the_time() {
 failure: liveness: no call of write succeeds
   after the schedule, n3 was down, and the other nodes ran for 800 ticks, but none of 28 calls of write succeeded
   the last call got no answer from n2
-  help: if the operation need not succeed, name other operations in `stable_calls`
+  help: if the operation need not succeed, list other operations in `stable_calls`
 ";
     assert_eq!(
         failure(&target, "crash n3 lose").unwrap().to_string(),
@@ -205,7 +205,7 @@ fn the_spec_says_which_outages_the_system_tolerates() {
     assert_eq!(signature(&target, "crash n2 lose"), NO_WRITE);
     assert_eq!(signature(&target.tolerates_minority(), "crash n3 lose"), "");
 
-    // After a crash of n1, this system promises nothing.
+    // This system guarantees nothing once n1 has crashed.
     let definition = "Tolerated == IF n1 \\in crashed THEN {} ELSE {{}}";
     let target = with_spec(members(Quirk::AllRefuseReads), definition);
     assert_eq!(signature(&target, "crash n1 lose"), "");

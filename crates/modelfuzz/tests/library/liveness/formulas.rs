@@ -7,7 +7,7 @@ use modelfuzz::{
 
 use super::{failure, setup_error, signature};
 
-/// The values of a node: first those of the prefix, and then those of the cycle, for ever.
+/// The values that a node steps through: a prefix, followed by a cycle that repeats forever.
 #[derive(Clone, Copy)]
 struct Script {
     prefix: &'static [u8],
@@ -102,7 +102,7 @@ fn players(prefix: &'static [u8], cycle: &'static [u8], formula: &str) -> Simula
 }
 
 #[test]
-fn formulas_have_their_meaning_for_the_repeated_script() {
+fn formulas_are_evaluated_over_the_repeating_script() {
     let cases: [(&str, &[u8], &[u8], bool); 18] = [
         ("<>(x[i] = 1)", &[0, 1], &[2], true),
         ("<>(x[i] = 1)", &[0], &[2], false),
@@ -142,7 +142,7 @@ fn the_report_names_the_fair_action_of_a_specification() {
 
     let expected = "\
 failure: liveness: Finish(i) stays enabled
-  after the schedule, all nodes ran without faults for 80 ticks, but this fair action was enabled and did not happen
+  after the schedule, all nodes ran without faults for 80 ticks, but this fair action was enabled and never taken
       WF_vars(Finish(i))
     at M.tla:14:50
       i = n1
@@ -155,7 +155,7 @@ failure: liveness: Finish(i) stays enabled
 fn the_report_names_the_property_and_its_variables() {
     let expected = "\
 failure: liveness: Goal is not fulfilled
-  after the schedule, all nodes ran without faults for 80 ticks, but this formula is still not fulfilled
+  after the schedule, all nodes ran without faults for 80 ticks, but this formula is still not satisfied
       <>(x[i] = 1)
     at M.tla:15:25
       i = n1
@@ -168,7 +168,7 @@ failure: liveness: Goal is not fulfilled
 }
 
 #[test]
-fn steps_of_the_environment_are_not_blamed() {
+fn environment_steps_are_not_blamed() {
     for action in [
         "Request(7)",
         "Suspect(i)",
@@ -180,7 +180,7 @@ fn steps_of_the_environment_are_not_blamed() {
         assert_eq!(signature(&target, ""), "", "{action}");
     }
 
-    // They do not hide a step of the system or a property.
+    // They must not mask a system step or a property.
     let target = players(&[1], &[], "WF_vars(Next) /\\ WF_vars(Finish(i))");
     assert_eq!(
         signature(&target, "tick n1"),

@@ -22,7 +22,7 @@ fn failure(target: &dyn Target, schedule: &str) -> Option<Failure> {
     first
 }
 
-/// Returns the cause of the failure, or an empty text.
+/// Returns the failure signature, or an empty string.
 fn signature(target: &dyn Target, schedule: &str) -> String {
     failure(target, schedule).map_or_else(String::new, |failure| failure.signature.to_string())
 }

@@ -1,4 +1,4 @@
-//! Open streams must get all their items.
+//! Open streams must receive all their items.
 
 use modelfuzz::{
     AdapterError, ApiSpec, Boot, Context, Domain, Node, NodeId, Operation, Request, Simulation,
@@ -10,16 +10,16 @@ use super::signature;
 #[derive(Clone, Copy, PartialEq)]
 enum Watches {
     Work,
-    /// Each change arrives only with the next change.
+    /// Each change is delivered only when the next one occurs.
     Lag,
     /// A tick closes all watches.
     Close,
 }
 
-/// A store with one key. The disk has its values, and ticks send them to the watches.
+/// A single-key store that keeps its values on disk and sends them to watchers on each tick.
 struct Store {
     behaviour: Watches,
-    /// The call of each watch, and the number of values that the watch need not get.
+    /// Each watch's call number, and how many values it can skip.
     watches: Vec<(u64, usize)>,
 }
 
