@@ -1,4 +1,4 @@
-//! Exit codes of the program `modelfuzz` when a command ends without a verdict.
+//! The CLI's exit codes when a command ends without a verdict.
 
 use std::process::Command;
 
@@ -17,7 +17,7 @@ fn a_panic_in_any_thread_is_an_internal_error() {
         stderr.contains("overflow when adding durations"),
         "{stderr}"
     );
-    assert!(stderr.contains("this is a bug of modelfuzz"), "{stderr}");
+    assert!(stderr.contains("this is a bug in modelfuzz"), "{stderr}");
 }
 
 #[test]

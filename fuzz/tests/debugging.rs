@@ -1,4 +1,4 @@
-//! Debugs the failure of a server from the command line, as `docs/guides/debugging-servers.md` describes.
+//! Debugs a server failure from the command line, following `docs/guides/debugging-servers.md`.
 
 #![cfg(test)]
 #![cfg(all(feature = "server", target_arch = "x86_64"))]
@@ -8,7 +8,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-/// A directory with a server that crashes at each read, and with the schedule `bug`.
+/// A directory containing a server that crashes on every read, and a schedule named `bug`.
 struct Project(TempDir);
 
 impl Project {
@@ -45,7 +45,7 @@ impl Project {
         self.0.path().join(name).exists()
     }
 
-    /// Runs a command that must have an exit code and print a text. Returns all output.
+    /// Runs a command, checks its exit code and output, and returns the output.
     #[track_caller]
     fn run(&self, command: &str, code: i32, expected: &str) -> String {
         let output = Command::new(env!("CARGO_BIN_EXE_server"))
@@ -105,7 +105,7 @@ fn a_failure_of_another_program_causes_a_warning() {
     assert!(!text.contains("warning: the schedule"), "{text}");
 
     project.compile("-O2");
-    let warning = "warning: the schedule was recorded with another program a.out\n";
+    let warning = "warning: the schedule was recorded with a different program a.out\n";
     for (command, code) in [
         ("replay bug.min.txt", 1),
         ("replay bug.min --format=html", 1),

@@ -1,5 +1,5 @@
-//! Runs the target `server` with faults that are turned off, known failures and a condition after
-//! healing. The server has known timeouts, so `check-target` must find them.
+//! Runs the `server` target with disabled faults, known failures and a recovery condition. The
+//! server's timeouts are known, so we can verify that `check-target` finds them.
 
 #![cfg(all(feature = "server", target_arch = "x86_64"))]
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
@@ -15,7 +15,7 @@ const USAGE: i32 = 2;
 const UNKNOWN: i32 = 5;
 const FUZZ_FAILURE: i32 = 77;
 
-/// The cause of each restart after a loss of power.
+/// How every restart after a power failure fails.
 const LOST_DATA: &str = "Assertion `has_data' failed";
 
 const SPEC: &str = r"---- MODULE Peers ----
@@ -51,7 +51,7 @@ impl Cluster {
         Cluster(directory)
     }
 
-    /// Writes the cluster file. `arguments` are further arguments of the first node.
+    /// Writes the cluster file, passing extra `arguments` to the first node.
     fn configure(&self, keys: &str, arguments: &str) {
         let text = format!(
             "nodes = 2
@@ -70,7 +70,7 @@ impl Cluster {
         fs::write(self.0.path().join(name), text).unwrap();
     }
 
-    /// Runs a command, and checks its exit code and that its output has all `parts`.
+    /// Runs a command and checks its exit code and that its output contains all `parts`.
     #[track_caller]
     fn run(&self, command: &str, code: i32, parts: &[&str]) {
         let output = Command::new(env!("CARGO_BIN_EXE_server"))
@@ -212,7 +212,7 @@ fn check_target_finds_the_timeouts_of_a_server() {
 #[test]
 fn a_replay_whose_search_reaches_its_limit_has_no_verdict() {
     let cluster = Cluster::new("check.api = 'Api.tla'");
-    // The search would have to try each order of the calls whose replies are delayed.
+    // The search would have to try every ordering of the calls with delayed replies.
     cluster.write(
         "Api.tla",
         r"---- MODULE Api ----
@@ -231,7 +231,7 @@ fn a_replay_whose_search_reaches_its_limit_has_no_verdict() {
     cluster.run("replay calls.txt", UNKNOWN, &["unknown: the search"]);
 }
 
-/// Returns a cluster whose spec has a further definition, and whose cluster file has further keys.
+/// Returns a cluster with an extra spec definition and extra cluster file keys.
 fn with_spec(definition: &str, keys: &str) -> Cluster {
     let cluster = Cluster::of("heartbeat.c");
     cluster.write(
@@ -273,13 +273,13 @@ fn a_cluster_file_can_require_actions() {
     let missing = "modelfuzz: actions that never happened: Forget\n";
     with_spec(forget, "check.require = ['Trust']").run(run, SUCCESS, &[missing]);
 
-    let unknown = "unknown: these requirements never happened in 30 executions: \"Forget\"\n";
+    let unknown = "unknown: these requirements were never met in 30 executions: \"Forget\"\n";
     with_spec(forget, "check.require = ['Trust', 'Forget']").run(run, UNKNOWN, &[unknown]);
 }
 
 #[test]
 fn a_failure_without_any_choice_stops_the_run_at_once() {
-    let stops = "the run stops, because the system fails without any choice";
+    let stops = "stopping, because the system fails even with an empty schedule";
     let run = "--keep-going -runs=1000";
 
     // The spec rejects the first line of each server.

@@ -1,4 +1,4 @@
-//! Tests that run the command with the example of `docs/guides/logs.md`.
+//! Tests that run the command with the example from `docs/guides/logs.md`.
 
 use std::process::ExitCode;
 
@@ -87,7 +87,7 @@ fn each_log_has_one_line_and_the_worst_result_is_the_exit_code() {
 }
 
 #[test]
-fn results_have_the_forms_json_and_html() {
+fn results_can_be_json_or_html() {
     let (out, _, _) = validate(&[RELEASED], "LOG0 --format=json");
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
     assert_eq!(json["logs"][0]["verdict"], "rejected");
@@ -101,7 +101,7 @@ fn results_have_the_forms_json_and_html() {
 }
 
 #[test]
-fn wrong_input_is_reported() {
+fn invalid_input_is_reported() {
     for (options, expected) in [
         ("", "error: no log given\nhelp: "),
         ("docs", "error: docs is a directory, expected a file\n"),
@@ -242,7 +242,7 @@ fn each_verdict_for_a_history_has_its_own_exit_code() {
         ),
         (
             "LOG1",
-            "error: 1.log:3: the record that starts",
+            "error: 1.log:3: the record starting",
             Exit::Usage,
         ),
         (
@@ -279,7 +279,7 @@ fn each_verdict_for_a_history_has_its_own_exit_code() {
 }
 
 #[test]
-fn a_rejected_history_has_the_forms_json_and_html() {
+fn a_rejected_history_can_be_json_or_html() {
     let (out, _, _) = histories(&format!("Register {STALE_READ} --format=json"));
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
     assert_eq!(json["logs"][0]["outcomes"]["succeeded"], 3);
@@ -288,7 +288,7 @@ fn a_rejected_history_has_the_forms_json_and_html() {
 
     // The failure comes before the table of all histories.
     let (out, _, _) = histories(&format!("Register LOG0 {STALE_READ} --format=html"));
-    assert!(out.find("cannot be next").unwrap() < out.find("<table>").unwrap());
+    assert!(out.find("cannot come next").unwrap() < out.find("<table>").unwrap());
 }
 
 #[test]

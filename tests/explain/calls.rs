@@ -1,4 +1,4 @@
-//! Tests of executions with calls, and of the page that explains a rejected history.
+//! Tests executions with calls, and the HTML report for a rejected history.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Schedule;
@@ -28,7 +28,7 @@ fn returned(call: i64, result: impl Into<Value>) -> Event {
     event.with("result", result)
 }
 
-/// Explains an execution with one tick, which has the events and delivers `messages` messages.
+/// Explains a one-tick execution that emits `events` and delivers `messages` messages.
 fn explain(events: &[Event], messages: u64) -> Explanation {
     let schedule: Schedule = "tick n1 8".parse().unwrap();
     let mut recording = Recording::new(1, &TextFormat::default());
@@ -125,7 +125,7 @@ no failure in 1 choices
 "#;
     assert_eq!(text(&explanation), expected);
 
-    // A timeout is no reply.
+    // A timeout is not a reply.
     assert_eq!(
         html(&explanation)
             .matches("<line class=\"client in\"")
@@ -163,7 +163,7 @@ fn the_page_starts_with_the_condition_the_order_and_the_time_line() {
         "It began after step 2 of the order had ended.",
         "the spec allows <code",
         "result&#39; = ValueOf(key)",
-        "The longest order that works",
+        "Longest valid order",
         "<b>1</b>put(value = 2) → &quot;OK&quot;",
         " open\" title=\"call 3: put(key = &quot;a&quot;, value = 3) has no answer",
         "blocked cause closed\" title=\"call 1: get",
@@ -171,11 +171,11 @@ fn the_page_starts_with_the_condition_the_order_and_the_time_line() {
     ] {
         rest = &rest[rest.find(part).unwrap_or_else(|| panic!("{part}\n{page}"))..];
     }
-    assert!(!page.contains("A longer time line"));
+    assert!(!page.contains("Extended timeline"));
 }
 
 #[test]
-fn texts_of_the_system_are_escaped() {
+fn system_output_is_escaped() {
     let events = [
         called(1, 0, "put")
             .with("value", HOSTILE)
@@ -191,7 +191,7 @@ fn texts_of_the_system_are_escaped() {
     let explanation = explain(&events, 0);
 
     let page = html(&explanation);
-    assert!(page.contains("cannot be next"));
+    assert!(page.contains("cannot come next"));
     for tag in tags(&page) {
         assert!(
             !tag.starts_with("img") && attribute(tag, "onerror").is_none(),
@@ -213,8 +213,8 @@ fn the_explanation_of_a_long_history_fits_on_one_screen() {
         return;
     };
 
-    // The first write is long ago, but the read has returned its value.
-    let (first_screen, _) = page.split_once("A longer time line").unwrap();
+    // The first write happened long ago, but the read returned its value.
+    let (first_screen, _) = page.split_once("Extended timeline").unwrap();
     assert!(first_screen.contains("of 166 calls with"));
     assert!(first_screen.contains("<b>1</b>put(value = 2)"));
     assert!(

@@ -208,7 +208,7 @@ fn arrows_connect_the_send_and_the_delivery_of_a_message() {
         [lane(1), mark(1), lane(3) - 14, mark(7)]
     );
     assert_eq!(
-        line("m6 n2-&gt;n1, sent at 9, lost in the crash"),
+        line("m6 n2-&gt;n1, sent at 9, lost when n2 crashed"),
         [lane(2), mark(9), lane(1) + 14, mark(10)]
     );
 

@@ -1,7 +1,7 @@
-//! The engine of modelfuzz: runs schedules on a target and checks every event against its TLA+
+//! The modelfuzz engine, which runs schedules on a target and checks every event against its TLA+
 //! spec.
 //!
-//! This example checks two events of a counter. The spec forbids the second event:
+//! This example checks two events from a counter. The spec rejects the second:
 //!
 //! ```
 //! use modelfuzz_core::trace::{Event, Value};
@@ -42,9 +42,10 @@
 //!    spec.
 //! 4. An [`observer`] sees each choice, event and state. The [`features`] of the states guide the
 //!    search.
-//! 5. After a failure, [`minimize`] searches for a smaller schedule with the same cause.
+//! 5. After a failure, [`minimize`] searches for a smaller schedule with the same signature.
 //!
-//! The engine reads no clock and starts no thread, so a schedule always gives the same result.
+//! The engine reads no clock and runs nothing concurrently, so a schedule always produces the same
+//! result.
 
 pub mod execution;
 pub mod failure;

@@ -15,9 +15,9 @@ pub use modelfuzz_history::ApiVisit;
 pub struct Visit<'a> {
     /// The action that led to the state. It is empty for an initial state.
     pub action: &'a str,
-    /// The fingerprint of the view of the previous state, or 0 for an initial state.
+    /// The previous state's view fingerprint, or 0 for an initial state.
     pub from: u64,
-    /// The fingerprint of the view of this state.
+    /// The fingerprint of this state's view.
     pub to: u64,
     /// The previous state. Initial states have none.
     pub before: Option<ModelState<'a>>,
@@ -27,8 +27,8 @@ pub struct Visit<'a> {
 
 /// Observes an execution. All methods do nothing by default.
 pub trait Observer {
-    /// Reports a choice of a fixed schedule, or of the stable phase, before the system applies it. If
-    /// the system panics, [`Observer::choice`] does not follow.
+    /// Called before the system applies a choice from a fixed schedule or the stable phase. If the
+    /// system panics, [`Observer::choice`] is not called.
     fn before_choice(&mut self, index: usize, choice: Choice) {
         let _ = (index, choice);
     }
@@ -49,13 +49,13 @@ pub trait Observer {
         false
     }
 
-    /// Reports that a message was sent, delivered or lost. The movements of a choice come before
-    /// its events. Some systems do not report movements.
+    /// Reports that a message was sent, delivered or lost. A choice's movements precede its events.
+    /// Not all systems report movements.
     fn movement(&mut self, movement: &Movement) {
         let _ = movement;
     }
 
-    /// Reports a line that a node has printed. The lines of a choice come before its events.
+    /// Reports a line that a node printed. A choice's output precedes its events.
     fn output(&mut self, node: NodeId, line: &str) {
         let _ = (node, line);
     }
@@ -84,7 +84,7 @@ pub trait Observer {
 /// Observes nothing.
 impl Observer for () {}
 
-/// Passes everything on to two observers, the first one first.
+/// Forwards everything to both observers, in order.
 impl<A: Observer + ?Sized, B: Observer + ?Sized> Observer for (&mut A, &mut B) {
     fn before_choice(&mut self, index: usize, choice: Choice) {
         self.0.before_choice(index, choice);

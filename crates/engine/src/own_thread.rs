@@ -15,9 +15,9 @@ const STACK_BYTES: usize = 8 << 20;
 /// A value that one thread lends to another thread while it waits for that thread.
 struct Lent<T>(T);
 
-// SAFETY: the two threads never run at the same time, and the start and the end of a thread
-// synchronise memory. So types such as `Rc` and `Cell` have no data race. The caller of `run` is
-// responsible for values that depend on the identity of their thread.
+// SAFETY: the two threads never run concurrently, and spawning and joining a thread synchronise
+// memory, so types such as `Rc` and `Cell` cannot race. The caller of `run` is responsible for
+// values that depend on thread identity.
 unsafe impl<T> Send for Lent<T> {}
 
 impl<T> Lent<T> {
@@ -26,7 +26,7 @@ impl<T> Lent<T> {
     }
 }
 
-/// Calls a function on a new thread, and waits until the thread has ended.
+/// Calls a function on a new thread and waits for the thread to exit.
 ///
 /// # Safety
 ///

@@ -1,10 +1,10 @@
-//! The panic hook. A panic of the system is a failure, and a panic of modelfuzz is a bug.
+//! The panic hook. A panic in the system is a failure, and a panic in modelfuzz is a bug.
 //!
-//! The [`Owner`] of a thread tells the two apart. The hook works in one of two ways:
+//! The thread's [`Owner`] distinguishes the two. The hook has two modes:
 //!
-//! - In `cargo test`, other tests run in the same process. So the hook looks only at threads that
+//! - In `cargo test`, other tests run in the same process, so the hook looks only at threads that
 //!   are running a schedule, and passes all other panics on.
-//! - A program calls [`handle_all_threads`]. A panic in any thread then counts.
+//! - An executable calls [`handle_all_threads`], after which a panic on any thread counts.
 
 use std::cell::Cell;
 use std::io::{self, Write};
@@ -17,29 +17,29 @@ use modelfuzz_core::environment;
 
 use crate::failure::{Failure, panicked};
 
-/// The line that follows the message of a panic of modelfuzz. Parent processes look for it.
-pub const BUG_NOTICE: &str = "error: this is a bug of modelfuzz, not of your system or spec";
+/// The line printed after an internal panic message. Parent processes look for it.
+pub const BUG_NOTICE: &str = "error: this is a bug in modelfuzz, not in your system or spec";
 
-/// A function that reports a panic and ends the process. The panic does not unwind, so no
+/// A function that reports a panic and terminates the process. The panic does not unwind, so no
 /// `catch_unwind` can hide it.
 pub type Handler = fn(&PanicHookInfo<'_>) -> !;
 
-/// The functions with which a program handles panics.
+/// An executable's panic handlers.
 #[derive(Clone, Copy, Debug)]
 pub struct Handlers {
-    /// The handler for panics of modelfuzz.
+    /// The handler for panics in modelfuzz.
     pub modelfuzz: Handler,
-    /// The handler for panics of the system. Without a handler, the
+    /// The handler for panics in the system. Without a handler, the
     /// [`Runner`](crate::runner::Runner) returns these panics as failures.
     pub system: Option<Handler>,
 }
 
 type Hook = Box<dyn Fn(&PanicHookInfo<'_>) + Sync + Send>;
 
-/// The hook that the process had before. It prints the message of a panic.
+/// The previously installed hook, which prints the panic message.
 static ORIGINAL_HOOK: OnceLock<Hook> = OnceLock::new();
 
-/// The handlers of the program, or `None` in a test.
+/// The executable's handlers, or `None` in a test.
 static HANDLERS: Mutex<Option<Handlers>> = Mutex::new(None);
 
 /// The number of the current execution, or 0 between executions.
@@ -62,7 +62,7 @@ thread_local! {
 struct Record {
     /// The index of the choice that the system is applying.
     choice: AtomicUsize,
-    /// The first panic of the system that the runner has not taken yet.
+    /// The first panic in the system that the runner has not taken yet.
     first_panic: Mutex<Option<Failure>>,
 }
 
@@ -75,21 +75,21 @@ impl Record {
     }
 }
 
-/// Lets the hook handle the panics of all threads. A later call replaces the handlers, and also a
-/// hook that other code has set in the meantime.
+/// Makes the hook handle panics on every thread. Calling this again replaces the handlers, along
+/// with any hook that other code has installed since.
 pub fn handle_all_threads(handlers: Handlers) {
     *lock(&HANDLERS) = Some(handlers);
     set_hook();
 }
 
-/// Prints the message of a panic.
+/// Prints the panic message.
 pub fn print(info: &PanicHookInfo<'_>) {
     if let Some(original_hook) = ORIGINAL_HOOK.get() {
         original_hook(info);
     }
 }
 
-/// Prints the message of a panic, and tells the user that it is a bug of modelfuzz.
+/// Prints the panic message, and tells the user that it is a bug in modelfuzz.
 pub fn print_bug(info: &PanicHookInfo<'_>) {
     print(info);
 
@@ -102,13 +102,13 @@ pub fn print_bug(info: &PanicHookInfo<'_>) {
     );
 }
 
-/// Returns the number of the current execution, or 0 between executions. A watchdog uses the number
-/// to detect executions that do not end.
+/// Returns the current execution's number, or 0 between executions. The watchdog uses it to detect
+/// hangs.
 pub fn current_execution() -> u64 {
     CURRENT_EXECUTION.load(Ordering::Relaxed)
 }
 
-/// Installs the hook, unless this has happened before.
+/// Installs the hook if it is not already installed.
 pub(crate) fn install_hook() {
     static INSTALL: Once = Once::new();
 
@@ -130,18 +130,18 @@ pub(crate) fn executing<T>(run: impl FnOnce() -> T) -> std::thread::Result<T> {
     outcome
 }
 
-/// Sets the choice that the failure of the next panic names.
+/// Sets the choice to which the next panic is attributed.
 pub(crate) fn set_choice(index: usize) {
     with_record(|record| record.choice.store(index, Ordering::Relaxed));
 }
 
-/// Returns the first panic of the system since the last call, even if the system has caught it.
+/// Returns the first panic in the system since the last call, even if the system has caught it.
 pub(crate) fn take() -> Option<Failure> {
     HAS_PANICKED.set(false);
     with_record(|record| lock(&record.first_panic).take())
 }
 
-/// Returns a panic of this thread that the system has caught, as tokio does for each task.
+/// Returns a panic in this thread that the system has caught, as tokio does for each task.
 pub(crate) fn caught() -> Option<Failure> {
     if !HAS_PANICKED.get() {
         return None;
@@ -175,7 +175,8 @@ fn hook(info: &PanicHookInfo<'_>) {
                 handler(info);
             }
 
-            // No runner may ever take this panic, for example if the system cannot start.
+            // This panic might never be collected by a runner, for example if the system cannot
+            // start.
             if current_execution() == 0 {
                 print(info);
             }

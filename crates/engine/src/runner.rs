@@ -1,4 +1,4 @@
-//! Runs schedules for tests, commands and fuzz runs. A panic of the system is a failure like any
+//! Runs schedules for tests, commands and fuzz runs. A panic in the system is a failure like any
 //! other.
 
 use std::panic::resume_unwind;
@@ -15,12 +15,12 @@ use crate::search::Search;
 use crate::totals::Totals;
 use crate::{own_thread, panics};
 
-/// An [`Execution`] that survives panics of the system.
+/// An [`Execution`] that survives panics in the system.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
 pub struct Runner<'a> {
     target: &'a dyn Target,
     options: Options,
-    /// The execution. It is only missing while the runner replaces it.
+    /// `None` only while the runner is replacing it.
     execution: Option<Execution>,
     /// Whether the search needs no views.
     skips_views: bool,
@@ -31,12 +31,12 @@ impl<'a> Runner<'a> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the options do not fit the target or the spec has errors.
+    /// Returns an error if the options are invalid for the target or the spec has errors.
     pub fn new(target: &'a dyn Target, options: &Options) -> Result<Runner<'a>, SetUpError> {
         panics::install_hook();
 
-        // Statics that the nodes initialise at their start must not change the first execution. A
-        // panic happens again in that execution.
+        // Warm up any statics that nodes initialise at startup, so that they do not affect the
+        // first execution. A panic here will recur in that execution.
         let mut execution = start(target, options)?;
         if execution.profile().needs_new_threads {
             let _ = execute_on_new_thread(&mut execution, &mut |execution| {
@@ -68,7 +68,7 @@ impl<'a> Runner<'a> {
         self.execution.as_ref().expect("the system has started")
     }
 
-    /// Returns the execution for changes. Use [`Runner::run_with`] to run the system.
+    /// Returns the execution mutably. Use [`Runner::run_with`] to run the system.
     pub fn execution_mut(&mut self) -> &mut Execution {
         self.execution.as_mut().expect("the system has started")
     }
@@ -87,11 +87,11 @@ impl<'a> Runner<'a> {
         Totals::new(&self.options, self.execution())
     }
 
-    /// Runs a schedule and returns its failure, if there is one.
+    /// Runs a schedule and returns its failure, if any.
     ///
     /// # Errors
     ///
-    /// Returns an error if the setup is wrong, or if the system panicked and cannot be started
+    /// Returns an error if the setup is invalid, or if the system panicked and cannot be started
     /// again.
     pub fn run(
         &mut self,
@@ -101,7 +101,7 @@ impl<'a> Runner<'a> {
         panics::set_choice(0);
 
         self.run_with(|execution| {
-            // The text file of a failure records the hashes of views.
+            // A failure's text file records view hashes.
             if let Some(model) = execution.model_mut() {
                 model.compute_views();
             }
@@ -165,8 +165,8 @@ impl<'a> Runner<'a> {
         Ok(applied.into_schedule())
     }
 
-    /// Calls a function that runs a schedule, and returns the failure, if there is one. The failure
-    /// of a panic does not name the right choice.
+    /// Calls a function that runs a schedule, and returns any failure. For a panic, the failure's
+    /// choice index is unreliable.
     ///
     /// # Errors
     ///
@@ -220,7 +220,7 @@ impl<'a> Runner<'a> {
         let mut old = self.execution.take().expect("the system has started");
 
         // A broken node may panic again when it is dropped, and two such panics at once would abort
-        // the process. A reset drops one node after the other.
+        // the process. A reset drops one node at a time.
         let mut attempts = 0..=self.options.nodes;
         let has_stopped = old.profile().needs_new_threads;
         if has_stopped || attempts.any(|_| panics::executing(|| old.reset_system()).is_ok()) {
@@ -244,14 +244,14 @@ type Outcome = std::thread::Result<Result<(), Failure>>;
 fn execute_here(execution: &mut Execution, run: &mut Run<'_>) -> Outcome {
     let outcome = panics::executing(|| run(execution));
 
-    // For example, a node panics because it gets no real socket.
+    // For example, a node may panic because it cannot open a real socket.
     match (outcome, environment::error()) {
         (Err(_), Some(error)) => Ok(Err(Failure::from_setup_error(error))),
         (outcome, _) => outcome,
     }
 }
 
-/// Returns the outcome, and the first panic of the system.
+/// Returns the outcome, and the first panic in the system.
 fn execute_on_new_thread(
     execution: &mut Execution,
     run: &mut Run<'_>,
@@ -261,7 +261,7 @@ fn execute_on_new_thread(
     let mut execute = || {
         let outcome = execute_here(execution, run);
 
-        // The destructor of each node may panic.
+        // Each node's destructor may panic.
         for _ in 0..=nodes {
             if panics::executing(|| execution.system_mut().stop()).is_ok() {
                 break;
@@ -270,7 +270,7 @@ fn execute_on_new_thread(
         result = Some((outcome, panics::take()));
     };
 
-    // SAFETY: the thread creates and drops the nodes. The engine keeps nothing of the thread.
+    // SAFETY: the thread creates and drops the nodes, and the engine retains no thread-bound data.
     unsafe { own_thread::run(&mut execute) }.map_err(|error| {
         SetUpError::Options(format!(
             "could not start a thread for an execution: {error}"
@@ -282,7 +282,7 @@ fn execute_on_new_thread(
 fn start(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
     let execution = Execution::new(target, options);
 
-    // Earlier panics are no failure of the next schedule.
+    // Do not attribute earlier panics to the next schedule.
     panics::take();
     execution
 }

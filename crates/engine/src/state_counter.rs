@@ -1,4 +1,4 @@
-//! Counts the distinct states of the spec that executions reach.
+//! Counts the distinct spec states that executions reach.
 
 use std::fmt;
 
@@ -6,8 +6,7 @@ use modelfuzz_tla::hash::Set;
 
 use crate::observer::{Observer, Visit};
 
-/// The maximum number of hashes that are counted exactly. A larger set would not fit into the
-/// caches of the processor.
+/// The maximum number of hashes counted exactly. A larger set would not fit in the CPU caches.
 const MAX_EXACT: usize = 1 << 16;
 
 /// A number of distinct states.
@@ -116,7 +115,7 @@ mod tests {
     use modelfuzz_tla::hash::stable64;
 
     #[test]
-    fn many_are_estimated() {
+    fn large_counts_are_estimated() {
         let mut counter = StateCounter::default();
         let mut count = |numbers: std::ops::Range<u64>| {
             for number in numbers {

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-/// A text that names no value of a setting.
+/// A string that is not one of a setting's allowed values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownName {
-    /// The names of all values.
+    /// The allowed values.
     pub expected: Vec<&'static str>,
 }
 

@@ -1,4 +1,4 @@
-//! Tests of the predicate `AfterHealing` of a spec.
+//! Tests the `AfterHealing` predicate.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
@@ -33,7 +33,7 @@ struct Backup {
     lag: u32,
     is_down: bool,
     is_stuck: bool,
-    /// Whether the node has had an error of its disk, and will end in the next tick.
+    /// Whether the node has hit a disk error and will exit on the next tick.
     is_doomed: bool,
 }
 
@@ -182,7 +182,7 @@ failure: liveness: AfterHealing needs lag = 0
   in the closest of 2 possible model states
       lag = 2
       guess = 2
-  help: if the system needs more time, define a higher StableRounds in the spec
+  help: if the system needs more time, increase StableRounds in the spec
 ";
     assert_eq!(failure.unwrap().to_string(), expected);
     assert_eq!(kinds.len(), 4 + 60);
@@ -203,7 +203,7 @@ fn other_systems_also_get_timeouts() {
 }
 
 #[test]
-fn a_server_that_ends_during_the_wait_restarts() {
+fn a_server_that_exits_during_the_wait_restarts() {
     assert_eq!(
         signature(&server(CAUGHT_UP), "call n1 0; fault 0 n1 0 0"),
         None
@@ -242,7 +242,7 @@ AfterHealing == guess = 9";
 }
 
 #[test]
-fn each_form_of_a_false_predicate_has_a_cause() {
+fn every_form_of_false_predicate_has_a_signature() {
     for (definitions, conjunct) in [
         ("AfterHealing == FALSE", "FALSE"),
         ("AfterHealing == \\A i \\in 1..2 : lag < i", "lag < i"),
@@ -279,13 +279,13 @@ fn the_cluster_does_not_heal_without_the_model_or_without_conformance() {
 }
 
 #[test]
-fn mistakes_in_the_predicate_are_errors_of_the_spec() {
+fn mistakes_in_the_predicate_are_spec_errors() {
     for (definitions, name) in [
         ("AfterHealing(i) == lag = i", "AfterHealing"),
         ("AfterHealing == lag' = 0", "AfterHealing"),
         ("AfterHealing == <>(lag = 0)", "AfterHealing"),
-        ("AfterHealing == TRUE\nStableRounds == 0", "above 0"),
-        ("AfterHealing == TRUE\nStableRounds == lag", "above 0"),
+        ("AfterHealing == TRUE\nStableRounds == 0", "positive"),
+        ("AfterHealing == TRUE\nStableRounds == lag", "positive"),
     ] {
         let error = Execution::new(&server(definitions), &Options::default()).err();
         let error = error.unwrap().to_string();

@@ -14,7 +14,7 @@ Init == seen = <<<<5, 6>>, <<0, 8>>>> /\ up = <<TRUE, TRUE>> /\ other = 0
 Next == UNCHANGED <<seen, up, other>>
 Knows(i, k) == seen[i][k] > 0";
 
-/// Returns the failure of the event `Step`, whose condition `P` is this formula.
+/// Returns the failure of the `Step` event, whose condition `P` is this formula.
 fn failure(formula: &str, config: &str) -> Failure {
     let module = format!("{HEAD}\nP == {formula}\nStep == P /\\ Next\n====");
     let config = format!("INIT Init NEXT Next {config}");
@@ -27,7 +27,7 @@ fn failure(formula: &str, config: &str) -> Failure {
         .unwrap_err()
 }
 
-/// Returns the lines about a false invariant, without the heading and the place.
+/// Returns the lines about a false invariant, without the heading and the location.
 fn explanation(formula: &str) -> Vec<String> {
     let failure = failure(formula, "INVARIANT P");
     assert_eq!(failure.signature.to_string(), "invariant: P");
@@ -116,7 +116,7 @@ fn a_formula_without_a_single_culprit_shows_the_variables_that_it_reads() {
 }
 
 #[test]
-fn an_operand_without_a_value_is_disabled() {
+fn an_operand_without_a_value_is_omitted() {
     let formula = r"(other > 0 /\ up[other]) \/ other = 7";
     assert_eq!(
         explanation(formula),
@@ -125,7 +125,7 @@ fn an_operand_without_a_value_is_disabled() {
 }
 
 #[test]
-fn a_condition_shows_its_culprit_and_keeps_its_cause() {
+fn a_condition_shows_its_culprit_and_keeps_its_signature() {
     let failure = failure(r"\A i, k \in 1..2 : Knows(i, k)", "");
     assert_eq!(
         failure.signature.detail,

@@ -1,4 +1,4 @@
-//! Finds the actions of operations, and the arguments of their parameters.
+//! Maps operations to actions, and call arguments to action parameters.
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -19,13 +19,13 @@ use super::{ApiError, Call};
 pub(crate) struct Action {
     pub name: Rc<str>,
     pub parameters: Vec<Rc<str>>,
-    /// The place of the definition.
+    /// The location of the definition.
     pub span: Span,
     /// The action for a success. Its last argument is the result.
     pub with_result: ActionId,
     /// The action for an unknown outcome.
     pub without_result: ActionId,
-    /// The action as the spec has it, if it says anything about its result.
+    /// The action as written in the spec, if it constrains its result.
     pub plain: Option<ActionId>,
     /// Whether the new state depends on the result.
     pub needs_result: bool,
@@ -33,16 +33,16 @@ pub(crate) struct Action {
     pub is_read: bool,
 }
 
-/// The actions of one operation. The examples are for the operation `watch`.
+/// The actions of one operation. The examples are for the `watch` operation.
 #[derive(Debug)]
 pub(crate) struct Operation {
     /// The action for a success: `Watch`.
     pub success: Rc<Action>,
     /// The action for an unknown outcome: `WatchUnknown`, or else `Watch`.
     pub unknown: Rc<Action>,
-    /// The action for the items of a stream: `WatchItem`.
+    /// The action for stream items: `WatchItem`.
     pub item: Option<Rc<Action>>,
-    /// The condition for a stream that has all its items: `WatchDone`.
+    /// The condition under which a stream is complete: `WatchDone`.
     pub done: Option<Rc<Action>>,
     /// The condition for the states before a success: `WatchLater`.
     pub later: Option<Rc<Action>>,
@@ -52,7 +52,7 @@ pub(crate) struct Operation {
     pub is_sequential: bool,
 }
 
-/// An action, or the text of its error. The error matters only if a call needs the action.
+/// An action, or its compilation error, which matters only if a call needs the action.
 type Compiled = Result<Rc<Action>, String>;
 
 /// The actions of an API spec.
@@ -60,7 +60,7 @@ type Compiled = Result<Rc<Action>, String>;
 pub(crate) struct Actions {
     pub api: Api,
     conventions: Rc<Conventions>,
-    /// All actions in the order of the spec.
+    /// All actions in definition order.
     all: Vec<(Rc<str>, Compiled)>,
     /// The operations that were called so far.
     operations: Map<String, Rc<Operation>>,
@@ -110,13 +110,13 @@ impl Actions {
             .collect()
     }
 
-    /// Returns the actions of a call, or `None` if its operation is not checked.
+    /// Returns a call's actions, or `None` if its operation is not checked.
     pub fn of(&mut self, call: &Call) -> Result<Option<Rc<Operation>>, ApiError> {
         let name = &*call.operation;
         if let Some(operation) = self.operations.get(name) {
             return Ok(Some(operation.clone()));
         }
-        // The calls of transactions come from modelfuzz, and not from the user's operations.
+        // Transaction calls are synthesised by modelfuzz, not taken from the user's operations.
         if self.api.unchecked.contains(name) && !self.conventions.joins_transactions {
             return Ok(None);
         }
@@ -125,8 +125,8 @@ impl Actions {
         let operation = Rc::new(operation.map_err(|error| ApiError::at(call, error.to_string()))?);
         self.operations.insert(name.to_owned(), operation.clone());
 
-        // A stream must also have the items for the calls of other clients. So its last condition
-        // follows all calls, whatever the consistency is.
+        // A stream must also include items for other clients' calls, so its final condition is
+        // ordered after every call, whatever the consistency model.
         if let Some(done) = &operation.done {
             let condition = Operation {
                 is_sequential: false,
@@ -157,7 +157,7 @@ impl Actions {
         })
     }
 
-    /// Returns the action for a success of an operation.
+    /// Returns the action for a successful call to an operation.
     pub fn of_success(&self, operation: &str) -> Result<Rc<Action>, ApiError> {
         let names = match self.api.actions.get(operation) {
             Some(name) if !self.conventions.joins_transactions => vec![name.clone()],
@@ -201,7 +201,7 @@ impl Action {
             parameters: definition.params,
             span: definition.span,
             with_result: given.id,
-            // If the state depends on the result, the action itself must say which results exist.
+            // If the state depends on the result, the action must enumerate the possible results.
             without_result: plain.filter(|_| ignored.reads_output).unwrap_or(ignored.id),
             plain,
             needs_result: ignored.reads_output,
@@ -228,7 +228,7 @@ impl Action {
                     format!(
                         "the action `{}` has the parameter `{parameter}`, but the call {} has no \
                          such argument\n\
-                         help: give the parameter the name of an argument, or remove it",
+                         help: rename the parameter to match an argument, or remove it",
                         self.name,
                         modelfuzz_tla::shorten(&call.request())
                     ),
@@ -240,7 +240,7 @@ impl Action {
     }
 }
 
-/// Returns the value that a parameter gets from a call.
+/// Returns the value that a call binds to a parameter.
 pub(crate) fn argument<'c>(call: &'c Call, parameter: &str) -> Option<Cow<'c, Value>> {
     match (call.argument(parameter), parameter) {
         (Some(value), _) => Some(Cow::Borrowed(value)),

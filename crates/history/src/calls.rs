@@ -1,4 +1,4 @@
-//! Histories: the calls of clients, with their times and outcomes.
+//! Client histories: calls with their times and outcomes.
 
 use std::fmt;
 
@@ -20,53 +20,53 @@ use modelfuzz_core::trace::{Event, Text, Value};
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct History {
-    /// The calls. Their order does not matter, because each call has its times.
+    /// The calls, in any order, since each carries its own timestamps.
     pub calls: Vec<Call>,
 }
 
-/// One use of an operation.
+/// One invocation of an operation.
 ///
-/// Only the order of times matters. Two calls overlap if one returns at the time at which the other
-/// begins, unless they have the same client.
+/// Only the relative order of timestamps matters. If one call returns at the same time as another
+/// begins, they overlap unless they belong to the same client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
-    /// A number that no other call of the history has.
+    /// An identifier that is unique within the history.
     pub number: u64,
     /// The client. A call without a client is independent of all other calls.
     pub client: Option<Value>,
-    /// The node that got the call.
+    /// The node that received the call.
     pub node: Option<NodeId>,
-    /// The name of the operation.
+    /// The operation name.
     pub operation: Text,
     /// The names and values of the arguments.
     pub arguments: Vec<(Text, Value)>,
-    /// The time at which the call began.
+    /// When the call began.
     pub called: u64,
-    /// The time at which the client learned the outcome. Only a success needs this time.
+    /// When the client learned the outcome. Required only for successful calls.
     pub returned: Option<u64>,
     /// The outcome.
     pub outcome: Outcome,
-    /// The items of a stream, oldest first.
+    /// The stream items, oldest first.
     pub items: Vec<Item>,
 }
 
-/// The end of a call.
+/// How a call ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The client has no answer yet. The checker treats the outcome as unknown.
     Open,
     /// The call took effect and had this result.
     Success(Value),
-    /// The call had no effect. The text is the error.
+    /// The call had no effect. Holds the error message.
     Failed(String),
-    /// The call may take effect at any later time, or never. The text is the error.
+    /// The call may take effect at any later time, or never. Holds the error message.
     Unknown(String),
 }
 
-/// An item of a stream.
+/// A stream item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
-    /// The time at which the client received the item.
+    /// When the client received the item.
     pub time: u64,
     /// The item.
     pub value: Value,

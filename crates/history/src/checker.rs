@@ -21,19 +21,19 @@ use super::{
     AnomalyKind, ApiError, Call, CallPart, Explanation, History, Ordered, Outcome, Verdict,
 };
 
-/// The memory of the model above which the next history starts with a new model, in bytes.
+/// The model size, in bytes, above which the next history starts with a fresh model.
 pub(crate) const MAX_KEPT_BYTES: usize = 16 << 20;
 
 /// The number of calls above which the checker first guesses an order.
 const MAX_CALLS_WITHOUT_GUESS: usize = 64;
 
-/// Checks histories against an API spec. The documentation of the [module](super) has an example.
+/// Checks histories against an API spec. See the [crate documentation](super) for an example.
 pub struct Checker {
     pub(crate) actions: Actions,
     pub(crate) model: SpecModel,
     consistency: Consistency,
     pub(crate) limit: u64,
-    /// The checkers of the built-in levels of isolation that an explanation has needed so far.
+    /// Checkers for the built-in isolation levels, created on demand for explanations.
     pub(crate) levels: Vec<Checker>,
     /// The anomalies that the spec allows, once an explanation has needed them.
     pub(crate) allowed_anomalies: Option<Vec<AnomalyKind>>,
@@ -46,15 +46,15 @@ pub struct Checker {
 
 /// Calls that the checker orders together.
 pub(crate) struct Group<'h> {
-    /// The calls, in the order in which they began.
+    /// The calls, in start order.
     pub calls: Vec<&'h Call>,
-    /// Whether the calls are those of one key.
+    /// Whether the calls all share one key.
     pub has_key: bool,
 }
 
 /// The verdict for groups of calls.
 pub(crate) enum Found {
-    /// All groups have an order. This is the order of one group, with the meaning of its indices.
+    /// Every group has a valid order. Holds one group's order and the steps its indices refer to.
     Order(Order, Vec<CallPart>),
     Rejected(Box<Explanation>),
     Unknown,
@@ -65,7 +65,7 @@ impl Checker {
     ///
     /// # Errors
     ///
-    /// Returns the errors of the spec that are visible without a history.
+    /// Returns any spec errors that can be detected without a history.
     pub fn new(api: &Api) -> Result<Checker, ApiError> {
         let mut spec = load(&api.spec)?;
         let conventions = Rc::new(Conventions::new(&spec)?);
@@ -96,8 +96,8 @@ impl Checker {
 
     /// Limits the work for one history. A unit of work is about one step that the search tries.
     ///
-    /// The search also ends if its tables need 256 MB. A limit above [`DEFAULT_LIMIT`] allows more
-    /// memory in proportion.
+    /// The search also stops once its tables reach 256 MB. A limit above [`DEFAULT_LIMIT`] raises
+    /// this cap proportionally.
     pub fn set_limit(&mut self, steps: u64) {
         self.limit = steps;
     }
@@ -107,7 +107,7 @@ impl Checker {
         self.work.clone()
     }
 
-    /// Returns the parameters of the action of an operation, or `None` if it has no usable action.
+    /// Returns the parameters of an operation's action, or `None` if it has no usable action.
     pub fn parameters(&self, operation: &str) -> Option<Vec<String>> {
         if self.joins_transactions() {
             let names = Role::of(self.api(), operation)?.parameters();
@@ -118,7 +118,7 @@ impl Checker {
         Some(action.parameters.iter().map(ToString::to_string).collect())
     }
 
-    /// Returns whether the action of an operation says anything about its result.
+    /// Returns whether an operation's action constrains its result.
     pub fn restricts_result(&self, operation: &str) -> bool {
         if self.joins_transactions() {
             return Role::of(self.api(), operation).is_some_and(Role::has_result);
@@ -133,8 +133,8 @@ impl Checker {
         self.model.conventions.joins_transactions
     }
 
-    /// Returns the name of the argument by which the last check has split its calls, and the number
-    /// of its values. Returns `None` if all calls were checked together.
+    /// Returns the argument by which the last history was partitioned and its number of distinct
+    /// values, or `None` if all calls were checked together.
     pub fn separate_keys(&self) -> Option<(&str, usize)> {
         let independent = self.model.conventions.independent.as_ref()?;
         Some((&independent.name, self.separate_keys?))
@@ -148,8 +148,8 @@ impl Checker {
     ///
     /// # Errors
     ///
-    /// Fails if a call does not fit the spec. Also fails if the search finds no order and could not
-    /// evaluate the spec for some step.
+    /// Fails if a call does not match the spec. Also fails if the search finds no order and could
+    /// not evaluate the spec for some step.
     pub fn check(&mut self, history: &History) -> Result<Verdict, ApiError> {
         self.separate_keys = None;
         self.key_numbers.clear();
@@ -166,7 +166,7 @@ impl Checker {
             && calls.iter().all(|call| call.client.is_none())
         {
             let message = "sequential consistency needs clients, but no call has one\n\
-                           help: give each call the field `client`";
+                help: add a `client` field to every call";
             return Err(ApiError::at(first, message.to_owned()));
         }
 
@@ -193,14 +193,14 @@ impl Checker {
         Ok(verdict)
     }
 
-    /// Fails if the history or a key lacks a call without which the spec checks too little.
+    /// Fails if the history, or any key, lacks a call that the spec needs for a meaningful check.
     fn check_required(&mut self, calls: &[&Call]) -> Result<(), ApiError> {
         if self.model.conventions.required.is_empty() {
             return Ok(());
         }
         self.require_actions(calls, None)?;
 
-        // A key without a success has nothing that the system could lose.
+        // A key with no successful call has no data to lose.
         let is_success = |call: &&Call| matches!(call.outcome, Outcome::Success(_));
         for group in self.group(calls)? {
             if group.has_key && group.calls.iter().any(is_success) {
@@ -210,7 +210,7 @@ impl Checker {
         Ok(())
     }
 
-    /// Fails unless the calls have a success of each required action. The error names the key.
+    /// Fails unless every required action has a successful call. The error names the key.
     fn require_actions(
         &mut self,
         calls: &[&Call],
@@ -229,8 +229,8 @@ impl Checker {
         match missing.first() {
             None => Ok(()),
             Some(name) => Err(ApiError::new(format!(
-                "no call of the action `{name}` succeeded{place}, so the history cannot show the \
-                 bugs that the spec looks for\n\
+                "no call of the action `{name}` succeeded{place}, so the history cannot reveal \
+                 the bugs the spec checks for\n\
                  help: record such a call, or name its operation with --action=OPERATION={name}"
             ))),
         }
@@ -260,8 +260,7 @@ impl Checker {
         })
     }
 
-    /// Forgets the states of earlier histories if they need much memory, and returns to the initial
-    /// states of the spec.
+    /// Returns to the spec's initial states, discarding cached states if they use too much memory.
     pub(crate) fn free_memory(&mut self) {
         if self.model.has_moved || self.model.bytes() > MAX_KEPT_BYTES {
             let (spec, conventions) = (self.model.spec.clone(), self.model.conventions.clone());
@@ -270,17 +269,17 @@ impl Checker {
         }
     }
 
-    /// Returns the actions of a call, or `None` if the call is not checked.
+    /// Returns a call's actions, or `None` if the call is not checked.
     pub(crate) fn operation(&mut self, call: &Call) -> Result<Option<Rc<Operation>>, ApiError> {
         self.actions.of(call)
     }
 
-    /// Returns a number for the key of a call, or `None` if the call may depend on all keys.
+    /// Returns a number for a call's key, or `None` if the call may depend on all keys.
     pub(crate) fn key(&mut self, call: &Call, operation: &Operation) -> Option<u64> {
         let Independent { name, declaration } = self.model.conventions.independent.as_ref()?;
 
-        // Sequential consistency of each key does not imply that of the whole history. And a module
-        // cannot promise anything for the actions of a module that extends it.
+        // Per-key sequential consistency does not imply it for the whole history. Nor can a module
+        // vouch for the actions of a module that extends it.
         if let Some(declaration) = declaration
             && (operation.is_sequential
                 || operation.success.span.file != declaration.file
@@ -294,7 +293,7 @@ impl Checker {
         Some(*self.key_numbers.entry(key).or_insert(count))
     }
 
-    /// Returns the name and the value of the key that all calls of a group have.
+    /// Returns the name and value of the key that all calls of a group have.
     fn key_of(&self, group: &Group<'_>) -> Option<(String, Value)> {
         let independent = self.model.conventions.independent.as_ref();
         let Independent { name, .. } = independent.filter(|_| group.has_key)?;
@@ -328,7 +327,7 @@ impl Checker {
         Ok(groups)
     }
 
-    /// Searches for an order of each group. There must be a group.
+    /// Searches for a valid order of each group. `groups` must not be empty.
     pub(crate) fn search(&mut self, groups: &[Group<'_>], limit: u64) -> Result<Found, ApiError> {
         let (mut plans, mut meanings) = (Vec::new(), Vec::new());
         for group in groups {

@@ -1,4 +1,4 @@
-//! Orders the calls of one client where their times alone do not.
+//! Orders a client's calls where timestamps alone cannot.
 //!
 //! With a coarse clock, a client often starts a call at the very time at which its previous call
 //! returned. And a session may queue its next transaction while a commit waits for a lock. In both
@@ -18,7 +18,7 @@ pub(crate) struct ClientOrder {
 }
 
 impl ClientOrder {
-    /// Returns whether a client saw one call succeed before it carried out another.
+    /// Returns whether a client saw one call succeed before issuing the other.
     pub fn is_before(self, earlier: &Call, later: &Call) -> bool {
         let Some(end) = success_time(earlier) else {
             return false;
@@ -64,13 +64,13 @@ impl ClientOrder {
     }
 }
 
-/// A call without a success may take effect at any later time, so no call has to wait for it.
+/// A call that has not succeeded may take effect at any later time, so nothing waits for it.
 fn success_time(call: &Call) -> Option<u64> {
     call.returned
         .filter(|_| matches!(call.outcome, Outcome::Success(_)))
 }
 
-/// Sorts calls by their times, and calls with equal times by their numbers.
+/// Sorts calls by their times, and calls with equal times by number.
 fn rank(call: &Call) -> (u64, u64, u64) {
     (
         call.called,

@@ -17,7 +17,7 @@ const MAX_VALUE: usize = 400;
 const MAX_ALLOWED: usize = 4;
 
 impl SpecModel {
-    /// Returns the variables of a state as text.
+    /// Returns a state's variables as text.
     pub fn variables(&self, state: StateRef) -> Variables {
         let mut variables = Vec::new();
         for (index, value) in self.evaluator.values(state).iter().enumerate() {
@@ -69,7 +69,7 @@ impl SpecModel {
             blocked.condition.place = place(failed.span, self.spec.sources());
 
             for (part, value) in &failed.values {
-                // The place of a variable does not include its prime.
+                // A variable's span does not include its prime.
                 let prime = if part == RESULT { "'" } else { "" };
                 blocked
                     .condition
@@ -110,17 +110,17 @@ impl SpecModel {
                 application.action.related("Unknown")
             )
         } else if error.message.contains("cannot compare") {
-            "TLA+ cannot compare values of different types; give the arguments and results of the \
-             calls the types that the spec uses, or change the spec"
+            "TLA+ cannot compare values of different types; use the spec's types for call \
+             arguments and results, or change the spec"
                 .to_owned()
         } else {
-            "correct the spec, or the arguments and results of the calls".to_owned()
+            "fix the spec, or the calls' arguments and results".to_owned()
         };
 
         let mut message = format!("the API spec cannot be evaluated for {}\n", shorten(step));
         message += &error.to_diagnostic().render(self.spec.sources());
         for (name, value) in self.variables(self.state(state)) {
-            message += &format!("note: the state has {name} = {value}\n");
+            message += &format!("note: in this state, {name} = {value}\n");
         }
         ApiError::at(call, format!("{message}help: {help}"))
     }

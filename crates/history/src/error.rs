@@ -1,13 +1,14 @@
-//! Errors that prevent the check of a history.
+//! Errors that prevent a history from being checked.
 
 use std::fmt;
 
 use super::Call;
 
-/// An error of an API spec, or a call that does not fit the spec. The system may be correct.
+/// An error in an API spec, or a call that does not match it. This does not imply a bug in the
+/// system.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApiError {
-    /// The number of the call that shows the error.
+    /// The number of the call that triggered the error.
     pub call: Option<u64>,
     message: String,
 }

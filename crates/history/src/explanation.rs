@@ -8,39 +8,39 @@ use modelfuzz_tla::shorten;
 
 use super::{Anomaly, Call, Outcome};
 
-/// The number of steps of the longest order that the text shows.
+/// How many steps of the longest order to print.
 const SHOWN_STEPS: usize = 6;
 
-/// The number of blocked steps that the text shows.
+/// How many blocked steps to print.
 const SHOWN_BLOCKED: usize = 2;
 
-/// The number of values that the text shows for a condition.
+/// How many values to print per condition.
 const SHOWN_VALUES: usize = 4;
 
-/// The names of the variables of a spec with their values, as TLA+ text. `result` is left out.
+/// Variable names and their values in TLA+ syntax, excluding `result`.
 pub type Variables = Vec<(String, String)>;
 
-/// The reason why no order explains a history.
+/// Why no order explains a history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Explanation {
-    /// The consistency that the history lacks.
+    /// The consistency model that the history violates.
     pub consistency: Consistency,
     /// The name and the value of the argument that all calls share, if keys are independent.
     pub key: Option<(String, Value)>,
-    /// The checked calls on the key, in the order in which they began. Failed calls are included.
+    /// The checked calls on the key, in start order. Failed calls are included.
     pub calls: Vec<Call>,
     /// The state in which the order starts.
     pub initial: Variables,
     /// The longest order that the spec allows.
     pub order: Vec<Ordered>,
-    /// The steps that could be next by their times, but that the spec forbids. The list is never
-    /// empty, and the first step is the most likely cause.
+    /// The steps that timing allows next but the spec forbids, with the likeliest culprit first.
+    /// Never empty.
     pub blocked: Vec<Blocked>,
     /// The anomaly, if the spec describes transactions. The calls are then whole transactions.
     pub anomaly: Option<Anomaly>,
 }
 
-/// A call or an item of a stream.
+/// A call or a stream item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CallPart {
     /// The index in [`Explanation::calls`].
@@ -77,7 +77,7 @@ pub struct Blocked {
 /// A false condition of a spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Condition {
-    /// The source text, or the name of an invariant.
+    /// The source text, or an invariant's name.
     pub text: String,
     /// The file, line and column, such as `KeyValue.tla:12:5`.
     pub place: String,
@@ -86,8 +86,8 @@ pub struct Condition {
 }
 
 impl Explanation {
-    /// Returns the cause in one line. Equal bugs have equal causes, so the line has no values. It has
-    /// no operation either, because several operations can show one bug.
+    /// Returns a one-line failure signature. It omits values and operation names, because one bug
+    /// can surface with many values and through several operations.
     pub fn signature(&self) -> String {
         if let Some(name) = self.anomaly.as_ref().and_then(Anomaly::name) {
             return name.to_owned();
@@ -123,16 +123,16 @@ impl Explanation {
     fn write_order(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let hidden = self.order.len().saturating_sub(SHOWN_STEPS);
         if self.order.is_empty() {
-            writeln!(f, "no step can be the first; the initial state is")?;
+            writeln!(f, "no step can come first; the initial state is")?;
         } else {
-            writeln!(f, "the longest order that works is")?;
+            writeln!(f, "the longest valid order is")?;
             if hidden > 0 {
                 writeln!(f, "  ... ({hidden} more)")?;
             }
             for ordered in &self.order[hidden..] {
                 writeln!(f, "  {}", self.line(ordered.step))?;
             }
-            writeln!(f, "the state is then")?;
+            writeln!(f, "the resulting state is")?;
         }
 
         for (name, value) in self.order.last().map_or(&self.initial, |last| &last.state) {
@@ -162,7 +162,7 @@ impl Explanation {
             writeln!(f, "    {} needs {text}, at {place}", blocked.action)?;
         }
 
-        // The allowed results say more than the parts of the condition.
+        // The allowed results are more informative than the condition's subexpressions.
         if blocked.allowed.is_empty() {
             for (part, value) in values.iter().take(SHOWN_VALUES) {
                 writeln!(f, "      {part} = {value}")?;
@@ -190,7 +190,7 @@ impl fmt::Display for Explanation {
 
         self.write_order(f)?;
 
-        writeln!(f, "but the spec forbids each step that could be next")?;
+        writeln!(f, "but the spec forbids every step that could come next")?;
         for blocked in self.blocked.iter().take(SHOWN_BLOCKED) {
             self.write_blocked(blocked, f)?;
         }
@@ -201,7 +201,8 @@ impl fmt::Display for Explanation {
         if self.calls.len() == 1 {
             writeln!(
                 f,
-                "help: no other call is involved, so the spec may expect another form of this result"
+                "help: no other call is involved, so the spec may expect this result in a \
+                 different form"
             )?;
         }
         Ok(())

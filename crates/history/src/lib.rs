@@ -1,7 +1,6 @@
-//! Checks the calls of concurrent clients against an API spec: a TLA+ spec with one action for each
-//! operation.
+//! Checks concurrent client calls against an API spec: a TLA+ spec with one action per operation.
 //!
-//! In this example, a client reads an old value after a write has returned:
+//! In this example, a client reads a stale value after a write has been acknowledged:
 //!
 //! ```
 //! use modelfuzz_core::trace::Event;
@@ -62,6 +61,6 @@ pub enum Verdict {
     Accepted,
     /// No order explains the results.
     Rejected(Box<Explanation>),
-    /// The search reached its limit. The history may be correct or wrong.
+    /// The search reached its limit. The history may or may not be valid.
     Unknown,
 }

@@ -1,8 +1,8 @@
 //! Guesses an order of a long history.
 //!
-//! In a queue, the order of two overlapping writes shows only when they are read, much later. A
-//! search that meets a wrong guess so late tries all orders of the calls in between. But most writes
-//! have a value of their own. So this search assumes three things:
+//! In a queue, the order of two overlapping writes is revealed only when they are read, much later.
+//! A search that discovers a bad guess that late must try every order of the intervening calls.
+//! Most written values are unique, however, so this search makes three assumptions:
 //!
 //! - Writes take effect in the order in which their values are first seen.
 //! - A write with an unknown outcome takes effect if its value is seen, and otherwise never.
@@ -16,7 +16,7 @@ use modelfuzz_tla::hash::Map;
 use super::search::{Decision, decide};
 use super::{ApiError, Call, Checker, Outcome};
 
-/// The work for each step after which the complete search takes over.
+/// The work budget per step before the complete search takes over.
 const WORK_PER_STEP: u64 = 2_000;
 
 /// The values that a call writes, and those that it has seen. A value may belong to a key.
@@ -27,7 +27,7 @@ pub(crate) struct Values<'h> {
 }
 
 impl<'h> Values<'h> {
-    /// Returns the argument `value` and all parts of the result.
+    /// Returns the `value` argument and all parts of the result.
     pub fn of(call: &'h Call) -> Values<'h> {
         let mut values = Values::default();
         values
@@ -60,10 +60,10 @@ impl<'h> Values<'h> {
     }
 }
 
-/// The first use of the values that only one call writes.
+/// Where a call's uniquely written values are first observed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Sight {
-    /// The call writes no value of its own.
+    /// The call writes no unique value.
     Unclear,
     /// No other call has seen a value.
     Never,
@@ -72,7 +72,7 @@ enum Sight {
 }
 
 impl Checker {
-    /// Returns whether a short search finds an order. The calls must be sorted by their starts, and
+    /// Returns whether a short search finds an order. The calls must be sorted by start time, and
     /// `values` has an entry for each of them.
     pub(crate) fn has_likely_order(
         &mut self,

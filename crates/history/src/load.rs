@@ -23,28 +23,28 @@ const KEY: &str = "key";
 #[derive(Debug)]
 pub(crate) struct Independent {
     pub name: String,
-    /// The place of the definition `Independent`. Without this definition, no action has the
-    /// parameter, so each key is a separate object.
+    /// The location of the `Independent` definition. If absent, no action takes the parameter and
+    /// each key is a separate object.
     pub declaration: Option<Span>,
 }
 
 /// The definitions of a spec that tell the checker how to use it.
 #[derive(Debug)]
 pub(crate) struct Conventions {
-    /// The index of the variable `result`.
+    /// The index of the `result` variable.
     pub result: usize,
     pub independent: Option<Independent>,
     /// `ResultFields`: the fields of results that the spec describes.
     pub result_fields: Option<Vec<String>>,
-    /// `SetsAsSequences`: the actions that get a sequence if the result is a set.
+    /// `SetsAsSequences`: the actions that receive a set result as a sequence.
     pub sets_as_sequences: Vec<String>,
-    /// `RequiredActions`: the actions of which a run or a recorded history must have a success.
+    /// `RequiredActions`: the actions that must succeed at least once in a run or recorded history.
     pub required: Vec<String>,
     /// `ImmediateActions`: the actions for unknown outcomes that take effect when their call begins.
     pub immediate: Vec<String>,
-    /// `JoinsTransactions`: whether the actions get whole transactions instead of calls.
+    /// `JoinsTransactions`: whether actions receive whole transactions rather than calls.
     pub joins_transactions: bool,
-    /// Whether the times of transactions do not restrict their order. `RealTime` turns this off.
+    /// Whether transactions may be ordered regardless of their timestamps. `RealTime` clears this.
     pub is_unordered: bool,
 }
 
@@ -59,7 +59,7 @@ pub(crate) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
         ApiSpec::BuiltIn(name) => {
             let names: Vec<&str> = built_in::names().collect();
             return Err(ApiError::new(format!(
-                "unknown API spec `{name}`\nhelp: name a .tla file, or one of {}",
+                "unknown API spec `{name}`\nhelp: specify a .tla file, or one of {}",
                 names.join(", ")
             )));
         }
@@ -80,7 +80,7 @@ pub(crate) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
     };
     let spec = loaded.map_err(|error| invalid(&error.render()))?;
 
-    // The user would trust a check that never runs, so statements such as PROPERTY are errors.
+    // Reject statements such as PROPERTY, or the user would rely on a check that never runs.
     if let Some(error) = spec.checker_only_errors().first() {
         return Err(invalid(&error.render(spec.sources())));
     }
@@ -93,7 +93,7 @@ pub(crate) fn load(spec: &ApiSpec) -> Result<Spec, ApiError> {
     Ok(spec)
 }
 
-/// Loads files, with more text at the end of the configuration.
+/// Loads files, appending `more_config` to the configuration.
 fn load_files(files: &SpecFiles, more_config: &str) -> Result<Spec, LoadError> {
     let mut all = files.files.clone();
     for (name, text) in &mut all {
@@ -102,7 +102,7 @@ fn load_files(files: &SpecFiles, more_config: &str) -> Result<Spec, LoadError> {
         }
     }
 
-    // The user's own modules hide the built-in specs with the same names.
+    // The user's modules shadow built-in specs of the same name.
     for (name, text) in built_in::modules() {
         let file = format!("{name}.tla");
         if all.iter().all(|(own, _)| *own != file) {
@@ -148,7 +148,7 @@ impl Conventions {
 
     /// Returns the number of remaining steps whose conditions a search checks in each state.
     pub fn conditions(&self) -> usize {
-        // The next transaction often reads other keys than the last one has written.
+        // The next transaction often does not read the keys that the previous one wrote.
         if self.joins_transactions { 32 } else { 1 }
     }
 }
@@ -186,9 +186,8 @@ fn independent(spec: &Spec) -> Result<Option<Independent>, ApiError> {
             declaration: Some(declaration.span),
         })),
         None => Err(ApiError::new(
-            "`Independent` is not the name of a parameter of an action
-help: write for example \
-             `Independent == \"key\"` for the action `Get(key)`",
+            "`Independent` does not name an action parameter
+help: for example, write `Independent == \"key\"` for the action `Get(key)`",
         )),
     }
 }
@@ -207,7 +206,7 @@ fn names(spec: &Spec, name: &str, example: &str) -> Result<Option<Vec<String>>, 
 
     names.map(Some).ok_or_else(|| {
         ApiError::new(format!(
-            "`{name}` is not a set of strings\nhelp: write for example `{name} == {example}`"
+            "`{name}` is not a set of strings\nhelp: for example, write `{name} == {example}`"
         ))
     })
 }

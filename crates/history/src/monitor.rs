@@ -1,7 +1,7 @@
-//! Checks the history of an execution while it grows.
+//! Checks an execution's history incrementally.
 //!
-//! The monitor keeps the end of an order that explains the history so far. Most new results fit at
-//! this end. The monitor searches for a new order only if they do not.
+//! The monitor keeps the end of a valid order for the history so far. Most new results can be
+//! appended to it, and only those that cannot trigger a search.
 
 use modelfuzz_bridge::ModelState;
 use modelfuzz_core::observation::Observation;
@@ -25,7 +25,7 @@ pub struct ApiVisit<'a> {
     pub initial: ModelState<'a>,
     /// The state after the last call in the order.
     pub state: ModelState<'a>,
-    /// The index of the variable `result`. Its value may come from another execution.
+    /// The index of the `result` variable. Its value may come from another execution.
     pub result: usize,
 }
 
@@ -55,11 +55,11 @@ struct Part {
     is_undecided: bool,
 }
 
-/// Checks one execution after the other.
+/// An incremental checker, reused across executions.
 #[derive(Debug)]
 pub struct Monitor {
     checker: Checker,
-    /// The parts by the numbers of their keys. If the part `None` exists, it has all calls.
+    /// The partitions by key number. If there is a `None` entry, it holds every call.
     parts: Map<Option<u64>, Part>,
     successors: Vec<State>,
     /// The `RequiredActions` of the spec that have not succeeded in any execution.
@@ -78,21 +78,21 @@ impl Monitor {
         }
     }
 
-    /// Forgets the last execution.
+    /// Resets for a new execution.
     pub fn begin(&mut self) {
         self.parts.clear();
         self.checker.key_numbers.clear();
         self.checker.free_memory();
     }
 
-    /// Returns the name of the argument by which the calls of this execution are split, if they are.
+    /// Returns the argument by which this execution's calls are partitioned, if any.
     pub fn separating_argument(&self) -> Option<&str> {
         let independent = self.checker.model.conventions.independent.as_ref()?;
         (self.parts.len() > 1).then_some(&independent.name)
     }
 
-    /// Checks a history after `observation` has changed its call with this index. The verdict is
-    /// about the key of this call.
+    /// Checks a history after `observation` has updated the call at this index. The verdict covers
+    /// only that call's key.
     ///
     /// # Errors
     ///
@@ -136,10 +136,10 @@ impl Monitor {
             return Err(ApiError::at(
                 call,
                 format!(
-                    "the action `{}` has the parameter `client`, but only the result of the call \
-                     names its client\n\
-                     help: give the operation an argument `client`, and remove the field `client` \
-                     from its outcome",
+                    "the action `{}` has the parameter `client`, but only the call's result \
+                     identifies its client\n\
+                     help: add a `client` argument to the operation, and remove the `client` \
+                     field from its outcome",
                     operation.success.name
                 ),
             ));
@@ -202,8 +202,8 @@ impl Monitor {
         })
     }
 
-    /// Returns whether the stream of a call may have all its items at the time `now`. That is true
-    /// if the spec has no condition for it, or if the search reaches its limit.
+    /// Returns whether a call's stream may be complete at time `now`. Also returns true if the spec
+    /// has no completeness condition or the search reaches its limit.
     ///
     /// # Errors
     ///

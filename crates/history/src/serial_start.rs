@@ -1,18 +1,18 @@
 //! Checks the calls at the start of a history that overlap no other call.
 //!
-//! A search keeps all its states, because it may return to them. But these calls have only one
-//! order. So the checker can forget their states, and needs little memory for any number of them.
+//! A search retains every state in case it backtracks. These calls have only one possible order, so
+//! the checker can discard their states and handle any number of them in little memory.
 
 use super::checker::MAX_KEPT_BYTES;
 use super::search::{Model, State};
 use super::{ApiError, Call, Checker, Outcome};
 
-/// The number of correct calls that remain for the search. An explanation shows them.
+/// The number of valid calls left to the search, as context for explanations.
 const REMAINING_CALLS: usize = 16;
 
 impl Checker {
     /// Returns the number of calls that a search can skip. The initial state of the model is then
-    /// the state after these calls. The calls must be sorted by their starts, and their times must
+    /// the state after these calls. The calls must be sorted by start time, and their times must
     /// decide their order.
     pub(crate) fn skip_serial_start(&mut self, calls: &[&Call]) -> Result<usize, ApiError> {
         self.free_memory();

@@ -1,5 +1,4 @@
-//! Evaluates an API spec for the search. States and requests get numbers, and each step is
-//! evaluated only once.
+//! Evaluates an API spec for the search, interning states and requests and memoising steps.
 
 use std::convert::Infallible;
 use std::rc::Rc;
@@ -16,7 +15,7 @@ use super::load::{Conventions, invalid};
 use super::search::{Model, Request, State};
 use modelfuzz_bridge::{UnknownConstant, convert_or};
 
-/// The maximum number of evaluator steps for one action. A search repeats an endless action often.
+/// The evaluator step limit per action. A search may retry a non-terminating action many times.
 const MAX_EVALUATOR_STEPS: u64 = 2_000_000;
 
 /// An action with its arguments.
@@ -46,9 +45,9 @@ pub(crate) struct SpecModel {
     pub spec: Rc<Spec>,
     pub conventions: Rc<Conventions>,
     pub evaluator: FastEvaluator,
-    /// The states by their numbers. States that differ only in `result` have the same number.
+    /// The states by ID. States that differ only in `result` share an ID.
     states: Vec<StateRef>,
-    /// The numbers of the states by their hashes. After a collision, the next free hash is used.
+    /// State IDs by hash. Collisions are resolved by linear probing.
     state_numbers: Map<u64, State>,
     initial: Vec<State>,
     requests: Vec<Application>,
@@ -57,12 +56,12 @@ pub(crate) struct SpecModel {
     steps: Map<(State, Request), Option<(u32, u32)>>,
     successors: Vec<State>,
     found: Vec<StateRef>,
-    /// Whether the initial state is a later state of some history.
+    /// Whether the initial state was taken from the middle of a history.
     pub has_moved: bool,
 }
 
 impl SpecModel {
-    /// Creates a model that knows only the initial states.
+    /// Creates a model containing only the initial states.
     ///
     /// # Errors
     ///
@@ -77,7 +76,7 @@ impl SpecModel {
         Ok(model)
     }
 
-    /// Returns a model that knows only one state of this model, as its initial state.
+    /// Returns a fresh model whose only initial state is `state`.
     pub fn starting_at(&self, state: State, actions: Vec<ActionId>) -> SpecModel {
         let (spec, conventions) = (self.spec.clone(), self.conventions.clone());
         let mut model = SpecModel::without_states(spec, conventions, actions);
@@ -133,8 +132,8 @@ impl SpecModel {
                     .map_err(unevaluable)?
                 {
                     return Err(ApiError::new(format!(
-                        "`{name}` is false in an initial state of the API spec\nhelp: correct the \
-                         condition, the constants or the initial predicate"
+                        "`{name}` is false in an initial state of the API spec\n\
+                         help: fix the condition, the constants or the initial predicate"
                     )));
                 }
             }
@@ -147,7 +146,7 @@ impl SpecModel {
 
         if self.initial.is_empty() {
             return Err(ApiError::new(
-                "the API spec has no initial state\nhelp: correct its initial predicate",
+                "the API spec has no initial state\nhelp: fix its initial predicate",
             ));
         }
         Ok(())
@@ -160,7 +159,7 @@ impl SpecModel {
         converted
     }
 
-    /// Returns the number of an action with these arguments and this result.
+    /// Returns the request ID for an action with these arguments and result.
     pub fn request(
         &mut self,
         action: &Rc<Action>,
@@ -213,7 +212,7 @@ impl SpecModel {
     }
 
     /// Evaluates a step, and appends the numbers of its states to `successors`. A state that makes
-    /// an invariant false is left out, and the last such invariant is returned with its state.
+    /// an invariant false is omitted, and the last such invariant is returned with its state.
     pub fn evaluate(
         &mut self,
         state: State,

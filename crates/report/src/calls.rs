@@ -1,4 +1,4 @@
-//! Shows the events of calls as requests with their replies.
+//! Presents call events as requests and replies.
 
 use std::collections::BTreeMap;
 
@@ -10,15 +10,15 @@ use modelfuzz_history::History;
 use crate::printable;
 use crate::recording::ReplayStep;
 
-/// The requests and nodes of the calls of an execution, by the numbers of the calls.
+/// Each call's request and node, by call number.
 #[derive(Debug)]
 pub(crate) struct Calls(BTreeMap<u64, (String, Option<NodeId>)>);
 
 /// The meaning of an event for a call.
 pub(crate) struct CallEvent {
-    /// A text such as `call 7: get(key = "a") on n1 returns 5`.
+    /// A string such as `call 7: get(key = "a") on n1 returns 5`.
     pub text: String,
-    /// The node whose reply the client got.
+    /// The node that replied to the client.
     pub replier: Option<NodeId>,
 }
 
@@ -53,7 +53,7 @@ impl Calls {
         let (request, node) = self.0.get(&number)?;
         let place = node.map_or(String::new(), |node| format!(" on {node}"));
 
-        // A line break could let the error of a server pass for a line of the report.
+        // A newline in a server's error could be used to forge a report line.
         let text = format!("call {number}: {request}{place} {news}");
         Some(CallEvent {
             text: printable(&text).replace('\n', " "),

@@ -10,9 +10,9 @@ pub enum Block {
     Line(String),
     /// A list.
     List(Vec<String>),
-    /// A table: the head, then the rows. The first column contains names.
+    /// A table's header and rows. The first column contains names.
     Table(Vec<String>, Vec<Vec<String>>),
-    /// A figure as HTML, and its caption. Markdown leaves figures out.
+    /// An HTML figure and its caption. Omitted from Markdown output.
     Figure(String, String),
 }
 
@@ -108,8 +108,7 @@ impl Document {
     }
 }
 
-/// Escapes text for the content and for quoted attributes of HTML and SVG. Replaces control
-/// characters.
+/// Escapes text for HTML and SVG content and quoted attributes, replacing control characters.
 pub fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {

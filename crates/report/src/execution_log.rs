@@ -1,4 +1,4 @@
-//! Records what can be observed of an execution, so that two executions can be compared.
+//! Records an execution's observable behaviour, so that two executions can be compared.
 
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::Applied;
@@ -11,11 +11,11 @@ use modelfuzz_tla::shorten;
 /// different logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExecutionLog {
-    /// The start of the system, then one step for each choice.
+    /// System startup, then one step for each choice.
     pub steps: Vec<LoggedStep>,
 }
 
-/// The observable effects of the start of the system or of one choice.
+/// The observable effects of system startup or of one choice.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoggedStep {
     /// The choice as the system applied it. `None` means that the choice had no effect. The start
@@ -23,7 +23,7 @@ pub struct LoggedStep {
     pub choice: Option<Choice>,
     /// The events, one line each.
     pub events: Vec<String>,
-    /// The fingerprints of the views of the spec states that match the events.
+    /// The view fingerprints of the matching spec states.
     pub states: Vec<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! A recorded execution with its failure and the steps that can have led to the failure.
+//! A recorded execution with its failure and the steps that may have led to the failure.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -26,13 +26,13 @@ const STABLE_STEPS: usize = 12;
 /// A description of the system that was run.
 #[derive(Clone, Debug, Default)]
 pub struct Subject {
-    /// The name of the target.
+    /// The target name.
     pub target: String,
     /// The options that differ from the defaults, as arguments.
     pub options: Vec<String>,
     /// The number of nodes that the system has, which may differ from the options.
     pub nodes: u8,
-    /// The variables of the spec, in the order of its states. There are none without a model.
+    /// The spec's variables in state order. Empty if there is no model.
     pub variables: Vec<Symbol>,
 }
 
@@ -41,19 +41,19 @@ pub struct Subject {
 pub struct Explanation {
     /// The system that was run.
     pub subject: Subject,
-    /// The start of the system, then one step for each choice.
+    /// System startup, then one step for each choice.
     pub steps: Vec<ReplayStep>,
-    /// The failure, if there is one.
+    /// The failure, if any.
     pub failure: Option<Failure>,
-    /// Whether the search for an order of the calls has reached its limit.
+    /// Whether the history checker reached its limit.
     pub is_undecided: bool,
     /// The position in `steps` where the failure happened.
     pub violation: Option<usize>,
-    /// For each step whether it can have led to the failure. Without a failure, all are true.
+    /// Whether each step may have led to the failure. All true if there is no failure.
     pub cone: Vec<bool>,
     /// The number of choices in the schedule.
     pub choices: usize,
-    /// The reason why no order explains the calls, if this is the failure.
+    /// Why no order explains the calls, if this is the failure.
     pub(super) history: Option<history::Explanation>,
     pub(super) calls: Calls,
     initial: Vec<State>,
@@ -82,7 +82,7 @@ impl Explanation {
         add_implied_messages(&mut steps);
         let messages = Messages::new(&steps);
 
-        // A condition over all nodes can depend on each step, even without any message.
+        // A global condition can depend on any step, even if no messages were exchanged.
         let is_global =
             |failure: &Failure| [ASSERTION, CHECK, LIVENESS].contains(&failure.signature.oracle);
         let cone = if failure.as_ref().is_some_and(is_global) {
@@ -113,7 +113,7 @@ impl Explanation {
         }
     }
 
-    /// Adds the reason why no order explains the calls of the execution, if there is one.
+    /// Attaches the explanation of a rejected history, if any.
     #[must_use]
     pub fn with_history(mut self, history: Option<&history::Explanation>) -> Explanation {
         if history.is_some() {
@@ -124,9 +124,8 @@ impl Explanation {
         self
     }
 
-    /// Returns the events of a step, without those that only repeat a delivery. Servers without a
-    /// spec have an event `Deliver(i, j, m)` for each message. An assertion appears only if it is
-    /// violated.
+    /// Returns a step's events, omitting assertions that held and events that merely repeat a
+    /// delivery, such as the `Deliver(i, j, m)` emitted for servers without a spec.
     pub(super) fn shown_events<'s>(&self, step: &'s ReplayStep) -> Vec<&'s RecordedEvent> {
         let is_repeated = |event: &Event| {
             let names = event.fields.iter().map(|(name, _)| name);
@@ -141,7 +140,7 @@ impl Explanation {
             .collect()
     }
 
-    /// Returns an event as text. An event of a call becomes the request with its reply.
+    /// Formats an event. Call events are shown as a request and its reply.
     pub(super) fn event_text(&self, event: &Event) -> String {
         match self.calls.describe(event) {
             Some(call) => call.text,
@@ -155,8 +154,8 @@ impl Explanation {
             .partition_point(|step| step.number <= self.choices)
     }
 
-    /// Returns the positions of the steps that reports leave out. A stable phase can have thousands
-    /// of steps.
+    /// Returns the positions of the steps that reports omit. A stable phase can have thousands of
+    /// steps.
     pub(super) fn omitted(&self) -> Range<usize> {
         let start = self.stable_start();
         let end = match self.violation {
@@ -175,7 +174,7 @@ impl Explanation {
         (0..self.subject.nodes).map(NodeId)
     }
 
-    /// Returns a line of output with the name of its node, such as `n1 | ready`.
+    /// Returns a line of output with its node's name, such as `n1 | ready`.
     pub(super) fn output_line(&self, node: NodeId, line: &str) -> String {
         if node.0 < self.subject.nodes {
             format!("{node} | {line}")
@@ -194,7 +193,7 @@ impl Explanation {
         self.messages.get(number)
     }
 
-    /// Returns whether the step at this position can have led to the failure.
+    /// Returns whether the step at this position may have led to the failure.
     pub fn matters(&self, position: usize) -> bool {
         self.cone[position]
     }
@@ -281,15 +280,16 @@ fn failed_step(failure: &Failure, steps: &[ReplayStep]) -> usize {
     position.unwrap_or(last)
 }
 
-/// Returns for each step whether it can have led to the failure (happened-before relation, Lamport,
-/// 1978). A loss or a reordering also counts if it decided which message a later step received.
+/// Returns whether each step may have led to the failure, using the happened-before relation
+/// (Lamport, 1978). A loss or reordering also counts if it determined which message a later step
+/// received.
 fn causal_cone(steps: &[ReplayStep], messages: &Messages, violation: Option<usize>) -> Vec<bool> {
     let Some(violation) = violation else {
         return vec![true; steps.len()];
     };
 
     let mut past = Past {
-        // Every step depends on the start of the system, at position 0.
+        // Every step depends on system startup, at position 0.
         needed: BTreeSet::from([0, violation]),
         ..Past::default()
     };
@@ -315,7 +315,7 @@ struct Past {
 }
 
 impl Past {
-    /// Returns whether a step can have influenced one of the later steps that were added.
+    /// Returns whether a step may have influenced one of the later steps that were added.
     fn includes(&self, position: usize, step: &ReplayStep) -> bool {
         let on_link = match step.choice {
             Some(Choice::Drop { link, .. } | Choice::Reorder { link, .. }) if step.done => {

@@ -1,7 +1,7 @@
 //! Prints executions for people and for other tools.
 //!
-//! A [`Recording`] observes an execution. Together with the failure it becomes an [`Explanation`],
-//! which each format prints in its own file. A [`ReproFile`] stores the schedule of a failure.
+//! A [`Recording`] observes an execution and, combined with its failure, becomes an [`Explanation`]
+//! that can be rendered in several formats. A [`ReproFile`] stores a failing schedule.
 
 /// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
 macro_rules! push_line {

@@ -12,14 +12,14 @@ pub fn file_name(bytes: &[u8]) -> String {
     format!("{:032x}", stable128(bytes))
 }
 
-/// Prints a text to standard error, and ignores errors.
+/// Prints a string to standard error, and ignores errors.
 ///
 /// `eprint!` would panic if the pipe is closed, as in `modelfuzz check SPEC.tla 2>&1 | head`.
 pub fn print_message(text: impl Display) {
     let _ = write!(io::stderr(), "{text}");
 }
 
-/// Writes a new file. Removes the file again if it cannot be written completely.
+/// Writes a new file, removing it if the write does not complete.
 ///
 /// # Errors
 ///
@@ -27,7 +27,7 @@ pub fn print_message(text: impl Display) {
 pub fn create(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let written = File::create_new(path)?.write_all(bytes);
     if written.is_err() {
-        // The first error explains more than an error of the removal.
+        // The write error is more informative than any error from the cleanup.
         let _ = fs::remove_file(path);
     }
     written

@@ -1,4 +1,4 @@
-//! Prints text from files safely. A stranger may have written the files.
+//! Safely prints text from untrusted files.
 
 /// Replaces control characters except tabs and line breaks, because terminals interpret them.
 pub fn printable(text: &str) -> String {
@@ -23,8 +23,8 @@ pub fn quoted(argument: &str) -> String {
 
 /// Quotes an argument for a command in an error. Returns `placeholder` for a long argument.
 ///
-/// An error cuts the middle out of long words. If this removed a quote, a shell would run the rest
-/// of the argument as code.
+/// Error messages elide the middle of long words. If that removed a quote, a shell would run the
+/// rest of the argument as code.
 pub fn quoted_or(argument: &str, placeholder: &str) -> String {
     const MAX_BYTES: usize = 300;
 
@@ -35,18 +35,18 @@ pub fn quoted_or(argument: &str, placeholder: &str) -> String {
     word
 }
 
-/// Joins options to one line, with the quotes of a shell.
+/// Joins options into one shell-quoted line.
 pub fn join_options(options: &[String]) -> String {
     let words: Vec<String> = options.iter().map(|option| quoted(option)).collect();
     words.join(" ")
 }
 
-/// Splits a line of [`join_options`]. Returns `None` if a quote is not closed.
+/// Splits a line produced by [`join_options`]. Returns `None` on an unterminated quote.
 pub fn split_options(line: &str) -> Option<Vec<String>> {
     shlex::split(line)
 }
 
-/// Returns a command of `modelfuzz` that the user can paste into a shell.
+/// Returns a `modelfuzz` command that can be pasted into a shell.
 pub fn shell_command(arguments: &[&str], options: &[String]) -> String {
     let mut words = vec!["modelfuzz".to_owned()];
     words.extend(arguments.iter().map(|argument| quoted(argument)));

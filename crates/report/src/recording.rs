@@ -18,17 +18,16 @@ use crate::printable;
 /// The maximum number of deliveries that reports list for a choice other than `deliver`.
 const MAX_LISTED_DELIVERIES: usize = 4;
 
-/// The start of the system or a choice, with everything that it caused.
+/// System startup or a choice, with everything that it caused.
 #[derive(Debug)]
 pub struct ReplayStep {
-    /// 0 for the start, otherwise the number of the choice from 1.
+    /// The 1-based choice number, or 0 for startup.
     pub number: usize,
-    /// The choice as the system applied it, or as the schedule has it if it had no effect. The
-    /// start has no choice.
+    /// The choice as applied, or as scheduled if it had no effect. `None` for startup.
     pub choice: Option<Choice>,
     /// The text of the choice, or `start`.
     pub text: String,
-    /// The role of the choice, if the choice is a fault.
+    /// The choice's role, if the choice is a fault.
     role: Option<Role>,
     /// Whether the choice had an effect.
     pub done: bool,
@@ -42,7 +41,7 @@ pub struct ReplayStep {
     pub output: Vec<(NodeId, String)>,
 }
 
-/// An event and the steps of the spec that match it.
+/// An event and the spec steps that match it.
 #[derive(Debug)]
 pub struct RecordedEvent {
     /// The event.
@@ -51,7 +50,7 @@ pub struct RecordedEvent {
     pub steps: Vec<SpecStep>,
 }
 
-/// A step of the spec.
+/// A spec step.
 #[derive(Debug)]
 pub struct SpecStep {
     /// The state before the step.
@@ -161,7 +160,7 @@ impl ReplayStep {
     }
 
     /// Returns a summary such as `12 messages are delivered: n1->n2 7, n2->n1 5` if reports do not
-    /// list the messages of this step. A tick of servers delivers hundreds of messages.
+    /// list this step's messages. A server tick delivers hundreds of messages.
     pub(super) fn folded_messages(&self) -> Option<String> {
         if matches!(self.choice, Some(Choice::Deliver { .. })) {
             return None;
@@ -226,7 +225,8 @@ impl Observer for Recording {
     }
 
     fn time(&mut self, elapsed: Duration) {
-        // Reports show milliseconds, and each system call of a server takes a little time.
+        // Ignore sub-millisecond changes: reports show milliseconds, and every system call takes a
+        // little time.
         if elapsed.as_millis() == self.elapsed.as_millis() {
             return;
         }
@@ -250,7 +250,7 @@ impl Observer for Recording {
     }
 
     fn output(&mut self, node: NodeId, line: &str) {
-        // A line break could let the text of a server pass for a line of the report.
+        // A newline in a server's output could be used to forge a report line.
         let line = printable(line.trim_end()).replace('\n', " ");
         match &mut self.interrupted {
             Some(step) => step.output.push((node, line)),
@@ -293,7 +293,7 @@ impl Observer for Recording {
 /// A message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// The number of the message, from 1.
+    /// The message number, starting at 1.
     pub number: u64,
     /// The sender.
     pub from: NodeId,
@@ -301,20 +301,20 @@ pub struct Message {
     pub to: NodeId,
     /// The content as text.
     pub content: String,
-    /// The position of the step that sent the message, or the original of a copy.
+    /// The index of the step that sent the message or, for a duplicate, its original.
     pub sent: usize,
     /// For a copy, the number of the original and the position of the step that made the copy.
     pub copied: Option<(u64, usize)>,
-    /// Whether the message waited until the disk of its sender was synced.
+    /// Whether the message was held until its sender's disk was synced.
     pub waits: bool,
-    /// The end of the message.
+    /// What became of the message.
     pub end: End,
 }
 
-/// The end of a message, with the position of the step.
+/// A message's fate, with the index of the step that decided it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// The message is still in the network.
+    /// The message is still in flight.
     Pending,
     /// The message was delivered.
     Delivered(usize),
@@ -324,7 +324,7 @@ pub enum End {
     Unsent(usize),
 }
 
-/// The messages of an execution, sorted by number.
+/// An execution's messages, sorted by number.
 #[derive(Debug, Default)]
 pub(super) struct Messages(Vec<Message>);
 
@@ -355,7 +355,7 @@ impl Messages {
 
     /// Records a movement of the step at position `at`.
     ///
-    /// Systems with their own network report movements, too. So a number may be unknown.
+    /// Systems with their own network also report movements, so the message number may be unknown.
     fn add(&mut self, movement: &Movement, at: usize) {
         let mut message = Message {
             number: movement.message,
@@ -399,7 +399,7 @@ impl Messages {
     }
 }
 
-/// Adds a message to each delivery of a system that does not report movements of messages.
+/// Synthesises a message for each delivery if the system does not report message movements.
 pub(super) fn add_implied_messages(steps: &mut [ReplayStep]) {
     if steps.iter().any(|step| !step.movements.is_empty()) {
         return;
@@ -429,7 +429,7 @@ pub(super) fn add_implied_messages(steps: &mut [ReplayStep]) {
     }
 }
 
-/// Returns the sender and the receiver of a link that the system used.
+/// Returns the sender and receiver of a link that the system used.
 pub(super) fn ends(link: LinkRef) -> (NodeId, NodeId) {
     (link.from, link.to)
 }

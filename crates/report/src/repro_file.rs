@@ -21,8 +21,8 @@
 //! #= ...
 //! ```
 //!
-//! The first line distinguishes the file from an input of libFuzzer, which may contain any bytes.
-//! All commands accept both.
+//! The first line distinguishes this format from a libFuzzer input, which may contain arbitrary
+//! bytes. All commands accept both.
 
 use std::fmt;
 
@@ -35,30 +35,30 @@ use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 use super::execution_log::{ExecutionLog, LoggedStep};
 use super::quote::{join_options, split_options};
 
-/// The start of the first line. The number of the format follows.
+/// The start of the first line, followed by the format version.
 const MAGIC: &str = "# modelfuzz schedule, format ";
 
 /// The only format so far.
 const FORMAT: u32 = 1;
 
-/// Replaces the hash of spec states in steps without any.
+/// The placeholder hash for steps with no spec states.
 const NO_STATES: &str = "-";
 
 /// A schedule with everything that is needed to run it again and to compare the executions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReproFile {
-    /// The name of the target.
+    /// The target name.
     pub target: Option<String>,
     /// The options that differ from the defaults, as arguments. They are not checked and may name
     /// code.
     pub options: Vec<String>,
-    /// The signature of the failure.
+    /// The failure signature.
     pub failure: Option<String>,
     /// A description of the bug, which the user has added.
     pub note: Option<String>,
     /// The schedule.
     pub schedule: Schedule,
-    /// The words for the calls and faults of the schedule.
+    /// The names used for the schedule's calls and faults.
     pub text_format: TextFormat,
     /// The number of nodes, as text.
     pub nodes: Option<String>,
@@ -72,7 +72,7 @@ pub struct ReproFile {
     pub steps: Vec<RecordedStep>,
 }
 
-/// The recorded effects of the start of the system or of one choice.
+/// The recorded effects of system startup or of one choice.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecordedStep {
     events: Vec<String>,
@@ -85,7 +85,7 @@ pub struct RecordedStep {
 pub enum ReproFileError {
     /// The first line names a format that this version cannot read.
     Format(String),
-    /// A quote in the line `# options` is not closed.
+    /// A quote in the `# options` line is not closed.
     OpenQuote,
     /// A line is not a choice.
     Schedule(TextError),
@@ -100,7 +100,7 @@ impl fmt::Display for ReproFileError {
                  version of modelfuzz that wrote the file, or a newer one"
             ),
             ReproFileError::OpenQuote => {
-                f.write_str("a quote in the line '# options' is not closed")
+                f.write_str("unterminated quote in the '# options' line")
             }
             ReproFileError::Schedule(error) => error.fmt(f),
         }
@@ -138,7 +138,7 @@ impl ReproFile {
         ReproFile { schedule, ..self }
     }
 
-    /// Adds the names and versions of the things on which the system depends.
+    /// Adds the names and versions of the system's dependencies.
     #[must_use]
     pub fn with_dependencies(mut self, dependencies: &[(String, String)]) -> ReproFile {
         for (name, version) in dependencies {
@@ -152,7 +152,7 @@ impl ReproFile {
     pub fn with_execution(self, log: &ExecutionLog, failure: Option<&Failure>) -> ReproFile {
         let mut steps = Vec::from_iter(log.steps.iter().map(RecordedStep::new));
 
-        // A stable phase can have thousands of steps, and only a failure of safety is about one.
+        // A stable phase can have thousands of steps, which matter only for a safety failure.
         if failure.is_none_or(|failure| failure.signature.oracle == LIVENESS) {
             steps.truncate(1 + self.schedule.0.len());
         }
@@ -191,12 +191,12 @@ impl ReproFile {
         })
     }
 
-    /// Parses everything except the schedule. The target and the options of the result decide which
-    /// operations the schedule can name.
+    /// Parses everything except the schedule, whose valid operations depend on the target and
+    /// options parsed here.
     ///
     /// # Errors
     ///
-    /// Returns an error if the format is newer than this version, or if the options are not valid words.
+    /// Returns an error if the format is too new or the options are not valid shell words.
     pub fn parse_comments(text: &str) -> Result<ReproFile, ReproFileError> {
         let first = text.lines().next().unwrap_or("");
         let format = first.strip_prefix(MAGIC).unwrap_or("").trim();
@@ -206,7 +206,7 @@ impl ReproFile {
 
         let mut file = ReproFile::default();
         let mut step = RecordedStep::default();
-        // Comments after the head are ordinary comments.
+        // Comments after the header have no special meaning.
         let mut is_head = true;
         for line in text.lines().skip(1) {
             is_head &= line.is_empty() || line.starts_with("# ");
@@ -249,8 +249,8 @@ impl ReproFile {
         Ok(())
     }
 
-    /// Describes each recorded dependency that the system no longer has in this version. The texts
-    /// can contain control characters.
+    /// Describes each recorded dependency whose version has changed or that is no longer used. The
+    /// strings may contain control characters.
     pub fn changed_dependencies(&self, now: &ReproFile) -> Vec<String> {
         let mut changes = Vec::new();
         for dependency @ (name, recorded) in &self.dependencies {
@@ -264,8 +264,7 @@ impl ReproFile {
                 .find(|current| current.0 == *name && !self.dependencies.contains(current))
                 .map_or("(not used)", |(_, version)| version);
             changes.push(format!(
-                "the schedule was recorded with another {name}\n  \
-                 recorded: {recorded}\n  \
+                "the schedule was recorded with a different {name}\n  recorded: {recorded}\n  \
                  now:      {current}"
             ));
         }
@@ -366,7 +365,7 @@ impl ReproFile {
             push_line!(text, "# note {note}");
         }
 
-        // The first step is the start of the system. Each other step follows its choice.
+        // The first step is system startup. Each other step follows its choice.
         let mut steps = self.steps.iter();
         text.extend(steps.next().map(RecordedStep::text));
         for choice in &self.schedule.0 {
@@ -425,7 +424,7 @@ impl RecordedStep {
         if self.states == now.states || self.states == NO_STATES || now.states == NO_STATES {
             return None;
         }
-        Some("the events are the same, but the spec reaches other states".to_owned())
+        Some("the events are the same, but the spec reaches different states".to_owned())
     }
 }
 
@@ -434,7 +433,7 @@ fn hash_files(files: &SpecFiles, select: impl Fn(&str) -> bool) -> String {
     let mut bytes = Vec::new();
     for (name, text) in files.files.iter().filter(|(name, _)| select(name)) {
         for part in [name, text] {
-            // The lengths keep the borders between names and texts in the hash.
+            // Length prefixes keep the boundaries between names and contents unambiguous.
             bytes.extend((part.len() as u64).to_le_bytes());
             bytes.extend(part.as_bytes());
         }

@@ -42,22 +42,24 @@ fn print(explanation: &Explanation, shows_output: bool) -> String {
         Some(failure) => text += &format!("\n{failure}"),
         None if explanation.is_undecided => push_line!(
             text,
-            "\nunknown: the search for an order of the calls reached its limit\n\
-             help: remove calls whose outcomes are unknown, or list definite failures in `definite_errors`"
+            "\n\
+             unknown: the search for a valid call order reached its limit\n\
+             help: remove calls whose outcomes are unknown, or list definite failures in \
+             `definite_errors`"
         ),
         None => push_line!(text, "\nno failure in {} choices", explanation.choices),
     }
     text
 }
 
-/// Adds the steps after the schedule. They can be thousands, so most of them are folded.
+/// Adds the stable phase. It can have thousands of steps, so most are collapsed.
 fn add_stable_phase(
     explanation: &Explanation,
     steps: &[ReplayStep],
     shows_all: bool,
     text: &mut String,
 ) {
-    // Only a failure of safety has a step to blame.
+    // Only a safety failure has a step to blame.
     let failure = explanation.failure.as_ref();
     if !shows_all && failure.is_none_or(|failure| failure.signature.oracle == LIVENESS) {
         let noun = if steps.len() == 1 {
@@ -99,7 +101,7 @@ pub(super) fn more_choices(count: usize) -> String {
     format!("({count} more choices; --format=verbose shows all)")
 }
 
-/// Returns a text such as `2 lines of output`.
+/// Returns a string such as `2 lines of output`.
 pub(super) fn lines_of_output(count: usize) -> String {
     let noun = if count == 1 { "line" } else { "lines" };
     format!("{count} {noun} of output")

@@ -1,5 +1,5 @@
-//! A TLA+ spec whose behaviours have the events of an execution, so that TLC can check the result
-//! of modelfuzz.
+//! Generates a TLA+ spec that replays an execution's events, so that TLC can confirm modelfuzz's
+//! verdict.
 //!
 //! The module extends the root module of the target with a variable that counts events. The n-th
 //! step of every behaviour is the n-th event. The results correspond as follows:
@@ -10,8 +10,8 @@
 //! | There is no error: no behaviour has all events. | The spec does not allow the last event. |
 //! | Another invariant is violated. | The same invariant is violated. |
 //!
-//! It may surprise that a violated invariant means success. But this is the only way to ask any
-//! version of TLC whether a behaviour of this length exists.
+//! Counterintuitively, a violated invariant means success. This is the only way to ask whether a
+//! behaviour of this length exists that works in every version of TLC.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -29,14 +29,14 @@ use super::recording::RecordedEvent;
 /// The name of the generated module.
 pub const MODULE: &str = "ExplainedTrace";
 
-/// A reason why an execution cannot be written as a spec.
+/// Why an execution cannot be exported as a spec.
 #[derive(Debug, PartialEq, Eq)]
 pub enum TraceSpecError {
     /// The root module does not define the initial predicate.
     NoInit {
-        /// The file of the configuration.
+        /// The configuration file.
         config: String,
-        /// The file of the root module.
+        /// The root module's file.
         root: String,
     },
     /// The event with this name has no action.
@@ -45,7 +45,7 @@ pub enum TraceSpecError {
     NoField {
         /// The event as text.
         event: String,
-        /// The name of the parameter.
+        /// The parameter name.
         field: String,
     },
 }
@@ -69,8 +69,8 @@ impl fmt::Display for TraceSpecError {
 
 impl std::error::Error for TraceSpecError {}
 
-/// Returns the names and texts of the files: the generated module, its configuration, and the
-/// modules of the spec.
+/// Returns the name and contents of each file: the generated module, its configuration and the
+/// spec's modules.
 ///
 /// # Errors
 ///
@@ -225,7 +225,7 @@ fn module(
 
     push_line!(
         text,
-        "\n\\* Violated if a behaviour has all events, that is, if the spec allows them."
+        "\n\\* Violated if a behaviour contains every event, that is, if the spec allows them."
     );
     push_line!(
         text,
@@ -274,8 +274,8 @@ fn configuration(config: &Config, fresh: &BTreeSet<String>) -> String {
     }
     push_line!(text, "INIT TraceInit\nNEXT TraceNext");
 
-    // If a state violates two invariants, TLC reports the first. The invariants of the spec are
-    // more important.
+    // If a state violates two invariants, TLC reports the first. The spec's invariants are more
+    // important.
     for invariant in &config.invariants {
         push_line!(text, "INVARIANT {}", invariant.name);
     }

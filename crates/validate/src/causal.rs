@@ -1,8 +1,8 @@
-//! Searches for an order of the lines of several logs that the spec allows.
+//! Searches for an interleaving of several logs that the spec allows.
 //!
-//! Each log keeps its own order, and a message is sent before it is received. The search is depth
-//! first. It remembers which states of the spec it reached after which lines, so that it never
-//! continues twice from the same situation.
+//! Each log keeps its own order, and a message must be sent before it is received. The search is
+//! depth-first and remembers which spec states it reached after which lines, so it never explores
+//! the same search state twice.
 
 use modelfuzz_engine::failure::{self, Failure, Signature};
 use modelfuzz_engine::model::failures;
@@ -14,22 +14,22 @@ use crate::report::{LogReport, Verdict};
 use crate::source::{LogReader, Record, Source};
 use crate::validator::{Follower, LineTransition, MAX_CONTEXT, Refusal, spec_error};
 
-/// The maximum number of situations that the search remembers.
+/// The maximum number of search states to remember.
 const MAX_SITUATIONS: usize = 300_000;
 
 /// The signature of lines that receive a message too early.
 const ORDER: &str = "order";
 
-/// The place of an event: the index of its log, and its index among the events of this log.
+/// An event's location: the index of its log, and its index among this log's events.
 #[derive(Clone, Copy)]
 struct Position {
     log: usize,
     index: usize,
 }
 
-/// A point of the search: the lines that are done, and the states of the spec after them.
+/// A search state: the lines consumed so far and the resulting spec states.
 struct Frame {
-    /// The number of lines of each log that are done.
+    /// The number of lines consumed from each log.
     done: Vec<usize>,
     states: Vec<State>,
     /// The logs whose next line was not tried yet, the most promising one last.
@@ -38,7 +38,7 @@ struct Frame {
     last: usize,
 }
 
-/// The point with the most lines, and the reasons why no further line was possible.
+/// The furthest point reached, and why no line could follow it.
 struct Furthest {
     lines: usize,
     /// At most one line for each log.
@@ -55,7 +55,7 @@ struct Search {
     sent: Map<String, Vec<Position>>,
     furthest: Option<Furthest>,
     /// The verdict for a line that matched too many states, or for which the spec could not be
-    /// evaluated. The search left out the orders after this line.
+    /// evaluated. The search omitted the orders after this line.
     incomplete: Option<Verdict>,
 }
 
@@ -181,7 +181,7 @@ impl Search {
         false
     }
 
-    /// Creates a frame. The search prefers the lines that are first by time.
+    /// Creates a frame that tries the earliest lines first.
     fn frame(&self, done: Vec<usize>, states: Vec<State>, last: usize) -> Frame {
         let mut untried: Vec<usize> = (0..self.logs.len())
             .filter(|&log| done[log] < self.logs[log].len())
@@ -197,7 +197,7 @@ impl Search {
         }
     }
 
-    /// Takes the step of a line from the states of a frame.
+    /// Applies a line to a frame's states.
     fn step(
         &self,
         follower: &mut Follower<'_>,
@@ -270,9 +270,9 @@ impl Search {
         steps
     }
 
-    /// Describes the first line that is not possible after the most lines, and mentions the others.
+    /// Describes the first line rejected at the furthest point, and mentions the others.
     fn reject(mut self, follower: &mut Follower<'_>) -> Result<Verdict, InputError> {
-        // One of the orders that the search left out may be correct.
+        // One of the orders that the search omitted may be correct.
         if let Some(verdict) = self.incomplete {
             return Ok(verdict);
         }
@@ -280,7 +280,8 @@ impl Search {
         let furthest = self.furthest.take().expect("the search refused a line");
         let mut refusals = furthest.refusals;
 
-        // A wrong value explains more than a step that may only wait for another log.
+        // A mismatched value is more informative than a step that may just be waiting on another
+        // log.
         refusals.sort_by_key(|(_, refusal)| {
             let has_wrong_value = !refusal.notes.is_empty();
             let waits_for_message = refusal.failure.signature.oracle == ORDER;
@@ -312,7 +313,7 @@ impl Search {
     /// Reports that the search reached its limit.
     fn exhausted(&self) -> InputError {
         let mut message = format!(
-            "no order of the lines was found in {MAX_SITUATIONS} situations; the search is \
+            "no order of the lines was found in {MAX_SITUATIONS} search states; the search is \
              incomplete"
         );
         if let Some(furthest) = &self.furthest {
@@ -321,7 +322,7 @@ impl Search {
         }
 
         let help =
-            "use --order=time, or log the name of each message in the fields `sent` and `received`";
+            "use --order=time, or log an ID for each message in the `sent` and `received` fields";
         InputError::new(&self.name, &message, help)
     }
 }

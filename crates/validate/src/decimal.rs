@@ -1,4 +1,4 @@
-//! Decimal numbers with any number of digits. A float would make neighbouring numbers equal.
+//! Arbitrary-precision decimals. Floats would conflate nearby numbers.
 
 use std::fmt;
 
@@ -39,7 +39,7 @@ impl Decimal {
         })
     }
 
-    /// Returns the whole part of `self * 10^places`, if it fits.
+    /// Returns the integer part of `self * 10^places`, if it fits.
     pub fn scaled(&self, places: u32) -> Option<i128> {
         let exponent = self.exponent + i64::from(places);
         let length = (self.digits.len() as i64 + exponent.min(0)).max(0);

@@ -1,8 +1,8 @@
-//! Follows the rest of a log depth first, when too many states match its lines.
+//! Follows the rest of a log depth-first, when too many states match its lines.
 //!
-//! One behaviour that explains the log is enough. So the search takes one state to the next line,
-//! and returns to the other states only if it cannot continue. Before each line, it tries the
-//! states with the fewest unlogged steps first.
+//! One behaviour that explains the log is enough, so the search carries a single state forward and
+//! backtracks only when stuck. Before each line, it tries the states with the fewest unlogged steps
+//! first.
 
 use std::collections::VecDeque;
 
@@ -123,7 +123,7 @@ impl Search<'_, '_> {
         self.add_candidates(states, 0);
     }
 
-    /// Adds states to the top frame, unless the search had them before this line already.
+    /// Adds states to the top frame, skipping those already visited at this line.
     fn add_candidates(&mut self, states: Vec<State>, unlogged: usize) {
         let index = self.stack.len() - 1;
         for state in states {
@@ -209,8 +209,7 @@ impl Search<'_, '_> {
             log: record.log.to_string(),
             line: Some(record.line),
             message: format!("the search visited {limit} states and did not get past this line"),
-            help: "raise --max-steps, log more values of the state, or use a smaller number for \
-                   --unlogged"
+            help: "raise --max-steps, log more state variables, or lower --unlogged"
                 .to_owned(),
         })
     }

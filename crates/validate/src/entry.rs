@@ -1,4 +1,4 @@
-//! Converts the fields of a line to an event and to the values that variables have after it.
+//! Converts a line's fields to an event and the variable values that follow it.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -15,13 +15,14 @@ use crate::names::{NODE_PARAMETER, identifier, prefixed_operator};
 use crate::tracing;
 use crate::values::Values;
 
-/// The longest name in a proposed option. Errors cut long words, and could remove a quote.
+/// The longest name allowed in a suggested option. Errors truncate long words, which could drop a
+/// quote.
 const MAX_QUOTED_BYTES: usize = 300;
 
 /// The meaning of a line.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
-    /// The event, with the arguments of its action.
+    /// The event, with its action's arguments.
     pub event: Event,
     /// The name of the node in the spec.
     pub node: Option<String>,
@@ -36,9 +37,9 @@ pub(crate) struct Interpreter {
     pub values: Values,
     actions: BTreeMap<String, Vec<Parameter>>,
     observables: Vec<Observable>,
-    /// Whether events need no action. Such an event has all fields that can become arguments.
+    /// Whether events may lack an action. Such events keep every field that could be an argument.
     pub keeps_fields: bool,
-    /// Whether the user can skip events with the option `--skip-event`.
+    /// Whether the user can skip events with the `--skip-event` option.
     pub has_ignore_option: bool,
 }
 
@@ -105,7 +106,7 @@ impl Interpreter {
             return Ok(Some(fields));
         }
 
-        // The libraries of a program write to the same log, so most messages are no events.
+        // A program's libraries write to the same log, so most messages are not events.
         match fields.remove(tracing::MESSAGE) {
             Some(Json::String(name)) if self.keeps_fields || self.action(&name).is_some() => {
                 fields.insert(event.clone(), Json::String(name));
@@ -115,15 +116,15 @@ impl Interpreter {
         }
     }
 
-    /// Returns the action for the name of an event in the log, with its parameters.
+    /// Returns the action for a logged event name, with its parameters.
     fn action(&self, name: &String) -> Option<(&String, &Vec<Parameter>)> {
         let renamed = self.format.events.get(name).unwrap_or(name);
         let prefixed = self.actions.get_key_value(&prefixed_operator(renamed));
         prefixed.or(self.actions.get_key_value(renamed))
     }
 
-    /// Converts the fields of a line. Returns `None` if the line is to be ignored. `node` is the
-    /// node of the whole log.
+    /// Converts a line's fields. Returns `None` if the line is to be ignored. `node` is the node of
+    /// the whole log.
     ///
     /// # Errors
     ///
@@ -136,8 +137,8 @@ impl Interpreter {
             Some(other) => {
                 let field = &format.event;
                 return Err(LineError::new(
-                    format!("the field `{field}` is {other}, expected the name of an event"),
-                    "name another field in the description of the log: event = \"FIELD\"",
+                    format!("the field `{field}` is {other}, expected an event name"),
+                    "choose a different field in the log format: event = \"FIELD\"",
                 ));
             }
             None => return Err(self.without_event(fields)),
@@ -146,7 +147,7 @@ impl Interpreter {
             return Ok(None);
         }
 
-        // The node in the line wins over the node of the whole log.
+        // The node in the line takes precedence over the node of the whole log.
         let logged = find(fields, &format.node);
         let node_name = logged
             .and_then(|node| self.values.node_name(node))
@@ -191,8 +192,8 @@ impl Interpreter {
         }))
     }
 
-    /// Returns an event with each field that can become an argument, under the name of a parameter
-    /// that gets the field.
+    /// Returns an event with every field that could be an argument, keyed by the parameter name
+    /// that would bind it.
     fn whole_event(&self, name: &str, fields: &Fields, node: Option<Value>) -> Event {
         let mut event = Event::new(name);
         for (field, value) in fields {
@@ -200,13 +201,14 @@ impl Interpreter {
                 continue;
             }
 
-            // Without the underscore, the parameter would get the field that has this new name.
+            // Without the underscore, the parameter would bind the field that already has this
+            // name.
             let mut parameter = identifier(field);
             if !self.format.aliases(&parameter).is_empty() {
                 parameter.push('_');
             }
 
-            // Logs often have fields that TLA+ cannot express, such as a duration with a fraction.
+            // Logs often have fields that TLA+ cannot express, such as fractional durations.
             if let Ok(value) = self.values.argument(field, value) {
                 event.fields.push((parameter.into(), value));
             }
@@ -226,8 +228,7 @@ impl Interpreter {
                 continue;
             };
 
-            // A spec can have a variable with the name of the object that contains the other
-            // variables.
+            // A variable may share its name with the object that holds the other variables.
             if *observable.name != *self.format.state || !self.has_variables(value) {
                 state.push((index, value.clone()));
             }
@@ -253,9 +254,8 @@ impl Interpreter {
             self.format.event,
             field_names(fields)
         );
-        let help = "name the field with the event in a description (--log-format=FILE): \
-                    event = \"FIELD\"\n      or skip all lines without an action: \
-                    ignore_unknown = true";
+        let help = "set the event field in a log format (--log-format=FILE): event = \
+            \"FIELD\"\n      or skip all lines without an action: ignore_unknown = true";
         LineError::new(message, help)
     }
 
@@ -267,8 +267,8 @@ impl Interpreter {
 
         if !self.has_ignore_option {
             let help = format!(
-                "skip or rename this event in a description (--log-format=FILE): \
-                 ignore = [{name:?}], or events.{name:?} = \"ACTION\""
+                "skip or rename this event in a log format (--log-format=FILE): ignore = \
+                 [{name:?}], or events.{name:?} = \"ACTION\""
             );
             return LineError::new(message, help);
         }
@@ -280,14 +280,14 @@ impl Interpreter {
         }
 
         let help = format!(
-            "skip this event with --skip-event='{quoted}', or give it the name of an action in a \
-             description (--log-format=FILE): events.{name:?} = \"ACTION\""
+            "skip this event with --skip-event='{quoted}', or map it to an action in a log format \
+             (--log-format=FILE): events.{name:?} = \"ACTION\""
         );
         LineError::new(message, help)
     }
 }
 
-/// Returns the parameters of each action of the spec.
+/// Returns the parameters of each spec action.
 fn find_actions(spec: &Spec, format: &LogFormat) -> BTreeMap<String, Vec<Parameter>> {
     let mut actions = BTreeMap::new();
     for definition in spec.definitions() {
@@ -304,7 +304,7 @@ fn find_actions(spec: &Spec, format: &LogFormat) -> BTreeMap<String, Vec<Paramet
     actions
 }
 
-/// Returns the variables of the spec, and its state functions without parameters.
+/// Returns the spec's variables and parameterless state functions.
 fn find_observables(spec: &mut Spec, format: &LogFormat) -> Vec<Observable> {
     let mut observables = Vec::new();
     for (index, variable) in spec.variables().iter().enumerate() {
@@ -327,7 +327,7 @@ fn find_observables(spec: &mut Spec, format: &LogFormat) -> Vec<Observable> {
             Err(error) => Observed::Invalid(error.message),
         };
 
-        // A field outside of the state can have the same name by accident, so only aliases count.
+        // A field outside the state can have the same name by accident, so only aliases count.
         let fields = [format.state_fields_for(&name), format.aliases(&name)].concat();
         observables.push(Observable {
             name,
@@ -346,7 +346,7 @@ fn missing(event: &str, action: &str, parameter: &Parameter, fields: &Fields) ->
         field_names(fields)
     );
     let help = format!(
-        "log the field, or name the field that contains it in a description (--log-format=FILE): \
+        "log the field, or map an existing field to it in a log format (--log-format=FILE): \
          fields.FIELD = \"{name}\""
     );
     LineError::new(message, help)
@@ -367,8 +367,8 @@ fn find_first<'a>(fields: &'a Fields, names: &'a [String]) -> Option<(&'a str, &
     None
 }
 
-/// Finds the field for a parameter that cannot have the name of the field. The parameter `log_`
-/// gets the field `log`, and `last_index` gets `last-index`.
+/// Finds a field whose name cannot be used for a parameter. For example, `log_` binds `log`, and
+/// `last_index` binds `last-index`.
 fn find_by_identifier<'a>(fields: &'a Fields, parameter: &str) -> Option<(&'a str, &'a Json)> {
     for (name, value) in fields {
         if let Some(rest) = parameter.strip_prefix(&identifier(name))

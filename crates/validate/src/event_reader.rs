@@ -35,24 +35,24 @@ use crate::lines::{Line, LineError};
 pub struct EventReader(Interpreter);
 
 impl EventReader {
-    /// Creates a reader for the events of a spec.
+    /// Creates a reader for a spec's events.
     pub fn new(spec: &mut Spec, format: LogFormat) -> EventReader {
         let mut interpreter = Interpreter::new(spec, Rc::new(format));
         interpreter.has_ignore_option = false;
         EventReader(interpreter)
     }
 
-    /// Converts a line of the log of a node. Returns `None` if the line is no event.
+    /// Converts a line from a node's log. Returns `None` if it is not an event.
     ///
     /// # Errors
     ///
-    /// Fails if the spec does not know the event of the line, or if the line lacks an argument. The
-    /// help is for the user of a cluster file.
+    /// Fails if the spec has no action for the event or an argument is missing. The help text is
+    /// worded for cluster file users.
     pub fn event(&self, line: &str, node: &str) -> Result<Option<Event>, LineError> {
         self.read(line, node).map_err(|error| LineError {
             help: error.help.replace(
                 "--log-format=FILE",
-                "the key `log_format` of the cluster file",
+                "the cluster file's `log_format` key",
             ),
             ..error
         })

@@ -1,22 +1,22 @@
-//! Splits a line of a log into fields: JSON, logfmt, or text that matches a pattern.
+//! Splits a log line into fields, as JSON, as logfmt or by matching a pattern.
 
 use regex_lite::Regex;
 use serde_json::{Map, Value as Json};
 
 use crate::lines::{Line, LineError};
 
-/// The fields of a line.
+/// A line's fields.
 pub(crate) type Fields = Map<String, Json>;
 
-/// The syntax of the lines of a log.
+/// The syntax of log lines.
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Syntax {
-    /// One JSON object on each line.
+    /// One JSON object per line.
     #[default]
     Json,
     /// `event=Store node=n1 value=3`.
     Logfmt,
-    /// Text. Each pattern has named groups, and can have the name of the event.
+    /// Plain text. Each pattern has named groups and an optional event name.
     Patterns(Vec<(Option<String>, Pattern)>),
 }
 
@@ -24,7 +24,7 @@ pub(crate) enum Syntax {
 #[derive(Clone, Debug)]
 pub(crate) struct Pattern {
     regex: Regex,
-    /// A text that each matching line contains.
+    /// A substring of every matching line.
     literal: String,
 }
 
@@ -52,10 +52,10 @@ impl Pattern {
     }
 }
 
-/// Returns a text that each match of a regular expression contains: the longest one outside of
-/// groups and before the first class of characters. It can be empty.
+/// Returns a literal that every match must contain: the longest one outside groups and before the
+/// first character class. May be empty.
 fn find_literal(regex: &str) -> String {
-    // Flags such as `(?i)` change the meaning of a text.
+    // Flags such as `(?i)` change what a literal matches.
     let has_flags = regex
         .split("(?")
         .skip(1)
@@ -72,9 +72,9 @@ fn find_literal(regex: &str) -> String {
     let mut depth = 0_usize;
     let mut is_escaped = false;
 
-    // The added `$` ends the last text.
+    // The appended `$` terminates the last literal.
     for c in regex.chars().take_while(|c| *c != '[').chain(['$']) {
-        // With alternatives outside of groups, no text is necessary.
+        // With top-level alternation, no literal is required.
         if depth == 0 && c == '|' {
             return String::new();
         }
@@ -83,9 +83,9 @@ fn find_literal(regex: &str) -> String {
             continue;
         }
 
-        // A special character ends the text.
+        // A metacharacter ends the literal.
         if !is_escaped && "*?{".contains(c) {
-            text.pop(); // This character can be missing.
+            text.pop(); // This character is optional.
         }
         if text.len() > longest.len() {
             longest.clone_from(&text);
@@ -103,12 +103,12 @@ fn find_literal(regex: &str) -> String {
 }
 
 impl Syntax {
-    /// Returns the fields of a line, or `None` if no pattern matches the line. `event` is the name
-    /// of the field with the name of the event.
+    /// Returns a line's fields, or `None` if no pattern matches. `event` is the field that holds
+    /// the event name.
     ///
     /// # Errors
     ///
-    /// Fails if the line has another syntax.
+    /// Fails if the line is malformed.
     pub fn parse(&self, line: Line<'_>, event: &str) -> Result<Option<Fields>, LineError> {
         match self {
             Syntax::Json => parse_json(line).map(Some),
@@ -149,7 +149,7 @@ fn explain_json_error(line: Line<'_>, error: &serde_json::Error) -> LineError {
         let help = if line.is_complete {
             "write each JSON object on one line: jq -c . FILE > NEW_FILE"
         } else {
-            "the program was probably stopped while it wrote this line: delete the line and try \
+            "the program was probably stopped while writing this line: delete the line and try \
              again"
         };
         return LineError::new("the line ends in the middle of a JSON object", help);
@@ -166,8 +166,7 @@ fn explain_json_error(line: Line<'_>, error: &serde_json::Error) -> LineError {
     LineError::new(message, help)
 }
 
-/// Returns the message of a JSON error without its line and column, which would be those of a
-/// single line.
+/// Returns a JSON error's message without its position, which is relative to a single line.
 pub(crate) fn without_place(error: &serde_json::Error) -> String {
     let message = error.to_string();
     match message.split_once(" at line ") {
@@ -176,7 +175,7 @@ pub(crate) fn without_place(error: &serde_json::Error) -> String {
     }
 }
 
-/// Parses `key=value` pairs. Values with spaces are in quotes. A key without a value is true.
+/// Parses `key=value` pairs. Values containing spaces are quoted, and a bare key means true.
 fn parse_logfmt(text: &str) -> Result<Fields, LineError> {
     let mut fields = Fields::new();
     let mut rest = text.trim();
@@ -202,13 +201,13 @@ fn parse_logfmt(text: &str) -> Result<Fields, LineError> {
     Ok(fields)
 }
 
-/// Parses the string in quotes at the start of a text, and returns the rest of the text.
+/// Parses a leading quoted string and returns it with the remaining input.
 fn parse_quoted(text: &str) -> Result<(Json, &str), LineError> {
     let mut strings = serde_json::Deserializer::from_str(text).into_iter::<String>();
     let Some(Ok(value)) = strings.next() else {
         return Err(LineError::new(
-            format!("a value in quotes has no end: {text}"),
-            "end the value with a quote, and write quotes inside as \\\"",
+            format!("unterminated quoted value: {text}"),
+            "add the closing quote, and escape embedded quotes as \\\"",
         ));
     };
 
@@ -225,7 +224,7 @@ fn parse_scalar(text: &str) -> Json {
             serde_json::from_str(text).unwrap_or_else(|_| Json::String(text.to_owned()))
         }
         _ => match text.parse::<i64>() {
-            // A text such as 007 is probably a name.
+            // A string such as 007 is probably a name.
             Ok(number) if number.to_string() == text => Json::from(number),
             _ => Json::String(text.to_owned()),
         },
@@ -253,7 +252,7 @@ mod tests {
         assert_eq!(Json::Object(fields), expected);
 
         let error = parse_logfmt("a=\"b").unwrap_err();
-        assert!(error.message.contains("has no end"));
+        assert!(error.message.contains("unterminated"));
     }
 
     #[test]
@@ -295,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_with_a_fraction_stays_text() {
+    fn a_fractional_number_stays_a_string() {
         assert_eq!(parse_scalar("1.50"), json!("1.50"));
         assert_eq!(parse_scalar("null"), Json::Null);
     }

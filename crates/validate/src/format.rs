@@ -1,5 +1,5 @@
-//! The description of a log: which fields have the name of the event, the node and the time, and
-//! which names differ from those of the spec.
+//! Log formats, which say where to find the event name, node and timestamp, and how names in the
+//! log map to names in the spec.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,16 +12,16 @@ use crate::entry::find;
 use crate::fields::{Fields, Pattern, Syntax};
 use crate::lines::{Line, LineError};
 
-/// An error in the description of a log.
+/// An error in the log format.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FormatError {
-    /// The text is not TOML, for this reason.
+    /// The input is not valid TOML. Holds the parser's message.
     Toml(String),
-    /// Descriptions have no key with this name.
+    /// The key is not recognised.
     UnknownKey(String),
     /// A regular expression is invalid, for this reason.
     Pattern(String),
-    /// A key has a wrong value. The message names the key.
+    /// A key has an invalid value. The message names the key.
     Value(String),
 }
 
@@ -43,8 +43,7 @@ impl fmt::Display for FormatError {
 
 impl std::error::Error for FormatError {}
 
-/// The description of a log. The default describes lines such as
-/// `{"event": "Store", "node": "n1", "v": 3}`.
+/// A log format. The default reads lines such as `{"event": "Store", "node": "n1", "v": 3}`.
 ///
 /// ```
 /// let format = modelfuzz_validate::LogFormat::parse(r#"
@@ -59,8 +58,7 @@ impl std::error::Error for FormatError {}
 #[derive(Clone, Debug)]
 pub struct LogFormat {
     pub(crate) syntax: Syntax,
-    /// The fields with the name of the event, the node, the time, and an object with variables of
-    /// the spec.
+    /// The fields that hold the event name, node, timestamp and state object.
     pub(crate) event: String,
     pub(crate) node: String,
     pub(crate) time: String,
@@ -68,15 +66,15 @@ pub struct LogFormat {
     /// The fields that identify the message that a line sends or receives.
     pub(crate) sent: String,
     pub(crate) received: String,
-    /// Names of events to skip. `*` stands for any text.
+    /// Names of events to skip. `*` is a wildcard.
     pub(crate) ignore: Vec<String>,
     /// Whether to skip all events without an action.
     pub(crate) ignore_unknown: bool,
     /// Patterns of lines to skip.
     pub(crate) ignore_lines: Vec<Regex>,
-    /// A pattern for a text before each line. Its first group is the node of the line.
+    /// A pattern for each line's prefix. Its first group captures the node.
     node_prefix: Option<Regex>,
-    /// Names of the log and the names of the spec that replace them.
+    /// Maps names in the log to names in the spec.
     pub(crate) events: BTreeMap<String, String>,
     pub(crate) fields: BTreeMap<String, String>,
     pub(crate) values: BTreeMap<String, String>,
@@ -89,11 +87,11 @@ pub struct LogFormat {
 pub(crate) enum FieldType {
     /// An array is a set, not a sequence.
     Set,
-    /// A number in quotes is a number. It is hexadecimal if it starts with `0x`.
+    /// Treat a string as a number, in hexadecimal if it starts with `0x`.
     Number,
-    /// A number is a string.
+    /// Treat a number as a string.
     Text,
-    /// The value is the name of a node.
+    /// The value is a node's name.
     Node,
 }
 
@@ -120,7 +118,7 @@ impl Default for LogFormat {
     }
 }
 
-/// All keys of the description.
+/// Every valid key.
 const KEYS: [&str; 18] = [
     "syntax",
     "pattern",
@@ -143,11 +141,11 @@ const KEYS: [&str; 18] = [
 ];
 
 impl LogFormat {
-    /// Parses a description in TOML.
+    /// Parses a log format from TOML.
     ///
     /// # Errors
     ///
-    /// Fails if the text is not TOML, or if a key or value is wrong.
+    /// Fails if the text is not TOML, or if a key or value is invalid.
     pub fn parse(text: &str) -> Result<LogFormat, FormatError> {
         let document = text
             .parse::<DocumentMut>()
@@ -186,7 +184,7 @@ impl LogFormat {
         })
     }
 
-    /// Adds the name of an event to skip. `*` stands for any text.
+    /// Skips events with this name. `*` is a wildcard.
     pub fn ignore(&mut self, event: &str) {
         self.ignore.push(event.to_owned());
     }
@@ -222,7 +220,7 @@ impl LogFormat {
         Ok(fields)
     }
 
-    /// Returns the fields of the log that the description renames to `name`.
+    /// Returns the logged fields that are renamed to `name`.
     pub(crate) fn aliases(&self, name: &str) -> Vec<String> {
         self.fields
             .iter()
@@ -231,7 +229,7 @@ impl LogFormat {
             .collect()
     }
 
-    /// Returns all fields that can contain the value for a name of the spec, the aliases first.
+    /// Returns every field that may hold the value for a spec name, aliases first.
     pub(crate) fn fields_for(&self, name: &str) -> Vec<String> {
         let mut fields = self.aliases(name);
         fields.push(name.to_owned());
@@ -247,7 +245,7 @@ impl LogFormat {
     }
 }
 
-/// Returns whether a text matches a pattern in which `*` stands for any text.
+/// Returns whether a string matches a pattern in which `*` is a wildcard.
 fn matches(pattern: &str, text: &str) -> bool {
     let Some((start, mut pattern)) = pattern.split_once('*') else {
         return pattern == text;
@@ -389,7 +387,7 @@ mod tests {
             ("*b", "abc", false),
             ("a**a", "a", false),
             ("a**a", "aa", true),
-            // A search with backtracking does not finish this case.
+            // A backtracking matcher would hang on this case.
             ("*a*a*a*a*a*a*a*a*b", &"a".repeat(1000), false),
         ] {
             assert_eq!(matches(pattern, text), expected, "{pattern} {text}");
@@ -397,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_in_a_description_are_reported() {
+    fn log_format_mistakes_are_reported() {
         let cases = [
             ("evnt = 'a'", "unknown key `evnt`: did you mean `event`?"),
             (

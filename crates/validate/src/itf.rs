@@ -12,12 +12,12 @@ use serde_json::Value as Json;
 
 use crate::{AcceptedLine, InputError, Log, LogReport, Rejection, Verdict};
 
-/// The default for the number of states of the spec that are compared with one state of a trace.
+/// The default limit on spec states compared with each trace state.
 pub const DEFAULT_ITF_LIMIT: u64 = 10_000_000;
 
 const FORMAT_HELP: &str = "write the trace with `quint run --out-itf`, and use the same spec here";
 
-/// Checks a trace. In the report, the number of a line is the number of a state, counted from 1.
+/// Checks a trace. Line numbers in the report are 1-based state numbers.
 ///
 /// The verdict is unknown if none of the first `limit` successors of a state fits the trace.
 pub fn check_itf(spec: &Spec, log: Log<'_>, limit: Option<u64>) -> LogReport {
@@ -50,7 +50,7 @@ struct Checker<'s> {
 struct Candidate {
     action: String,
     state: State,
-    /// The number of variables that have other values in the trace.
+    /// The number of variables that differ from the trace.
     distance: usize,
 }
 
@@ -75,7 +75,7 @@ impl Checker<'_> {
         Ok(())
     }
 
-    /// Finds the next state of the spec that is most similar to the values of the trace.
+    /// Finds the next spec state that is most similar to the values of the trace.
     fn nearest(&mut self, values: &[Value]) -> Result<Option<Candidate>, Verdict> {
         let (spec, limit) = (self.spec, self.limit);
         // Only a configuration can create model values.
@@ -127,7 +127,7 @@ impl Checker<'_> {
             let holds = self.evaluator.holds(self.spec, *invariant, &found.state);
             if !holds.map_err(|error| self.failed(&error))? {
                 let reason = format!("the invariant {name} is false\n{}", changes.join("\n"));
-                let help = "the spec allows this state, so correct the spec or its invariant";
+                let help = "the spec allows this state, so fix the spec or its invariant";
                 return Err(self.reject(&format!("invariant: {name}"), reason, help));
             }
         }
@@ -205,7 +205,8 @@ impl Checker<'_> {
         let message = error.to_diagnostic().describe(self.spec.sources());
         let message = message.trim_end();
         let help =
-            "correct the spec; to check a trace, modelfuzz must list the values of each choice";
+            "fix the spec; to check a trace, modelfuzz must be able to enumerate the values of \
+             each choice";
         Verdict::Invalid(self.error(message, help))
     }
 
@@ -250,7 +251,7 @@ fn read_state(state: &Json, variables: &[Symbol]) -> Result<Vec<Value>, String> 
     Ok(found.into_values().collect())
 }
 
-/// Finds a variable. The name `main::A::x` in a trace of Quint is `A_x` or `x` in the spec.
+/// Finds a variable. The name `main::A::x` in a Quint trace is `A_x` or `x` in the spec.
 fn find_variable(name: &str, variables: &[Symbol]) -> Option<usize> {
     let parts: Vec<&str> = name.split("::").collect();
     for first in 0..parts.len() {
@@ -327,7 +328,7 @@ fn function(entries: BTreeMap<Value, Value>) -> Value {
     Value::function(Set::from_sorted(keys), values)
 }
 
-/// Replaces model values by strings, because ITF does not distinguish them.
+/// Replaces model values with strings, because ITF does not distinguish them.
 fn as_in_trace(value: &Value) -> Value {
     // The JSON parser rejects such deep values, so no trace has them.
     const MAX_DEPTH: u32 = 128;

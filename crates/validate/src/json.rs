@@ -7,8 +7,8 @@ use crate::decimal::number_text;
 
 /// Turns the numbers of a JSON text into strings, unless they are 64-bit integers.
 ///
-/// `serde_json` would round them, so two different values could count as equal. Its feature
-/// `arbitrary_precision` would also change the code of the system under test.
+/// `serde_json` would round them, so two different values could count as equal. Its
+/// `arbitrary_precision` feature would also change the code of the system under test.
 pub fn quote_inexact_numbers(text: &str) -> String {
     let mut quoted = String::with_capacity(text.len());
     let mut rest = text;
@@ -60,7 +60,7 @@ fn token_length(bytes: &[u8]) -> usize {
     end.unwrap_or(bytes.len())
 }
 
-/// Converts JSON to the value of an event. `null` becomes `Nil`.
+/// Converts JSON to an event's value. `null` becomes `Nil`.
 pub fn from_json(json: Json) -> Value {
     match json {
         Json::Null => Value::NIL,

@@ -1,7 +1,7 @@
 //! Checks the logs of running systems against a TLA+ spec.
 //!
-//! Each line of a log is an event. The event must be a step of the action with its name, and
-//! variables in the line must have the same values in the spec:
+//! Each log line is an event. It must be a step of the action of the same name, and any variables
+//! it logs must match the spec state:
 //!
 //! ```
 //! use modelfuzz_tla::Spec;

@@ -15,20 +15,20 @@ use crate::validator::{Log, compare_state};
 /// A line with an event.
 #[derive(Clone, Debug)]
 pub struct LogLine {
-    /// The name of the event.
+    /// The event name.
     pub event: String,
-    /// The arguments that an operator can get from the line, by the names of their parameters.
+    /// The arguments available to an operator, by parameter name.
     pub fields: Vec<(String, Value)>,
     entry: Entry,
 }
 
-/// A reader for logs that accepts each name of an event. In all other respects, it reads logs as
-/// [`Validator`](crate::Validator) does.
+/// A log reader that accepts any event name, but otherwise behaves like
+/// [`Validator`](crate::Validator).
 #[derive(Debug)]
 pub struct LineReader(Interpreter);
 
 impl LineReader {
-    /// Creates a reader for the logs of a spec.
+    /// Creates a reader for a spec's logs.
     pub fn new(spec: &mut Spec, format: &LogFormat) -> LineReader {
         let mut interpreter = Interpreter::new(spec, Rc::new(format.clone()));
         interpreter.keeps_fields = true;
@@ -65,7 +65,7 @@ impl LineReader {
             let mut entry = record.entry;
             let mut fields = Vec::new();
             for (name, value) in std::mem::take(&mut entry.event.fields) {
-                // The description of the log may name a constant that the spec does not have.
+                // The log format may name a constant that the spec does not have.
                 if let Ok(value) = convert(&value, spec) {
                     fields.push((name.into_owned(), value));
                 }

@@ -7,7 +7,7 @@ use std::rc::Rc;
 /// The longest line, in bytes. It limits the memory for input that has no line breaks.
 const MAX_LINE: u64 = 16 << 20;
 
-/// The first bytes of files from gzip, zstd, bzip2 and xz.
+/// The magic numbers of gzip, zstd, bzip2 and xz.
 const COMPRESSED: [&[u8]; 4] = [b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ"];
 
 /// The byte order marks of UTF-16.
@@ -19,13 +19,13 @@ const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
 /// An error in a log, such as a line that is not JSON.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InputError {
-    /// The name of the log.
+    /// The log name.
     pub log: String,
-    /// The number of the line, starting at 1, or `None` if the error concerns the whole log.
+    /// The line number, starting at 1, or `None` if the error concerns the whole log.
     pub line: Option<u64>,
-    /// The problem.
+    /// What went wrong.
     pub message: String,
-    /// Advice for the user.
+    /// How to fix it.
     pub help: String,
 }
 
@@ -42,7 +42,7 @@ impl InputError {
 
     pub(crate) fn unreadable(log: &str, error: &io::Error) -> InputError {
         let message = format!("could not read the log: {error}");
-        let help = "check that the path names a file that you may read";
+        let help = "check that the path refers to a readable file";
         InputError::new(log, &message, help)
     }
 }
@@ -59,12 +59,12 @@ impl fmt::Display for InputError {
 
 impl std::error::Error for InputError {}
 
-/// An error in one line of a log, without the place of the line.
+/// An error in a log line, without its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LineError {
-    /// The problem.
+    /// What went wrong.
     pub message: String,
-    /// Advice for the user.
+    /// How to fix it.
     pub help: String,
 }
 
@@ -76,7 +76,7 @@ impl LineError {
         }
     }
 
-    /// Adds the place of the line.
+    /// Adds the line's location.
     pub(crate) fn at(self, log: &str, line: u64) -> InputError {
         InputError {
             log: log.to_owned(),
@@ -168,7 +168,7 @@ impl<'r> Lines<'r> {
     fn check(&self) -> Result<(), LineError> {
         if self.buffer.len() as u64 >= MAX_LINE {
             let message = format!("this line is longer than {} MiB", MAX_LINE >> 20);
-            return Err(LineError::new(message, "write one event on each line"));
+            return Err(LineError::new(message, "write one event per line"));
         }
 
         if self.file_starts_with(&COMPRESSED) {
@@ -193,7 +193,7 @@ impl<'r> Lines<'r> {
         self.number == 1 && marks.iter().any(|mark| self.buffer.starts_with(mark))
     }
 
-    /// Adds the place of the last line to an error.
+    /// Adds the location of the last line to an error.
     pub fn error(&self, error: LineError) -> InputError {
         error.at(&self.log, self.number)
     }
@@ -244,7 +244,7 @@ mod tests {
             (
                 &vec![b'x'; 17 << 20],
                 "a.log:1: this line is longer than 16 MiB",
-                "one event on each line",
+                "one event per line",
             ),
         ];
 

@@ -1,10 +1,10 @@
-//! Names in a mapping module for events and fields whose own names TLA+ does not allow there.
+//! Mapping module identifiers for events and fields whose own names are not usable in TLA+.
 
-/// The name that a mapping module can give to its first parameter to get the node of the line.
-/// Each name works that is not the name of a field.
+/// A name for the first parameter of a mapping operator, to receive the line's node. Any name that
+/// is not a field name also works.
 pub const NODE_PARAMETER: &str = "this_node";
 
-/// Returns the name of the operator that wins over the action with the name of an event.
+/// Returns the name of the operator that overrides an event's same-named action.
 ///
 /// ```
 /// use modelfuzz_validate::prefixed_operator;

@@ -12,7 +12,7 @@ use crate::lines::InputError;
 /// The result for one log, or for several merged logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogReport {
-    /// The name of the log.
+    /// The log name.
     pub log: String,
     /// Whether the spec allows the log.
     pub verdict: Verdict,
@@ -20,14 +20,14 @@ pub struct LogReport {
     pub events: u64,
     /// The number of lines that were ignored.
     pub ignored: u64,
-    /// The number of steps of each action, or the number of successes of each operation.
+    /// The step count per action, or the success count per operation.
     pub actions: BTreeMap<String, u64>,
     /// The number of times that each variable was compared with the log.
     pub compared: BTreeMap<String, u64>,
     /// The outcomes of the calls, if the log is a history.
     pub outcomes: Option<Outcomes>,
-    /// The argument by which the calls were split, and the number of its values. `None` means that
-    /// all calls were checked together.
+    /// The argument by which the history was partitioned and its number of distinct values, or
+    /// `None` if all calls were checked together.
     pub separate_keys: Option<(String, usize)>,
 }
 
@@ -42,14 +42,14 @@ pub struct Outcomes {
     pub unknown: u64,
 }
 
-/// The answer to the question whether the spec allows a log.
+/// Whether the spec allows a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// The log is a behaviour of the spec.
     Accepted,
     /// The spec does not allow a line.
     Rejected(Box<Rejection>),
-    /// The search reached its limit. The log may be correct or wrong.
+    /// The search reached its limit. The log may or may not be valid.
     Unknown(InputError),
     /// The log cannot be read, or the spec cannot be evaluated.
     Invalid(InputError),
@@ -58,15 +58,15 @@ pub enum Verdict {
 /// The first line of a log that the spec does not allow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejection {
-    /// The name of the log.
+    /// The log name.
     pub log: String,
-    /// The number of the line, starting at 1.
+    /// The line number, starting at 1.
     pub line: u64,
     /// The text of the line.
     pub text: String,
     /// The event of the line, as an action with its arguments.
     pub event: String,
-    /// The cause in one line, such as an action with the condition that was false.
+    /// The one-line failure signature, such as an action and its false condition.
     pub signature: String,
     /// An explanation in one or more lines, with values.
     pub reason: String,
@@ -75,9 +75,9 @@ pub struct Rejection {
     pub state: Vec<(String, String)>,
     /// The actions that the spec allows instead.
     pub possible: Vec<String>,
-    /// The lines before, the last one last.
+    /// The preceding lines, oldest first.
     pub accepted: Vec<AcceptedLine>,
-    /// Advice for logs of correct systems.
+    /// What to try if the system is believed to be correct.
     pub help: String,
     /// The explanation, if the log is a history. `accepted` then has the longest order of calls.
     pub history: Option<Explanation>,
@@ -86,9 +86,9 @@ pub struct Rejection {
 /// A line that the spec allows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AcceptedLine {
-    /// The name of the log.
+    /// The log name.
     pub log: String,
-    /// The number of the line, starting at 1.
+    /// The line number, starting at 1.
     pub line: u64,
     /// The text of the line.
     pub text: String,
@@ -110,7 +110,7 @@ impl LogReport {
         }
     }
 
-    /// Returns the result in one line, without the name of the log.
+    /// Returns the result in one line, without the log name.
     pub fn summary(&self) -> String {
         match &self.verdict {
             Verdict::Accepted => format!("accepted ({})", self.lines()),
@@ -138,7 +138,7 @@ impl LogReport {
         }
     }
 
-    /// Returns the numbers of lines.
+    /// Formats the line counts.
     pub fn lines(&self) -> String {
         let plural = if self.events == 1 { "" } else { "s" };
         if let Some(outcomes) = self.outcomes {
@@ -223,8 +223,7 @@ impl Rejection {
     }
 }
 
-/// The maximum number of accepted lines in the text of a [`Rejection`], and of changes for each of
-/// them.
+/// How many accepted lines a [`Rejection`] displays, and how many changes per line.
 const MAX_SHOWN: usize = 3;
 
 impl Rejection {

@@ -1,4 +1,4 @@
-//! Reads the events of one log, or of several logs in the order of time.
+//! Reads events from one log, or from several merged by timestamp.
 
 use std::rc::Rc;
 
@@ -16,7 +16,7 @@ pub(crate) struct Record {
     pub line: u64,
     pub text: String,
     pub entry: Entry,
-    /// The time in billionths of the unit of the log, if several logs are merged.
+    /// The timestamp in billionths of the log's time unit, if several logs are merged.
     pub time: Option<i128>,
     /// The messages that the line sends and receives, if several logs are merged.
     pub sent: Vec<String>,
@@ -43,7 +43,7 @@ pub(crate) trait Source {
 pub(crate) struct LogReader<'r, 'i> {
     lines: Lines<'r>,
     interpreter: &'i Interpreter,
-    /// The node of the whole log, if the name of the log is the name of a node.
+    /// The node that wrote the log, if the file is named after one.
     node: Option<String>,
     /// Whether to read the time and the messages.
     is_merged: bool,
@@ -114,7 +114,7 @@ impl<'r, 'i> LogReader<'r, 'i> {
             let help = "check that the system writes its events to this log";
             Err(InputError::new(log, "the log is empty", help))
         } else {
-            let help = "check the patterns and the ignored names in the description of the log";
+            let help = "check the patterns and the ignored names in the log format";
             Err(InputError::new(log, "all lines are ignored", help))
         }
     }
@@ -158,7 +158,7 @@ impl<'r, 'i> ByTime<'r, 'i> {
     ///
     /// # Errors
     ///
-    /// Fails if the first line of a log is wrong.
+    /// Fails if the first line of a log is invalid.
     pub fn new(logs: Vec<LogReader<'r, 'i>>) -> Result<ByTime<'r, 'i>, InputError> {
         let mut merged = ByTime {
             heads: vec![None; logs.len()],
@@ -180,8 +180,8 @@ impl<'r, 'i> ByTime<'r, 'i> {
             && record.time.is_none()
         {
             let message = format!("the line has no field `{}`", log.interpreter.format.time);
-            let help = "name the field with the time in a description (--log-format=FILE): \
-                        time = \"FIELD\"\n      or use --order=causal, which needs no time";
+            let help = "set the timestamp field in a log format (--log-format=FILE): time = \
+                \"FIELD\"\n      or use --order=causal, which needs no timestamps";
             return Err(log.lines.error(LineError::new(message, help)));
         }
 
@@ -197,7 +197,7 @@ impl Source for ByTime<'_, '_> {
             .enumerate()
             .filter_map(|(position, head)| Some((head.as_ref()?.time, position)));
 
-        // If two times are equal, the order of the logs decides.
+        // Ties are broken by log order.
         match times.min() {
             Some((_, position)) => self.advance(position),
             None => Ok(None),

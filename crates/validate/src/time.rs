@@ -1,4 +1,4 @@
-//! Parses the times of lines, so that several logs can be merged.
+//! Parses timestamps so that logs can be merged.
 
 use std::ops::Range;
 
@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use crate::decimal::Decimal;
 use crate::lines::LineError;
 
-/// The number of parts of a second, or of another unit of time.
+/// The number of subdivisions per second, or per other time unit.
 pub(crate) const PARTS: i128 = 1_000_000_000;
 
 /// Parses a number, or a date with a time such as `2024-05-01T12:00:00.123Z` or
@@ -15,7 +15,7 @@ pub(crate) const PARTS: i128 = 1_000_000_000;
 pub(crate) fn parse_time(value: &Json) -> Result<i128, LineError> {
     let time = match value {
         Json::Number(number) => parse_number(&number.to_string()),
-        // A long number has digits in all places where a date has them, so numbers come first.
+        // Try numbers first, because a long number could also parse as a date.
         Json::String(text) => parse_number(text).or_else(|| parse_date(text)),
         _ => None,
     };
@@ -24,7 +24,7 @@ pub(crate) fn parse_time(value: &Json) -> Result<i128, LineError> {
         LineError::new(
             format!("the time is {value}, which is not supported"),
             "log a number or a time such as 2024-05-01T12:00:00.123Z, or use --order=causal, \
-             which needs no time",
+             which needs no timestamps",
         )
     })
 }
@@ -47,7 +47,7 @@ fn parse_date(text: &str) -> Option<i128> {
     Some(i128::from(utc) * PARTS + parse_fraction(rest))
 }
 
-/// Parses the fraction of a second at the start of a text, such as `.25`, as nanoseconds.
+/// Parses leading fractional seconds, such as `.25`, into nanoseconds.
 fn parse_fraction(text: &str) -> i128 {
     let Some(rest) = text.strip_prefix(['.', ',']) else {
         return 0;
@@ -63,7 +63,7 @@ fn parse_fraction(text: &str) -> i128 {
         .expect("nine digits are a number")
 }
 
-/// Finds the offset to UTC, such as `+02`, `+0200` or `+02:00`, and returns it in seconds.
+/// Parses a UTC offset such as `+02`, `+0200` or `+02:00` into seconds.
 fn parse_offset(text: &str) -> Option<i64> {
     let Some(sign) = text.find(['+', '-']) else {
         return Some(0);
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_have_the_order_of_the_clock() {
+    fn timestamps_sort_chronologically() {
         let times = [
             "2023-12-31T23:59:59Z",
             "2024-01-01T00:00:00+00:00",

@@ -70,7 +70,7 @@ fn read_text(log: &Path, name: &str) -> Result<String, InputError> {
         Err(error) => error,
     };
 
-    // `Lines` names the wrong line and the likely encoding.
+    // `Lines` reports the offending line and the likely encoding.
     let mut lines = Lines::new(name, Box::new(error.as_bytes()));
     while lines.next()?.is_some() {}
     unreachable!("a log that is not UTF-8 has a line that is not UTF-8")
@@ -78,7 +78,7 @@ fn read_text(log: &Path, name: &str) -> Result<String, InputError> {
 
 /// A line of the log that is not blank.
 struct LogLine<'l> {
-    /// The number of the line, starting at 1.
+    /// The line number, starting at 1.
     number: u64,
     text: &'l str,
 }
@@ -162,7 +162,7 @@ impl Trace<'_> {
         let Some(last) = furthest.first() else {
             return self.invalid(
                 "no state satisfies the initial predicate",
-                "correct the trace spec",
+                "fix the trace spec",
             );
         };
 
@@ -207,7 +207,7 @@ impl Trace<'_> {
             Stopped::Error { error, .. } => {
                 let message = error.to_diagnostic().describe(self.spec.sources());
                 let message = message.trim_end();
-                return self.invalid(message, "correct the trace spec, or the value in the log");
+                return self.invalid(message, "fix the trace spec, or the value in the log");
             }
             Stopped::Assumption { index } => {
                 let (_, assumption) = self.spec.assumptions()[*index];
@@ -215,7 +215,7 @@ impl Trace<'_> {
                 let text = self.spec.sources().text(span);
                 return self.invalid(
                     &format!("this assumption is false: {text}"),
-                    "correct the trace spec, or the log",
+                    "fix the trace spec or the log",
                 );
             }
             _ => {
@@ -284,7 +284,7 @@ impl Trace<'_> {
         }))
     }
 
-    /// Returns the number and the text of the line that follows a state.
+    /// Returns the number and text of the line that follows a state.
     fn next_line(&self, state: &State, level: usize) -> (u64, String) {
         // Without a counter, assume that each step reads one entry.
         let counter = self.entries.counter();
@@ -295,7 +295,7 @@ impl Trace<'_> {
         self.find_line(number.max(1) as usize - 1)
     }
 
-    /// Returns the number and the text of the line of an entry.
+    /// Returns the number and text of the line that an entry came from.
     fn find_line(&self, index: usize) -> (u64, String) {
         let entries = &self.entries.values;
         let Some(entry) = entries.get(index) else {
@@ -327,7 +327,7 @@ impl Trace<'_> {
     }
 }
 
-/// Returns the names directly before each occurrence of a text, such as `Log` for `[l]` in
+/// Returns the names directly before each occurrence of a string, such as `Log` for `[l]` in
 /// `Log[l]`.
 fn names_before<'t>(text: &'t str, after: &'t str) -> impl Iterator<Item = &'t str> {
     let is_name = |c: char| c.is_alphanumeric() || c == '_';

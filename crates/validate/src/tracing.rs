@@ -1,4 +1,4 @@
-//! Reads the JSON lines of the crate `tracing`, as `tracing_subscriber::fmt().json()` writes them.
+//! Reads the JSON lines of the `tracing` crate, as `tracing_subscriber::fmt().json()` writes them.
 
 use serde_json::Value as Json;
 
@@ -7,7 +7,7 @@ use crate::format::LogFormat;
 
 const LEVELS: [&str; 5] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR"];
 
-/// The fields that the subscriber adds. A variable of the spec can have the same name by accident.
+/// The fields that the subscriber adds, which may collide with spec variable names.
 const METADATA: [&str; 9] = [
     "timestamp",
     "level",
@@ -20,7 +20,7 @@ const METADATA: [&str; 9] = [
     "threadId",
 ];
 
-/// The field with the text of a line.
+/// The field that holds the log message.
 pub(crate) const MESSAGE: &str = "message";
 
 /// Returns the fields that a program has logged, or `None` if the line is not from `tracing`.
@@ -31,7 +31,7 @@ pub(crate) fn own_fields(line: &Fields, format: &LogFormat) -> Option<Fields> {
 
     let mut fields = match line.get("fields") {
         Some(Json::Object(fields)) => fields.clone(),
-        // With `flatten_event`, the fields of the program stand beside the metadata.
+        // With `flatten_event`, the program's fields appear alongside the metadata.
         _ if line.contains_key("target") => {
             let mut fields = line.clone();
             fields.retain(|name, _| !METADATA.contains(&name.as_str()));
@@ -53,12 +53,12 @@ pub(crate) fn own_fields(line: &Fields, format: &LogFormat) -> Option<Fields> {
         fields.entry(&format.time).or_insert(time.clone());
     }
 
-    // The key `node_prefix` adds the node beside the metadata.
+    // The `node_prefix` key adds the node beside the metadata.
     if let Some(node) = line.get(&format.node) {
         fields.entry(&format.node).or_insert(node.clone());
     }
 
-    // Other fields of a span have the values of its start, so they could contradict the spec.
+    // A span's other fields keep their initial values, so they could contradict the spec.
     let spans = line.get("spans").and_then(Json::as_array);
     let mut spans = (line.get("span").into_iter()).chain(spans.into_iter().flatten().rev());
     if let Some(node) = spans.find_map(|span| span.get(&format.node)) {

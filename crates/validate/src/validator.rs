@@ -1,4 +1,4 @@
-//! Checks the events of a log against a spec.
+//! Checks a log's events against a spec.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::BufRead;
@@ -27,20 +27,20 @@ pub(crate) const MAX_VALUE: usize = 10_000;
 /// The order of the events in several logs of one run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// The order of the time field.
+    /// Timestamp order.
     Time,
     /// Any order in which the lines of each log keep their order and each message is sent before it
     /// is received.
     Causal,
 }
 
-/// Limits for the states of the spec that can match a log.
+/// Limits for the spec states that can match a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// The maximum number of steps that the system may take before each line without logging them.
     pub unlogged: usize,
     /// The maximum number of states that the check follows at the same time. If more states match,
-    /// the check continues depth first.
+    /// the check continues depth-first.
     pub max_matching_states: usize,
     /// The maximum number of states that a depth-first search visits.
     pub search_limit: u64,
@@ -60,7 +60,7 @@ impl Default for Settings {
 pub struct Log<'r> {
     /// The name, which appears in messages.
     pub name: String,
-    /// The text.
+    /// The log's contents.
     pub text: Box<dyn BufRead + 'r>,
 }
 
@@ -79,7 +79,7 @@ impl Validator {
     ///
     /// # Errors
     ///
-    /// Fails if the initial states of the spec cannot be computed.
+    /// Fails if the initial spec states cannot be computed.
     pub fn new(
         mut spec: Spec,
         format: &LogFormat,
@@ -94,7 +94,8 @@ impl Validator {
             ..Options::default()
         };
         let mut model = Model::from_spec(spec, &[], &options)?;
-        // A log may leave several states possible. One state that fulfils the invariants is enough.
+        // A log may leave several states possible. One state that satisfies the invariants is
+        // enough.
         model.set_violations(Violations::Skip);
         if settings.unlogged > 0 {
             model.allow_unreported_steps(settings.unlogged);
@@ -114,7 +115,7 @@ impl Validator {
         self.model.spec()
     }
 
-    /// Returns the actions of the next-state relation that no event of these reports was a step of.
+    /// Returns the actions of the next-state relation that no event in these reports exercised.
     pub fn missing_actions<'r>(
         &self,
         reports: impl IntoIterator<Item = &'r LogReport>,
@@ -198,18 +199,17 @@ pub(crate) struct Follower<'v> {
     pub recent: VecDeque<LineTransition>,
 }
 
-/// An accepted line, with a state of the spec before it and a state after it.
+/// An accepted line, with a spec state before it and a state after it.
 pub(crate) struct LineTransition {
     pub record: Record,
     pub before: State,
     pub after: State,
 }
 
-/// The reason why a line is not accepted.
+/// Why a line is not accepted.
 pub(crate) struct Refusal {
     pub failure: Box<Failure>,
-    /// More lines of the reason, such as differences between the logged state and the most similar
-    /// state of the spec.
+    /// Additional detail, such as how the logged state differs from the closest spec state.
     pub notes: Vec<String>,
 }
 
@@ -262,7 +262,7 @@ impl Follower<'_> {
         }
     }
 
-    /// Goes to the initial states of the spec.
+    /// Resets to the spec's initial states.
     pub fn begin(&mut self, log: &str) -> Result<(), InputError> {
         if let Err(failure) = self.model.begin(&mut ()) {
             return Err(spec_error(log, None, &failure));
@@ -272,7 +272,7 @@ impl Follower<'_> {
             return Err(InputError::new(
                 log,
                 "no state satisfies the initial predicate",
-                "correct the spec or its configuration",
+                "fix the spec or its configuration",
             ));
         }
         Ok(())
@@ -286,7 +286,7 @@ impl Follower<'_> {
             .expect("a state matches the accepted lines")
     }
 
-    /// Takes the step of a line.
+    /// Applies a line to the model.
     pub fn step(&mut self, record: &Record) -> Result<(), Refusal> {
         let mut closest = Vec::new();
         let result = self.model.step_to(
@@ -312,7 +312,7 @@ impl Follower<'_> {
         Ok(states)
     }
 
-    /// Returns the reason why none of `states` allows a line.
+    /// Explains why none of `states` allows a line.
     pub fn refusal(&mut self, states: &[State], record: &Record) -> Refusal {
         let mut closest = Vec::new();
         let failure = self.model.refusal(
@@ -341,7 +341,7 @@ impl Follower<'_> {
         self.recent.push_back(step);
     }
 
-    /// Counts the action of a line, and the variables that were compared.
+    /// Counts a line's action, and the variables that were compared.
     pub fn count(&self, record: &Record, report: &mut LogReport) {
         count(&mut report.actions, &record.entry.event.name);
         for (index, _) in &record.entry.state {
@@ -350,15 +350,14 @@ impl Follower<'_> {
         }
     }
 
-    /// Describes a line that the spec does not allow. `before` is a state of the spec before the
-    /// line.
+    /// Describes a line that the spec does not allow. `before` is a spec state before the line.
     pub fn reject(
         &mut self,
         record: &Record,
         refusal: Refusal,
         before: &State,
     ) -> Result<Verdict, InputError> {
-        // An error of the spec says nothing about the system.
+        // An error in the spec says nothing about the system.
         let failure = *refusal.failure;
         if failure.signature.oracle == failure::SPEC || failure.is_setup_error() {
             return Err(spec_error(&record.log, Some(record.line), &failure));
@@ -387,20 +386,20 @@ impl Follower<'_> {
     }
 }
 
-/// Reads the next event, and updates the numbers of lines in the report.
+/// Reads the next event and updates the report's line counts.
 pub(crate) fn read_next(
     source: &mut dyn Source,
     report: &mut LogReport,
 ) -> Result<Option<Record>, InputError> {
-    // The report needs the counts even if the line is wrong.
+    // The report needs the counts even if the line is invalid.
     let next = source.next();
     report.events = source.count().events;
     report.ignored = source.count().ignored;
     next
 }
 
-/// Returns a function that decides whether a state has the values of a line. The function stores
-/// the differences of the most similar other state in `closest`.
+/// Returns a predicate that tests whether a state matches a line's values. It records the nearest
+/// mismatch's differences in `closest`.
 fn matcher(
     interpreter: &Interpreter,
     entry: &Entry,
@@ -418,7 +417,7 @@ fn matcher(
     }
 }
 
-/// Returns the differences between a state of the spec and the values in a line.
+/// Returns the differences between a spec state and the values in a line.
 pub(crate) fn compare_state(
     interpreter: &Interpreter,
     entry: &Entry,
@@ -444,7 +443,7 @@ pub(crate) fn compare_state(
     differences
 }
 
-/// Returns the name and the value of each variable, as text.
+/// Returns the name and value of each variable, as text.
 pub(crate) fn describe_state(variables: &[Symbol], state: &State) -> Vec<(String, String)> {
     variables
         .iter()
@@ -458,14 +457,14 @@ fn undefined(reason: &str) -> Value {
     Value::model(&format!("(an error: {reason})"))
 }
 
-/// Returns advice for logs of correct systems.
+/// Suggests what to try if the system is believed to be correct.
 fn unlogged_help(allowed: usize) -> String {
     match allowed {
         0 => "if the system takes steps that it does not log, allow them with --unlogged=1"
             .to_owned(),
-        1 => "the check allowed 1 step without a line; --unlogged=2 allows more".to_owned(),
+        1 => "the check allowed 1 unlogged step; --unlogged=2 allows more".to_owned(),
         steps => format!(
-            "the check allowed {steps} steps without a line; --unlogged={} allows more",
+            "the check allowed {steps} unlogged steps; --unlogged={} allows more",
             steps + 1
         ),
     }
@@ -483,9 +482,9 @@ fn count(counts: &mut BTreeMap<String, u64>, name: &str) {
 /// Converts a failure that says nothing about the system.
 pub(crate) fn spec_error(log: &str, line: Option<u64>, failure: &Failure) -> InputError {
     let help = if failures::is_ambiguous(failure) {
-        "log more values of the state, or use a smaller number for --unlogged"
+        "log more state variables, or lower --unlogged"
     } else {
-        "correct the spec or its configuration, or the value in the log"
+        "fix the spec or its configuration, or the value in the log"
     };
 
     let reason = failure.reason.trim_end();

@@ -1,8 +1,8 @@
-//! Converts the values of a log to values of events, and compares them with values of the spec.
+//! Converts logged values to event values, and compares them with spec values.
 //!
-//! JSON has fewer types than TLA+. A string can be a string or a constant of the configuration, and
-//! an array can be a sequence or a set. For the arguments of actions, the names of the constants
-//! and the description of the log decide. For variables, the value in the spec decides.
+//! JSON has fewer types than TLA+: a string may denote a constant from the configuration, and an
+//! array may be a sequence or a set. Action arguments are disambiguated by the constant names and
+//! the log format, and variables by their value in the spec.
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -51,7 +51,7 @@ impl Values {
         self.constants.contains_key(name)
     }
 
-    /// Returns the name in the spec for a string of the log.
+    /// Returns the spec's name for a logged string.
     fn renamed<'t>(&'t self, text: &'t str) -> &'t str {
         let LogFormat { values, nodes, .. } = &*self.format;
         match values.get(text).or_else(|| nodes.get(text)) {
@@ -66,14 +66,14 @@ impl Values {
         Some(self.renamed(&text).to_owned())
     }
 
-    /// Returns the value of a node. `name` is its name in the spec, and `logged` is its value in
-    /// the log.
+    /// Returns a node's value. `name` is its name in the spec, and `logged` is its value in the
+    /// log.
     pub fn node(&self, name: &str, logged: Option<&Json>) -> Value {
         if self.is_constant(name) {
             return Value::Constant(name.to_owned().into());
         }
 
-        // A number stays a number, unless the description renames it.
+        // A number stays a number, unless the log format renames it.
         match logged.and_then(Json::as_i64) {
             Some(number) if number.to_string() == name => Value::Int(number),
             _ => Value::Str(name.to_owned().into()),
@@ -84,7 +84,7 @@ impl Values {
     ///
     /// # Errors
     ///
-    /// Fails if the value has no equivalent in TLA+, such as a number with a fraction.
+    /// Fails if the value has no equivalent in TLA+, such as a fractional number.
     pub fn argument(&self, field: &str, value: &Json) -> Result<Value, LineError> {
         self.convert(field, value, self.format.types.get(field).copied())
     }
@@ -110,8 +110,7 @@ impl Values {
             Some(name) => Ok(Value::Constant(name.clone().into())),
             None => Err(LineError::new(
                 format!("the field `{field}` is null"),
-                "name the constant of the spec in the description of the log: \
-                 values.null = \"NAME\"",
+                "map null to a spec constant in the log format: values.null = \"NAME\"",
             )),
         }
     }
@@ -130,7 +129,7 @@ impl Values {
             Some(number) => Ok(Value::Int(number)),
             None => Err(LineError::new(
                 format!("the field `{field}` is {number}, expected an integer"),
-                "TLA+ has integers only: log an integer, or set the type of the field to \"text\"",
+                "TLA+ only supports integers: log an integer, or set the field's type to \"text\"",
             )),
         }
     }
@@ -141,8 +140,7 @@ impl Values {
             let Some(number) = parse_integer(name) else {
                 return Err(LineError::new(
                     format!("expected a number, found \"{text}\""),
-                    "correct the value, or change the type of the field in the description of \
-                     the log",
+                    "fix the value, or change the field's type in the log format",
                 ));
             };
             return Ok(Value::Int(number));
@@ -161,7 +159,7 @@ impl Values {
         items: &[Json],
         wanted: Option<FieldType>,
     ) -> Result<Value, LineError> {
-        // The type `set` describes the array. All other types describe its items.
+        // The `set` type describes the array. All other types describe its items.
         let is_set = wanted == Some(FieldType::Set);
         let item_type = if is_set { None } else { wanted };
 
@@ -186,10 +184,10 @@ impl Values {
         Ok(Value::Record(converted))
     }
 
-    /// Compares a variable of the spec with its value in the log. Returns `None` if they are equal.
+    /// Compares a spec variable with its value in the log. Returns `None` if they are equal.
     ///
-    /// If the variable is a function of nodes, a log usually has the value of one node. `node` is
-    /// its name in the spec.
+    /// If the variable is indexed by node, a log usually holds just one node's value. `node` is
+    /// that node's name in the spec.
     pub fn compare(
         &self,
         variable: &str,
@@ -302,8 +300,8 @@ impl Values {
         Tla::function(domain, values)
     }
 
-    /// Converts a value without parts. The result equals `expected` if both have the same text,
-    /// such as `3` and `"3"`.
+    /// Converts a scalar value. The result equals `expected` if both have the same text, such as
+    /// `3` and `"3"`.
     fn coerce_scalar(&self, value: &Json, expected: Option<&Tla>) -> Tla {
         let text = match value {
             Json::Null => Cow::Borrowed(self.null.as_deref().unwrap_or("null")),
@@ -358,7 +356,7 @@ fn entry<'v>(function: &'v Tla, text: &str) -> Option<(Tla, &'v Tla)> {
             let (key, value) = function.entries().find(|(key, _)| has_text(key, text))?;
             return Some((key.clone(), value));
         }
-        // Sequences and records are functions, too. Their keys are numbers and strings.
+        // Sequences and records are functions as well. Their keys are numbers and strings.
         Tla::Seq(_) => Tla::Int(text.parse().ok()?),
         Tla::Record(_) => Tla::string(text),
         _ => return None,

@@ -1,4 +1,4 @@
-//! Commands that end without a verdict: panics of modelfuzz itself, and closed pipes.
+//! Commands that end without a verdict: panics in modelfuzz itself, and closed pipes.
 
 #[cfg(debug_assertions)]
 use crate::runner::INTERNAL;
@@ -6,7 +6,7 @@ use crate::runner::{Directory, FAILING_SCHEDULE, OUTPUT_CLOSED, Output, bytes};
 
 #[test]
 #[cfg(debug_assertions)]
-fn a_panic_of_modelfuzz_is_never_a_failure_of_the_system() {
+fn an_internal_panic_is_never_blamed_on_the_system() {
     let directory = Directory::new();
     directory.create("found");
     directory.create("corpus");
@@ -29,7 +29,7 @@ fn a_panic_of_modelfuzz_is_never_a_failure_of_the_system() {
 
         output.reports("library/core/src/");
         output.reports("overflow when adding durations");
-        output.reports("this is a bug of modelfuzz");
+        output.reports("this is a bug in modelfuzz");
         assert_eq!(output.failure(), "", "{arguments}");
         assert!(directory.files("found").is_empty(), "{arguments}");
         assert_eq!(directory.files("corpus"), ["input"], "{arguments}");

@@ -1,21 +1,21 @@
-//! Targets with named operations, from libFuzzer to each command. The systems are in C.
+//! End-to-end tests of C targets with named operations.
 
 use std::fs;
 
 use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE, repository};
 use crate::shared_library::{CONFIG, SPEC, compile, library};
 
-/// The options for the store of the guide, if its copies answer reads.
+/// Options that make the guide's store serve reads from its replicas.
 const STALE: &str = "--options=reads=any --max-choices=60";
 
-/// Creates a directory with the store of the guide.
+/// Creates a directory containing the guide's store.
 fn store() -> Directory {
     let directory = Directory::new();
     compile(&directory, "docs/examples/c/store.c", &[]);
     directory
 }
 
-/// Replaces the store by a version in which a part of the source is different.
+/// Rebuilds the store with part of its source replaced.
 fn change_store(directory: &Directory, old: &str, new: &str) {
     let source = fs::read_to_string(repository("docs/examples/c/store.c")).unwrap();
     assert!(source.contains(old));
@@ -44,7 +44,7 @@ fn find_stale_read(directory: &Directory) -> String {
     directory.schedule(".", "crash-")
 }
 
-/// Returns the lines of a text that are calls.
+/// Returns the lines that are calls.
 fn calls(text: &str) -> Vec<&str> {
     Vec::from_iter(text.lines().filter(|line| line.starts_with("call ")))
 }
@@ -72,7 +72,7 @@ fn a_library_receives_calls_and_reports_their_outcomes() {
 }
 
 #[test]
-fn a_wrong_argument_is_an_error_and_no_failure() {
+fn an_invalid_argument_is_an_error_not_a_failure() {
     for (bug, message) in [
         (
             "WRONG_NAME",
@@ -117,7 +117,7 @@ fn all_formats_show_calls_by_name() {
     }
 
     let command = format!("replay {file} --format=html {STALE}");
-    run(&directory, &command, FAILURE).prints("The longest order that works");
+    run(&directory, &command, FAILURE).prints("Longest valid order");
 
     run(
         &directory,
@@ -140,7 +140,7 @@ fn minimize_removes_calls_without_changing_the_others() {
          call n1 put key=0\ncall n1 get key=0\ncall n1 put key=1\ncall n2 get key=0\n",
     );
 
-    // The read of n1 syncs the disk, so that the write returns. A timeout has the same effect.
+    // The read on n1 syncs the disk, which lets the write return. A timeout has the same effect.
     let output = run(&directory, &format!("minimize found {STALE}"), FAILURE);
     output.prints("    call 4 n1 put key=0\n");
 
@@ -189,7 +189,7 @@ fn a_text_file_survives_a_new_operation_before_the_others() {
     let output = run(&directory, &format!("replay {file}.txt {STALE}"), FAILURE);
     assert!(!output.stderr.contains("warning"), "{output:#?}");
 
-    // The bytes name operations by their positions.
+    // The binary form identifies operations by index.
     let output = run(
         &directory,
         &format!("replay {file} --format=schedule"),
@@ -246,7 +246,7 @@ fn the_input_of_a_killed_run_has_calls_by_name() {
     assert_eq!(run(fuzz).code, None);
     run(fuzz).reports("an earlier process was killed");
 
-    // The calls that the execution has chosen are in the file, so it kills the process again.
+    // The file includes the calls chosen during the execution, so it kills the process again.
     let file = directory.schedule(".", "killed-") + ".txt";
     assert!(directory.text(&file).contains(" drop position=@"));
     let replay = format!("replay {file} --library=libsystem.so");
@@ -275,7 +275,7 @@ fn the_stable_phase_calls_operations() {
     let command = &format!("{RANDOM} -runs=20 --max-choices=60 --oracles=liveness");
     run(&directory, command, SUCCESS);
 
-    // The system is not blamed if a schedule has used all numbers of calls.
+    // The system is not blamed when a schedule runs out of call numbers.
     directory.write("long", "call n1 get key=0\n".repeat(300));
     run(&directory, "replay long --max-choices=300", SUCCESS);
 

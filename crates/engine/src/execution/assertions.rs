@@ -1,4 +1,4 @@
-//! Checks the assertions in the code of a system.
+//! Checks assertions in the code under test.
 //!
 //! Go programs and servers report assertions as events. The macros for Rust and C cannot reach the
 //! trace, so the execution collects their outcomes after each choice.
@@ -31,8 +31,8 @@ pub(super) fn check(event: &Event) -> Result<(), Failure> {
     };
 
     let mut reason = match assertion.claim {
-        assertion::Claim::Unreachable => "the system reached an assertion `unreachable`",
-        _ => "the condition of an assertion `always` is false",
+        assertion::Claim::Unreachable => "the system reached an `unreachable` assertion",
+        _ => "an `always` assertion failed",
     }
     .to_owned();
     for (name, value) in assertion::further_fields(event) {
@@ -42,7 +42,7 @@ pub(super) fn check(event: &Event) -> Result<(), Failure> {
         };
     }
 
-    // A cause has one line.
+    // A signature is a single line.
     let signature = Signature {
         oracle: ASSERTION,
         detail: assertion.name.replace(char::is_control, " "),

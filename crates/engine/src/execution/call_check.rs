@@ -1,5 +1,5 @@
-//! Checks the calls of an execution against the API spec of the target, and converts a rejected
-//! history to a failure.
+//! Checks an execution's calls against the target's API spec, and turns a rejected history into a
+//! failure.
 //!
 //! Calls are linearizable if each call takes effect at some time between its start and its return
 //! (Herlihy and Wing, 1990).
@@ -15,19 +15,19 @@ use modelfuzz_history::{ApiError, Call, Checker, Explanation, History, Monitor, 
 use crate::failure::{Failure, ISOLATION, SEQUENTIAL, Signature};
 use crate::observer::Observer;
 
-/// The limit of the work for one search during an execution.
+/// The work limit for one search during an execution.
 const LIMIT: u64 = 1_000_000;
 
-/// The check of the calls, for one execution after the other.
+/// The history check, reused across executions.
 #[derive(Debug)]
 pub(crate) struct CallCheck {
     /// The number of observations in this execution.
     now: u64,
     pub history: History,
     pub monitor: Monitor,
-    /// The numbers of the calls that can get no further items.
+    /// The numbers of the calls whose streams are closed.
     closed: Vec<u64>,
-    /// The reason why the history of this execution was rejected.
+    /// Why the history of this execution was rejected.
     pub explanation: Option<Box<Explanation>>,
     /// Whether a search of this execution has reached its limit.
     is_undecided: bool,
@@ -36,7 +36,7 @@ pub(crate) struct CallCheck {
 }
 
 impl CallCheck {
-    /// Loads the spec of an API. Fails if the spec has errors, or cannot check these operations.
+    /// Loads an API spec. Fails if the spec is invalid or cannot check these operations.
     pub fn new(api: &Api, operations: &[Operation]) -> Result<CallCheck, ApiError> {
         let mut checker = Checker::new(api)?;
         checker.check_operations(operations)?;
@@ -53,7 +53,7 @@ impl CallCheck {
         })
     }
 
-    /// Forgets the last execution.
+    /// Resets for a new execution.
     pub fn begin(&mut self) {
         self.now = 0;
         self.history.calls.clear();
@@ -63,7 +63,7 @@ impl CallCheck {
         self.monitor.begin();
     }
 
-    /// Checks an observation. `event` is the event that it comes from.
+    /// Checks an observation derived from `event`.
     pub fn observe(
         &mut self,
         observation: &Observation,
@@ -143,7 +143,7 @@ impl CallCheck {
         | Observation::Streamed { call: number, .. }
         | Observation::Failed { call: number, .. }) = observation
         else {
-            unreachable!("{observation:?} cannot make a history wrong");
+            unreachable!("{observation:?} cannot invalidate a history");
         };
         let index = explanation
             .calls
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_needs_the_writes_of_other_clients_with_each_consistency() {
+    fn streams_include_other_clients_writes_under_every_consistency_model() {
         let revision = |number: u64| ("revision", Value::from(number));
         let events = [
             called(1, "watch").with("key", 0).with("client", "a"),
@@ -307,9 +307,9 @@ mod tests {
         assert!(failure.reason.contains(line), "{failure}");
     }
 
-    /// Raft loses the writes of old leaders, so most executions have many writes without an answer.
+    /// Raft drops a deposed leader's writes, so most executions have many unanswered writes.
     #[test]
-    fn reads_of_a_log_get_a_verdict_although_many_writes_are_open() {
+    fn log_reads_get_a_verdict_despite_many_pending_writes() {
         let history = |last_read: Vec<u64>| {
             let mut events =
                 Vec::from_iter((1..=60).map(|value| called(value, "write").with("value", value)));

@@ -1,7 +1,7 @@
 //! Checkpoints let several executions share the work for one prefix.
 //!
-//! The model returns to its states at the end of the prefix. The system restores a snapshot, or
-//! repeats the prefix without the model.
+//! The model rewinds to the end of the prefix. The system either restores a snapshot or replays the
+//! prefix unchecked.
 
 use super::{Execution, Observer};
 use crate::failure::Failure;
@@ -20,7 +20,7 @@ pub(super) struct Checkpoint {
 }
 
 impl Execution {
-    /// Starts an execution whose first choices will get a checkpoint.
+    /// Starts an execution whose prefix will be checkpointed.
     pub(crate) fn begin_prefix(
         &mut self,
         configuration: Configuration,
@@ -30,7 +30,7 @@ impl Execution {
         self.reset(configuration, observer)
     }
 
-    /// Sets a checkpoint. `prefix` has the choices since [`Execution::begin_prefix`].
+    /// Sets a checkpoint. `prefix` holds the choices made since [`Execution::begin_prefix`].
     pub(crate) fn end_prefix(&mut self, prefix: &[Choice]) {
         let events = self.recorded.take().expect("a prefix has begun");
         self.checkpoint = Some(Checkpoint {
@@ -90,10 +90,10 @@ impl Execution {
             .is_some_and(|known| known.has_snapshot)
     }
 
-    /// Repeats a prefix in the system alone. Returns whether the system did the same as before.
+    /// Replays a prefix without the model. Returns whether the system behaved as before.
     ///
-    /// If a system is not deterministic, the saved states of the model do not fit it. The model
-    /// would then reject correct steps.
+    /// A nondeterministic system may diverge from the saved model states, which would make the
+    /// model reject valid steps.
     fn repeat(&mut self, checkpoint: &Checkpoint) -> Result<bool, Failure> {
         self.system.watch_messages(false);
         let configuration = Configuration::of(&checkpoint.choices);

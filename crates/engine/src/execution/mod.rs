@@ -32,10 +32,10 @@ use modelfuzz_history::{Explanation, History};
 use modelfuzz_tla::LoadError;
 use modelfuzz_tla::value::Symbol;
 
-/// An error that prevents executions of a target.
+/// An error that prevents a target from running.
 #[derive(Debug)]
 pub enum SetUpError {
-    /// The options do not fit the target: a message for the user.
+    /// The options are invalid for this target. Holds a user-facing message.
     Options(String),
     /// The spec or its configuration has errors.
     Spec(LoadError),
@@ -58,10 +58,10 @@ impl From<TargetError> for SetUpError {
     }
 }
 
-/// A system with its model and its oracles. It runs any number of schedules, one after the other.
+/// A system together with its model and oracles, reusable for any number of schedules.
 ///
-/// The system in this example should count writes, but always reports 1. The spec forbids the event
-/// of the second write:
+/// The system in this example should count writes but always reports 1, so the spec rejects the
+/// second write:
 ///
 /// ```
 /// use modelfuzz_engine::execution::Execution;
@@ -136,11 +136,11 @@ pub struct Execution {
     stable_operations: Vec<usize>,
     /// Whether the target uses a spec by default, even if the options turn the spec off.
     has_spec: bool,
-    /// The number of stable phases that had too few numbers for their calls.
+    /// The number of stable phases that ran out of call numbers.
     unfinished_stable_phases: u64,
-    /// The check of the calls against the API spec.
+    /// Checks calls against the API spec.
     calls: Option<CallCheck>,
-    /// Whether a check reads observations. They cost time.
+    /// Whether any check needs observations, which take time to compute.
     needs_observations: bool,
     observations: Vec<Observation>,
     assertions: recording::Recorder,
@@ -154,11 +154,11 @@ impl Execution {
     ///
     /// # Errors
     ///
-    /// Fails if the options do not fit the target or the spec has errors.
+    /// Fails if the options are invalid for the target or the spec has errors.
     pub fn new(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
         let system = target.system(options)?;
 
-        // A system may ignore the number in the options. For example, a cluster file has its own.
+        // A system may override the node count in the options, as a cluster file does.
         let options = &Options {
             nodes: system.nodes(),
             ..options.clone()
@@ -215,10 +215,10 @@ impl Execution {
         })
     }
 
-    /// Resets the system and the model, then runs a schedule. Choices beyond the maximum of the
-    /// options are ignored.
+    /// Resets the system and the model, then runs a schedule. Choices beyond the configured maximum
+    /// are ignored.
     ///
-    /// If the options select the oracle `liveness`, the stable phase follows.
+    /// If the options select the `liveness` oracle, the stable phase follows.
     ///
     /// # Errors
     ///
@@ -252,22 +252,22 @@ impl Execution {
         self.system.reset(&mut Trace::new());
     }
 
-    /// Returns the number of nodes of the system. It may differ from [`Options::nodes`].
+    /// Returns the system's node count, which may differ from [`Options::nodes`].
     pub fn nodes(&self) -> u8 {
         self.system.nodes()
     }
 
-    /// Returns the operations of the target.
+    /// Returns the target's operations.
     pub fn operations(&self) -> &Operations {
         &self.profile.operations
     }
 
-    /// Returns the profile of the target.
+    /// Returns the target's profile.
     pub fn profile(&self) -> &Profile {
         &self.profile
     }
 
-    /// Returns the text format for the schedules of the target.
+    /// Returns the target's schedule text format.
     pub fn text_format(&self) -> &TextFormat {
         &self.text_format
     }
@@ -277,12 +277,12 @@ impl Execution {
         self.system.digest()
     }
 
-    /// Returns the system. A choice that the caller applies to it is not checked.
+    /// Returns the system. Choices applied to it directly bypass all checks.
     pub fn system_mut(&mut self) -> &mut dyn System {
         &mut *self.system
     }
 
-    /// Returns the variables of the spec, or none without a model.
+    /// Returns the spec variables, or none without a model.
     pub fn variables(&self) -> &[Symbol] {
         self.model().map_or(&[], |model| model.spec().variables())
     }
@@ -308,13 +308,12 @@ impl Execution {
         Some(&self.calls.as_ref()?.history)
     }
 
-    /// Returns the reason why the calls of the last execution were rejected.
+    /// Explains why the last execution's history was rejected.
     pub fn explanation(&self) -> Option<&Explanation> {
         self.calls.as_ref()?.explanation.as_deref()
     }
 
-    /// Returns the number of executions so far in which the search for an order of the calls
-    /// reached its limit. These executions may hide failures.
+    /// Returns how many executions have hit the history checker's limit. These may hide failures.
     pub fn undecided_histories(&self) -> u64 {
         self.calls.as_ref().map_or(0, |calls| calls.undecided)
     }
@@ -326,18 +325,18 @@ impl Execution {
             .map_or(&[], |calls| &calls.monitor.missing_actions)
     }
 
-    /// Returns the argument for whose values the last calls were checked separately.
+    /// Returns the argument by which the last history was partitioned.
     pub(crate) fn separating_argument(&self) -> Option<&str> {
         self.calls.as_ref()?.monitor.separating_argument()
     }
 
-    /// Returns the number of stable phases so far that ended early, because their schedules had used
-    /// up the numbers of calls.
+    /// Returns how many stable phases were cut short because their schedules had used up the call
+    /// numbers.
     pub fn unfinished_stable_phases(&self) -> u64 {
         self.unfinished_stable_phases
     }
 
-    /// Returns the first state of the spec that matches the events so far.
+    /// Returns the first spec state that matches the events so far.
     pub(crate) fn model_state(&self) -> Option<ModelState<'_>> {
         self.model.as_ref()?.current_state()
     }
@@ -351,7 +350,7 @@ impl Execution {
         }
     }
 
-    /// Resets everything and checks the events of the start.
+    /// Resets everything and checks the startup events.
     pub(crate) fn begin(
         &mut self,
         configuration: Configuration,
@@ -392,7 +391,7 @@ impl Execution {
         self.check_system(observer)
     }
 
-    /// Lets the checks that read observations forget the last execution.
+    /// Resets the observation-based checks.
     fn begin_checks(&mut self) {
         self.oracles.begin(self.system.nodes());
         if let Some(calls) = &mut self.calls {
@@ -413,8 +412,8 @@ impl Execution {
         }
     }
 
-    /// Applies a choice that the target may leave out, and checks its events. Returns whether the
-    /// choice had an effect.
+    /// Applies a choice even if it is disabled, and checks its events. Returns whether it had an
+    /// effect.
     fn force(
         &mut self,
         index: usize,
@@ -436,7 +435,7 @@ impl Execution {
     ) -> Result<bool, Failure> {
         observer.before_choice(index, choice);
 
-        // The message that causes a panic is the most important message of the report.
+        // Catch panics so that the report can still show the message that triggered one.
         let applied = catch_unwind(AssertUnwindSafe(|| act(self, choice)));
         let applied = applied.unwrap_or_else(|panic| {
             self.report_effects(observer);
@@ -447,7 +446,7 @@ impl Execution {
         Ok(applied != Applied::Skipped)
     }
 
-    /// Applies a choice, unless the target leaves the choice out.
+    /// Applies a choice unless the target disables it.
     pub(crate) fn apply_unchecked(&mut self, choice: Choice) -> Applied {
         if self.profile.disabled.contains(choice) {
             return Applied::Skipped;
@@ -455,7 +454,7 @@ impl Execution {
         self.system.apply(choice, &mut self.trace)
     }
 
-    /// Returns the number of events that wait for [`Execution::check`].
+    /// Returns the number of events awaiting [`Execution::check`].
     pub(crate) fn unchecked_events(&self) -> usize {
         self.trace.len()
     }
@@ -477,7 +476,7 @@ impl Execution {
         })
     }
 
-    /// Adds the notes of the system that the failure does not have yet.
+    /// Attaches any of the system's notes that the failure does not already include.
     fn with_notes(&mut self, mut failure: Failure) -> Failure {
         let Some(processes) = self.system.processes() else {
             return failure;
@@ -493,12 +492,12 @@ impl Execution {
 
     /// Checks all events since the last call. Then runs the system's own check.
     fn check_system(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
-        // A wrong setup can cause wrong events, so this check comes first.
+        // Check this first, because a broken setup can produce misleading events.
         if let Some(message) = self.system.setup_error() {
             return Err(Failure::from_setup_error(message));
         }
 
-        // `check_event` borrows all of `self`, so the events move out for the loop.
+        // `check_event` borrows all of `self`, so move the events out for the loop.
         let mut trace = std::mem::take(&mut self.trace);
         for event in trace.drain(..) {
             self.check_event(&event, observer)?;
@@ -513,7 +512,7 @@ impl Execution {
             return Err(panic);
         }
 
-        // The system's own check may evaluate assertions, too.
+        // The system's own check may evaluate assertions as well.
         let checked = self.system.check();
         self.check_recorded_assertions(observer)?;
         checked.map_err(|error| wrong(error.message()))
@@ -527,8 +526,7 @@ impl Execution {
 
         let observed = self.check_observations(event, observer);
 
-        // If the model and another oracle reject the same event, report the failure of the model:
-        // it explains more.
+        // If several oracles reject the same event, prefer the model's more informative failure.
         if let Some(model) = &mut self.model
             && !self.model_stopped
         {
@@ -560,7 +558,7 @@ impl Execution {
             Owner::System.run(|| observe(event, &mut self.observations));
         }
 
-        // The target's own function may not know the events of calls.
+        // The target's own function may not handle call events.
         if self.observations.is_empty() {
             declared(event, &mut self.observations);
         }

@@ -1,4 +1,4 @@
-//! Tests the check of calls during executions.
+//! Tests history checking during executions.
 
 use modelfuzz_core::observation::Observe;
 use modelfuzz_core::oracle::Selection;
@@ -128,7 +128,7 @@ fn an_api_is_checked_unless_all_oracles_are_off() {
 }
 
 #[test]
-fn a_late_failure_can_make_a_history_wrong() {
+fn a_late_failure_can_invalidate_a_history() {
     let failed = Event::new("observe Failed")
         .with("call", 1)
         .with("error", "refused");
@@ -180,7 +180,7 @@ fn a_result_can_name_the_client() {
 }
 
 #[test]
-fn an_operation_without_an_action_is_an_error_of_the_setup() {
+fn an_operation_without_an_action_is_a_setup_error() {
     let failure = Recorded::new(built_in("Register"), [called(1, "wirte")]).failure();
     assert!(
         failure.is_setup_error() && failure.reason.contains("`Wirte`"),
@@ -211,7 +211,7 @@ fn linearizability_needs_an_api_spec() {
 }
 
 #[test]
-fn an_api_on_request_is_checked_only_if_the_oracle_is_selected() {
+fn an_opt_in_api_is_checked_only_if_its_oracle_is_selected() {
     let target = Recorded {
         api: Some(Api::on_request(ApiSpec::built_in("Register"))),
         events: vec![called(1, "read"), returned(1, 3)],

@@ -30,12 +30,12 @@ impl KnownFailures {
 
     /// Returns the position of [`KnownFailures::entry`].
     pub(crate) fn position(&self, signature: &Signature) -> Option<usize> {
-        // After these errors, modelfuzz has no verdict about the system.
+        // These errors say nothing about the system, so they must not be suppressed.
         if [SETUP, SPEC].contains(&signature.oracle) {
             return None;
         }
 
-        // Every cause contains the empty text, so an empty entry would hide all failures.
+        // Every signature contains the empty string, so an empty entry would hide all failures.
         let signature = signature.to_string();
         self.entries.iter().position(|entry| {
             !entry.is_tolerated
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_entry_is_a_part_of_the_cause_but_never_hides_an_error() {
+    fn entries_match_signature_substrings_but_never_hide_errors() {
         let mut known = KnownFailures {
             entries: ["", " ", "check: lost", "stale", "write"]
                 .map(|text| KnownFailure::signature(text, "a test"))

@@ -14,17 +14,17 @@ pub(crate) use modelfuzz_bridge::{one_line, place};
 
 pub use known::KnownFailures;
 
-/// The signature of a failure. Two failures of the same signature are assumed to have the same cause.
+/// A failure signature. Failures with equal signatures are assumed to be the same bug.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Signature {
-    /// The name of the oracle.
+    /// The oracle name.
     pub oracle: &'static str,
-    /// The cause, such as an action with the condition that was false.
+    /// What failed, such as an action and its false condition.
     pub detail: String,
 }
 
 impl Signature {
-    /// Reads the text of a signature. Returns `None` if the text does not begin with an oracle.
+    /// Parses a signature. Returns `None` unless it starts with an oracle name.
     pub fn parse(text: &str) -> Option<Signature> {
         let (name, detail) = text.split_once(": ")?;
         let others = [
@@ -51,13 +51,13 @@ impl fmt::Display for Signature {
 /// An execution that a check rejects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The signature of the failure.
+    /// The failure signature.
     pub signature: Signature,
     /// The index of the choice that caused the failure. `None` means that the failure happened at
     /// the start.
     pub choice: Option<usize>,
-    /// Whether the failure happened in the stable phase. `choice` is the last choice of the schedule
-    /// then.
+    /// Whether the failure occurred in the stable phase, in which case `choice` is the schedule's
+    /// last choice.
     pub is_in_stable_phase: bool,
     /// The event that the check rejected, as text.
     pub event: String,
@@ -65,7 +65,7 @@ pub struct Failure {
     pub reason: String,
 }
 
-/// Marks an error of the setup, in the place of the name of an oracle.
+/// The pseudo-oracle name for setup errors.
 const SETUP: &str = "setup";
 
 impl Failure {
@@ -78,7 +78,7 @@ impl Failure {
         Failure::new(signature, "none".to_owned(), message)
     }
 
-    /// Creates a failure for a goal of the stable phase.
+    /// Creates a failure for an unmet stable-phase goal.
     pub(crate) fn of_liveness(detail: &str, reason: String) -> Failure {
         let signature = Signature {
             oracle: LIVENESS,
@@ -91,13 +91,13 @@ impl Failure {
         )
     }
 
-    /// Returns whether the setup is wrong, and not the system. Callers must then stop and show
-    /// [`Failure::reason`] as an error.
+    /// Returns whether the setup, rather than the system, is at fault. If so, callers must stop and
+    /// report [`Failure::reason`] as an error.
     pub fn is_setup_error(&self) -> bool {
         self.signature.oracle == SETUP
     }
 
-    /// Says when the failure happened, such as `at choice 3 of the schedule`.
+    /// Describes when the failure occurred, such as `at choice 3 of the schedule`.
     pub fn moment(&self) -> String {
         match self.choice {
             _ if self.is_in_stable_phase => "in the stable phase".to_owned(),
@@ -114,7 +114,7 @@ impl Failure {
 
     /// Returns the lines that follow the signature in a report: the event and the reason.
     pub fn details(&self) -> String {
-        // These checks are not about one event. The reason of `CHECK` starts with its signature.
+        // These checks have no single event to show. A `CHECK` reason starts with its signature.
         match self.signature.oracle {
             CHECK => self
                 .reason
@@ -152,12 +152,12 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The name of the oracle for panics.
+/// The oracle name for panics.
 pub const CRASH: &str = "crash";
 
-/// Converts a panic to a failure. The signature contains the name of the file without its directory, so
-/// that it is the same on every machine. The signature has `#` for each number in the message, because
-/// one assertion can fail with many values.
+/// Converts a panic to a failure. The signature omits the file's directory so that it is the same
+/// on every machine, and replaces numbers in the message with `#` because one assertion can fail
+/// with many values.
 pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
     // A formatted message is a `String`, and a literal message is a `&str`.
     let payload = info.payload();
@@ -175,7 +175,7 @@ pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
 
     let place = place.map_or_else(String::new, |(file, line)| format!(" at {file}:{line}"));
     let thread = std::thread::current();
-    let name = thread.name().unwrap_or("without a name");
+    let name = thread.name().unwrap_or("<unnamed>");
     Failure::new(
         signature,
         "a panic".to_owned(),
@@ -193,13 +193,13 @@ fn panic_signature(message: &str, place: Option<(&str, u32)>) -> String {
     format!("panic at {name}:{line}: {first}")
 }
 
-/// The name of the oracle for the goals of the stable phase.
+/// The oracle name for stable-phase goals.
 pub const LIVENESS: &str = OracleKind::Liveness.name();
 
-/// The name of the oracle for assertions in the code of the system.
+/// The oracle name for assertions in the code under test.
 pub const ASSERTION: &str = "assertion";
 
-/// The name of the oracle for checks inside the system.
+/// The oracle name for checks inside the system.
 pub const CHECK: &str = "check";
 
 /// Converts a message of [`System::check`](modelfuzz_core::system::System::check) to a failure.
@@ -214,16 +214,16 @@ pub fn wrong(message: &str) -> Failure {
     Failure::new(signature, event, message.to_owned())
 }
 
-/// The name of the oracle for errors of the spec itself.
+/// The oracle name for errors in the spec itself.
 pub const SPEC: &str = "spec";
 
-/// The name of the oracle for invariants.
+/// The oracle name for invariants.
 pub const INVARIANT: &str = "invariant";
 
-/// The name of the oracle for the calls of a sequentially consistent API.
+/// The oracle name for the calls of a sequentially consistent API.
 pub(crate) const SEQUENTIAL: &str = "sequential consistency";
 
-/// The name of the oracle for transactions.
+/// The oracle name for transactions.
 pub(crate) const ISOLATION: &str = "isolation";
 
 #[cfg(test)]
@@ -231,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn huge_events_are_cut() {
+    fn huge_events_are_truncated() {
         let event = format!("Add(text = \"{}\")", "x".repeat(1 << 20));
         let signature = Signature {
             oracle: "conformance",
@@ -276,13 +276,13 @@ mod tests {
     }
 
     #[test]
-    fn the_signature_of_a_panic_has_no_directory() {
+    fn panic_signatures_omit_the_directory() {
         let signature = panic_signature("no leader\nterm 3", Some(("src/raft/node.rs", 7)));
         assert_eq!(signature, "panic at node.rs:7: no leader");
     }
 
     #[test]
-    fn the_signature_of_a_panic_does_not_depend_on_its_numbers() {
+    fn panic_signatures_ignore_numbers() {
         for message in [
             "n1 has no entry 9",
             "n3 has no entry 10",

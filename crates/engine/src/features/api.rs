@@ -5,8 +5,8 @@
 //! the call `watch` has received an item
 //! ```
 //!
-//! Together these two relations are one feature. Each change of a call gives the relations in the
-//! state of the API spec, and one relation for the change itself.
+//! Together, these two relations form one feature. Every update to a call yields the relations in
+//! the API spec's state, plus one for the update itself.
 
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Types;
@@ -19,13 +19,13 @@ use super::state::StateReader;
 use crate::observer::ApiVisit;
 use modelfuzz_history::{Call, Outcome};
 
-/// The kind of the table. The tables of the extractor have other kinds.
+/// This table's kind, distinct from those the extractor uses.
 const API: u64 = 3;
 
-/// The relations of the API spec in one execution after the other.
+/// Tracks the API spec's relations across executions.
 #[derive(Debug, Default)]
 pub struct ApiFeatures {
-    /// The reader of states. The first visit creates it.
+    /// Created on the first visit.
     reader: Option<StateReader>,
     units: Units,
     group: Group,
@@ -36,7 +36,7 @@ pub struct ApiFeatures {
 }
 
 impl ApiFeatures {
-    /// Forgets the visits that are not reported yet.
+    /// Forgets the visits that are not yet reported.
     pub fn clear(&mut self) {
         self.visits.clear();
     }

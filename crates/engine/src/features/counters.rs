@@ -1,13 +1,13 @@
-//! The counters in which libFuzzer reads features.
+//! The counters through which features are reported to libFuzzer.
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-/// The number of counters. With more counters, fewer features of one execution share a counter. But
-/// libFuzzer clears all counters before each execution.
+/// The number of counters. More counters mean fewer collisions within an execution, but libFuzzer
+/// must clear them all before each one.
 pub const SIZE: usize = 1 << 19;
 
-/// The number of counters for views. They are the last counters. Many specs have millions of views,
-/// so this number also limits the inputs that a corpus keeps for its views.
+/// The number of counters reserved for views at the end of the array. Many specs have millions of
+/// views, so this also limits how many inputs a corpus keeps for them.
 pub const VIEW_SIZE: usize = 1 << 14;
 
 /// The values of a counter that libFuzzer distinguishes.
@@ -30,8 +30,8 @@ impl Feature {
         Feature(hash & !VIEW_BIT)
     }
 
-    /// Returns the feature for the hash of a view. Views that libFuzzer cannot tell apart get the
-    /// same feature.
+    /// Returns the feature for a view's hash. Views that libFuzzer cannot tell apart get the same
+    /// feature.
     pub fn of_view(hash: u64) -> Feature {
         Feature(VIEW_BIT | (hash % (VIEW_SIZE as u64 * VALUES)))
     }
@@ -66,7 +66,7 @@ impl Feature {
     }
 }
 
-/// Counters in the layout of libFuzzer: one byte each, aligned, and a multiple of eight.
+/// Counters in libFuzzer's layout: one byte each, aligned, and a multiple of eight in number.
 ///
 /// They are atomic because a `static` must be. All accesses are relaxed, so they cost no more than
 /// ordinary ones.
@@ -74,7 +74,7 @@ impl Feature {
 #[repr(C, align(64))]
 pub struct Counters([AtomicU8; SIZE]);
 
-/// The counters of this process. libFuzzer finds them by the name of their section.
+/// The process-wide counters, which libFuzzer finds by section name.
 ///
 /// There must be only one array. The linker would join arrays of several crates in an order that
 /// differs between builds. `#[used]` is necessary because nothing in Rust reads the array.

@@ -19,14 +19,14 @@ use super::{CoverageSource, Feature, Place, Sink};
 use crate::model::Model;
 use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 
-/// The number of relations of nodes, or of kinds of messages, at which the tables start again. Only
-/// a system that keeps inventing words has so many.
+/// The number of node relations or message kinds at which the tables are cleared. Only a system
+/// that keeps generating new strings reaches it.
 const MAX_TABLE_SIZE: usize = 1 << 12;
 
-/// The number of messages of each link that have features, starting with the oldest message.
+/// How many of each link's oldest messages contribute features.
 const MESSAGES_PER_LINK: usize = 4;
 
-/// The kinds of the tables that are not about messages.
+/// Kinds for the non-message tables.
 const NODES: u64 = 1;
 const GLOBAL: u64 = 2;
 
@@ -43,25 +43,25 @@ pub(crate) struct Extractor {
     saved: Traffic,
     /// The receiver of the messages that the current choice delivers.
     receiver: Option<NodeId>,
-    /// The features since the last report that are not pairs: views, the names of events, and the
-    /// outcomes of assertions.
+    /// The features since the last report that are not pairs: views, event names, and the outcomes
+    /// of assertions.
     hashes: Vec<u64>,
-    /// The kinds of the lines since the last report, with the nodes that have printed them.
+    /// The log templates seen since the last report, with the nodes that printed them.
     lines: Vec<(NodeId, u64)>,
     api: ApiFeatures,
 
-    /// The scalars of each node. The last group has the scalars that belong to no node.
+    /// Each node's scalars. The last group has the scalars that belong to no node.
     groups: Vec<Group>,
     /// The groups at the previous report.
     previous: Vec<Group>,
-    /// The relations among the scalars of each node.
+    /// The relations among each node's scalars.
     own: Vec<RelationSet>,
     /// The relations that hold for each node, including its relations to the cluster.
     holding: Vec<RelationSet>,
 
     round: Round,
     node_table: Table,
-    /// The other tables, by their kinds.
+    /// The other tables, by kind.
     tables: Map<u64, Table>,
 
     relations: Vec<u64>,
@@ -255,7 +255,7 @@ impl Extractor {
             .collect(NODES, &self.relations, &mut self.own[node]);
     }
 
-    /// Reports the features of a node. Returns whether its relations have changed.
+    /// Reports a node's features. Returns whether its relations have changed.
     fn report_node(
         &mut self,
         node: usize,
@@ -286,7 +286,7 @@ impl Extractor {
         true
     }
 
-    /// Reports the features of the messages that are on their way to a node.
+    /// Reports the features of the messages that are in flight to a node.
     fn report_messages(&mut self, node: usize, is_changed: bool, sink: &mut dyn Sink) {
         let global = &self.groups[self.holding.len()];
         let receiver = (&self.node_table, &self.holding[node]);
@@ -372,7 +372,7 @@ impl Observer for Extractor {
             return;
         }
 
-        // A corpus needs each action, even if the action changes no relation.
+        // The corpus should cover every action, even one that changes no relation.
         self.hashes.push(stable64(event.name.as_bytes()));
         if self.reader.is_some() {
             return;

@@ -1,24 +1,24 @@
 //! Features: the coverage that guides the search.
 //!
-//! For a spec of Raft, these are two relations about a node `i`:
+//! For example, these are two relations about node `i` in a Raft spec:
 //!
 //! ```text
 //! state[i] = "Leader"
 //! commitIndex[i] < Len(committed)
 //! ```
 //!
-//! Together they are one feature: a leader that is out of date. A feature is any pair of relations
-//! about one node, or about a message in flight and its receiver. The spec needs no annotations:
+//! Together they form one feature: a stale leader. A feature is any pair of relations about one
+//! node, or about a message in flight and its receiver. The spec needs no annotations:
 //!
 //! 1. `state` and `traffic` split the state and the messages into scalars.
 //! 2. `relations` compares numbers that have the same [type](modelfuzz_tla::types) in the spec.
 //! 3. `pairs` hashes each pair of relations to a [`Feature`].
-//! 4. [`Counters`] shows features to libFuzzer.
+//! 4. [`Counters`] exposes the features to libFuzzer.
 //!
-//! Three more things give features: the state of the API spec (`api`), the kinds of lines that
-//! servers print, and the hashes of the `VIEW` of the spec.
+//! Features also come from the API spec's state (`api`), servers' log templates, and hashes of the
+//! spec's `VIEW`.
 //!
-//! The features of a schedule are the same in every process. So corpora can be merged.
+//! A schedule's features are the same in every process, so corpora can be merged.
 
 mod api;
 mod counters;
@@ -38,18 +38,18 @@ pub use counters::{COUNTERS, Counters, Feature, SIZE, VIEW_SIZE};
 pub(crate) use extractor::Extractor;
 pub use source::CoverageSource;
 
-/// The node or the message that has a feature.
+/// The node or message that a feature belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
     /// The node, or the receiver of the message.
     pub node: NodeId,
-    /// The sender, if a message has the feature.
+    /// The sender, if the feature belongs to a message.
     pub sender: Option<NodeId>,
 }
 
 /// A receiver of features.
 pub(crate) trait Sink {
-    /// Sets the place of the next features. Some features belong to no node.
+    /// Sets the location of the next features. Some features belong to no node.
     fn set_place(&mut self, _: Option<Place>) {}
 
     /// Adds a feature. Returns whether the feature is so common that later executions may skip it.

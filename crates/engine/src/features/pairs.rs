@@ -1,8 +1,7 @@
 //! Enumerates the pairs of relations that hold together.
 //!
-//! A node with 60 relations has 1,800 pairs, but nearly all of them are common or have occurred
-//! earlier in the execution. So each relation has a bit set of the partners to skip, and one
-//! operation skips 64 pairs.
+//! A node with 60 relations has 1,800 pairs, nearly all of which are common or already reported.
+//! Each relation therefore keeps a bit set of partners to skip, which handles 64 pairs at a time.
 
 use modelfuzz_tla::hash::Map;
 
@@ -38,15 +37,15 @@ impl RelationSet {
 /// The execution in which pairs occur.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Round {
-    /// A number that is different for each execution, and not 0.
+    /// A unique, non-zero execution number.
     pub number: u64,
-    /// Whether the sink also needs the features that it has called common.
+    /// Whether the sink also needs the features it has marked as common.
     pub is_complete: bool,
 }
 
-/// The relations of nodes, or the relations of one kind of message.
+/// The relations of nodes, or the relations of one message type.
 ///
-/// The table numbers relations in the order of their discovery. Features depend only on the hashes.
+/// Relations are numbered in discovery order, but features depend only on their hashes.
 #[derive(Debug, Default)]
 pub struct Table {
     numbers: Map<u64, usize>,
@@ -77,7 +76,7 @@ impl Table {
         self.hashes.len()
     }
 
-    /// Replaces the content of `set` by these relations.
+    /// Replaces the content of `set` with these relations.
     pub fn collect(&mut self, kind: u64, relations: &[u64], set: &mut RelationSet) {
         set.clear();
         self.extend(kind, relations, set);
@@ -177,7 +176,7 @@ fn feature(one: u64, other: u64) -> Feature {
     Feature::from_hash(mix(one.min(other), one.max(other)))
 }
 
-/// Returns the positions of the ones in a word.
+/// Returns the positions of a word's set bits.
 #[inline]
 fn bits(mut word: u64) -> impl Iterator<Item = usize> {
     std::iter::from_fn(move || {
@@ -191,7 +190,7 @@ fn bits(mut word: u64) -> impl Iterator<Item = usize> {
 mod tests {
     use super::*;
 
-    /// A sink that calls every feature common.
+    /// A sink that marks every feature as common.
     struct AllCommon(Vec<Feature>);
 
     impl Sink for AllCommon {

@@ -1,7 +1,7 @@
 //! Relations: simple facts about scalars, such as `commitIndex[i] < Len(committed)`.
 //!
-//! A relation is a hash of the paths of its scalars and of the result of their comparison. It names
-//! no node and no number, so a spec has a finite number of relations.
+//! A relation is a hash of its scalars' paths and the comparison result. It mentions no specific
+//! node or number, so a spec has finitely many relations.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::{FastEvaluator, Word};
@@ -130,7 +130,7 @@ impl Group {
         evaluator: Option<&FastEvaluator>,
         relations: &mut Vec<u64>,
     ) {
-        // Protocols with quorums distinguish no node, a minority and a majority.
+        // Quorum protocols distinguish between no nodes, a minority and a majority.
         let share = |count: usize| i64::from(count > 0) + i64::from(2 * count > nodes.len());
 
         for one in &self.numbers {
@@ -154,7 +154,7 @@ impl Group {
         }
     }
 
-    /// Adds the relations of a message that is on its way to this node.
+    /// Adds the relations of a message that is in flight to this node.
     pub fn message_relations(
         &self,
         message: &[Scalar],
@@ -163,7 +163,7 @@ impl Group {
         buffer: &mut NumberBuffer,
         relations: &mut Vec<u64>,
     ) {
-        // The list gets the numbers about the sender, and then the numbers of the message.
+        // Collect the numbers about the sender first, then those in the message.
         let earlier = &mut buffer.0;
         earlier.clear();
 
@@ -229,7 +229,7 @@ fn conflicts(evaluator: &FastEvaluator, one: &Sequence, other: &Sequence) -> i64
     last.filter(|is_equal| !is_equal).count() as i64
 }
 
-/// Returns for each common position of two sequences whether they have the same item.
+/// Returns whether two sequences agree at each position they share.
 fn agreement(
     evaluator: &FastEvaluator,
     one: &Sequence,

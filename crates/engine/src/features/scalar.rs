@@ -5,13 +5,13 @@ use modelfuzz_tla::fast::Word;
 use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::{Part, Type, Types};
 
-/// The size from which all sets count as equally large.
+/// The cap on set sizes. Larger sets are treated as this size.
 pub const MAX_SET_SIZE: usize = 4;
 
-/// The depth below which values are ignored.
+/// Values nested deeper than this are ignored.
 const MAX_DEPTH: u8 = 6;
 
-/// The number of field names after which their cache starts again.
+/// The size at which the field name cache is cleared.
 const MAX_CACHED_NAMES: usize = 1 << 12;
 
 /// A single value, such as `log[i][Len(log[i])].term`.
@@ -42,7 +42,7 @@ pub enum Content {
 pub enum Unit {
     /// The type that the spec gives to the number.
     Type(Type),
-    /// The hash of the name of a field that no spec describes.
+    /// The hashed name of a field that no spec describes.
     Name(u64),
 }
 
@@ -104,7 +104,7 @@ impl Place {
 #[derive(Debug, Default)]
 pub struct Units {
     types: Types,
-    /// The units of fields, by the hashes of their names.
+    /// Field units, by hashed field name.
     fields: Map<u64, Unit>,
 }
 
@@ -154,15 +154,15 @@ impl Units {
     }
 }
 
-/// Returns the label of a text: the hash of its first word, or 0 if this word contains a digit.
+/// Returns the label of a string: the hash of its first word, or 0 if this word contains a digit.
 ///
-/// So roles and kinds of messages have labels of their own, but addresses and identifiers do not.
+/// This gives roles and message types distinct labels, but not addresses or identifiers.
 pub fn label_of_text(text: &str) -> u64 {
     let bytes = text.as_bytes();
     let is_in_word = |byte: &u8| byte.is_ascii_alphabetic() || b"_-+".contains(byte);
     let length = bytes.iter().take_while(|byte| is_in_word(byte)).count();
 
-    // Short names such as `1a` and `phase2b` are common in specs of Paxos.
+    // Short names such as `1a` and `phase2b` are common in Paxos specs.
     let digits = bytes.iter().filter(|byte| byte.is_ascii_digit()).count();
     if digits == 1 && length + 2 == bytes.len() {
         return stable64(bytes);
@@ -177,7 +177,7 @@ pub fn label_of_text(text: &str) -> u64 {
 /// Combines two hashes. The result depends on their order, and is the same on every machine.
 #[inline]
 pub fn mix(first: u64, second: u64) -> u64 {
-    // This is the folded multiplication of wyhash.
+    // This is wyhash's folded multiplication.
     let product = u128::from(first ^ 0x9e37_79b9_7f4a_7c15)
         * u128::from(second.wrapping_mul(0xff51_afd7_ed55_8ccd) ^ 0xd6e8_feb8_6659_fd93);
     (product >> 64) as u64 ^ product as u64

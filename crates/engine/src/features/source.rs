@@ -1,4 +1,4 @@
-//! The sources of features that a user can select.
+//! The user-selectable coverage sources.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,8 +8,8 @@ use crate::UnknownName;
 /// The coverage that guides the search. In an instrumented binary, libFuzzer adds code coverage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CoverageSource {
-    /// Pairs of relations in the states of the spec and of the API spec, and in messages. The hashes
-    /// of the `VIEW` count, too. Without a spec, the relations come from events.
+    /// Pairs of relations in spec states, API spec states and messages, plus `VIEW` hashes. Without
+    /// a spec, the relations come from events.
     #[default]
     Model,
     /// The hashes of the `VIEW` of the spec, or of whole states if the spec has no view. This is the

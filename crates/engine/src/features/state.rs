@@ -1,4 +1,4 @@
-//! Splits a state of the spec into scalars.
+//! Splits a spec state into scalars.
 //!
 //! | value | scalars |
 //! | --- | --- |
@@ -19,14 +19,14 @@ use crate::observer::ModelState;
 /// The number of elements of a set that are read.
 const MAX_ELEMENTS: usize = 16;
 
-/// The number of fields from which the elements of a set are not read. These elements are usually
-/// messages, and the simulated network shows better which messages are in flight.
+/// Set elements with at least this many fields are skipped. They are usually messages, and the
+/// simulated network is a better source for what is in flight.
 const MESSAGE_FIELDS: usize = 4;
 
 /// The maximum number of scalars in a variable.
 const MAX_SCALARS: usize = 512;
 
-/// The labels of a value that names a node.
+/// Labels for values that refer to a node.
 const SAME_NODE: u64 = 2;
 const OTHER_NODE: u64 = 3;
 
@@ -44,8 +44,8 @@ struct Variable {
     place: Place,
     /// Whether the variable has one value for each node in the initial state.
     is_per_node: bool,
-    /// The value that `scalars` describes, with its fingerprint. The model may empty its
-    /// memory and store another value in the same word.
+    /// The value that `scalars` describes, with its fingerprint, since the model may clear its
+    /// memory and reuse the word.
     value: Option<(Word, u64)>,
     scalars: Vec<Scalar>,
 }
@@ -55,8 +55,8 @@ impl StateReader {
         let evaluator = initial.evaluator();
         let mut variables = Vec::new();
         for (index, (name, value)) in spec.variables().iter().zip(initial.values()).enumerate() {
-            // A function of `1..N` is a sequence, and a function of strings is a record. The
-            // fields of a real record are known to the types.
+            // A function over `1..N` is stored as a sequence, and one over strings as a record.
+            // Only a true record has fields known to type inference.
             let is_function = match evaluator.kind(*value) {
                 Kind::Function | Kind::Seq | Kind::Record => {
                     types.part(types.variable(index), Part::Item).is_some()
@@ -200,7 +200,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Adds for each node whether a set contains the node.
+    /// Records which nodes a set contains.
     fn members(&mut self, elements: &[Word], place: Place) {
         for node in (0..self.names.len() as u8).map(NodeId) {
             let is_member = elements.iter().any(|one| self.node(*one) == Some(node));
@@ -289,7 +289,7 @@ impl Walk<'_> {
     fn function_of_nodes(&mut self, function: Word, place: Place) {
         let inside = self.units.part(place, Part::Item);
         for (position, value) in self.evaluator.parts(function).iter().enumerate() {
-            // If the spec has other names for the nodes, their order identifies them.
+            // If the spec names its nodes differently, identify them by position.
             let named = self.node(self.evaluator.key(function, position));
             let node = named.unwrap_or(NodeId(position as u8));
 
@@ -299,7 +299,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Returns whether the spec computes the field names of a record, as the keys of a store.
+    /// Returns whether a record's field names are computed, like the keys of a store.
     fn is_indexed(&self, place: Place) -> bool {
         matches!(self.units.part(place, Part::Item).unit, Unit::Type(_))
     }
@@ -312,7 +312,7 @@ impl Walk<'_> {
 }
 
 /// Returns the position of `value[node]`. The first node on a path owns the value, and the second
-/// node is its peer. Other values, such as `matchIndex[i][i]`, are left out.
+/// node is its peer. Other values, such as `matchIndex[i][i]`, are omitted.
 fn enter_node(mut place: Place, node: NodeId) -> Option<Place> {
     match (place.node, place.peer) {
         (None, _) => place.node = Some(node),

@@ -19,7 +19,7 @@ const FAULTS: FaultTable = FaultTable(&[FaultKind {
     ..FaultKind::new("disk")
 }]);
 
-/// `Next` relates `commit` to the indices of logs, and the field `mterm` to terms.
+/// `Next` relates `commit` to the indices of logs, and the `mterm` field to terms.
 const SPEC: &str = r"---- MODULE Logs ----
 EXTENDS Naturals, Sequences, TLC
 CONSTANTS n1, n2
@@ -117,7 +117,7 @@ fn sent(term: i64) -> Moved {
     }
 }
 
-/// A sink that lists the places with features.
+/// A sink that lists the locations with features.
 #[derive(Default)]
 struct Places {
     current: Option<Place>,
@@ -138,7 +138,7 @@ impl Sink for Places {
 }
 
 #[test]
-fn each_feature_has_the_place_of_its_node_or_message() {
+fn features_are_attributed_to_their_node_or_message() {
     let (n1, n2) = (NodeId(0), NodeId(1));
     let send = |extractor: &mut Extractor| {
         extractor.movement(&Movement {
@@ -158,7 +158,7 @@ fn each_feature_has_the_place_of_its_node_or_message() {
 }
 
 #[test]
-fn the_names_of_nodes_do_not_matter() {
+fn node_names_do_not_matter() {
     let first_is_ahead = of_state(&[("TERM1", "6")]);
     assert_eq!(first_is_ahead, of_state(&[("TERM2", "9")]));
     assert_ne!(first_is_ahead, of_state(&[]));
@@ -172,7 +172,7 @@ fn an_index_is_compared_with_lengths_but_not_with_terms() {
 }
 
 #[test]
-fn logs_that_contradict_each_other_have_other_features() {
+fn conflicting_logs_have_distinct_features() {
     let with_log = |log| of_state(&[("LOG1", "<<1, 3>>"), ("LOG2", log)]);
     assert_ne!(with_log("<<1, 3>>"), with_log("<<2, 3>>"));
 }
@@ -225,7 +225,7 @@ fn an_action_is_a_feature_even_if_the_state_stays_the_same() {
 }
 
 #[test]
-fn the_coverage_of_events_ignores_the_state_of_the_spec() {
+fn event_coverage_ignores_the_spec_state() {
     let of_event = |values, is_granted| {
         features(CoverageSource::Events, values, |extractor| {
             extractor.event(&Event::new("Vote").with("granted", Value::Bool(is_granted)));
@@ -257,7 +257,7 @@ fn the_features_of_a_node_follow_the_changes_of_its_scalars() {
         apply(extractor, "disk n1 full");
     });
 
-    // The first report has another fault of the same node.
+    // The first report has a different fault on the same node.
     let changed = features(CoverageSource::Events, &[], |extractor| {
         apply(extractor, "disk n1 fails");
         extractor.report(None, &mut BTreeSet::new());

@@ -1,7 +1,7 @@
 //! Splits messages and events into scalars.
 //!
-//! The fields of a message get their units from the fields of the spec with the same names. If no
-//! spec describes a field, its last value stands in for the state of the sender.
+//! Message fields take their units from the spec fields of the same name. If no spec describes a
+//! field, its latest value stands in for the sender's state.
 
 use std::rc::Rc;
 
@@ -22,7 +22,7 @@ const MAX_SCALARS: usize = 32;
 #[derive(Clone, Debug)]
 pub struct Message {
     number: u64,
-    /// The label of the first text in the message, such as `"AppendRequest"`.
+    /// The label of the message's first string, such as `"AppendRequest"`.
     pub kind: u64,
     pub scalars: Rc<[Scalar]>,
     /// Whether the features of the message were computed for the current state of its receiver.
@@ -113,7 +113,7 @@ impl Traffic {
         }
     }
 
-    /// Remembers the name and the simple fields of an event of a node.
+    /// Records the name and simple fields of a node's event.
     pub fn event(&mut self, event: &Event, node: NodeId, units: &mut Units) {
         let Some(remembered) = self.remembered.get_mut(node.index()) else {
             return;
@@ -184,7 +184,7 @@ fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar
             }
         }
         Value::Seq(items) => {
-            // A message has only a part of a log, so its length is not an index.
+            // A message carries only part of a log, so its length is not an index.
             scalars.push(place.label(items.len().min(2) as u64));
             if let Some(last) = items.last() {
                 read(last, units.part(place, Part::Item), units, scalars);

@@ -23,10 +23,10 @@ impl AppliedChoices {
         Schedule(choices.map(|(_, choice)| choice).collect())
     }
 
-    /// Combines the signature of a failure with the choices that led to the failure.
+    /// Combines the failure signature with the choices that led to the failure.
     pub fn failed_run(self, schedule: &Schedule, signature: Signature) -> FailedRun {
-        // The stable phase belongs to the check of liveness. For other failures, its choices are
-        // ordinary causes, which the minimiser should see.
+        // For a liveness failure, the stable phase is part of the check. For any other failure, its
+        // choices are ordinary causes that the minimiser should see.
         let is_about_liveness = signature.oracle == LIVENESS;
 
         let mut done = Vec::new();

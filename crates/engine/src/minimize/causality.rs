@@ -1,10 +1,10 @@
-//! Finds the choices that can have influenced the last choice of a schedule.
+//! Finds the choices that may have influenced the last choice of a schedule.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::Fault;
 
-/// Returns the choices that can have influenced the last one: choices at its nodes, at nodes that
+/// Returns the choices that may have influenced the last one: choices at its nodes, at nodes that
 /// sent a delivered message to these nodes, and so on (Lamport, 1978).
 ///
 /// The choices must name nodes exactly. Partitions and heals always stay, because they decide which
@@ -44,7 +44,7 @@ impl Related {
     }
 
     fn has(&self, node: NodeId) -> bool {
-        // A link cannot name higher nodes, so their influence is unknown.
+        // Higher-numbered nodes are not tracked, so assume that they matter.
         self.0.get(node.index()).copied().unwrap_or(true)
     }
 

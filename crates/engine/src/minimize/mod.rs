@@ -1,17 +1,17 @@
-//! Minimises the schedule of a failure. The signature of the failure stays the same.
+//! Minimises a failing schedule while preserving its failure signature.
 //!
-//! The minimiser starts with the choices that had an effect, up to the failure. Then it repeats
-//! these steps until none helps:
+//! The minimiser starts from the effective choices leading up to the failure, and repeats these
+//! passes until none makes progress:
 //!
 //! 1. Delete runs of choices: first halves, then ever shorter runs (delta debugging, Zeller and
 //!    Hildebrandt, 2002).
 //! 2. Merge two choices, such as two deliveries on the same link.
 //! 3. Delete pairs of choices.
-//! 4. Replace a delayed crash by a later `crash`.
-//! 5. Reduce counts, replace faults by ordinary choices, and rename nodes.
+//! 4. Replace a delayed crash with a later `crash`.
+//! 5. Reduce counts, replace faults with ordinary choices, and rename nodes.
 //!
-//! It keeps a candidate if the candidate is smaller and shows a failure of the same signature. The same
-//! schedule always gives the same result.
+//! A candidate is kept if it is smaller and fails with the same signature. Minimisation is
+//! deterministic.
 
 mod applied_choices;
 mod causality;
@@ -30,16 +30,16 @@ use simpler::{plain_crashes, simpler, weight};
 /// A failure and the schedule that led to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailedRun {
-    /// The signature of the failure.
+    /// The failure signature.
     pub signature: Signature,
     /// The choices that had an effect, up to the failure, with the operands that the system used.
-    /// They can include choices of the stable phase.
+    /// They can include stable-phase choices.
     pub done: Vec<Choice>,
 }
 
 impl FailedRun {
-    /// Returns whether the failure needed choices of the stable phase after this schedule. The lengths do
-    /// not show this, because the schedule may also have choices without an effect.
+    /// Returns whether the failure depended on stable-phase choices after this schedule. Comparing
+    /// lengths is not enough, because some of the schedule's choices may have had no effect.
     fn needs_stable_phase(&self, schedule: &[Choice]) -> bool {
         let mut own = schedule.iter().map(|choice| choice.kind());
         !self
@@ -54,14 +54,14 @@ pub trait Runner {
     /// An error that stops the minimiser.
     type Error;
 
-    /// Runs a schedule. Returns `None` if it shows no failure.
+    /// Runs a schedule. Returns `None` if it does not fail.
     ///
     /// # Errors
     ///
     /// Fails if the schedule cannot be run. The minimiser then stops.
     fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Self::Error>;
 
-    /// Runs a schedule like [`Runner::run`], but may leave out the stable phase to save time.
+    /// Runs a schedule like [`Runner::run`], but may skip the stable phase to save time.
     ///
     /// # Errors
     ///
@@ -74,18 +74,18 @@ pub trait Runner {
 /// The result of [`minimize`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Minimized {
-    /// The signature of the failure.
+    /// The failure signature.
     pub signature: Signature,
-    /// The smallest schedule that shows the failure.
+    /// The smallest schedule that reproduces the failure.
     pub schedule: Schedule,
     /// The number of executions.
     pub executions: u64,
-    /// Whether the minimiser finished. It is false if the limit stopped the minimiser.
+    /// Whether the minimiser finished before reaching its limit.
     pub complete: bool,
 }
 
-/// Returns the usual limit of executions for [`minimize`]. A limit of time would make the result
-/// depend on the machine.
+/// Returns the default execution limit for [`minimize`]. A time limit would make the result
+/// machine-dependent.
 pub fn default_limit(runtime: Runtime) -> u64 {
     match runtime {
         Runtime::Native => 20_000,
@@ -94,8 +94,8 @@ pub fn default_limit(runtime: Runtime) -> u64 {
     }
 }
 
-/// Minimises a schedule with at most `executions` executions. Returns `None` if the schedule shows
-/// no failure. `faults` is the table of the target.
+/// Minimises a schedule using at most `executions` executions. Returns `None` if the schedule does
+/// not fail. `faults` is the target's fault table.
 ///
 /// # Errors
 ///
@@ -110,12 +110,12 @@ pub fn minimize<R: Runner>(
         return Ok(None);
     };
 
-    // Start with the whole schedule. A system that is not deterministic may also need the choices
-    // that had no effect.
+    // Start with the whole schedule. A nondeterministic system may also need the choices that had
+    // no effect.
     let mut best = schedule.0.clone();
     let mut used = 1;
 
-    // If the failure needs the stable phase, start with those choices, too.
+    // If the failure needs the stable phase, start with those choices as well.
     if failed.needs_stable_phase(&best) && used < executions {
         used += 1;
         let longer = runner.run(&Schedule(failed.done.clone()))?;
@@ -148,9 +148,9 @@ pub fn minimize<R: Runner>(
     }))
 }
 
-/// The reason why the minimiser stops early.
+/// Why the minimiser stops early.
 enum Stop<E> {
-    /// The limit for executions is reached.
+    /// The execution limit was reached.
     Bound,
     Error(E),
 }
@@ -172,7 +172,7 @@ struct Minimizer<'a, R: Runner> {
 }
 
 impl<R: Runner> Minimizer<'_, R> {
-    /// Repeats all steps until none helps. `done` has the choices that had an effect.
+    /// Repeats all passes until none makes progress. `done` holds the choices that had an effect.
     fn run(&mut self, done: Vec<Choice>) -> Result<(), Stop<R::Error>> {
         self.attempt(done)?;
         self.attempt(causality::cone(&self.best))?;
@@ -191,7 +191,7 @@ impl<R: Runner> Minimizer<'_, R> {
         }
     }
 
-    /// Runs a candidate if it is smaller than the best schedule. If it shows the failure, it
+    /// Runs a candidate if it is smaller than the best schedule. If it reproduces the failure, it
     /// becomes the best schedule.
     fn attempt(&mut self, candidate: Vec<Choice>) -> Attempt<R::Error> {
         let schedule = Schedule(candidate);
@@ -231,7 +231,7 @@ impl<R: Runner> Minimizer<'_, R> {
     }
 }
 
-/// The order of schedules: by the number of choices, then by their weights, then by their bytes.
+/// Orders schedules by length, then weight, then bytes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Size {
     choices: usize,
@@ -306,8 +306,8 @@ impl<R: Runner> Minimizer<'_, R> {
         Ok(())
     }
 
-    /// Merges deliveries and writes: one choice with a higher count replaces two. Then tries
-    /// whether a choice with the maximum count can replace any other choice.
+    /// Merges pairs of deliveries or calls into one choice with a higher count, then checks whether
+    /// raising a count to the maximum makes any other choice redundant.
     fn merge_deliveries(&mut self) -> Result<(), Stop<R::Error>> {
         let mut first = 0;
         while first < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
@@ -385,7 +385,7 @@ fn alike(one: Choice, other: Choice) -> bool {
 }
 
 impl<R: Runner> Minimizer<'_, R> {
-    /// Tries to replace each delayed crash by a `crash` after one of the later choices.
+    /// Tries to replace each delayed crash with a `crash` after one of the later choices.
     fn replace_delayed_crashes(&mut self) -> Result<(), Stop<R::Error>> {
         let mut index = 0;
         while index < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
@@ -421,8 +421,8 @@ impl<R: Runner> Minimizer<'_, R> {
         Ok(false)
     }
 
-    /// Replaces each choice by the simplest one that still shows the failure. Then renames nodes,
-    /// so that low numbers are used first.
+    /// Replaces each choice with the simplest one that still reproduces the failure. Then renames
+    /// nodes, so that low numbers are used first.
     fn simplify(&mut self) -> Result<(), Stop<R::Error>> {
         for index in 0..self.best.len() {
             self.simplify_at(index)?;
@@ -465,7 +465,7 @@ impl<R: Runner> Minimizer<'_, R> {
 fn uses_node(choices: &[Choice], node: u8, faults: FaultTable) -> bool {
     choices.iter().any(|choice| match choice {
         Choice::Partition { side } => side.contains(NodeId(node)),
-        // No cluster has this other node, so the swap changes only choices that name `node`.
+        // Node `MAX_NODES` never exists, so the swap affects only choices that refer to `node`.
         _ => swapped(*choice, node, MAX_NODES, faults) != *choice,
     })
 }
@@ -593,7 +593,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_schedule_shrinks_to_the_same() {
+    fn minimisation_is_deterministic() {
         assert_eq!(minimized(300), minimized(300));
     }
 
@@ -604,7 +604,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_change_names_everywhere() {
+    fn nodes_are_renamed_consistently() {
         let format = TextFormat::from(FAULTS);
         let text =
             "timeout n3\ndeliver n3->n2 4\npartition {n1, n2}\ncrash n1 keep\nheal\nhold n1->n3";

@@ -3,7 +3,7 @@
 use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number, Role};
 use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 
-/// Returns a higher weight for higher counts and for less common kinds of choice.
+/// Returns a higher weight for higher counts and for less common choice kinds.
 pub(super) fn weight(choice: Choice, faults: FaultTable) -> u8 {
     match choice {
         Choice::Deliver { count, .. } | Choice::Tick { count, .. } => count,
@@ -43,7 +43,7 @@ pub(super) fn simpler(choice: Choice, faults: FaultTable) -> Vec<Choice> {
         _ => {}
     }
 
-    // Each lower count follows.
+    // Then try every lower count.
     let mut lower = choice;
     let count = lower.count_mut().map_or(0, |count| *count);
     for count in 1..count {
@@ -79,7 +79,7 @@ fn simpler_than_fault(fault: Fault, faults: FaultTable) -> Vec<Choice> {
     choices
 }
 
-/// Returns the count of a fault without its sign, if the fault has a count.
+/// Returns the absolute value of a fault's count, if it has one.
 fn fault_count(fault: Fault, faults: FaultTable) -> Option<u8> {
     let has_count = matches!(
         faults.row_of(fault)?.number,

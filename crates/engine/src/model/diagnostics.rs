@@ -12,17 +12,17 @@ use crate::failure;
 
 /// A condition of an action, or another part of the spec.
 pub struct Condition {
-    /// The place in the spec.
+    /// The location in the spec.
     pub span: Span,
-    /// The file, line and column, for people.
+    /// The human-readable file, line and column.
     pub place: String,
-    /// The source text in one line.
+    /// The source text on one line.
     pub text: String,
 }
 
 impl Model {
     /// Returns the names of the actions that the next-state relation allows in the states that
-    /// match the events so far. Returns none if the relation cannot be evaluated.
+    /// match the events so far. The result is empty if the relation cannot be evaluated.
     pub fn enabled(&mut self) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
         for checked in self.frontier.states() {
@@ -65,9 +65,9 @@ impl Model {
         actions
     }
 
-    /// Evaluates the action of an event in a state. Returns the place of each condition that was
-    /// evaluated, and whether the condition was ever false. Returns none if the action cannot be
-    /// evaluated.
+    /// Evaluates an event's action in a state. Returns the location of each condition that was
+    /// evaluated, and whether the condition was ever false. The result is empty if the action
+    /// cannot be evaluated.
     pub fn evaluated_conditions(&mut self, event: &Event, state: &State) -> Vec<(Span, bool)> {
         let Mapped::Action(action) = self.mapping.find(event) else {
             return Vec::new();

@@ -1,27 +1,27 @@
-//! Errors for events that do not fit the spec in any state.
+//! Errors for events that cannot match the spec in any state.
 
 use std::fmt;
 
 use modelfuzz_bridge::UnknownConstant;
 
-/// The reason why an event can never be a step of the spec.
+/// Why an event can never be a spec step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MappingError {
     /// No action has the name of the event.
     NoAction {
-        /// The names of the actions, or the reason why an operator is not an action.
+        /// The names of the actions, or the reason an operator is not an action.
         hint: String,
     },
     /// The event has no field for a parameter of its action.
     MissingField {
-        /// The name of the action.
+        /// The action name.
         action: String,
-        /// The name of the parameter.
+        /// The parameter name.
         parameter: String,
-        /// The names of the fields of the event.
+        /// The names of the event's fields.
         fields: Vec<String>,
     },
-    /// The configuration does not define a node or a constant of the event.
+    /// The event uses a node or constant that the configuration does not define.
     UnknownConstant(UnknownConstant),
 }
 

@@ -1,4 +1,4 @@
-//! Failures that the model reports: events that the spec forbids, false invariants and errors of
+//! Failures that the model reports: events that the spec forbids, false invariants and errors in
 //! the spec.
 
 use super::MappingError;
@@ -17,10 +17,10 @@ const ORACLE: &str = "conformance";
 pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &SourceMap) -> Failure {
     let name = &event.name;
 
-    // The state in which the action got furthest is most likely the state of the system.
+    // The state in which the action got furthest is most likely the system's state.
     let Some(closest) = conditions.iter().max_by_key(|failed| failed.progress) else {
         let signature = signature(format!("{name} is not allowed"));
-        let reason = "the spec does not allow this step, but the condition that fails is unknown";
+        let reason = "the spec does not allow this step, but the failing condition is unknown";
         return Failure::new(signature, event.to_string(), reason.to_owned());
     };
 
@@ -35,7 +35,7 @@ pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &Source
     Failure::new(signature, event.to_string(), reason)
 }
 
-/// Returns the text of a false condition, its place and its values.
+/// Returns the text of a false condition, its location and its values.
 fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
     let place = place(condition.span, sources);
     let mut text = format!("    {}\n  at {place}\n", condition.text);
@@ -43,7 +43,7 @@ fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
         return text + &describe_culprit(culprit, sources);
     }
 
-    // Values with parts can be large, so show only how they differ.
+    // Compound values can be large, so show only how they differ.
     let compared = condition.compared.as_ref().filter(|pair| pair.has_parts());
     if let Some(compared) = compared {
         for difference in compared.differences() {
@@ -60,7 +60,7 @@ fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
     text
 }
 
-/// Returns the false part of a formula, with its bound names, its place and its values.
+/// Returns the false part of a formula, with its bound names, its location and its values.
 pub fn describe_culprit(culprit: &Culprit, sources: &SourceMap) -> String {
     let mut text = String::new();
     if !culprit.bound.is_empty() {
@@ -110,9 +110,9 @@ pub fn describe_invariant(spec: &Spec, invariant: ExprId, state: &State) -> Stri
 /// Reports an event without an action. `hint` explains the problem.
 pub fn unmapped(event: &Event, hint: &str) -> Failure {
     let reason = format!(
-        "no action of the spec or of its mapping module matches this event: {hint}\n\
-         define an operator with this name whose parameters are fields of the event, or ignore the \
-         event in the target"
+        "no action in the spec or its mapping module matches this event: {hint}\n\
+         define an operator with this name whose parameters are fields of the event, or ignore \
+         the event in the target"
     );
     Failure::new(
         signature(format!("{} has no action", event.name)),
@@ -134,7 +134,7 @@ pub(super) fn wrong_arguments(event: &Event, error: &MappingError) -> Failure {
 /// Reports an event whose new states all differ from the state that the system reported.
 pub fn unmatched(event: &Event) -> Failure {
     let reason = format!(
-        "the spec allows this step of {}, but it leads to another state",
+        "the spec allows this step of {}, but it leads to a different state",
         event.name
     );
     Failure::new(
@@ -165,7 +165,7 @@ pub fn ambiguous(event: &Event, states: usize, limit: usize) -> Failure {
     )
 }
 
-/// Reports that the spec cannot be evaluated. This is an error of the spec, not of the system.
+/// Reports an evaluation error, which is a problem in the spec rather than the system.
 pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
     let signature = Signature {
         oracle: SPEC,
@@ -195,8 +195,8 @@ pub fn broken(name: &str, event: &str, why: &str) -> Failure {
     Failure::new(signature, event.to_owned(), reason)
 }
 
-/// Reports that a conjunct of [`AFTER_HEALING`] has stayed false. `wait` says how the cluster has
-/// run, and `state` is the last model state, as text.
+/// Reports that a conjunct of [`AFTER_HEALING`] has stayed false. `wait` describes how the cluster
+/// ran, and `state` is the last model state, as text.
 pub(crate) fn unhealed(
     condition: &FailedCondition,
     wait: &str,
@@ -225,7 +225,7 @@ pub(crate) fn unfair(
     let action = one_line(sources.text(action));
 
     let mut reason = format!(
-        "{wait}, but this fair action was enabled and did not happen\n{}",
+        "{wait}, but this fair action was enabled and never taken\n{}",
         describe_requirement(requirement, sources)
     );
     if !sees_losses {
@@ -235,7 +235,7 @@ pub(crate) fn unfair(
     Failure::of_liveness(&format!("{action} stays enabled"), reason)
 }
 
-/// Reports a property that is not fulfilled. `variables` has the values that the property reads.
+/// Reports a property that is not satisfied. `variables` has the values that the property reads.
 pub(crate) fn unfulfilled(
     requirement: &Requirement,
     wait: &str,
@@ -243,14 +243,14 @@ pub(crate) fn unfulfilled(
     sources: &SourceMap,
 ) -> Failure {
     let reason = format!(
-        "{wait}, but this formula is still not fulfilled\n{}in this state\n{variables}{}",
+        "{wait}, but this formula is still not satisfied\n{}in this state\n{variables}{}",
         describe_requirement(requirement, sources),
         more_time()
     );
     Failure::of_liveness(&format!("{} is not fulfilled", requirement.name), reason)
 }
 
-/// Returns the text of a requirement, its place and its arguments.
+/// Returns the text of a requirement, its location and its arguments.
 fn describe_requirement(requirement: &Requirement, sources: &SourceMap) -> String {
     let formula = one_line(sources.text(requirement.span));
     let mut text = format!("    {formula}\n  at {}\n", place(requirement.span, sources));
@@ -262,7 +262,7 @@ fn describe_requirement(requirement: &Requirement, sources: &SourceMap) -> Strin
 }
 
 fn more_time() -> String {
-    format!("help: if the system needs more time, define a higher {STABLE_ROUNDS} in the spec")
+    format!("help: if the system needs more time, increase {STABLE_ROUNDS} in the spec")
 }
 
 #[cfg(test)]
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_of_the_setup_and_limits_differ_from_other_failures() {
+    fn setup_errors_and_limits_differ_from_other_failures() {
         let event = Event::new("Step");
         assert!(is_ambiguous(&ambiguous(&event, 2, 1)));
         assert!(!is_ambiguous(&unmatched(&event)));

@@ -22,12 +22,12 @@ pub struct CheckedState {
     pub view: u64,
 }
 
-/// A set of states that keeps their order.
+/// An insertion-ordered set of states.
 #[derive(Debug, Default)]
 pub struct Frontier {
     states: Vec<CheckedState>,
-    /// The position of a state with each fingerprint. The map is only used if there are more than
-    /// [`MAX_LINEAR_SEARCH`] states, because a short list is faster to search.
+    /// Maps fingerprints to state indices. Used only above [`MAX_LINEAR_SEARCH`] states, because a
+    /// short list is faster to scan.
     fingerprints: Map<u64, usize>,
 }
 
@@ -39,7 +39,7 @@ impl Frontier {
         self.fingerprints.clear();
     }
 
-    /// Returns the states in the order in which they were added.
+    /// Returns the states in the order they were added.
     pub fn states(&self) -> &[CheckedState] {
         &self.states
     }
@@ -72,7 +72,7 @@ impl Frontier {
             .any(|checked| evaluator.is_same_state(checked.state, state))
     }
 
-    /// Adds a state. Returns false if the set contained it.
+    /// Adds a state. Returns false if it was already present.
     pub fn add(&mut self, evaluator: &FastEvaluator, checked: CheckedState) -> bool {
         let is_new = self.is_new(evaluator, checked.state);
         if is_new {
@@ -91,10 +91,10 @@ impl Frontier {
 /// The name of the action for steps without an event.
 pub const INTERNAL_ACTION: &str = "InternalStep";
 
-/// The name of the constant operator with the maximum number of internal steps in a row.
+/// The name of the constant operator that bounds consecutive internal steps.
 const BOUND: &str = "InternalSteps";
 
-/// The maximum number of internal steps in a row if the module does not define [`BOUND`].
+/// The maximum number of consecutive internal steps if the module does not define [`BOUND`].
 const DEFAULT_BOUND: usize = 4;
 
 /// The internal steps of a spec.
@@ -186,7 +186,7 @@ impl Model {
         // Internal steps have no arguments, but the buffer still has those of the last event.
         self.args.clear();
 
-        // The search is breadth first. Each round expands the states that the last round added.
+        // The search is breadth-first. Each round expands the states that the last round added.
         let mut expanded = 0;
         for _ in 0..bound {
             let end = self.frontier.states().len();

@@ -23,7 +23,7 @@ pub struct InvariantChecker {
     view: Option<Condition>,
     /// The permutations of nodes. Views that differ only by a permutation count as equal.
     permutations: Vec<Permutation>,
-    /// Whether all views count as 0, because nobody reads them.
+    /// Whether to report every view as 0 because nothing reads them.
     pub skips_views: bool,
 }
 
@@ -145,7 +145,7 @@ impl InvariantChecker {
             .map_err(faulty)
     }
 
-    /// Returns the hash of the view of a state, even if views are skipped. Returns `None` if the spec
+    /// Returns the hash of a state's view, even if views are skipped. Returns `None` if the spec
     /// has no view.
     ///
     /// # Errors
@@ -166,7 +166,7 @@ impl InvariantChecker {
             .map_err(|error| failures::faulty("none", &error, spec.sources()))
     }
 
-    /// Hashes the view of a state, or reuses the hash of the parent.
+    /// Hashes a state's view, or reuses the hash of the parent.
     fn view(
         &self,
         spec: &Spec,

@@ -1,14 +1,14 @@
-//! A cache that finds string literals by their addresses.
+//! A cache that finds string literals by address.
 
 use modelfuzz_core::trace::Text;
 
-/// The number of bits in the index of a slot.
+/// The number of bits in a slot index.
 const SLOT_BITS: u32 = 8;
 
-/// The values of the string literals that were used last.
+/// Cached values for recently used string literals.
 ///
-/// Most names in events are literals. The address of a literal never changes, so the cache need not
-/// read or hash its text. The cache may forget a value, and it never stores other strings.
+/// Most names in events are literals, whose addresses never change, so lookups need not read or
+/// hash their contents. Entries may be evicted, and other strings are never cached.
 #[derive(Debug)]
 pub struct LiteralCache<T> {
     slots: Box<[Option<(&'static str, T)>; 1 << SLOT_BITS]>,
@@ -36,7 +36,7 @@ impl<T: Copy> LiteralCache<T> {
     }
 }
 
-/// Returns the index of the slot for a text, by Fibonacci hashing.
+/// Returns a string's slot index, using Fibonacci hashing.
 #[inline]
 fn slot(text: &str) -> usize {
     let key = (text.as_ptr().addr() + text.len()) as u64;
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn a_literal_never_gets_the_value_of_another_literal() {
-        // These texts overlap, and each length has more texts than there are slots.
+        // These strings overlap, and each length has more strings than there are slots.
         let long: &'static str = "x".repeat(600).leak();
         let mut texts = Vec::new();
         for start in 0..long.len() - 3 {

@@ -1,4 +1,4 @@
-//! Maps events to actions of the spec, and their fields to TLA+ values.
+//! Maps events to spec actions, and their fields to TLA+ values.
 
 use std::rc::Rc;
 
@@ -17,7 +17,7 @@ use modelfuzz_tla::{ActionId, Spec};
 pub struct Action {
     /// The compiled action.
     pub id: ActionId,
-    /// The parameters. Each one gets the field with the same name.
+    /// The parameters, each bound to the event field of the same name.
     pub params: Vec<Rc<str>>,
 }
 
@@ -36,7 +36,7 @@ pub enum Mapped {
 pub struct Mapping {
     actions: Vec<Action>,
     by_name: Map<String, usize>,
-    /// The reason why each other definition of the root module cannot match an event.
+    /// Why each other definition of the root module cannot match an event.
     unusable: Map<String, String>,
     ignored: Vec<&'static str>,
 }
@@ -78,9 +78,9 @@ impl Mapping {
         mapping
     }
 
-    /// Finds the action of an event.
+    /// Finds an event's action.
     pub fn find(&self, event: &Event) -> Mapped {
-        // An action wins, even if the target lists its name among the ignored events.
+        // A matching action takes precedence over the target's ignore list.
         if let Some(action) = self.by_name.get(event.name.as_ref()) {
             return Mapped::Action(*action);
         }
@@ -124,7 +124,7 @@ impl Mapping {
     }
 }
 
-/// Converts values of events to values of an evaluator. Caches names.
+/// Converts event values to evaluator values, caching names.
 #[derive(Debug, Default)]
 pub struct Converter {
     strings: Map<Text, Word>,
@@ -133,9 +133,9 @@ pub struct Converter {
     constant_literals: LiteralCache<Word>,
     nodes: Vec<Option<Word>>,
     shapes: Vec<RecordNames>,
-    /// For the name of a field, the index in `shapes` of the last record that ended with the field.
+    /// Maps a field name to the index in `shapes` of the latest record that ended with that field.
     last_fields: LiteralCache<usize>,
-    /// A stack with the parts of all values whose conversion is not finished.
+    /// A stack of the components of partially converted values.
     items: Vec<Word>,
 }
 
@@ -318,8 +318,8 @@ impl Converter {
         let value = node_value(index, spec).ok()?;
         let word = evaluator.add(&value);
 
-        // Model values, strings and small numbers survive a reset of the evaluator. Values with
-        // parts do not.
+        // Model values, strings and small numbers survive a reset of the evaluator. Compound values
+        // do not.
         let is_small = matches!(value, Tla::Int(number) if Word::int(number).is_some());
         if is_small || matches!(value, Tla::Model(_) | Tla::Str(_)) {
             self.nodes.resize(self.nodes.len().max(index + 1), None);
@@ -345,7 +345,7 @@ impl Converter {
         let value = spec.constant(name)?;
         let word = evaluator.add(&value);
 
-        // Model values and strings survive a reset of the evaluator. Values with parts do not.
+        // Model values and strings survive a reset of the evaluator. Compound values do not.
         if matches!(value, Tla::Model(_) | Tla::Str(_)) {
             self.constants.insert(name.clone(), word);
         }

@@ -21,7 +21,7 @@ impl Model {
         }
     }
 
-    /// Returns to a mark. Returns false if the memory no longer has its states.
+    /// Rewinds to a mark. Returns false if its states have been discarded.
     pub(crate) fn rewind(&mut self, mark: &Mark) -> bool {
         if mark.generation != self.generation {
             return false;
@@ -32,7 +32,7 @@ impl Model {
         true
     }
 
-    /// Calls a function while the frontier also has the states after internal steps.
+    /// Calls a function with the frontier temporarily extended by internal steps.
     ///
     /// The system may have taken such steps since its last event. Their states must not stay in the
     /// frontier, or the next event would get more internal steps than the spec allows.

@@ -1,15 +1,14 @@
-//! The model: follows a TLA+ spec along the events of the system.
+//! The model, which steps a TLA+ spec through the system's events.
 //!
-//! Each event is a step of the operator with the same name in the root module of the spec, or in a
-//! mapping module that extends the spec. The parameters of the operator get the fields of the event
-//! with the same names. Other fields are only for the user.
+//! Each event is a step of the operator of the same name, defined in the spec's root module or in a
+//! mapping module that extends it. Parameters are bound to event fields by name; any other fields
+//! are purely informational.
 //!
 //! If an event does not determine the next state, the model keeps all states that match: the
-//! frontier. Steps without an event are possible if the root module defines the operator
-//! `InternalStep`.
+//! frontier. Steps without an event are possible if the root module defines the `InternalStep`
+//! operator.
 //!
-//! All states of an execution are in the memory of one [`FastEvaluator`], which the next execution
-//! reuses.
+//! An execution's states all live in one [`FastEvaluator`], whose memory the next execution reuses.
 
 mod diagnostics;
 mod error;
@@ -53,7 +52,7 @@ pub(crate) use mark::Mark;
 pub use stable_phase::AFTER_HEALING;
 pub use view::MAX_SYMMETRIC_NODES;
 
-/// The treatment of states that violate an invariant.
+/// How to handle states that violate an invariant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Violations {
     /// A violation is a failure, even if other states match the event.
@@ -64,24 +63,24 @@ pub enum Violations {
     Skip,
 }
 
-/// Decides whether a state of the spec matches the state that a system reported.
+/// Decides whether a spec state matches the state that the system reported.
 pub type Matches<'m> = dyn FnMut(&Spec, &mut Evaluator, &State) -> bool + 'm;
 
-/// The size of the memory at which [`Model::trim`] starts with new memory, in words of 8 bytes.
+/// The memory size, in 8-byte words, at which [`Model::trim`] discards old states.
 const TRIM_THRESHOLD: usize = 1 << 20;
 
-/// The size of the memory at which a step calls [`Model::trim`] itself, in words of 8 bytes.
+/// The memory size, in 8-byte words, at which a step calls [`Model::trim`] automatically.
 const MAX_MEMORY: usize = 1 << 25;
 
-/// The number of strings at which the model starts with new memory.
+/// The number of strings at which the model resets its memory.
 const MAX_STRINGS: usize = 100_000;
 
-/// A TLA+ spec that follows the events of a system.
+/// A TLA+ spec that follows a system's events.
 pub struct Model {
     spec: Spec,
     evaluator: FastEvaluator,
     mapping: Mapping,
-    /// The results of [`Model::find_action`] by the names of events.
+    /// Caches [`Model::find_action`] by event name.
     found_actions: LiteralCache<Option<usize>>,
     converter: Converter,
     checker: InvariantChecker,
@@ -105,11 +104,11 @@ pub struct Model {
     compare_evaluators: bool,
     internal: InternalSteps,
     violations: Violations,
-    /// The violation of the last state that [`Violations::Skip`] left out.
+    /// The violation of the last state that [`Violations::Skip`] omitted.
     skipped: Option<Failure>,
     /// The last state that violated an invariant, and the state before.
     rejected: Option<(Option<StateRef>, StateRef)>,
-    /// The number of times that the memory was emptied.
+    /// How many times the memory has been cleared.
     generation: u64,
 }
 
@@ -118,7 +117,7 @@ impl Model {
     ///
     /// # Errors
     ///
-    /// Returns all errors in the spec and its configuration that are visible without an execution.
+    /// Returns every statically detectable error in the spec and its configuration.
     pub fn load(
         files: &SpecFiles,
         ignored: &[&'static str],
@@ -130,7 +129,7 @@ impl Model {
         spec.check_behaviour()
             .map_err(|error| load_error(&spec, error))?;
 
-        // The user would trust a check that never runs, so statements such as SYMMETRY are errors.
+        // Reject statements such as SYMMETRY, or the user would rely on a check that never runs.
         let unsupported = spec.checker_only_errors();
         if !unsupported.is_empty() {
             return Err(LoadError {
@@ -205,8 +204,7 @@ impl Model {
         Ok(model)
     }
 
-    /// Starts with new memory that contains only the code and the initial states. All other states
-    /// are then invalid.
+    /// Resets the memory to just the code and the initial states, invalidating all other states.
     fn renew_memory(&mut self) -> Result<(), EvalError> {
         self.generation += 1;
         self.evaluator = FastEvaluator::new(&self.spec);
@@ -248,7 +246,7 @@ impl Model {
         self.generation += 1;
         self.evaluator.reset();
 
-        // Strings survive a reset, so a system with ever new strings would fill the memory.
+        // Strings survive a reset, so a system that keeps producing new ones would exhaust memory.
         if self.converter.strings() > MAX_STRINGS {
             self.renew_memory()
                 .map_err(|error| failures::faulty("Init", &error, self.spec.sources()))?;
@@ -307,7 +305,7 @@ impl Model {
         result
     }
 
-    /// Replaces the frontier by the states after an event.
+    /// Replaces the frontier with the states after an event.
     fn advance_frontier(
         &mut self,
         event: &Event,
@@ -449,12 +447,12 @@ impl Model {
         self.evaluator.size() * std::mem::size_of::<Word>()
     }
 
-    /// Returns the number of evaluations that were not possible with the fast evaluator.
+    /// Returns how many evaluations fell back to the complete evaluator.
     pub fn fallbacks(&self) -> u64 {
         self.evaluator.fallbacks()
     }
 
-    /// Returns the index of the action of an event, or `None` if the target ignores the event.
+    /// Returns the index of an event's action, or `None` if the target ignores the event.
     fn find_action(&mut self, event: &Event) -> Result<Option<usize>, Failure> {
         if let Some(action) = self.found_actions.get(&event.name) {
             return Ok(action);
@@ -469,7 +467,7 @@ impl Model {
         Ok(action)
     }
 
-    /// Converts the fields of an event to the arguments of its action.
+    /// Converts an event's fields to its action's arguments.
     fn read_arguments(&mut self, event: &Event, action: usize) -> Result<(), MappingError> {
         self.args.clear();
         for param in &self.mapping.action(action).params {
@@ -499,7 +497,7 @@ impl Model {
         action: ActionId,
         event: &Event,
     ) -> Result<(), Failure> {
-        // `check_state` borrows all of `self`, so the buffer moves out for the loop.
+        // `check_state` borrows all of `self`, so move the buffer out for the loop.
         let mut found = std::mem::take(&mut self.found);
         found.clear();
         self.evaluator
@@ -519,7 +517,7 @@ impl Model {
         Ok(())
     }
 
-    /// Returns whether a failure only excludes its state. Errors of the spec always end the check.
+    /// Returns whether a failure only excludes its state. Errors in the spec always end the check.
     fn may_skip(&self, failure: &Failure) -> bool {
         self.violations == Violations::Skip && failure.signature.oracle == failure::INVARIANT
     }
@@ -543,7 +541,7 @@ impl Model {
         }
     }
 
-    /// Reports the state that violated an invariant, if there is one.
+    /// Reports the state that violated an invariant, if any.
     fn show_rejected(&mut self, action: &str, observer: &mut dyn Observer) {
         if let Some((before, after)) = self.rejected.take() {
             observer.rejected(Visit {
@@ -597,7 +595,7 @@ impl Model {
 
 /// Functions for long executions, such as the logs of running systems.
 impl Model {
-    /// Sets the treatment of states that violate an invariant.
+    /// Sets how states that violate an invariant are handled.
     pub fn set_violations(&mut self, violations: Violations) {
         self.violations = violations;
     }
@@ -636,8 +634,8 @@ impl Model {
         Ok(())
     }
 
-    /// Starts with new memory if the current one is full, but keeps the states that match the
-    /// events so far. Call this between two events to limit the memory of a long execution.
+    /// Discards every state outside the frontier if the memory is full. Call this between events to
+    /// bound the memory use of a long execution.
     ///
     /// # Errors
     ///

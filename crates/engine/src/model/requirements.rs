@@ -1,10 +1,10 @@
-//! Checks the fairness conditions and the liveness properties of a spec on one execution.
+//! Checks a spec's fairness conditions and liveness properties against one execution.
 //!
-//! The model keeps the path of all its states. It evaluates a formula for the infinite behaviour in
-//! which the end of this path repeats for ever. Most formulas then need only the last states, so
-//! the steps of a schedule pay nothing for liveness.
+//! The model records the path of states, and evaluates formulas on the infinite behaviour in which
+//! a suffix of that path repeats forever. Most formulas need only the last few states, so liveness
+//! adds no evaluation cost to a schedule's steps.
 //!
-//! If several states match the events, a condition gets the value that is better for the system.
+//! If several states match the events, conditions are resolved in the system's favour.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_tla::fast::StateRef;
@@ -16,8 +16,7 @@ use super::{Model, failures};
 use crate::failure::Failure;
 use modelfuzz_bridge::node_value;
 
-/// The states that matched the events of an execution. The position `n` has the states after `n`
-/// steps.
+/// The states that matched an execution's events. Position `n` holds the states after `n` steps.
 #[derive(Debug, Default)]
 pub(super) struct Path {
     states: Vec<StateRef>,
@@ -85,7 +84,7 @@ impl Model {
         self.requirements[index].fair_action.is_some()
     }
 
-    /// Returns whether a requirement needs more than a moment, like `<>[]P`.
+    /// Returns whether a requirement must keep holding, like `<>[]P`.
     pub(crate) fn must_last(&self, index: usize) -> bool {
         must_last(&self.requirements[index].formula, true, false)
     }
@@ -99,8 +98,8 @@ impl Model {
         words.any(|word| word == name)
     }
 
-    /// Returns whether the execution fulfils a requirement, if its steps since the position `start`
-    /// repeat for ever.
+    /// Returns whether the execution satisfies a requirement, if its steps since position `start`
+    /// repeat forever.
     ///
     /// # Errors
     ///
@@ -111,7 +110,7 @@ impl Model {
         })
     }
 
-    /// Returns whether the action of a fairness condition has occurred since the position `start`.
+    /// Returns whether the action of a fairness condition has occurred since position `start`.
     pub(crate) fn has_occurred(&mut self, index: usize, start: usize) -> Result<bool, Failure> {
         self.evaluate(index, start, |behaviour, formula| match formula {
             Formula::Fairness(fairness) => behaviour.somewhere(&fairness.occurs, start, true),
@@ -129,7 +128,7 @@ impl Model {
         let requirement = &requirements[index];
 
         self.with_internal_steps(|model| {
-            // The path gets the current states only before the next step.
+            // The current states are not appended to the path until the next step.
             let last = model.path.len();
             model.path.push(model.frontier.states());
             let answer = question(&mut Behaviour { model, start, last }, &requirement.formula);
@@ -142,7 +141,7 @@ impl Model {
         })
     }
 
-    /// Reports a requirement that is not fulfilled. `wait` says how the cluster has run.
+    /// Reports a requirement that is not satisfied. `wait` describes how the cluster ran.
     pub(crate) fn explain_requirement(&self, index: usize, wait: &str) -> Failure {
         let requirement = &self.requirements[index];
         if requirement.fair_action.is_some() {
@@ -156,7 +155,7 @@ impl Model {
     }
 }
 
-/// A path whose positions from `start` to `last` repeat for ever.
+/// A path whose positions from `start` to `last` repeat forever.
 struct Behaviour<'m> {
     model: &'m mut Model,
     start: usize,
@@ -171,7 +170,7 @@ impl Behaviour<'_> {
         position: usize,
         value: bool,
     ) -> Result<bool, EvalError> {
-        // The loop also brings back its positions before `position`.
+        // Looping also revisits the loop positions before `position`.
         let future = position.min(self.start);
 
         match formula {
@@ -263,7 +262,7 @@ impl Behaviour<'_> {
             self.state_can_be(condition.code, position, value)?
         };
 
-        // The last position gets its real step later.
+        // The real step from the last position is not known yet.
         if !condition.is_step || position < self.last {
             self.model.path.known.insert(key, answer);
         }

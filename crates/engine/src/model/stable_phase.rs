@@ -1,4 +1,4 @@
-//! The definitions with which a spec controls the stable phase: [`AFTER_HEALING`], [`TOLERATED`],
+//! The spec definitions that control the stable phase: [`AFTER_HEALING`], [`TOLERATED`],
 //! [`SERVING_NODES`] and [`STABLE_ROUNDS`].
 
 use modelfuzz_core::node::NodeId;
@@ -15,16 +15,16 @@ use modelfuzz_bridge::node_value;
 /// The name of the predicate that must become true when all nodes run again.
 pub const AFTER_HEALING: &str = "AfterHealing";
 
-/// The name of the state function with the sets of nodes without which the system must work.
+/// The name of the state function listing the sets of nodes whose loss the system must tolerate.
 const TOLERATED: &str = "Tolerated";
 
-/// The name of the state function with the nodes that must serve clients.
+/// The name of the state function listing the nodes that must serve clients.
 const SERVING_NODES: &str = "ServingNodes";
 
-/// The name of the constant operator with the number of rounds that a wait is expected to take.
+/// The name of the constant operator giving a wait's expected length in rounds.
 pub(super) const STABLE_ROUNDS: &str = "StableRounds";
 
-/// The maximum length of the value of a variable in a report, in characters.
+/// The maximum length of a variable's value in a report, in characters.
 const MAX_VALUE_CHARS: usize = 200;
 
 /// The compiled definitions.
@@ -43,7 +43,7 @@ impl Definitions {
     ///
     /// # Errors
     ///
-    /// Fails if a definition has the wrong level, or if the limit is no positive number.
+    /// Fails if a definition has the wrong level, or if the limit is not a positive number.
     pub fn new(spec: &mut Spec) -> Result<Definitions, Diagnostic> {
         let mut after_healing = None;
         if spec.definition(AFTER_HEALING).is_some() {
@@ -62,7 +62,7 @@ impl Definitions {
             None if !spec.has_name(STABLE_ROUNDS) => None,
             _ => {
                 let message = format!(
-                    "`{STABLE_ROUNDS}` must be a constant number above 0, because it limits the \
+                    "`{STABLE_ROUNDS}` must be a positive integer constant, because it limits the \
                      stable phase"
                 );
                 return Err(match spec.definition(STABLE_ROUNDS) {
@@ -110,7 +110,7 @@ impl Model {
     ///
     /// # Errors
     ///
-    /// Fails if the definition cannot be evaluated, or if its value is no set.
+    /// Fails if the definition cannot be evaluated, or if its value is not a set.
     pub(crate) fn tolerates(&mut self, nodes: &[NodeId]) -> Result<Option<bool>, Failure> {
         let Some(expr) = self.definitions.tolerated else {
             return Ok(None);
@@ -133,11 +133,11 @@ impl Model {
         Ok(Some(sets.iter().all(|set| set.iter().any(has_these_nodes))))
     }
 
-    /// Removes the nodes that [`SERVING_NODES`] lacks in a state that matches the events.
+    /// Removes nodes that are missing from [`SERVING_NODES`] in some matching state.
     ///
     /// # Errors
     ///
-    /// Fails if the definition cannot be evaluated, or if its value is no set.
+    /// Fails if the definition cannot be evaluated, or if its value is not a set.
     pub(crate) fn retain_serving(&mut self, nodes: &mut Vec<NodeId>) -> Result<(), Failure> {
         let Some(expr) = self.definitions.serving_nodes else {
             return Ok(());
@@ -192,8 +192,8 @@ impl Model {
         Ok(false)
     }
 
-    /// Reports the false conjunct after [`Model::is_healed`] has returned false. `wait` says how the
-    /// cluster has run.
+    /// Reports the false conjunct after [`Model::is_healed`] has returned false. `wait` describes
+    /// how the cluster ran.
     pub(crate) fn explain_unhealed(&mut self, wait: &str) -> Failure {
         let predicate = self.definitions.after_healing;
         let (expr, action) = predicate.expect("the predicate is false");
@@ -223,7 +223,7 @@ impl Model {
         failures::unhealed(closest, wait, &state, self.spec.sources())
     }
 
-    /// Returns the variables that some expressions read, with their values, one in each line.
+    /// Returns the variables that some expressions read, with their values, one per line.
     pub(super) fn describe_reads(&self, expressions: &[ExprId], state: StateRef) -> String {
         let state = self.evaluator.export(state);
         let mut text = String::new();

@@ -1,6 +1,6 @@
 //! Views decide which states count as equal.
 //!
-//! With `--symmetry`, views that differ only in the names of nodes count as equal.
+//! With `--symmetry`, views that differ only in node names count as equal.
 
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
@@ -11,8 +11,8 @@ use modelfuzz_bridge::node_value;
 /// The maximum number of nodes with symmetry. Five nodes have 120 permutations.
 pub const MAX_SYMMETRIC_NODES: u8 = 5;
 
-/// Returns all permutations of the nodes `n1`, `n2`, ... except the identity. Returns none if the
-/// configuration does not define all nodes.
+/// Returns all permutations of the nodes `n1`, `n2`, ... except the identity. The result is empty
+/// if the configuration does not define all nodes.
 pub fn node_permutations(spec: &Spec, nodes: u8) -> Vec<Permutation> {
     let mut names = Vec::new();
     for index in 0..nodes.min(MAX_SYMMETRIC_NODES) {
@@ -63,7 +63,7 @@ fn smallest_fingerprint(value: &Value, permutations: &[Permutation]) -> u64 {
         .fold(value.fingerprint(), u64::min)
 }
 
-/// Returns the permutation that replaces each name by the name at the same position of `order`.
+/// Returns the permutation that replaces each name with the name at the same position of `order`.
 /// Returns `None` if the names are not distinct model values.
 fn permutation(names: &[Value], order: Vec<Value>) -> Option<Permutation> {
     let domain = Set::new(names.to_vec());

@@ -13,8 +13,8 @@ use replication::{Agreement, Commit, Durability, Leaders, Quorum};
 /// A violation that an oracle without a spec found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Violation {
-    /// The name of the violation. It must not contain numbers of nodes, indices or terms, so that
-    /// equal bugs have equal names.
+    /// The violation's name. It must not include node numbers, indices or terms, so that the same
+    /// bug always has the same name.
     pub name: &'static str,
     /// An explanation for the user.
     pub reason: String,
@@ -34,9 +34,9 @@ impl Violation {
     }
 }
 
-/// Checks the observations of one execution after the other.
+/// Checks observations, one execution at a time.
 pub(super) trait Oracle {
-    /// Forgets the last execution.
+    /// Resets for a new execution.
     fn begin(&mut self, nodes: u8);
 
     /// Checks the next observation.
@@ -73,7 +73,7 @@ impl Oracles {
         }
     }
 
-    /// Checks an observation. `event` is the event that it comes from.
+    /// Checks an observation derived from `event`.
     ///
     /// # Errors
     ///

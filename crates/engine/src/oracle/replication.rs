@@ -6,10 +6,10 @@ use modelfuzz_core::observation::{Entry, Observation};
 use modelfuzz_core::trace::Fields;
 use modelfuzz_tla::hash::Map;
 
-/// A limit far above real logs, so that a wrong index does not use up the memory.
+/// Far longer than any real log, but keeps a bogus index from exhausting memory.
 const MAX_LOG_LENGTH: u64 = 1 << 20;
 
-/// At most one node leads in each term.
+/// Each term has at most one leader.
 #[derive(Debug, Default)]
 pub(super) struct Leaders(Map<u64, NodeId>);
 
@@ -29,12 +29,13 @@ impl Oracle for Leaders {
         }
 
         let reason =
-            format!("{node} becomes the leader of term {term}, but {first} was the leader before");
+            format!("{node} becomes the leader of term {term}, but {first} was already elected in \
+                that term");
         Err(Violation::new("two nodes lead in a term", reason))
     }
 }
 
-/// The commit index of a node never decreases, except after a restart.
+/// A node's commit index never decreases, except after a restart.
 #[derive(Debug, Default)]
 pub(super) struct Commit(Map<NodeId, u64>);
 
@@ -206,7 +207,7 @@ impl Quorum {
 pub(super) struct Durability {
     logs: Logs,
     nodes: u8,
-    /// The numbers and values of the calls of `write` that have not succeeded yet.
+    /// The values of unacknowledged `write` calls, by call number.
     open: Map<u64, u64>,
     acknowledged: Vec<u64>,
     newest_term: u64,
@@ -269,8 +270,8 @@ impl Durability {
         for &value in &self.acknowledged {
             if !self.logs.has_value(node, value) {
                 let reason = format!(
-                    "{node} becomes the leader of term {term} without the write of {value}, \
-                     which was acknowledged"
+                    "{node} becomes the leader of term {term} without the acknowledged write of \
+                     {value}"
                 );
                 return Err(Violation::new(
                     "a new leader lacks an acknowledged write",

@@ -1,4 +1,4 @@
-//! Tests of the oracles without a spec, with short histories of three nodes.
+//! Tests for the oracles without a spec, with short histories of three nodes.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::Entry;
@@ -86,7 +86,7 @@ fn decided(index: u64, voters: &[NodeId]) -> Observation {
 #[test]
 fn each_term_has_one_leader() {
     let history = [leader(N1, 1), leader(N1, 1), leader(N2, 2), leader(N3, 1)];
-    assert_fails("leader", &history, "but n1 was the leader before");
+    assert_fails("leader", &history, "but n1 was already elected in that term");
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn the_leader_of_a_new_term_has_all_acknowledged_writes() {
         leader(N2, 3),
         leader(N3, 4),
     ];
-    assert_fails("durability", &history, "term 4 without the write of 7");
+    assert_fails("durability", &history, "term 4 without the acknowledged write of 7");
 }
 
 #[test]

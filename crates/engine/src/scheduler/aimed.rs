@@ -1,4 +1,4 @@
-//! Schedules whose faults come directly at a call, or at a rare line of the output.
+//! Schedules that time faults to coincide with a call or a rare log line.
 //!
 //! ```text
 //! call n2 put
@@ -11,9 +11,9 @@
 //! restart n3
 //! ```
 //!
-//! Independent choices rarely meet these moments, and rarely let a fault last until the other nodes
-//! have noticed it. The ticks of the target must
-//! [deliver messages](modelfuzz_core::Runtime::ticks_deliver_messages).
+//! Independent choices rarely hit these moments, and rarely keep a fault in place long enough for
+//! other nodes to notice. The target's ticks must [deliver
+//! messages](modelfuzz_core::Runtime::ticks_deliver_messages).
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
@@ -26,29 +26,30 @@ use crate::features::Place;
 /// The percentage of faults that end before the next fault begins.
 const REPAIR_PERCENT: u8 = 75;
 
-/// The percentage of rare lines that get a fault. So later lines get faults, too.
+/// The percentage of rare lines that trigger a fault. Skipping some gives later lines a chance.
 const LINE_PERCENT: u8 = 40;
 
-/// The numbers of faults at lines that an execution may have.
+/// The possible numbers of line-triggered faults per execution.
 const LINE_FAULTS: [usize; 4] = [0, 0, 1, 2];
 
-/// The lengths of waits, in ticks. Nodes notice a fault only in the longer waits.
+/// The possible wait lengths, in ticks. Only the longer ones let nodes notice a fault.
 const WAITS: [u8; 6] = [0, 1, 4, 8, 16, 24];
 
 /// The maximum number of new lines at which a wait stops.
 const MAX_STOPS: usize = 4;
 
-/// The things that can happen to a node.
+/// A way to disrupt a node.
 #[derive(Clone, Copy, Debug)]
 enum Disruption {
     Crash,
     /// All nodes crash, the given node first.
     CrashAll,
-    /// The node crashes, and restarts at once with this fault of the table, such as a damaged file.
+    /// The node crashes and immediately restarts with this fault table entry, such as file
+    /// corruption.
     Restart(u8),
     /// A partition cuts off the node.
     Isolate,
-    /// The fault at this position in the table of the target.
+    /// The fault at this index in the target's fault table.
     Other(u8),
 }
 
@@ -74,7 +75,7 @@ pub struct Aimed {
     line_faults_left: usize,
     /// The node that has just printed a rare line, or that has the rare feature of the prefix.
     focus: Option<NodeId>,
-    /// Whether the last choice was a tick. The moment of its lines has passed.
+    /// Whether the last choice was a tick, in which case it is too late to react to its lines.
     has_ticked: bool,
     /// The next steps and the next choices, both in reverse order.
     steps: Vec<Step>,
@@ -82,7 +83,7 @@ pub struct Aimed {
 }
 
 impl Aimed {
-    /// Creates a scheduler that draws these kinds of choice.
+    /// Creates a scheduler that draws these choice kinds.
     pub fn new(nodes: u8, kinds: &Kinds) -> Aimed {
         Aimed {
             nodes,
@@ -184,7 +185,7 @@ impl Aimed {
         let from_table = |position| Choice::from_parts(ChoiceKind::Fault(position), 0, node.0);
         match self.disruptions[index].0 {
             Disruption::Crash => self.kinds.push(&mut choices, crash, rng),
-            // The crash of a node that is down goes to another node.
+            // A crash aimed at a node that is already down hits another node.
             Disruption::CrashAll => choices.resize(self.nodes.into(), crash),
             Disruption::Isolate => choices.push(Choice::isolate(NodeId(node.0 % self.nodes))),
             Disruption::Restart(position) => {
@@ -334,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_rare_line_brings_a_fault_to_its_node() {
+    fn only_rare_lines_trigger_faults_on_their_node() {
         let schedules = schedules(|number| if number % 20 == 0 { "rare" } else { "usual" });
 
         let [rare, usual] = [0, 19].map(|first| {

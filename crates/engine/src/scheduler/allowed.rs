@@ -1,6 +1,6 @@
-//! Keeps the choices that a target leaves out away from the schedules.
+//! Filters disabled choices out of schedules.
 //!
-//! Most schedulers know the unused kinds of a target. But macros and the novelty scheduler draw all
+//! Most schedulers know the unused kinds of a target, but macros and the novelty scheduler draw all
 //! kinds, and no scheduler knows about variants.
 
 use modelfuzz_core::Disabled;
@@ -10,16 +10,16 @@ use modelfuzz_core::system::System;
 use super::{Effect, Scheduler};
 use crate::features::Place;
 
-/// The maximum number of draws in a row, because a target could leave out everything.
+/// Caps consecutive draws, in case a target disables everything.
 const MAX_DRAWS: usize = 100;
 
-/// A scheduler that draws no choice that is left out.
+/// A scheduler that never draws a disabled choice.
 pub(super) struct Allowed {
     pub inner: Box<dyn Scheduler>,
     pub disabled: Disabled,
 }
 
-// A method that is not forwarded would silently get its default.
+// A method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Scheduler for Allowed {
     fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {

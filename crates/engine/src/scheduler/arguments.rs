@@ -16,17 +16,17 @@ use modelfuzz_core::trace::{Event, Fields, OBSERVATION, Text, Value};
 
 use super::one_of;
 
-/// The percentages of arguments that repeat the last argument with the same name.
+/// The possible probabilities, in per cent, of reusing an argument's previous value.
 const REPEAT_PERCENTS: [u8; 3] = [0, 40, 80];
 
-/// The percentage with which a result is preferred to all earlier results.
+/// The probability, in per cent, of choosing a result over all earlier ones.
 const RECENT_PERCENT: u8 = 50;
 
 /// The arguments and the successes of one execution.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Arguments {
     repeat_percent: u8,
-    /// The byte of the last argument with each name.
+    /// The most recently drawn byte for each argument name.
     last: BTreeMap<Text, u8>,
     /// The operation of each call that has not returned.
     open: BTreeMap<u64, String>,
@@ -43,7 +43,7 @@ impl Arguments {
         }
     }
 
-    /// Notes the beginning or the success of a call.
+    /// Records a call's invocation or success.
     pub fn observe(&mut self, event: &Event) {
         let number = || Fields(&event.fields).number("call");
         match event.name.strip_prefix(OBSERVATION) {
@@ -61,7 +61,7 @@ impl Arguments {
         }
     }
 
-    /// Draws the arguments of a call in a cluster of `nodes` nodes.
+    /// Draws a call's arguments in a cluster of `nodes` nodes.
     pub fn draw(&mut self, operation: &Operation, call: &mut Call, nodes: u8, rng: &mut Rng) {
         for (index, (name, range)) in operation.chosen_arguments().enumerate() {
             // Sessions and clients must take turns, or their calls would not overlap.
@@ -105,8 +105,8 @@ impl Arguments {
 mod tests {
     use super::*;
 
-    /// Draws two calls in each of 300 executions. The calls 1 to 40 have succeeded before, and those
-    /// with odd numbers are `put`.
+    /// Draws two calls in each of 300 executions. Calls 1 to 40 have already succeeded, and the
+    /// odd-numbered ones are `put`.
     fn pairs(range: Domain) -> Vec<[Call; 2]> {
         let operation = Operation::new("use").with("argument", range);
         let rng = &mut Rng::new(1);

@@ -17,12 +17,12 @@ use super::sessions::{STATEMENTS_PER_CALL, Sessions, is_end};
 use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
 
-/// The factors for the weight of an operation in one execution. As in swarm testing, some
-/// executions leave out an operation that would hide the effects of other operations.
+/// Per-execution multipliers for an operation's weight. As in swarm testing, some executions omit
+/// an operation that would mask the effects of others.
 const FACTORS: [u32; 6] = [0, 1, 2, 2, 2, 6];
 
-/// The percentage of executions that use a small subset of the operations, whatever their weights
-/// are. An execution has few calls, so two rare operations would hardly ever meet otherwise.
+/// The percentage of executions that use a small subset of the operations, regardless of weight.
+/// Executions have few calls, so two rare operations would otherwise seldom occur together.
 const SUBSET_PERCENT: u8 = 50;
 
 /// The smallest and the largest number of operations that are drawn for a subset.
@@ -36,7 +36,7 @@ const OTHER_NODE_PERCENT: u8 = 50;
 #[derive(Clone, Debug)]
 pub struct Calls {
     operations: Operations,
-    /// The number of nodes of the system.
+    /// The cluster size.
     nodes: u8,
     /// The weight of each operation in the current execution.
     weights: Vec<u32>,
@@ -56,7 +56,7 @@ impl Calls {
         }
     }
 
-    /// Lets a scheduler draw calls.
+    /// Wraps a scheduler so that its calls are filled in.
     pub fn add_to(&self, inner: Box<dyn Scheduler>) -> Box<dyn Scheduler> {
         Box::new(WithCalls {
             inner,
@@ -66,7 +66,7 @@ impl Calls {
         })
     }
 
-    /// Returns whether the operation of a call has the weight 0.
+    /// Returns whether a call's operation has zero weight.
     pub(super) fn is_turned_off(&self, call: Call) -> bool {
         let position = self.operations.position_of(call);
         position.is_some_and(|position| self.operations[position].weight == 0)
@@ -83,7 +83,7 @@ impl Calls {
         while self.weights.iter().all(|weight| *weight == 0) {
             self.weights.clear();
             for operation in self.operations.iter() {
-                // Without commits, the other statements would check nothing.
+                // Without commits, the other statements would never be checked.
                 let factor = one_of(FACTORS, rng).max(is_end(operation).into());
                 self.weights.push(operation.weight * factor);
             }
@@ -97,7 +97,7 @@ impl Calls {
             self.select(candidates.swap_remove(rng.below(candidates.len())), rng);
         }
 
-        // Without data, no call could show a loss.
+        // Data loss is detectable only if something is written.
         self.select_one(Operation::has_fresh_argument, rng);
     }
 
@@ -194,13 +194,13 @@ impl Calls {
 struct WithCalls {
     inner: Box<dyn Scheduler>,
     calls: Calls,
-    /// Whether an argument is a part of an earlier result.
+    /// Whether an argument is part of an earlier result.
     needs_results: bool,
     /// The remaining calls of a burst, in reverse order.
     rest: Vec<Choice>,
 }
 
-// A method that is not forwarded would silently get its default.
+// A method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Scheduler for WithCalls {
     fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {

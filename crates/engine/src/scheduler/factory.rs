@@ -18,7 +18,7 @@ use super::{Kinds, Random, Scheduler};
 /// The percentage of draws that are macros in [`Algorithm::Random`].
 const MACRO_PERCENT: u8 = 10;
 
-/// The way in which a scheduler makes its choices.
+/// How a scheduler makes its choices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Algorithm {
     /// Independent choices and macros.
@@ -31,12 +31,11 @@ pub enum Algorithm {
     Outages,
     /// Choices that were rarely made in a similar situation.
     Novelty,
-    /// Faults directly at calls and at rare lines of the output.
+    /// Faults timed to coincide with calls and rare log lines.
     Aimed,
 }
 
-/// Creates schedulers that draw the calls and faults of a target, and no choice that the target
-/// leaves out.
+/// Creates schedulers that draw a target's calls and faults, excluding disabled choices.
 #[derive(Clone, Debug)]
 pub struct Factory {
     kinds: Kinds,
@@ -88,8 +87,8 @@ impl Factory {
         scheduler
     }
 
-    /// Returns whether only the user may put a choice into a schedule. The system need not survive
-    /// an optional fault that is turned off, or an operation with the weight 0.
+    /// Returns whether a choice may appear only in hand-written schedules. The system need not
+    /// survive a disabled optional fault or a zero-weight operation.
     pub(crate) fn is_turned_off(&self, choice: Choice) -> bool {
         match (choice, &self.calls) {
             (Choice::Fault(fault), _) => self.kinds.is_turned_off(fault),
@@ -98,13 +97,13 @@ impl Factory {
         }
     }
 
-    /// Returns whether a choice is turned off, but an execution would still apply it.
+    /// Returns whether a choice is disabled, but an execution would still apply it.
     pub(crate) fn is_only_for_replay(&self, choice: Choice) -> bool {
         self.is_turned_off(choice) && !self.disabled.contains(choice)
     }
 
-    /// Returns how many ordinary choices take as long as one choice of an algorithm. The search
-    /// shortens the schedules of the algorithm by this factor.
+    /// Returns the cost of one of an algorithm's choices relative to an ordinary choice. The search
+    /// shortens the algorithm's schedules by this factor.
     pub(crate) fn relative_cost(&self, algorithm: Algorithm) -> usize {
         // Each tick of an outage runs every node many times. Calls are cheap, and take the place of
         // many other choices.
@@ -122,7 +121,7 @@ impl Factory {
         scheduler.begin(length, None, rng);
         let mut choices = Vec::from_iter((0..length).map(|_| scheduler.next(&UnknownSystem, rng)));
 
-        // The scheduler has seen no events, so it does not know whether calls still wait.
+        // The scheduler has seen no events, so it cannot tell whether calls are pending.
         if self.recovers {
             end_with_repair(&mut choices, rng);
         }
@@ -130,7 +129,7 @@ impl Factory {
     }
 }
 
-/// The system that a scheduler sees if the schedule runs later.
+/// A placeholder system for drawing schedules ahead of time.
 struct UnknownSystem;
 
 impl System for UnknownSystem {

@@ -1,13 +1,13 @@
-//! The kinds of choice that schedulers draw for a target, including the faults of its table.
+//! The choice kinds that schedulers draw for a target, including those in its fault table.
 //!
-//! Some faults [replace](Role) crashes or restarts, and have no weights of their own. A scheduler
-//! draws an ordinary crash, and [`Kinds::push`] may add such a fault instead. So an execution has
-//! about as many crashes with these faults as without them.
+//! Some faults [replace](Role) crashes or restarts and have no weight of their own. A scheduler
+//! draws an ordinary crash, and [`Kinds::push`] may substitute such a fault. This keeps the overall
+//! crash rate roughly unchanged.
 
 use modelfuzz_core::schedule::fault::{Fault, FaultTable, Role};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
 
-/// The kinds of choice that schedulers draw.
+/// The choice kinds that schedulers draw.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Kinds {
     all: Vec<ChoiceKind>,
@@ -90,7 +90,7 @@ impl Kinds {
     /// Appends a choice that a scheduler has drawn, or the choices that replace it. A fault gets
     /// its operands here, and may come with other choices.
     ///
-    /// For a target without faults of its own, the method draws no random number.
+    /// Consumes no randomness if the target has no faults of its own.
     pub(super) fn push(&self, choices: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
         let fault = match choice {
             Choice::Crash { node, .. } => replacement(&self.crashes, rng).zip(Some(node)),
@@ -110,7 +110,7 @@ impl Kinds {
         }
     }
 
-    /// Works like [`Kinds::push`], for a list whose last choice runs first.
+    /// Like [`Kinds::push`], for a list whose last choice runs first.
     pub(super) fn push_reversed(&self, rest: &mut Vec<Choice>, choice: Choice, rng: &mut Rng) {
         let start = rest.len();
         self.push(rest, choice, rng);
@@ -139,7 +139,7 @@ impl std::ops::Deref for Kinds {
     }
 }
 
-/// Draws one of some faults by their weights. Returns `None` if the ordinary choice stays.
+/// Draws a fault by weight. Returns `None` to keep the ordinary choice.
 fn replacement(faults: &[(u8, u32)], rng: &mut Rng) -> Option<u8> {
     if faults.is_empty() {
         return None;

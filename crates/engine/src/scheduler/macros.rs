@@ -76,7 +76,7 @@ impl Macro {
 
     /// Draws a macro for some of the first nodes.
     pub fn draw(rng: &mut Rng) -> Vec<Choice> {
-        // Small numbers exist in small clusters, too, both as nodes and as bits of a partition.
+        // Low numbers are valid even in small clusters, both as nodes and as partition bits.
         const FIRST: [u8; 8] = [0, 1, 2, 0, 1, 2, 3, 4];
         const PEERS: [u8; 4] = [1, 2, 2, 4];
 
@@ -130,8 +130,7 @@ fn deliver_all(from: u8, to: u8) -> Choice {
     }
 }
 
-/// A node has a timeout and exchanges messages with its peers twice: once to win, once to announce
-/// it.
+/// A node times out and exchanges messages with its peers twice: once to win, once to announce it.
 fn elect(group: Group) -> Vec<Choice> {
     let mut choices = vec![Choice::Timeout { node: group.node() }];
     choices.extend(group.round());
@@ -222,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn macros_read_as_their_names_say() {
+    fn macros_do_what_their_names_say() {
         let round = "deliver n2->n3 8\ndeliver n2->n4 8\ndeliver n3->n2 8\ndeliver n4->n2 8";
         assert_eq!(text("elect", 1, 2), format!("timeout n2\n{round}\n{round}"));
         assert_eq!(text("replicate", 1, 2), format!("call n2 0\n{round}"));

@@ -1,4 +1,4 @@
-//! Schedulers make the choices of new schedules.
+//! Schedulers generate the choices in new schedules.
 //!
 //! A [`Scheduler`] makes one choice at a time, so it can base each choice on the current state of
 //! the system. The [`Factory`] creates the schedulers for a target.
@@ -33,10 +33,10 @@ use modelfuzz_core::trace::Event;
 
 use crate::features::Place;
 
-/// Makes the choices of an execution while the execution runs.
+/// Makes choices while an execution runs.
 pub trait Scheduler {
-    /// Starts to make `choices` choices. If the choices before them have reached a rare feature,
-    /// `focus` is the place of this feature.
+    /// Prepares to make `choices` choices. If the prefix reached a rare feature, `focus` is its
+    /// location.
     fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng);
 
     /// Returns the next choice for the current state of the system.
@@ -51,7 +51,7 @@ pub trait Scheduler {
     }
 }
 
-/// Something that a choice has caused.
+/// An effect of a choice.
 #[derive(Clone, Copy, Debug)]
 pub enum Effect<'a> {
     /// The choice had no effect. The next choice replaces it.
@@ -64,13 +64,13 @@ pub enum Effect<'a> {
     Line(NodeId, &'a str),
 }
 
-/// Draws one of some values.
+/// Picks a value at random.
 pub(crate) fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {
     values[rng.below(N)]
 }
 
-/// The number of choices to try until one has an effect. About half of all random choices have
-/// none: for example, no node may be down that could restart.
+/// The maximum number of attempts to find an effective choice. About half of all random choices do
+/// nothing, such as a restart when no node is down.
 const MAX_ATTEMPTS: usize = 10;
 
 /// Calls `attempt`, which makes and applies one choice, until a choice has an effect or
@@ -98,7 +98,7 @@ mod tests {
     use toy::Relay;
 
     #[test]
-    fn choices_without_an_effect_are_disabled() {
+    fn choices_with_no_effect_are_omitted() {
         let mut scheduler = novelty::NoveltyScheduler::new(&Kinds::default());
         let mut system = Relay::new(3);
         let mut trace = Trace::new();

@@ -19,27 +19,27 @@ const CANDIDATES: u32 = 3;
 /// The number of candidates for each choice, if all are of the same kind.
 const SAME_KIND_CANDIDATES: u32 = 8;
 
-/// The maximum number of known situations, 50 to 100 bytes each. When it is reached, all are
-/// forgotten.
+/// The maximum number of situations to remember, at 50 to 100 bytes each. The table is cleared when
+/// full.
 const MAX_SITUATIONS: usize = 1 << 20;
 
 /// Draws several random candidates for each choice and takes the one that it has made least often
 /// in the same situation. For example, it prefers to deliver an old message to a node that has just
 /// restarted.
 ///
-/// This is exploration by counts. Mukherjee, Deligiannis, Biswas and Lal use Q-learning for the
+/// This is count-based exploration. Mukherjee, Deligiannis, Biswas and Lal use Q-learning for the
 /// same purpose ("Learning-Based Controlled Concurrency Testing", 2020).
 ///
 /// In half of the executions, all candidates for a choice have the same kind, so that kinds stay as
-/// frequent as in random schedules. In the other half, rare kinds are preferred, too. Each half
+/// frequent as in random schedules. In the other half, rare kinds are preferred as well. Each half
 /// finds bugs that the other one misses.
 #[derive(Clone, Debug)]
 pub struct NoveltyScheduler {
     /// How often each choice was made in each situation.
     counts: Map<Situation, u32>,
-    /// The hash of the last event of each node.
+    /// The hash of each node's latest event.
     last_events: Vec<u64>,
-    /// The hash of the content of each message, by the number of the message.
+    /// Content hashes, by message number.
     content: Map<u64, u64>,
     /// Whether the system has ever reported pending messages.
     reports_messages: bool,
@@ -63,9 +63,9 @@ struct Situation {
     sender: u64,
     /// The last event of the node that the choice concerns, or that receives the message.
     node: u64,
-    /// The content of the message.
+    /// The message's content.
     content: u64,
-    /// The number of bits in the distance to the newest message, so that similar ages are equal.
+    /// The bit length of the distance to the newest message, which buckets similar ages together.
     age: u32,
 }
 
@@ -193,7 +193,7 @@ impl NoveltyScheduler {
         pending: &[Pending],
     ) {
         let Some((queue, first)) = next_message(link, nodes, pending) else {
-            // All empty links are alike. But a system that reports no messages may still have some.
+            // All empty links are alike, but a system that reports no messages may still have some.
             if !self.reports_messages {
                 situation.sender = self.last_event(resolve(link.from.0, nodes));
                 situation.node = self.last_event(resolve(link.to.0, nodes));

@@ -1,9 +1,9 @@
 //! Schedules with outages: faults begin or end, and then the whole cluster runs for a while.
 //!
 //! For example, the primary crashes, a client writes, and two seconds pass before the restart.
-//! Servers notice a failure only after such a time. The other schedulers repair most faults sooner.
-//! They also isolate nodes by leaving messages in the network, which has no effect if a tick
-//! [delivers these messages](modelfuzz_core::Runtime::ticks_deliver_messages).
+//! Servers need that long to notice a failure, and the other schedulers repair most faults sooner.
+//! They also isolate nodes by leaving messages in flight, which has no effect if ticks [deliver
+//! messages](modelfuzz_core::Runtime::ticks_deliver_messages).
 
 use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
@@ -17,7 +17,7 @@ const MAX_CHOICES: usize = 5;
 #[derive(Clone, Debug)]
 pub struct Outages {
     kinds: Kinds,
-    /// The weight of each supported kind. Each execution draws them again, as in swarm testing.
+    /// The weight of each supported kind, redrawn for every execution as in swarm testing.
     weights: Vec<u32>,
     choices_before_tick: usize,
     /// The remaining choices of a fault, in reverse order.
@@ -25,7 +25,7 @@ pub struct Outages {
 }
 
 impl Outages {
-    /// Creates a scheduler that draws these kinds of choice.
+    /// Creates a scheduler that draws these choice kinds.
     pub fn new(kinds: &Kinds) -> Outages {
         Outages {
             kinds: kinds.clone(),

@@ -6,10 +6,10 @@ use crate::scheduler::macros::Macro;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, Rng, Schedule};
 use modelfuzz_core::system::System;
 
-/// The percentage of draws that are faults of the target's table, if the target has some.
+/// The percentage of draws taken from the target's fault table, if it has one.
 const FAULT_PERCENT: u8 = 4;
 
-/// The frequency of each kind, of 32.
+/// The frequency of each kind, out of 32.
 ///
 /// With a small consensus protocol of three nodes, these frequencies reached 36 % more distinct
 /// states in 20,000 schedules than 17 deliveries and 2 each of reorderings, timeouts and writes.

@@ -1,12 +1,12 @@
-//! Finds the lines of the output that few executions print.
+//! Finds log lines that few executions print.
 
 use modelfuzz_core::system::log_template;
 use modelfuzz_tla::hash::Map;
 
-/// A kind of line is rare if at most one in this many executions has printed it.
+/// A log template is rare if at most one in this many executions has printed it.
 const EXECUTIONS_PER_RARE_LINE: u64 = 8;
 
-/// The number of executions that have printed each [kind of line](log_template).
+/// Counts how many executions have printed each [log template](log_template).
 #[derive(Debug, Default)]
 pub(super) struct RareLines {
     executions: u64,
@@ -25,7 +25,7 @@ impl RareLines {
         self.executions += 1;
     }
 
-    /// Counts a line, and returns whether its kind is rare.
+    /// Counts a line and returns whether its template is rare.
     pub fn count(&mut self, line: &str) -> bool {
         let printed = self.kinds.entry(log_template(line)).or_default();
         if printed.last_execution != self.executions {

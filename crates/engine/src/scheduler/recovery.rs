@@ -1,7 +1,7 @@
-//! Lets a cluster of servers recover when calls stop succeeding.
+//! Lets a server cluster recover when calls stop succeeding.
 //!
-//! A call without a result checks nothing. Random faults often leave no majority, and most calls at
-//! the end of a schedule would wait for ever. So [`Recovery`] adds choices like these:
+//! An unanswered call checks nothing. Random faults often leave no majority, so most calls near the
+//! end of a schedule would hang forever. To avoid this, [`Recovery`] inserts choices like these:
 //!
 //! ```text
 //! crash n2 keep
@@ -25,26 +25,26 @@ use modelfuzz_core::trace::{Event, Fields, OBSERVATION};
 use super::{Effect, Scheduler, one_of};
 use crate::features::Place;
 
-/// The numbers of calls in a row without a success, after which an execution adds choices. Some
-/// executions never add choices before their end, because some bugs need a long outage.
+/// The possible numbers of consecutive unsuccessful calls that trigger recovery. Some executions
+/// recover only at the end, because some bugs need a long outage.
 const LIMITS: [usize; 4] = [2, 3, 5, usize::MAX];
 
-/// The percentages of calls after which an execution lets all messages arrive. These calls usually
-/// succeed at once, so later faults meet a cluster that has data and has just been busy.
+/// The possible percentages of calls after which all messages are delivered. Such calls usually
+/// succeed immediately, so later faults hit a cluster that holds data and was recently active.
 const INSTANT_PERCENTS: [u8; 4] = [0, 50, 90, 100];
 
 /// The number of choices in a repair.
 const REPAIR_LENGTH: usize = 3;
 
-/// A scheduler that adds ticks and repairs to the choices of another scheduler. The ticks of the target
+/// A scheduler that adds ticks and repairs to the choices of another scheduler. The target's ticks
 /// must [deliver messages](modelfuzz_core::Runtime::ticks_deliver_messages).
 pub(super) struct Recovery {
     inner: Box<dyn Scheduler>,
     limit: usize,
     instant_percent: u8,
-    /// The number of choices that the execution still makes.
+    /// The number of choices left in the execution.
     remaining: usize,
-    /// The numbers of the calls that have no outcome yet.
+    /// The numbers of the pending calls.
     open: BTreeSet<u64>,
     /// The number of calls since the last success or the last added tick.
     unsuccessful: usize,
@@ -68,7 +68,7 @@ impl Recovery {
         }
     }
 
-    /// Follows the beginning and the outcome of calls.
+    /// Tracks call invocations and outcomes.
     fn count_call(&mut self, event: &Event) {
         let call = || Fields(&event.fields).number("call");
         match event.name.strip_prefix(OBSERVATION) {
@@ -88,7 +88,7 @@ impl Recovery {
         }
     }
 
-    /// Returns whether the execution is about to end while calls wait.
+    /// Returns whether the execution is about to end with calls pending.
     fn needs_last_repair(&self) -> bool {
         self.remaining <= REPAIR_LENGTH && !self.open.is_empty()
     }
@@ -110,7 +110,7 @@ impl Recovery {
             return;
         }
 
-        // The faults stay as long as the cluster works in spite of them.
+        // Leave faults in place while the cluster tolerates them.
         self.unsuccessful = 0;
         if std::mem::replace(&mut self.has_waited, true) {
             self.plan_repair(rng);
@@ -119,14 +119,15 @@ impl Recovery {
         }
     }
 
-    /// Plans a repair. Its tick remains if there is no room for the rest.
+    /// Plans a repair, keeping at least its tick if there is no room for the rest.
     fn plan_repair(&mut self, rng: &mut Rng) {
         let reversed = repair(rng).into_iter().rev();
         self.rest.extend(reversed.take(self.remaining.max(1)));
     }
 }
 
-/// Replaces the last choices of a schedule by a repair, unless that would be most of the schedule.
+/// Replaces the last choices of a schedule with a repair, unless that would be most of the
+/// schedule.
 pub(super) fn end_with_repair(choices: &mut [Choice], rng: &mut Rng) {
     if choices.len() >= 3 * REPAIR_LENGTH {
         *choices.last_chunk_mut().expect("the schedule is longer") = repair(rng);
@@ -149,7 +150,7 @@ fn tick(count: u8) -> Choice {
     Choice::Tick { node, count }
 }
 
-// A method that is not forwarded would silently get its default.
+// A method that is not forwarded would silently fall back to its default.
 #[deny(clippy::missing_trait_methods)]
 impl Scheduler for Recovery {
     fn begin(&mut self, choices: usize, focus: Option<Place>, rng: &mut Rng) {
@@ -164,7 +165,7 @@ impl Scheduler for Recovery {
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
-        // The repair needs the room, and its tick delivers the messages, too.
+        // The repair needs the room, and its tick delivers the messages as well.
         if self.rest == [Choice::INSTANT] && self.needs_last_repair() {
             self.rest.clear();
         }
@@ -215,8 +216,8 @@ mod tests {
         }
     }
 
-    /// Runs 14 choices with an effect, and returns the first letter of each, or `0` for
-    /// `tick 0`. Restarts have no effect. Each call gets the outcome at once, if there is one.
+    /// Runs 14 choices with an effect, and returns the first letter of each, or `0` for `tick 0`.
+    /// Restarts have no effect. Each call gets the outcome at once, if any.
     fn run(scheduler: &mut dyn Scheduler, outcome: Option<&'static str>, seed: u64) -> String {
         let rng = &mut Rng::new(seed);
         scheduler.begin(14, None, rng);

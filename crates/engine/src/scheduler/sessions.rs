@@ -1,7 +1,7 @@
-//! Helps to draw the statements of transactions.
+//! Helpers for drawing transaction statements.
 //!
-//! An anomaly needs many statements, and a commit for each of its transactions. So a target with
-//! sessions gets more calls, and few of them end a session that has no transaction.
+//! An anomaly takes many statements plus a commit per transaction. Targets with sessions therefore
+//! receive more calls, and rarely commit or abort when no transaction is open.
 
 use std::collections::BTreeSet;
 
@@ -11,11 +11,11 @@ use modelfuzz_core::schedule::{Call, Rng};
 /// The number of statements that take the place of one call.
 pub(super) const STATEMENTS_PER_CALL: u8 = 3;
 
-/// The percentage of ends that are accepted although the scheduler knows of no transaction. The
-/// prefix of the schedule may have begun one.
+/// The percentage of commits and aborts accepted with no known open transaction, since the prefix
+/// may have opened one.
 const UNKNOWN_END_PERCENT: u8 = 10;
 
-/// The sessions that have a transaction, by their positions in the range of the argument.
+/// The sessions with an open transaction, as indices into the argument's domain.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sessions(BTreeSet<u8>);
 

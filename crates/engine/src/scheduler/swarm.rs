@@ -1,7 +1,7 @@
 //! Swarm testing: each phase of an execution uses only some faults and some links.
 //!
 //! With fixed probabilities, a message rarely waits for long, and a crash soon destroys most rare
-//! states. A phase without crashes in which one link stands still has neither problem. See Groce,
+//! states. A phase without crashes in which one link is stalled has neither problem. See Groce,
 //! Zhang, Eide, Chen and Regehr: "Swarm Testing" (ISSTA 2012).
 
 use super::macros::Macro;
@@ -13,10 +13,10 @@ use modelfuzz_core::system::{Pending, PendingLinks, System};
 /// The weight of deliveries. The weights of the other kinds are random.
 const DELIVERY_WEIGHT: u32 = 1500;
 
-/// The base weights of other kinds, from a quarter to four times of 100.
+/// The base weights of the other kinds, ranging from 25 to 400.
 const WEIGHTS: [u32; 9] = [25, 35, 50, 70, 100, 140, 200, 280, 400];
 
-/// The mean number of choices in a phase, including choices without an effect.
+/// The mean number of choices in a phase, including choices with no effect.
 const PHASE_LENGTH: usize = 40;
 
 /// The number of draws after which a phase ends because it allows no choice.
@@ -55,7 +55,7 @@ struct Link {
 }
 
 impl Swarm {
-    /// Creates a scheduler that draws these kinds of choice.
+    /// Creates a scheduler that draws these choice kinds.
     pub fn new(nodes: u8, kinds: &Kinds) -> Swarm {
         Swarm {
             nodes: usize::from(nodes),
@@ -112,7 +112,7 @@ impl Swarm {
         }
     }
 
-    /// Draws the next choices into `self.rest`. A delivery adds none if all links stand still.
+    /// Draws the next choices into `self.rest`. A delivery adds none if all links are stalled.
     fn draw(&mut self, system: &dyn System, rng: &mut Rng) {
         if rng.percent(self.phase.macro_percent) {
             self.rest.extend(Macro::draw(rng).into_iter().rev());

@@ -1,4 +1,4 @@
-//! The words of a value: everything except its numbers. They distinguish kinds of messages.
+//! The words of a value: everything except its numbers. They distinguish message types.
 
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::hash::stable64;

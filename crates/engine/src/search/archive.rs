@@ -13,20 +13,20 @@ use modelfuzz_tla::hash::Map;
 
 use crate::features::{Feature, Place, SIZE, Sink};
 
-/// In long runs, a feature is common if one of this many executions has reached the feature.
+/// In long runs, a feature is common if one in this many executions reaches it.
 const COMMON_RATIO: u64 = 512;
 
-/// The factor for the hits of a common feature, whose true number of hits is unknown.
+/// The multiplier for a common feature's hit count, whose true value is unknown.
 const COMMON_PENALTY: f64 = 100.0;
 
 /// The cost that a tail adds to each prefix, in choices and events.
 const TAIL_COST: f64 = 50.0;
 
-/// The number of features from which the archive ignores new features, to limit its memory. All
-/// counters of libFuzzer are in use long before.
+/// The cap on archived features, which bounds memory use. libFuzzer's counters saturate long before
+/// this.
 const MAX_FEATURES: usize = 1 << 22;
 
-/// The first choices of a schedule, up to its last new feature.
+/// A schedule's prefix up to its last new feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Discovery {
     pub length: usize,
@@ -37,8 +37,8 @@ pub struct Discovery {
 #[derive(Debug)]
 pub struct Archive {
     records: Map<Feature, Record>,
-    /// The features of views, and whether a corpus has them. Views get no prefixes, because nearly
-    /// all of them are rare. They guide only libFuzzer's corpus.
+    /// View features, and whether the corpus covers each. Nearly all views are rare, so they have
+    /// no prefixes and guide only libFuzzer's corpus.
     views: Map<Feature, bool>,
     prefixes: Vec<Prefix>,
     /// The last known scores with the indices of their prefixes. Scores only rise, so they are
@@ -46,7 +46,7 @@ pub struct Archive {
     queue: BinaryHeap<Reverse<(u64, u32)>>,
     /// The index of the prefix that [`Archive::pick`] returned last.
     picked: usize,
-    /// The number of hits after which a feature is common. Executions then no longer count it.
+    /// The hit count at which a feature becomes common and is no longer counted.
     common_hits: u32,
     is_counter_used: Vec<bool>,
     used_counters: usize,
@@ -60,15 +60,15 @@ struct Record {
     /// The cost and the index of the cheapest prefix.
     cost: u32,
     prefix: u32,
-    /// The place of the feature at the end of this prefix.
+    /// The location of the feature at the end of this prefix.
     place: Option<Place>,
-    /// Whether an execution without a failure has reported the feature, so that a corpus has it.
+    /// Whether a passing execution has reported the feature, so that the corpus covers it.
     is_stored: bool,
 }
 
 #[derive(Debug, Default)]
 struct Prefix {
-    /// The choices of an execution, which all its prefixes share.
+    /// An execution's choices, which all its prefixes share.
     schedule: Option<Rc<[Choice]>>,
     length: u32,
     /// The number of choices and events.
@@ -81,7 +81,7 @@ struct Prefix {
     owned: u32,
 }
 
-/// The execution that adds features.
+/// The execution that is currently adding features.
 #[derive(Debug, Default)]
 struct Current {
     /// The choices of its longest prefix in the archive.
@@ -91,13 +91,13 @@ struct Current {
     /// The number of its choices so far.
     length: usize,
     cost: u32,
-    /// The place of the features that it reports now.
+    /// The location of the features that it reports now.
     place: Option<Place>,
     /// The features for which its choices so far are the cheapest prefix.
     won: Vec<Feature>,
-    /// The number of features that its last choice has reported.
+    /// The number of features reported by its latest choice.
     hits: u32,
-    /// Whether `reported` gets all features, instead of only those that no corpus has.
+    /// Whether `reported` collects all features, rather than only those new to the corpus.
     is_complete: bool,
     reported: Vec<Feature>,
     discovery: Option<Discovery>,
@@ -178,7 +178,7 @@ impl Archive {
         current.hits
     }
 
-    /// Adds the view of the state after the choices that [`Archive::add_prefix`] got last.
+    /// Adds the view of the state reached by the latest [`Archive::add_prefix`] choices.
     pub fn add_view(&mut self, hash: u64) {
         let view = Feature::of_view(hash);
         let is_stored = *self.views.entry(view).or_default();
@@ -200,7 +200,7 @@ impl Archive {
         self.current.discovery
     }
 
-    /// Returns the features of the execution that no corpus has yet.
+    /// Returns the execution's features that are new to the corpus.
     pub fn reported(&self) -> &[Feature] {
         &self.current.reported
     }
@@ -217,8 +217,8 @@ impl Archive {
         }
     }
 
-    /// Doubles the hits that make a feature common, if the number of executions has grown enough.
-    /// Returns whether it did. Otherwise, all features of a long run would become common.
+    /// Doubles the threshold for common features once enough executions have run, and returns
+    /// whether it did. Without this, every feature would eventually become common.
     pub fn raise_common_hits(&mut self, executions: u64) -> bool {
         if executions / COMMON_RATIO <= u64::from(self.common_hits) {
             return false;
@@ -252,7 +252,7 @@ impl Archive {
         &[]
     }
 
-    /// Returns the place of the rarest feature of the prefix that [`Archive::pick`] returned last.
+    /// Returns the location of the rarest feature in the prefix last returned by [`Archive::pick`].
     pub fn picked_place(&self) -> Option<Place> {
         let features = &self.prefixes.get(self.picked)?.features;
         let records = features.iter().map(|feature| &self.records[feature]);
@@ -264,8 +264,8 @@ impl Archive {
         self.current.first_prefix..self.prefixes.len()
     }
 
-    /// Makes sure that [`Archive::pick`] never again returns its last result, or one of the
-    /// prefixes with the indices `longer`.
+    /// Prevents [`Archive::pick`] from returning its last result again, or any prefix indexed by
+    /// `longer`.
     pub fn remove_picked(&mut self, longer: Range<usize>) {
         // A prefix without features leaves the queue.
         for index in longer.chain([self.picked]) {
@@ -307,8 +307,8 @@ impl Archive {
             rarity += 1.0 / (hits * hits);
         }
 
-        // Unlike `powf`, `sqrt` has the same result on every machine. The bits of positive numbers
-        // have the same order as the numbers.
+        // Unlike `powf`, `sqrt` is reproducible across machines. Positive floats sort in the same
+        // order as their bit patterns.
         let cost = f64::from(prefix.cost) + TAIL_COST;
         let score = (f64::from(1 + prefix.picks) * cost * (cost / rarity).sqrt()).to_bits();
         self.queue.push(Reverse((score, index)));

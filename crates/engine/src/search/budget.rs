@@ -1,4 +1,4 @@
-//! Divides the effort of the search between its strategies.
+//! Divides search effort between strategies.
 
 /// A way to begin the next schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -10,48 +10,48 @@ pub enum Strategy {
     CheckOnly,
     /// Continues a prefix of the archive with a tail.
     Archive,
-    /// Keeps the start of the input that libFuzzer has selected. The rest gets mutations, or a tail
-    /// replaces the rest.
+    /// Keeps the start of the input that libFuzzer selected, and either mutates the rest or
+    /// replaces it with a tail.
     Input,
 }
 
 /// The share of [`Strategy::Input`] in all plans, in per cent.
 const INPUT_PERCENT: u64 = 35;
 
-/// The shares of the other strategies in their work, in per cent. The archive is several times
-/// better for some bugs, and new schedules are several times better for others.
+/// How the other strategies split their work, in per cent. The archive is several times better for
+/// some bugs, and new schedules for others.
 const SHARES: [(Strategy, u64); 3] = [
     (Strategy::New, 8),
     (Strategy::CheckOnly, 44),
     (Strategy::Archive, 48),
 ];
 
-/// The shares for a slow system. Its features take little of the time, so all schedules get them.
+/// The shares for a slow system, where features are cheap enough to compute for every schedule.
 const SLOW_SHARES: [(Strategy, u64); 2] = [(Strategy::New, 44), (Strategy::Archive, 56)];
 
 /// A unit of work.
 #[derive(Clone, Copy, Debug)]
 pub enum Work {
-    /// A choice or an event of a prefix that only the system repeats.
+    /// A prefix choice or event that the system replays without the model.
     System,
     /// A choice or an event that the model checks.
     Model,
     /// A choice or an event that the model checks, and whose features the search computes.
     Features,
-    /// A feature that the archive counts. At the start of a run, no feature is common, so this work
-    /// can take most of the time.
+    /// A feature hit counted by the archive. These can dominate early in a run, when no feature is
+    /// common yet.
     Hit,
 }
 
 /// The work that each strategy has done.
 ///
-/// The budget counts choices, events and hits instead of time, so a seed repeats a run.
+/// The budget counts choices, events and hits rather than time, so that a seed reproduces a run.
 #[derive(Debug)]
 pub struct Budget {
     accounts: Vec<Account>,
     /// The index of the account that pays for the current execution. Inputs have no account.
     current: Option<usize>,
-    /// The number of all plans.
+    /// The total number of plans.
     pub plans: u64,
     /// The number of plans with [`Strategy::Input`].
     pub input_plans: u64,
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shares_are_about_work_and_not_about_executions() {
+    fn shares_measure_work_rather_than_executions() {
         let mut budget = Budget::new(true, false);
         for _ in 0..10_000 {
             match budget.select(false, 1) {

@@ -24,17 +24,16 @@ const START_COST: u32 = 10;
 /// several choices, so the search finds nearly the same features in much less time.
 const FEATURE_INTERVAL: usize = 4;
 
-/// The number of choices after a prefix that get costly features. The rest of the tail is only
-/// checked, and gives a rare state the time to do harm.
+/// The number of choices after a prefix for which costly features are computed. The rest of the
+/// tail is only checked, giving a rare state time to produce a symptom.
 const TAIL_FEATURE_CHOICES: usize = 32;
 
-/// The hits after which a feature is common at the start of a run. Each hit takes time, so the limit
-/// is lower for costly features.
+/// The initial hit count at which a feature becomes common. Hits take time, so the threshold is
+/// lower for costly features.
 const COMMON_HITS: u32 = 64;
 const COSTLY_COMMON_HITS: u32 = 16;
 
-/// The number of choices of schedules for each choice of a stable phase, if the search may leave out
-/// stable phases.
+/// The ratio of schedule choices to stable-phase choices, when stable phases may be skipped.
 const CHOICES_PER_STABLE_CHOICE: usize = 4;
 
 /// Everything that the search learns from executions.
@@ -44,16 +43,16 @@ pub struct Feedback {
     pub budget: Budget,
     /// Whether schedules from a corpus report all their features.
     pub reports_all: bool,
-    /// Whether the hashes of the `VIEW` are features beside those of the extractor.
+    /// Whether `VIEW` hashes count as features in addition to the extractor's.
     pub counts_views: bool,
     /// Whether the current execution has passed the checks of its last choice.
     pub has_run_all_choices: bool,
-    /// Whether the current execution gets its stable phase in any case.
+    /// Whether the current execution must run its stable phase.
     pub needs_stable_phase: bool,
     /// The number of choices that schedules must make before the next stable phase.
     choices_until_stable_phase: usize,
     extractor: Extractor,
-    /// Whether the features of a state take longer than the system and the model need for a choice.
+    /// Whether computing a state's features takes longer than applying and checking a choice.
     has_costly_features: bool,
     /// The number of choices and events in the prefix of the checkpoint.
     prefix_cost: u32,
@@ -65,7 +64,7 @@ pub struct Feedback {
 pub struct Run<'a> {
     pub execution: &'a mut Execution,
     pub choices: &'a mut [Choice],
-    /// The number of choices that an earlier execution has made, too.
+    /// The number of choices repeated from an earlier execution.
     pub repeated: usize,
     pub tail: Option<Tail<'a>>,
     pub totals: &'a mut Totals,
@@ -232,11 +231,10 @@ impl Feedback {
         Ok(())
     }
 
-    /// Returns whether the search computes features after this number of choices of a tail or of a
-    /// whole schedule.
+    /// Returns whether to compute features this many choices into a tail or schedule.
     ///
-    /// The first choices all get features, so the search can advance by single choices. All states
-    /// of a corpus get features, because the corpus may have a schedule for any of its states.
+    /// The first few choices are all sampled, so that the search can advance one choice at a time.
+    /// Corpus inputs are sampled throughout, since any of their states may be why they were kept.
     fn needs_features(&self, choices: usize) -> bool {
         !self.has_costly_features
             || self.is_from_corpus

@@ -1,6 +1,6 @@
 //! The guided search: decides which schedule runs next.
 //!
-//! The search needs no libFuzzer:
+//! The search does not depend on libFuzzer:
 //!
 //! ```
 //! use modelfuzz_core::Target;
@@ -59,16 +59,16 @@ const MIN_TAIL_LENGTH: usize = 20;
 /// keep a random number of choices.
 const DISCOVERY_PERCENT: u8 = 50;
 
-/// The percentage of plans that mutate the rest of an input. The other plans get a tail.
+/// The percentage of plans that mutate the rest of an input rather than replace it with a tail.
 const MUTATION_PERCENT: u8 = 50;
 
-/// The percentage of new schedules that start with an entry of the dictionary, if there is one.
+/// The percentage of new schedules that start with a dictionary entry, if any.
 const DICTIONARY_PERCENT: u8 = 25;
 
-/// The probabilities with which a plan gets its length and its scheduler.
+/// The distributions from which a plan's length and scheduler are drawn.
 #[derive(Clone, Copy, Debug)]
 struct Mix {
-    /// The number of tails that continue a prefix in a row. They share the work for the prefix.
+    /// The number of consecutive tails that extend one prefix and share its cost.
     tails_per_prefix: usize,
     /// The lengths of tails, in choices. Short tails try more prefixes, and long tails reach bugs
     /// whose last steps have no rare features.
@@ -80,7 +80,7 @@ struct Mix {
     new_schedulers: &'static [u32],
 }
 
-/// Rounds get most plans, because they reach rare states more often than the other schedulers.
+/// Most plans use rounds, which reach rare states more often than the other schedulers do.
 const MIX_WITH_ROUNDS: Mix = Mix {
     tails_per_prefix: 6,
     tail_lengths: [64, 96, 160, 160],
@@ -102,8 +102,8 @@ const MIX_WITH_OUTAGES: Mix = Mix {
     new_schedulers: &[15, 25, 10, 50],
 };
 
-/// A function that receives each choice with its index before the system applies the choice. So the
-/// caller knows the schedule even if the system ends the process.
+/// A callback that receives each choice and its index before it is applied, so that the schedule is
+/// known even if the system terminates the process.
 pub type Recorder<'a> = dyn FnMut(usize, Choice) + 'a;
 
 /// The progress of a search.
@@ -119,7 +119,7 @@ pub struct Statistics {
     pub selected: u64,
     /// The number of distinct features.
     pub features: usize,
-    /// The number of libFuzzer counters that these features use, of [`crate::features::SIZE`].
+    /// The number of libFuzzer counters in use, out of [`crate::features::SIZE`].
     pub counters: usize,
 }
 
@@ -156,9 +156,10 @@ impl Plan {
     }
 }
 
-/// A search for failures that is guided by features.
+/// A coverage-guided search for failures.
 ///
-/// The search can go on after a failure. After a panic of the system, it needs a new [`Execution`].
+/// The search can continue after a failure. After a panic in the system, it needs a new
+/// [`Execution`].
 pub struct Search {
     feedback: Feedback,
     schedulers: Vec<Box<dyn Scheduler>>,
@@ -169,7 +170,7 @@ pub struct Search {
     /// The options that a schedule can choose.
     varying: Vec<TargetOption>,
     mutator: Mutator,
-    /// The last new feature of each schedule that a corpus may have, by the hash of the schedule.
+    /// The last new feature of each schedule that a corpus may have, by the schedule's hash.
     discoveries: Map<u64, Discovery>,
     /// The prefix that the next `tails_left` plans continue.
     prefix: Vec<Choice>,
@@ -177,7 +178,7 @@ pub struct Search {
     strategy: Strategy,
     /// The choices after the prefix, if the prefix is the start of an input.
     rest: Vec<Choice>,
-    /// The place of the rarest feature of the prefix.
+    /// The location of the prefix's rarest feature.
     place: Option<Place>,
     tails_left: usize,
     prefix_check: PrefixCheck,
@@ -188,10 +189,10 @@ pub struct Search {
     checked: u64,
 }
 
-/// The steps that find out whether the current prefix contains a known failure.
+/// Progress in determining whether the current prefix itself triggers a known failure.
 ///
-/// Some checks happen only at the end of an execution, such as those of the stable phase. So the archive
-/// can have a prefix whose tails all fail.
+/// Some checks happen only at the end of an execution, such as those of the stable phase, so the
+/// archive can have a prefix whose tails all fail.
 #[derive(Debug, PartialEq, Eq)]
 enum PrefixCheck {
     /// No tail has ended with a known failure.
@@ -199,7 +200,7 @@ enum PrefixCheck {
     /// The next plan runs the first `length` choices alone. The failed tail has added the prefixes
     /// with the indices `longer` to the archive.
     Due { length: usize, longer: Range<usize> },
-    /// The last plan is that plan.
+    /// The most recent plan runs the prefix alone.
     Running { longer: Range<usize> },
     /// The prefix alone has no known failure.
     Passed,
@@ -266,7 +267,7 @@ impl Search {
         }
     }
 
-    /// Returns the mutator, to give it a dictionary or the functions of libFuzzer.
+    /// Returns the mutator, for setting its dictionary or libFuzzer callbacks.
     pub fn mutator_mut(&mut self) -> &mut Mutator {
         &mut self.mutator
     }
@@ -351,7 +352,7 @@ impl Search {
             Strategy::New | Strategy::CheckOnly => limit,
         };
 
-        // A long prefix loses its end, so that there is room for a tail.
+        // Truncate a long prefix to leave room for a tail.
         let room = limit - limit.div_ceil(10).min(MIN_TAIL_LENGTH);
         let mut choices = self.prefix[..self.prefix.len().min(room)].to_vec();
         let repeated = choices.len();
@@ -392,8 +393,7 @@ impl Search {
         }
     }
 
-    /// Draws the start of a new schedule: its configuration, and at times an entry of the
-    /// dictionary.
+    /// Draws the start of a new schedule: its configuration and sometimes a dictionary entry.
     fn first_choices(&mut self, rng: &mut Rng) -> Vec<Choice> {
         let mut choices = Vec::new();
         if self.mutator.has_dictionary() && rng.percent(DICTIONARY_PERCENT) {
@@ -428,7 +428,7 @@ impl Search {
     ///
     /// # Errors
     ///
-    /// Returns the failure of the schedule.
+    /// Returns the schedule's failure.
     pub fn run(
         &mut self,
         execution: &mut Execution,
@@ -443,7 +443,7 @@ impl Search {
     ///
     /// # Errors
     ///
-    /// Returns the failure of the schedule.
+    /// Returns the schedule's failure.
     pub fn run_observed(
         &mut self,
         execution: &mut Execution,
@@ -491,7 +491,7 @@ impl Search {
     ///
     /// # Errors
     ///
-    /// Returns the failure of the schedule.
+    /// Returns the schedule's failure.
     pub fn add(
         &mut self,
         execution: &mut Execution,
@@ -534,11 +534,11 @@ impl Search {
         result
     }
 
-    /// Returns whether the target ignores the failure of the last
-    /// schedule. Call this once after each failure, also after a panic of the system.
+    /// Returns whether the last schedule's failure is a known one. Call this once after every
+    /// failure, including panics in the system.
     ///
-    /// A corpus should not keep the schedule. The search no longer continues prefixes that have the
-    /// failure by themselves.
+    /// The corpus should not keep such a schedule. The search stops extending prefixes that trigger
+    /// the failure on their own.
     pub fn count_if_known(&mut self, failure: &Failure) -> bool {
         if !self.totals.count_if_known(failure) {
             return false;
@@ -579,15 +579,15 @@ impl Search {
         self.feedback.begin(self.executions, is_from_corpus);
     }
 
-    /// Lets [`Search::features`] return all features after [`Search::add`], which takes more time.
-    /// A merge of corpora needs them.
+    /// Makes [`Search::features`] return every feature after [`Search::add`]. This is slower, but
+    /// needed for merging corpora.
     pub fn report_all_features(&mut self) {
         self.feedback.reports_all = true;
     }
 
-    /// Returns the new features of the last schedule. A feature may occur several times. A corpus
-    /// should keep each schedule that has new features. To save time, the search computes no
-    /// features for some plans, and skips some states of the other plans.
+    /// Returns the last schedule's new features, possibly with duplicates. The corpus should keep
+    /// any schedule that has some. To save time, the search skips features for some plans and
+    /// samples only some states in the others.
     pub fn features(&self) -> &[Feature] {
         self.feedback.archive.reported()
     }

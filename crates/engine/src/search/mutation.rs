@@ -1,7 +1,7 @@
 //! Mutations of the schedules that libFuzzer selects.
 //!
-//! ModelFuzz only swaps choices (Gulcan, Kulahcioglu Ozkan, Majumdar and Nagendra, OOPSLA 2025). The
-//! other mutations are those of libFuzzer, for choices instead of bytes.
+//! ModelFuzz only swaps choices (Gulcan, Kulahcioglu Ozkan, Majumdar and Nagendra, OOPSLA 2025).
+//! The other mutations are libFuzzer's, applied to choices instead of bytes.
 
 use modelfuzz_core::schedule::codec::{CHOICE_BYTES, encode};
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
@@ -19,8 +19,8 @@ const MAX_LENGTH: usize = 4;
 /// cluster, and are not used.
 const RANDOM_LENGTH: usize = 4 * MAX_LENGTH;
 
-/// A function like `LLVMFuzzerMutate`. It changes the first `size` bytes of a buffer, and returns
-/// their new number.
+/// A function like `LLVMFuzzerMutate`, which mutates the first `size` bytes of a buffer and returns
+/// the new size.
 pub type MutateBytes = fn(buffer: &mut [u8], size: usize) -> usize;
 
 /// A way to change a schedule.
@@ -32,13 +32,13 @@ pub enum Mutation {
     Insert,
     /// Deletes neighbouring choices.
     Delete,
-    /// Gives a choice another node, link or count, or replaces the choice.
+    /// Changes a choice's node, link or count, or replaces it entirely.
     Change,
-    /// Replaces the end of the schedule by the end of another input.
+    /// Replaces the end of the schedule with the end of another input.
     CrossOver,
     /// Lets libFuzzer change the bytes of neighbouring choices.
     Bytes,
-    /// Inserts an entry of the dictionary.
+    /// Inserts a dictionary entry.
     Dictionary,
 }
 
@@ -55,7 +55,7 @@ impl Mutation {
     ];
 }
 
-/// The things that mutations need.
+/// Applies mutations to schedules.
 #[derive(Debug)]
 pub struct Mutator {
     pub(super) factory: Factory,
@@ -184,7 +184,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns the texts of 100 results of a mutation, for the schedule `tick n1` to `tick n6`.
+    /// Applies a mutation to the schedule `tick n1` to `tick n6` 100 times, and returns the results
+    /// as text.
     fn results(mutation: Mutation) -> Vec<Vec<String>> {
         let mut mutator = Mutator::new(Factory::new(&Description::default(), &Profile::default()));
         mutator.dictionary = vec!["timeout n1\ntimeout n2".parse().unwrap()];
@@ -293,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crossing_joins_a_start_and_an_end() {
+    fn crossover_joins_a_prefix_and_a_suffix() {
         for result in results(Mutation::CrossOver) {
             let length = result.iter().take_while(|text| text.starts_with("tick"));
             assert!(original().starts_with(&result[..length.count()]));
@@ -302,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_of_the_dictionary_stays_together() {
+    fn dictionary_entries_are_inserted_whole() {
         for result in results(Mutation::Dictionary) {
             assert!(result.join(", ").contains("timeout n1, timeout n2"));
             assert!(is_subsequence(&original(), &result));

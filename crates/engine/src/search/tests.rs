@@ -25,7 +25,7 @@ struct Sum {
     start: i64,
     is_slow: bool,
     amount: i64,
-    /// The change of the amount after each reset. Only 0 is deterministic.
+    /// How much the amount changes on each reset. Anything but 0 is nondeterministic.
     drift: i64,
     checks: u64,
     /// The number of the only check that fails.
@@ -118,7 +118,7 @@ fn search(target: &Sum, plans: u64) -> Result<(Search, Execution), Failure> {
     Ok((search, execution))
 }
 
-/// Returns the features of a schedule in a search that has run some plans before.
+/// Returns a schedule's features in a search that has run some plans before.
 fn features(schedule: &str, plans: u64) -> Vec<Feature> {
     let (mut search, mut execution) = search(&Sum::default(), plans).unwrap();
     search.report_all_features();
@@ -297,7 +297,7 @@ fn the_scheduler_of_a_tail_gets_the_place_of_the_prefix() {
 }
 
 #[test]
-fn a_checkpoint_causes_no_failure_in_a_system_that_is_not_deterministic() {
+fn checkpoints_cause_no_failures_in_a_nondeterministic_system() {
     let (search, _) = search(
         &Sum {
             drift: 1,

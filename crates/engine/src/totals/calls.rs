@@ -8,14 +8,14 @@ use modelfuzz_tla::hash::Map;
 
 use super::percent;
 
-/// An operation almost never succeeds if a smaller percentage of its calls succeeds.
+/// The success rate, in per cent, below which an operation triggers a warning.
 const RARE_PERCENT: u64 = 10;
 
-/// The number of calls from which rare successes are worth a warning.
+/// The minimum number of calls before a low success rate triggers a warning.
 const MIN_CALLS: u64 = 20;
 
-/// The maximum number of different errors of an operation, and the maximum length of each. An
-/// error may contain a random name, so that each call has another error.
+/// Caps on the number and length of an operation's distinct errors. An error may contain a random
+/// name and so differ on every call.
 const MAX_ERRORS: usize = 256;
 const MAX_ERROR_CHARS: usize = 80;
 
@@ -24,7 +24,7 @@ const MAX_ERROR_CHARS: usize = 80;
 pub(super) struct CallCounts {
     /// The declared operations, and then the other operations in the order of their first calls.
     operations: Vec<Counts>,
-    /// The position of the operation of each call that counts and has no outcome yet.
+    /// The operation index of each counted call that is still pending.
     open: Map<u64, usize>,
 }
 
@@ -37,7 +37,7 @@ struct Counts {
     called: u64,
     succeeded: u64,
     failed: u64,
-    /// The number of calls with the event `Unknown`. Calls without any outcome are unknown, too.
+    /// The number of calls with the `Unknown` event. Calls without any outcome are unknown as well.
     reported_unknown: u64,
     /// The count and the first example of each error. The key is the error without its digits.
     errors: BTreeMap<String, (u64, String)>,
@@ -67,7 +67,7 @@ impl CallCounts {
         self.open.clear();
     }
 
-    /// Counts an event `observe Called`.
+    /// Counts an `observe Called` event.
     pub fn add_call(&mut self, event: &Event) {
         let Some(Value::Str(name) | Value::Constant(name)) = event.field("operation") else {
             return;
@@ -86,7 +86,7 @@ impl CallCounts {
         self.open.insert(number(event), position);
     }
 
-    /// Counts the first outcome of a call. `name` is the name of an observation.
+    /// Counts a call's first outcome. `name` is the observation's name.
     pub fn add_outcome(&mut self, name: &str, event: &Event) {
         if !matches!(name, "Returned" | "Failed" | "Unknown") {
             return;
@@ -108,7 +108,7 @@ impl CallCounts {
         }
     }
 
-    /// Returns a table with a row for each operation, or an empty text if there is no operation.
+    /// Returns a table with a row for each operation, or an empty string if there is no operation.
     pub fn text(&self) -> String {
         if self.operations.is_empty() {
             return String::new();
@@ -177,8 +177,8 @@ impl CallCounts {
             return None;
         }
         Some(format!(
-            "these operations were never called: {}; a call needs a node that accepts it, and \
-             the results that its arguments use",
+            "these operations were never called: {}; a call needs a node that accepts it, and any \
+             earlier results its arguments depend on",
             names.join(", ")
         ))
     }
@@ -227,7 +227,7 @@ fn number(event: &Event) -> u64 {
     Fields(&event.fields).number("call")
 }
 
-/// Shortens a text of the system, and removes the characters that a terminal would interpret.
+/// Truncates a string from the system and strips terminal control characters.
 fn one_line(text: &str) -> String {
     let characters = text.trim().chars().take(MAX_ERROR_CHARS);
     characters

@@ -1,4 +1,4 @@
-//! Totals over all executions of a run. They show whether a run without failures means something.
+//! Totals across a run's executions, which show whether a passing run is meaningful.
 //!
 //! For example, no check can fail if the system refuses every call, or if a known failure ends
 //! every execution early.
@@ -25,7 +25,7 @@ use calls::CallCounts;
 pub use reached::Reached;
 pub(crate) use reached::check_required;
 
-/// The number of executions from which a share or an absence is worth a warning.
+/// The minimum number of executions before a high rate or an absence triggers a warning.
 const MIN_EXECUTIONS: u64 = 10;
 
 /// An observer that counts calls, undecided histories, known failures and choices that did not
@@ -41,12 +41,12 @@ pub struct Totals {
     undecided: u64,
     /// The execution's own count of these histories at the last [`Totals::begin`].
     undecided_before: u64,
-    /// The number of executions whose stable phase had too few numbers for its calls.
+    /// The number of executions whose stable phase ran out of call numbers.
     unfinished: u64,
     /// The execution's own count of these phases at the last [`Totals::begin`].
     unfinished_before: u64,
     has_api: bool,
-    /// The argument for whose values some calls were checked separately.
+    /// The argument by which some histories were partitioned.
     separating_argument: Option<String>,
     known: KnownFailures,
     /// The number of executions that matched each entry of `known`.
@@ -97,7 +97,7 @@ impl Totals {
     /// Starts an execution. Only the calls of `new_choices` count.
     ///
     /// The earlier choices are a prefix that another execution has counted. The later choices
-    /// belong to the stable phase, whose calls succeed more often than the calls of a schedule.
+    /// belong to the stable phase, whose calls succeed more often than a schedule's calls.
     pub fn begin(&mut self, execution: &Execution, new_choices: Range<usize>) {
         self.reached.executions += 1;
         self.undecided_before = execution.undecided_histories();
@@ -131,7 +131,7 @@ impl Totals {
     /// Returns whether the failure that ended the current execution is known, and counts
     /// the execution if so.
     pub fn count_if_known(&mut self, failure: &Failure) -> bool {
-        // Each execution has the same start, so the run would check nothing.
+        // Every execution starts the same way, so the run would check nothing.
         if failure.choice.is_none() && !self.has_choice {
             return false;
         }
@@ -148,7 +148,7 @@ impl Totals {
         &self.known
     }
 
-    /// Returns the things that happened at least once, also after a schedule.
+    /// Returns everything that happened at least once, including in stable phases.
     pub fn reached(&self) -> &Reached {
         &self.reached
     }
@@ -161,8 +161,7 @@ impl Totals {
         }
     }
 
-    /// Returns the totals as lines. Most targets have neither calls nor known failures, and
-    /// their text is empty.
+    /// Formats the totals. The result is empty for targets with neither calls nor known failures.
     pub fn text(&self) -> String {
         let mut text = self.calls.text();
         if let Some(name) = &self.separating_argument {
@@ -183,7 +182,7 @@ impl Totals {
         text
     }
 
-    /// Lists the reasons why the run has checked less than the user may think.
+    /// Lists ways in which the run checked less than the user might assume.
     pub fn warnings(&self) -> Vec<String> {
         let has_enough = self.reached.executions >= MIN_EXECUTIONS;
         let mut warnings = self.calls.rare_successes();
@@ -194,23 +193,23 @@ impl Totals {
         if has_enough && self.has_api && self.calls.is_empty() {
             warnings.push(
                 "the API spec checked nothing, because clients made no calls; declare the \
-                 operations of the system"
+                 system's operations"
                     .to_owned(),
             );
         }
 
         if self.undecided > 0 {
             warnings.push(format!(
-                "{} of {} histories got the verdict \"unknown\", because the search for an order \
-                 reached its limit; fewer --max-choices give shorter histories",
+                "{} of {} histories got the verdict \"unknown\", because the history checker \
+                 reached its limit; lower --max-choices for shorter histories",
                 self.undecided, self.reached.executions
             ));
         }
 
         if self.unfinished > 0 {
             warnings.push(format!(
-                "{} of {} executions did not finish their stable phase, because an execution has at \
-                 most 255 calls; use fewer --max-choices",
+                "{} of {} executions did not finish their stable phase, because an execution is \
+                 limited to 255 calls; lower --max-choices",
                 self.unfinished, self.reached.executions
             ));
         }
@@ -237,8 +236,8 @@ impl Totals {
 
         if self.disabled_choices > 0 {
             warnings.push(format!(
-                "stored schedules have choices that did not run ({} in all), because the target \
-                 leaves out {}",
+                "stored schedules contain choices that did not run ({} in all), because the \
+                 target disables {}",
                 self.disabled_choices, self.disabled
             ));
         }
@@ -285,14 +284,14 @@ impl Observer for Totals {
 
     #[inline]
     fn visit(&mut self, visit: Visit<'_>) {
-        // An initial state is no step of an action.
+        // An initial state is not produced by an action.
         if visit.before.is_some() {
             self.add_step(visit.action);
         }
     }
 }
 
-/// Returns a share such as `66 %`. The number is rounded down, so only all of `whole` is `100 %`.
+/// Formats a percentage such as `66 %`, rounding down so that `100 %` means all of `whole`.
 fn percent(part: u64, whole: u64) -> String {
     match (100 * part).checked_div(whole) {
         Some(percent) => format!("{percent} %"),

@@ -1,4 +1,4 @@
-//! The things that happened at least once in a run, and the verdict that follows from them.
+//! Tracks what happened at least once in a run, and derives a verdict from it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +9,8 @@ use modelfuzz_tla::level::Level;
 
 use crate::execution::Execution;
 
-/// The things that should happen in a run, and the things that happened. The fields are plain data,
-/// so that a job can pass them to its parent process.
+/// What a run was expected to reach, and what it did reach. The fields are plain data so that a job
+/// can send them to its parent process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reached {
     /// The number of executions.
@@ -19,16 +19,16 @@ pub struct Reached {
     pub has_calls: bool,
     /// Whether a call has succeeded, during a schedule or after it.
     pub has_success: bool,
-    /// The `RequiredActions` of the API spec of which no call has succeeded.
+    /// The API spec's `RequiredActions` that have had no successful call.
     pub missing_calls: Vec<String>,
-    /// The actions of the spec in the order of their definitions, each with the definitions that it
-    /// uses. The next-state relation is not among them.
+    /// The spec's actions in definition order, each with the definitions it uses. Excludes the
+    /// next-state relation.
     pub actions: Vec<(String, Vec<String>)>,
-    /// Whether the spec is not the user's spec, so that its actions would mean nothing to the user.
+    /// Whether to hide the actions because the user did not write the spec.
     pub hides_actions: bool,
-    /// The actions that have had a step. Without a spec, these are the names of events.
+    /// The actions taken so far, or the event names if there is no spec.
     pub taken: BTreeSet<String>,
-    /// The known assertions `sometimes`, and whether each has held.
+    /// The known `sometimes` assertions, and whether each has held.
     pub sometimes: BTreeMap<String, bool>,
     /// The actions and assertions that must happen.
     pub required: Vec<String>,
@@ -79,10 +79,10 @@ impl Reached {
         }
     }
 
-    /// Returns the actions of the spec that never happened.
+    /// Returns the spec actions that never happened.
     ///
-    /// An action counts as taken if a part of it was taken, or an action that it is a part of. If a
-    /// composed action was never taken, only the composed action is listed, not its parts.
+    /// An action counts as taken if one of its sub-actions, or an action containing it, was taken.
+    /// An untaken composite action is listed without its sub-actions.
     pub fn missing_actions(&self) -> Vec<&str> {
         let is_taken = |name: &String| self.taken.contains(name);
 
@@ -108,14 +108,14 @@ impl Reached {
         outermost
     }
 
-    /// Returns the assertions `sometimes` that never held.
+    /// Returns the `sometimes` assertions that never held.
     pub fn missing_assertions(&self) -> Vec<&str> {
         let missing = self.sometimes.iter().filter(|(_, has_held)| !**has_held);
         missing.map(|(name, _)| name.as_str()).collect()
     }
 
-    /// Returns a line with the actions that never happened, and a line with the assertions that
-    /// never held. An empty list has no line.
+    /// Returns one line for actions never taken and one for assertions that never held, omitting
+    /// either if it would be empty.
     pub fn missing_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
 
@@ -131,7 +131,7 @@ impl Reached {
         lines
     }
 
-    /// Returns a line with the assertions that never held, if there are any.
+    /// Returns a line with the assertions that never held, if any.
     pub fn missing_assertions_line(&self) -> Option<String> {
         let names = self.missing_assertions();
         (!names.is_empty()).then(|| format!("assertions that never held: {}", quoted(&names)))
@@ -149,25 +149,25 @@ impl Reached {
         if self.has_calls && !self.has_success {
             text += &format!(
                 "unknown: no call succeeded in {executions}, so no result was checked\n\
-                 help: the table of the operations shows the most frequent errors; check that the \
-                 system can answer a call, and that its successes are reported\n"
+                 help: the operations table shows the most frequent errors; check that the system \
+                 can answer a call, and that its successes are reported\n"
             );
         }
 
         for name in &self.missing_calls {
             text += &format!(
                 "unknown: no call of the action `{name}` succeeded in {executions}, so the run \
-                 cannot show the bugs that the API spec looks for\n\
-                 help: declare an operation for this action, and name the operation in `stable_calls`\n"
+                 cannot reveal the bugs the API spec checks for\n\
+                 help: declare an operation for this action, and list it in `stable_calls`\n"
             );
         }
 
         let missing = self.missing_requirements();
         if !missing.is_empty() {
             text += &format!(
-                "unknown: these requirements never happened in {executions}: {}\n\
-                 help: run longer, or check that the system reports an event or an assertion \
-                 `sometimes` with exactly this name\n",
+                "unknown: these requirements were never met in {executions}: {}\n\
+                 help: run longer, or check that the system reports an event or a `sometimes` \
+                 assertion with exactly this name\n",
                 quoted(&missing)
             );
         }
@@ -176,8 +176,8 @@ impl Reached {
 
     /// Returns the required names that never happened.
     ///
-    /// A step of a larger action does not count here, because the step may belong to another part
-    /// of the larger action.
+    /// A step of an enclosing action does not count here, since it may belong to a different
+    /// sub-action.
     fn missing_requirements(&self) -> Vec<&str> {
         let has_happened =
             |name: &str| self.taken.contains(name) || self.sometimes.get(name) == Some(&true);
@@ -193,8 +193,8 @@ impl Reached {
             let is_action = self.actions.iter().any(|(action, _)| action == name);
             if !is_action && !self.sometimes.contains_key(name) {
                 warnings.push(format!(
-                    "the required name {name:?} is no action of a spec, and the system has reported \
-                     no event and no assertion `sometimes` with this name"
+                    "the required name {name:?} is not a spec action, and the system reported no \
+                     event or `sometimes` assertion with that name"
                 ));
             }
         }
@@ -221,7 +221,7 @@ pub(crate) fn check_required(profile: &Profile, spec: Option<&Spec>) -> Result<(
     for name in &profile.required {
         if !known.contains(&name.as_str()) {
             return Err(format!(
-                "the required name {name:?} is no action of the spec and no assertion `sometimes`: \
+                "the required name {name:?} is neither a spec action nor a `sometimes` assertion: \
                  expected one of {}",
                 quoted(&known)
             ));
@@ -322,7 +322,7 @@ Next == Vote \/ Crash
     }
 
     #[test]
-    fn jobs_count_together() {
+    fn totals_are_merged_across_jobs() {
         let job = |taken, has_success, has_held| Reached {
             has_calls: true,
             has_success,

@@ -1,5 +1,5 @@
 ------------------------------ MODULE AtLeastOnce ------------------------------
-\* A queue that delivers its messages in order, and may deliver them again later.
+\* A queue that delivers messages in order, but may redeliver them later.
 EXTENDS Sequences
 CONSTANT Nil
 VARIABLES waiting, delivered, result
@@ -18,7 +18,7 @@ Dequeue ==
     \/ /\ waiting = <<>>
        /\ result' = Nil
        /\ UNCHANGED <<waiting, delivered>>
-    \* The acknowledgement of the client can be lost.
+    \* The client's acknowledgement may be lost.
     \/ /\ result' \in delivered
        /\ UNCHANGED <<waiting, delivered>>
 ================================================================================

@@ -1,12 +1,12 @@
 --------------------------------- MODULE Bank ----------------------------------
-\* Transfers between accounts never change the sum of the balances. A read may be
-\* old, so a database with snapshot isolation satisfies this spec.
+\* Transfers between accounts preserve the total balance. Reads may be
+\* stale, so a database with snapshot isolation satisfies this spec.
 EXTENDS Integers
 LOCAL INSTANCE Functions
 CONSTANT Nil
 VARIABLES total, result
 
-\* The sum of the balances. With Nil, the first read gives the sum.
+\* The total balance. If Nil, the first read determines it.
 Total == Nil
 
 \* Whether a balance may be negative.

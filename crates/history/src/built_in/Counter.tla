@@ -1,5 +1,5 @@
 -------------------------------- MODULE Counter --------------------------------
-\* A number, which is 0 at first.
+\* A counter that starts at 0.
 EXTENDS Integers
 CONSTANT Nil
 VARIABLES count, result

@@ -1,6 +1,6 @@
 ------------------------------ MODULE EventualSet ------------------------------
-\* An eventually consistent set that only grows. A read may miss any element. A final
-\* read must have all elements that were confirmed before it began.
+\* An eventually consistent grow-only set. A read may miss any element, but a final
+\* read must contain every element acknowledged before it began.
 EXTENDS FiniteSets, Sequences
 CONSTANT Nil
 VARIABLES
@@ -31,7 +31,7 @@ Read ==
     /\ Len(result') = Cardinality(Elements(result'))
     /\ UNCHANGED vars
 
-\* A final read is not atomic. It may have any of the elements that clients add meanwhile.
+\* A final read is not atomic: it may include any of the elements added concurrently.
 FinalRead == confirmed \ Elements(result') = {} /\ UNCHANGED vars
 FinalReadReturns == Read
 ================================================================================

@@ -1,5 +1,5 @@
 ------------------------------- MODULE KeyValue --------------------------------
-\* A map from keys to values, which is empty at first.
+\* An initially empty map from keys to values.
 EXTENDS Sequences, TLC
 CONSTANT Nil
 VARIABLES store, result
@@ -26,11 +26,11 @@ Cas(key, expected, value) ==
     /\ result' = (ValueOf(key) = expected)
     /\ IF ValueOf(key) = expected THEN Put(key, value) ELSE UNCHANGED store
 
-\* Joins strings or sequences. The name Append belongs to the module Sequences.
+\* Concatenates strings or sequences. Lower case, because Sequences defines Append.
 append(key, value) ==
     Put(key, IF key \in DOMAIN store THEN store[key] \o value ELSE value)
 
-\* Other names for the same operations.
+\* Aliases.
 Read(key) == Get(key)
 Set(key, value) == Put(key, value)
 Write(key, value) == Put(key, value)

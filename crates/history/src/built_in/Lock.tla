@@ -6,7 +6,7 @@ CONSTANT Nil
 VARIABLES
     holder,     \* a client, or Nil
     issued,     \* the highest token that a client has received
-    written,    \* the highest token of a write
+    written,    \* the highest token used in a write
     result
 
 \* Whether a holder can lose the lock at any time, as with leases.
@@ -27,6 +27,6 @@ AcquireUnknown(client) == Take(client) /\ UNCHANGED <<issued, written>>
 
 Release(client) == holder = client /\ holder' = Nil /\ UNCHANGED <<issued, written>>
 
-\* Writes to the resource that the lock protects. The resource refuses old tokens.
+\* Writes to the protected resource, which rejects stale tokens.
 Write(token) == token >= written /\ written' = token /\ UNCHANGED <<holder, issued>>
 ================================================================================

@@ -1,12 +1,12 @@
 ---------------------------------- MODULE Log ----------------------------------
-\* A sequence that only grows. Its first entry has the offset 0.
+\* An append-only log whose offsets start at 0.
 EXTENDS Naturals, Sequences
 CONSTANT Nil
 VARIABLES log, result
 
 Init == log = <<>> /\ result = Nil
 
-\* The name Append belongs to the module Sequences.
+\* Lower case, because the Sequences module defines Append.
 append(value) == log' = Append(log, value)
 Write(value) == append(value)
 
@@ -20,7 +20,7 @@ ReadAt(offset) ==
     /\ result' = IF offset + 1 \in DOMAIN log THEN log[offset + 1] ELSE Nil
     /\ UNCHANGED log
 
-\* These conditions hold before a call takes effect. They only shorten the search.
+\* These conditions hold before a call takes effect. They only prune the search.
 ProduceLater == Len(log) <= result' /\ UNCHANGED log
 ReadLater ==
     /\ Len(log) <= Len(result')

@@ -1,14 +1,14 @@
 -------------------------- MODULE MonotonicAtomicView --------------------------
-\* Read committed, in which no read sees an older store than the read before it. So
-\* a transaction that has seen a write also sees the other writes of the same commit.
-\* This implies the monotonic atomic view of Bailis and others (2013).
+\* Read committed, except that no read sees an older store than the previous read did.
+\* A transaction that observes one write therefore sees the rest of the same commit.
+\* This implies monotonic atomic view (Bailis et al., 2013).
 EXTENDS TransactionSteps
 LOCAL INSTANCE FiniteSetsExt
 VARIABLE stores \* all stores so far, oldest first
 
 vars == <<store, stores>>
 
-\* Real time would order only the commits, and allow old reads.
+\* Real time would order only the commits, and still allow stale reads.
 RealTime == FALSE \* For real time, use StrongReadCommitted.
 
 Init == store = <<>> /\ stores = <<store>> /\ result = Nil
@@ -18,8 +18,8 @@ ValueAt(time, key) == IF key \in DOMAIN stores[time] THEN stores[time][key] ELSE
 FollowsOwnWrite(steps, index) ==
     \E write \in Writes(steps) : write < index /\ steps[write].key = steps[index].key
 
-\* Whether a read fits the store of a time. After an append of its own transaction, a
-\* read also sees the earlier elements of the list.
+\* Whether a read matches the store at `time`. A read that follows its own
+\* transaction's append also sees the list's earlier elements.
 SeesTime(steps, index, time) ==
     LET step == steps[index]
     IN  IF FollowsOwnWrite(steps, index)
@@ -42,7 +42,7 @@ Transaction(steps) ==
 
 ReadOnly(steps) == SeeInOrder(steps, 1, 1) /\ UNCHANGED vars
 
-\* These conditions hold before a transaction takes effect. They only shorten the search.
+\* These conditions hold before a transaction takes effect. They only prune the search.
 TransactionLater(steps) ==
     /\ \A index \in Reads(steps) :
           \/ CanSeeLater(steps[index])

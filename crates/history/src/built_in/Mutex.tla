@@ -1,5 +1,5 @@
 --------------------------------- MODULE Mutex ---------------------------------
-\* A lock without tokens, which is free at first. Any client may release it.
+\* A lock without fencing tokens, initially free. Any client may release it.
 \* Report a refusal as a definite failure of the call.
 CONSTANT Nil
 VARIABLES locked, result

@@ -1,5 +1,5 @@
 ------------------------------ MODULE NumberStore ------------------------------
-\* A number for each key, which is 0 at first. All results are numbers.
+\* One number per key, initially 0. All results are numbers.
 EXTENDS Integers, TLC
 CONSTANT Nil
 VARIABLES store, result

@@ -1,5 +1,5 @@
 --------------------------------- MODULE Queue ---------------------------------
-\* A first-in, first-out queue, which is empty at first.
+\* An initially empty FIFO queue.
 EXTENDS Sequences
 CONSTANT Nil
 VARIABLES queue, result

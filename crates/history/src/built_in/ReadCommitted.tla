@@ -1,12 +1,12 @@
 ----------------------------- MODULE ReadCommitted -----------------------------
-\* Read committed: a transaction writes at its commit, and each read sees its own
-\* transaction or any earlier commit. This is the level PL-2 of Adya (1999).
+\* Read committed: writes take effect at commit, and every read sees its own
+\* transaction or any earlier commit. This is Adya's PL-2 (1999).
 EXTENDS TransactionSteps
 VARIABLE older \* the earlier values of each key
 
 vars == <<store, older>>
 
-\* Real time would order only the commits, and allow old reads.
+\* Real time would order only the commits, and still allow stale reads.
 RealTime == FALSE \* For real time, use StrongReadCommitted.
 
 Init == store = <<>> /\ older = <<>> /\ result = Nil
@@ -27,7 +27,7 @@ Transaction(steps) ==
 
 ReadOnly(steps) == AllSeeCommits(steps) /\ UNCHANGED vars
 
-\* These conditions hold before a transaction takes effect. They only shorten the search.
+\* These conditions hold before a transaction takes effect. They only prune the search.
 TransactionLater(steps) ==
     /\ \A index \in Reads(steps) : CanSeeLater(steps[index]) \/ SeesOlder(steps, index)
     /\ UNCHANGED vars

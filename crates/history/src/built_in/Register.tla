@@ -1,5 +1,5 @@
 ------------------------------- MODULE Register --------------------------------
-\* One value, which is Nil at first.
+\* A single value, initially Nil.
 CONSTANT Nil
 VARIABLES register, result
 
@@ -13,7 +13,7 @@ Cas(expected, value) ==
     /\ result' = (register = expected)
     /\ register' = IF register = expected THEN value ELSE register
 
-\* Other names for the same operations.
+\* Aliases.
 Get == Read
 Set(value) == Write(value)
 CompareAndSet(expected, value) == Cas(expected, value)

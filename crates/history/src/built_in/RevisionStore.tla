@@ -1,5 +1,5 @@
 ----------------------------- MODULE RevisionStore -----------------------------
-\* A key-value store like that of etcd. Each change gets the next revision. Clients
+\* An etcd-like key-value store in which every change increments the revision. Clients
 \* can read old revisions until they are compacted, and can watch a key.
 EXTENDS Integers, Sequences, TLC
 CONSTANT Nil
@@ -7,7 +7,7 @@ VARIABLES
     first,      \* the revision of the empty store
     changes,    \* changes[i] has the revision first + i; a deletion has the value Nil
     compacted,  \* the oldest revision that clients can read
-    watches,    \* for each call of a watch, the last revision that it has seen
+    watches,    \* the last revision seen by each watch
     result
 
 state == <<first, changes, compacted, watches>>
@@ -74,7 +74,7 @@ Compact(revision) ==
     /\ UNCHANGED <<first, changes, watches>>
 
 --------------------------------------------------------------------------------
-\* Reports the first change of a key after a revision.
+\* Reports the first change to a key after a revision.
 Report(call, key, seen) ==
     /\ result'.revision \in Revisions(key, seen + 1, Current)
     /\ Revisions(key, seen + 1, result'.revision - 1) = {}
@@ -82,12 +82,12 @@ Report(call, key, seen) ==
     /\ watches' = (call :> result'.revision) @@ watches
     /\ UNCHANGED <<first, changes, compacted>>
 
-\* A stream has all its items if no change of its key comes after the revision.
+\* A stream is complete if its key has not changed since revision `seen`.
 HasReported(key, seen) == Revisions(key, seen + 1, Current) = {} /\ UNCHANGED state
 
 Seen(call, otherwise) == IF call \in DOMAIN watches THEN watches[call] ELSE otherwise
 
-\* Watches the changes after the revision in the result. The node may be behind.
+\* Watches for changes after the returned revision. The node may be lagging.
 Watch(call) ==
     /\ result'.revision <= Current
     /\ watches' = (call :> result'.revision) @@ watches
@@ -98,7 +98,7 @@ WatchUnknown == UNCHANGED state
 WatchItem(call, key) == Report(call, key, Seen(call, result'.revision - 1))
 WatchDone(call, key) == HasReported(key, Seen(call, Current))
 
-\* Watches the changes from a revision on.
+\* Watches for changes starting at a given revision.
 WatchFrom == UNCHANGED state
 WatchFromItem(call, key, revision) == Report(call, key, Seen(call, revision - 1))
 
@@ -107,7 +107,7 @@ WatchFromDone(call, key, revision) ==
     IF revision <= compacted THEN UNCHANGED state ELSE HasReported(key, Seen(call, revision - 1))
 
 --------------------------------------------------------------------------------
-\* These conditions hold before a call takes effect. They only shorten the search.
+\* These conditions hold before a call takes effect. They only prune the search.
 GetLater == Current <= result'.revision /\ UNCHANGED state
 PutLater == Current < result'.revision /\ UNCHANGED state
 GetAtLater == GetLater

@@ -1,6 +1,6 @@
 ----------------------------- MODULE Serializable ------------------------------
-\* Serializability: the transactions run one after the other, in some order.
-\* This is the level PL-3 of Adya (1999), without predicates.
+\* Serializability: transactions appear to run one at a time, in some order.
+\* This is Adya's PL-3 (1999), without predicates.
 EXTENDS TransactionSteps
 
 Init == store = <<>> /\ result = Nil
@@ -9,7 +9,7 @@ Transaction(steps) == AllSeeStore(steps) /\ store' = Committed(steps)
 
 ReadOnly(steps) == AllSeeStore(steps) /\ UNCHANGED store
 
-\* These conditions hold before a transaction takes effect. They only shorten the search.
+\* These conditions hold before a transaction takes effect. They only prune the search.
 TransactionLater(steps) == AllCanSeeLater(steps) /\ UNCHANGED store
 ReadOnlyLater(steps) == TransactionLater(steps)
 ================================================================================

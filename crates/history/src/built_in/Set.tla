@@ -1,5 +1,5 @@
 ---------------------------------- MODULE Set ----------------------------------
-\* A set, which is empty at first.
+\* An initially empty set.
 EXTENDS FiniteSets, Sequences
 CONSTANT Nil
 VARIABLES elements, result
@@ -23,6 +23,6 @@ Read ==
     /\ Len(result') = Cardinality(elements)
     /\ UNCHANGED elements
 
-\* Another name for the same operation.
+\* An alias.
 List == Read
 ================================================================================

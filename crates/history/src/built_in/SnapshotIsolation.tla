@@ -1,7 +1,7 @@
 --------------------------- MODULE SnapshotIsolation ---------------------------
-\* Snapshot isolation: a transaction reads the store of its start, and writes at its
-\* commit. Two transactions that write the same key do not overlap. This is the
-\* level PL-SI of Adya (1999), without predicates.
+\* Snapshot isolation: a transaction reads from a snapshot taken at its start, and its
+\* writes take effect at commit. Transactions that write the same key must not
+\* overlap. This is Adya's PL-SI (1999), without predicates.
 EXTENDS TransactionSteps
 VARIABLE locked \* the keys that running transactions will write
 
@@ -17,14 +17,14 @@ Transaction(steps) ==
     /\ locked' = locked \cup Written(steps)
     /\ UNCHANGED store
 
-\* The commit follows the step Transaction. Other steps can come between them.
+\* The commit follows the Transaction step, possibly with other steps in between.
 TransactionReturns(steps) == store' = Committed(steps) /\ locked' = locked \ Written(steps)
 
 TransactionUnknown(steps) == HasNoConflict(steps) /\ store' = Committed(steps) /\ UNCHANGED locked
 
 ReadOnly(steps) == AllSeeStore(steps) /\ UNCHANGED vars
 
-\* These conditions hold before a transaction starts. They only shorten the search.
+\* These conditions hold before a transaction starts. They only prune the search.
 TransactionLater(steps) == AllCanSeeLater(steps) /\ UNCHANGED vars
 ReadOnlyLater(steps) == TransactionLater(steps)
 ================================================================================

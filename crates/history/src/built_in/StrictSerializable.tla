@@ -1,6 +1,6 @@
 -------------------------- MODULE StrictSerializable ---------------------------
-\* Strict serializability: each transaction takes effect at one moment between its
-\* start and its end.
+\* Strict serializability: every transaction takes effect atomically at some point
+\* between its start and its end.
 EXTENDS Serializable
 
 RealTime == TRUE

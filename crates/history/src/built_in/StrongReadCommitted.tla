@@ -1,6 +1,6 @@
 -------------------------- MODULE StrongReadCommitted --------------------------
-\* MonotonicAtomicView, in which each read sees all commits before the start of its
-\* transaction. So this level notices a lost commit.
+\* MonotonicAtomicView in which every read also sees everything committed before its
+\* transaction began. This level therefore detects lost commits.
 EXTENDS TransactionSteps
 VARIABLES
     stores,  \* the stores that running transactions may see, oldest first
@@ -26,7 +26,7 @@ Transaction(call, steps) ==
     /\ started' = (call :> Len(stores)) @@ started
     /\ UNCHANGED <<store, stores>>
 
-\* The commit follows the step Transaction. Other steps can come between them.
+\* The commit follows the Transaction step, possibly with other steps in between.
 TransactionReturns(call, steps) ==
     /\ Monotonic!SeeInOrder(steps, 1, started[call])
     /\ Commit(steps, DOMAIN started \ {call})
@@ -36,7 +36,7 @@ TransactionUnknown(steps) == Commit(steps, DOMAIN started)
 ReadOnly(call, steps) == Transaction(call, steps)
 ReadOnlyReturns(call, steps) == TransactionReturns(call, steps)
 
-\* These conditions hold before a transaction starts. They only shorten the search.
+\* These conditions hold before a transaction starts. They only prune the search.
 TransactionLater(steps) == AllCanSeeLater(steps) /\ UNCHANGED vars
 ReadOnlyLater(steps) == TransactionLater(steps)
 ================================================================================

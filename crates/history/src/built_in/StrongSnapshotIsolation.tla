@@ -1,5 +1,5 @@
 ------------------------ MODULE StrongSnapshotIsolation ------------------------
-\* Snapshot isolation in which a transaction sees all commits before its start.
+\* Snapshot isolation in which a transaction sees everything committed before it began.
 EXTENDS SnapshotIsolation
 
 RealTime == TRUE

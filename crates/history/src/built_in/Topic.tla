@@ -1,9 +1,9 @@
 --------------------------------- MODULE Topic ---------------------------------
-\* A topic of Kafka: partitions with offsets, consumer groups and transactions.
-\* The key of a call is its partition, and each value is sent once.
+\* A Kafka topic: partitions with offsets, consumer groups and transactions.
+\* A call's key is its partition, and each value is sent only once.
 \*
 \* A record is [key |-> 0, offset |-> 5, value |-> 7]. Offsets may have gaps, and a
-\* read may end early. A final read has all records that were confirmed or read
+\* read may end early. A final read contains every record acknowledged or read
 \* before it began.
 EXTENDS Integers, Sequences, TLC
 LOCAL INSTANCE FiniteSetsExt
@@ -89,7 +89,7 @@ IsInOrder(list) ==
     \A one, other \in DOMAIN list :
         (one < other /\ list[one].key = list[other].key) => list[one].offset < list[other].offset
 
-\* Checks the records that a consumer got. It began each partition at First(key).
+\* Checks the records that a consumer received, starting each partition at First(key).
 Consume(list, First(_)) ==
     LET new == Elements(list)
         covered == UNION {{record.key} \X (First(record.key)..record.offset) : record \in new}
@@ -100,11 +100,11 @@ Consume(list, First(_)) ==
         /\ HasNoAbortedRead(new)
         /\ FollowsEarlierSends(new)
         /\ passed' = passed \cup covered
-        \* One record of a transaction shows that the whole transaction has committed.
+        \* Seeing one of a transaction's records proves that all of them were committed.
         /\ promised' = promised \cup {pair \in DOMAIN sent : \E record \in new : record.value = pair[2]}
         /\ UNCHANGED sent
 
-\* Returns records of one partition, from an offset on.
+\* Returns records from one partition, starting at an offset.
 Read(key, offset) ==
     /\ \A record \in Elements(result') : record.key = key /\ record.offset >= offset
     /\ Consume(result', LAMBDA any : offset)
@@ -115,12 +115,12 @@ Read(key, offset) ==
 FinalRead == promised \ Pairs(Elements(result')) = {} /\ UNCHANGED vars
 FinalReadReturns == Consume(result', LAMBDA key : 0) /\ UNCHANGED delivered
 
-\* The offset after the last record that a group has got.
+\* The offset after the last record delivered to a group.
 Position(group, key) ==
     Max({0} \cup {entry[3] + 1 : entry \in {some \in delivered : some[1] = group /\ some[2] = key}})
 
-\* Returns the next records for a member of a group. A group may get a record again, but
-\* skips none. The client must commit only the records of polls that have succeeded.
+\* Returns the next records for a group member. Records may be redelivered, but never
+\* skipped. The client must commit offsets only for successful polls.
 Poll(group) ==
     /\ Consume(result', LAMBDA key : Min({Position(group, key)} \cup Offsets(Elements(result'), key)))
     /\ delivered' = delivered \cup {<<group, record.key, record.offset>> : record \in Elements(result')}

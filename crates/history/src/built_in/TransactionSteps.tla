@@ -1,7 +1,7 @@
 --------------------------- MODULE TransactionSteps ----------------------------
-\* The common part of all levels of isolation. The store is empty at first.
+\* Definitions shared by all isolation levels. The store is initially empty.
 \*
-\* modelfuzz joins the calls of clients to transactions, and leaves out those that
+\* modelfuzz groups client calls into transactions and omits those that
 \* aborted. A transaction is a sequence of records with these fields:
 \*
 \*     kind    "write", "append", "read", or "list" for a read of a list

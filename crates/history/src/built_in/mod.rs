@@ -1,4 +1,4 @@
-//! The API specs that come with modelfuzz.
+//! The built-in API specs.
 
 /// Pairs each name with the text of its file.
 macro_rules! specs {
@@ -7,7 +7,7 @@ macro_rules! specs {
     };
 }
 
-/// The names and texts of all specs.
+/// The name and source of every spec.
 const ALL: [(&str, &str); 21] = specs![
     "AtLeastOnce",
     "Bank",
@@ -32,10 +32,10 @@ const ALL: [(&str, &str); 21] = specs![
     "Topic"
 ];
 
-/// The modules that are only parts of specs.
+/// Helper modules that are not specs themselves.
 const PARTS: [(&str, &str); 1] = specs!["TransactionSteps"];
 
-/// Returns the names and texts of all modules that a spec can extend.
+/// Returns the name and source of every module that a spec can extend.
 pub(super) fn modules() -> impl Iterator<Item = (&'static str, &'static str)> {
     ALL.into_iter().chain(PARTS)
 }

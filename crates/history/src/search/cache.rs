@@ -1,4 +1,4 @@
-//! The cache of the configurations that a search has reached.
+//! Caches the configurations that a search has visited.
 
 use modelfuzz_tla::hash::Map;
 
@@ -16,7 +16,7 @@ pub(super) struct Configuration {
     pub in_a_row: u32,
 }
 
-/// A set of optional steps, as the place of its bits in the cache. The default is the empty set.
+/// A set of optional steps, stored as an offset into the cache's bits. Defaults to the empty set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct OptionalSet(u32);
 
@@ -86,7 +86,7 @@ impl Cache {
         OptionalSet(number(new))
     }
 
-    /// Estimates the memory of the cache, in bytes.
+    /// Estimates the cache's memory, in bytes.
     pub fn bytes(&self) -> usize {
         self.lists.capacity() * size_of::<((u64, u64, State), u32)>()
             + size_of_val(self.entries.as_slice())
@@ -116,5 +116,5 @@ fn key(configuration: &Configuration) -> (u64, u64, State) {
 }
 
 fn number(index: usize) -> u32 {
-    u32::try_from(index).expect("the limit of the memory keeps the cache smaller")
+    u32::try_from(index).expect("the memory limit keeps the cache smaller")
 }

@@ -1,13 +1,13 @@
 //! Searches for an order of steps that a model allows.
 //!
-//! The search is depth first, as by Wing and Gong (1993), and has Lowe's cache (2017). Calls with
-//! unknown outcomes make it expensive, because any subset of them may take effect in any order. So
-//! the search also uses these rules:
+//! This is Wing and Gong's depth-first search (1993) with Lowe's cache (2017). Calls with unknown
+//! outcomes make it expensive, because any subset of them may take effect in any order. The search
+//! therefore adds these rules:
 //!
 //! - It tries optional steps last, and tries only the first of several equal optional steps.
 //! - It skips a state that it has reached before with a subset of the optional steps.
-//! - It first allows few optional steps in a row, and then raises this bound. A walk without a
-//!   bound runs in turns with the bounded walk.
+//! - It starts with a low bound on consecutive optional steps and raises it gradually, alternating
+//!   with an unbounded walk.
 //! - It takes a possible read at once, without trying other steps first.
 //! - It tries no alternatives after a state that contradicts the result of a remaining step.
 
@@ -22,17 +22,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub(crate) use plan::{Plan, TimedStep};
 use walk::Walk;
 
-/// The default limit of the work for one history. A unit of work is about one step that is tried.
+/// The default work limit per history. One unit is roughly one attempted step.
 pub const DEFAULT_LIMIT: u64 = 100_000_000;
 
 /// The memory that searches may use with the default limit or a lower limit, in bytes.
 const MAX_BYTES: u64 = 256 << 20;
 
-/// The work after which another walk gets its turn. Tests need turns for small histories, too.
+/// The work per turn before switching walks. Tests use a low value to exercise switching on small
+/// histories.
 const TURN: u64 = if cfg!(test) { 10 } else { 10_000 };
 
-/// Counts the work of all searches of a checker. Clones share the count, so another thread can show
-/// the progress.
+/// The total work done by a checker's searches. Clones share the count, so another thread can
+/// display progress.
 #[derive(Clone, Debug, Default)]
 pub struct WorkCounter(Arc<AtomicU64>);
 
@@ -47,10 +48,10 @@ impl WorkCounter {
     }
 }
 
-/// The number of a state of a model.
+/// Identifies a model state.
 pub(crate) type State = u32;
 
-/// The number of an operation with its arguments and its result.
+/// Identifies an operation with its arguments and result.
 pub(crate) type Request = u32;
 
 /// The sequential behaviour of a system.
@@ -61,7 +62,7 @@ pub(crate) trait Model {
     /// Appends the states after a request to `out`. Returns `None` if the evaluation fails.
     fn successors(&mut self, state: State, request: Request, out: &mut Vec<State>) -> Option<()>;
 
-    /// Estimates the memory of the model, in bytes.
+    /// Estimates the model's memory, in bytes.
     fn bytes(&self) -> usize {
         0
     }
@@ -73,7 +74,7 @@ pub(crate) struct Order {
     pub initial: State,
     /// The indices of the steps, each with the state after the step.
     pub steps: Vec<(usize, State)>,
-    /// The required steps that could come next by their times, sorted by their returns.
+    /// The required steps that timing allows next, sorted by return time.
     pub ready: Vec<usize>,
 }
 
@@ -95,9 +96,9 @@ pub(crate) struct Unevaluable {
 /// The result of a search.
 #[derive(Debug)]
 pub(crate) enum Decision {
-    /// This order has all required steps.
+    /// An order that includes every required step.
     Accepted(Order),
-    /// No order has all required steps. This order has the most.
+    /// No order includes every required step. This one includes the most.
     Rejected(Order),
     /// The search found no order, but could not evaluate all steps.
     Error(Unevaluable),
@@ -105,8 +106,8 @@ pub(crate) enum Decision {
     Unknown,
 }
 
-/// Searches for an order of each plan. Returns the index of a plan and its decision: the first plan
-/// that fails, or else the last plan that is accepted. There must be a plan.
+/// Searches for a valid order of each plan. Returns the index and decision of the first plan to
+/// fail, or else of the last one accepted. At least one plan is required.
 ///
 /// The plans take turns, so that a hard plan does not hide the failure of an easy plan.
 pub(crate) fn decide(

@@ -1,4 +1,4 @@
-//! The constraints that times put on the order of steps.
+//! Ordering constraints derived from timestamps.
 
 use modelfuzz_tla::hash::{Map, stable128};
 
@@ -18,7 +18,7 @@ pub(crate) struct TimedStep {
     pub client: Option<usize>,
     /// Whether the step only follows the earlier steps of its client, instead of all earlier steps.
     pub is_sequential: bool,
-    /// Whether the step is an item of a stream. It then only follows the previous step of the list.
+    /// Whether the step is a stream item. It then only follows the previous step of the list.
     pub is_item: bool,
     /// Whether the step leaves every state unchanged.
     pub is_read: bool,
@@ -26,12 +26,11 @@ pub(crate) struct TimedStep {
     pub later: Option<Request>,
 }
 
-/// The required steps of all clients or of one client, sorted by their returns.
+/// The required steps of all clients or of one client, sorted by return time.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     pub steps: Vec<usize>,
-    /// The required steps that wait for this queue, each after the number of steps that it waits
-    /// for. The list is sorted.
+    /// The required steps waiting on this queue, as sorted `(steps awaited, step)` pairs.
     pub waiting: Vec<(usize, usize)>,
 }
 
@@ -45,7 +44,7 @@ pub(super) struct Optional {
     pub twin: Option<usize>,
 }
 
-/// Steps with their constraints. A step must follow some steps at the start of one queue.
+/// Steps with their ordering constraints. Each step must follow a prefix of one queue.
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(super) steps: Vec<TimedStep>,
@@ -168,7 +167,7 @@ impl Plan {
         (queue, self.queues[queue].steps.partition_point(is_earlier))
     }
 
-    /// Returns the queues that contain a required step, each with the position of the step.
+    /// Returns the queues that contain a required step, each with the step's position.
     pub(super) fn places(&self, step: usize) -> impl Iterator<Item = (usize, usize)> {
         let [overall, own] = self.positions[step];
         let of_client = self.steps[step].client.map(|client| (client + 1, own));

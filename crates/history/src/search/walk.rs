@@ -6,12 +6,12 @@ use super::{Decision, Model, Order, Plan, Request, State, Unevaluable};
 /// The number of evaluation errors after which a walk ends. Errors are slow.
 const MAX_ERRORS: usize = 1_000;
 
-/// The number of steps among which each frame looks for a condition. Without a limit, a long history
-/// with few reads would take quadratic time.
+/// How many steps ahead each frame looks for a condition. Without a limit, a long history with few
+/// reads would take quadratic time.
 const MAX_LOOK_AHEAD: usize = 256;
 
-/// The work after which a walk follows a hopeless path only if it is the longest so far. Such paths
-/// just improve the explanation, and each of them can take quadratic time.
+/// The amount of work after which a walk follows a hopeless path only if it is the longest so far.
+/// Such paths merely improve the explanation, and each can take quadratic time.
 const MAX_WORK_WITH_DETOURS: u64 = 100_000;
 
 /// A configuration on the current path.
@@ -25,8 +25,8 @@ struct Frame {
     /// The start of the frame's part of [`Walk::children`].
     children: usize,
     next: Next,
-    /// Whether a remaining step can no longer get its result. The walk then follows only one path
-    /// from here, because the explanation needs the steps before the wrong result.
+    /// Whether a remaining step's result has become impossible. If so, the walk follows just one
+    /// path from here, to collect the steps that the explanation needs.
     is_hopeless: bool,
 }
 
@@ -42,11 +42,11 @@ enum Next {
 /// The progress of a walk.
 #[derive(Debug)]
 pub(super) struct Walk {
-    /// The maximum number of optional steps in a row.
+    /// The maximum number of consecutive optional steps.
     pub bound: Option<u32>,
     /// Whether the bound has prevented a step.
     pub is_cut: bool,
-    /// The work so far: one unit for each step that was tried and for each look at the cache.
+    /// The work so far: one unit per attempted step and per cache lookup.
     pub work: u64,
     cache: Cache,
     frames: Vec<Frame>,
@@ -93,7 +93,7 @@ impl Walk {
         }
     }
 
-    /// Estimates the memory of the walk, in bytes.
+    /// Estimates the walk's memory, in bytes.
     pub fn bytes(&self) -> usize {
         self.cache.bytes()
             + size_of_val(self.ready.as_slice())
@@ -125,7 +125,7 @@ impl Walk {
         None
     }
 
-    /// Ends a walk that found no order. After an error, an order may exist nevertheless.
+    /// Ends a walk that found no order. If an error occurred, one may still exist.
     fn rejection(&mut self, plan: &Plan) -> Decision {
         match self.first_error {
             Some(error) => Decision::Error(error),
@@ -277,7 +277,7 @@ impl Walk {
                     return self.leave(plan);
                 }
 
-                // A read changes nothing. So if any order exists, an order starts with this read.
+                // A read changes nothing, so if any valid order exists, one starts with this read.
                 let has_read = (first..self.ready.len()).any(|index| {
                     let step = self.ready[index];
                     plan.steps[step].is_read && self.try_required(plan, model, step)
@@ -434,7 +434,8 @@ impl Walk {
 
     /// Appends the successors of a state to `successors`. Returns whether there are any.
     ///
-    /// A step with an error counts as impossible, because the error may occur only in wrong orders.
+    /// Treat a step that raises an error as impossible, since the error may occur only in invalid
+    /// orders.
     fn evaluate(
         &mut self,
         model: &mut dyn Model,

@@ -1,7 +1,7 @@
-//! Compares the levels of isolation with the definitions of Adya (1999), on random histories.
+//! Compares the isolation levels with Adya's definitions (1999) on random histories.
 //!
-//! The reference tries all orders of the versions, and looks for cycles in the graph of
-//! dependencies. It shares no code with the specs, the search or the names of anomalies.
+//! The reference implementation tries every version order and looks for dependency cycles. It
+//! shares no code with the specs, the search or the anomaly classifier.
 
 use modelfuzz_core::schedule::Rng;
 
@@ -155,7 +155,7 @@ fn orders(items: &[usize]) -> Vec<Vec<usize>> {
     all
 }
 
-/// A relation between transactions. Each entry has the successors of a transaction as bits.
+/// A relation between transactions, stored as one successor bit set per transaction.
 type Relation = [u8; 5];
 
 fn union(one: Relation, other: Relation) -> Relation {
@@ -219,7 +219,7 @@ fn levels_of_order(case: &Case, committed: &[usize], order: [&[usize]; KEYS]) ->
                 continue;
             }
 
-            // An aborted write (G1a) and an intermediate write (G1b) are no versions.
+            // Aborted (G1a) and intermediate (G1b) writes do not install versions.
             let Some(version) = versions.iter().position(|known| known == content) else {
                 return 0;
             };
@@ -232,7 +232,7 @@ fn levels_of_order(case: &Case, committed: &[usize], order: [&[usize]; KEYS]) ->
         }
     }
 
-    // Snapshot isolation allows only cycles with two anti-dependencies in a row (Fekete and others,
+    // Snapshot isolation allows only cycles with two anti-dependencies in a row (Fekete et al.,
     // 2005; Cerone and Gotsman, 2016, theorem 4.1).
     let graphs = [
         depends,
@@ -332,7 +332,7 @@ fn each_level_agrees_with_the_definitions_of_adya_on_many_histories() {
 
 /// Adya does not define these levels, so the test compares them with their neighbours.
 #[test]
-fn each_level_of_reads_allows_less_than_the_level_before_it() {
+fn each_read_level_is_stricter_than_the_previous_one() {
     let names = [
         "ReadCommitted",
         "MonotonicAtomicView",

@@ -1,4 +1,4 @@
-//! Tests each built-in spec with correct and wrong histories.
+//! Tests every built-in spec with valid and invalid histories.
 
 use super::*;
 
@@ -427,7 +427,7 @@ fn revision_store() {
 }
 
 #[test]
-fn watches_of_the_revision_store() {
+fn revision_store_watches() {
     let api = built_in("RevisionStore");
     let put = "4 >> [revision |-> 11, value |-> 7]";
     let delete = "4 >> [revision |-> 13, value |-> Nil]";

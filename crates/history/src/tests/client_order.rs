@@ -3,7 +3,8 @@
 use super::transactions::statements;
 use super::*;
 
-/// Checks a history with these times, in both orders of its list. Returns the cause of a rejection.
+/// Checks a history with these timestamps, listed in both directions. Returns the signature if it
+/// is rejected.
 fn signature(api: &Api, text: &str, times: &[(u64, u64)]) -> Option<String> {
     let mut history = history(text);
     for (call, (called, returned)) in history.calls.iter_mut().zip(times) {

@@ -1,4 +1,4 @@
-//! Tests the errors of specs and calls. No such error may become a verdict.
+//! Tests errors in specs and calls, none of which may be reported as a verdict.
 
 use super::*;
 
@@ -53,7 +53,7 @@ fn a_result_of_another_type_is_an_error() {
 }
 
 #[test]
-fn an_unknown_outcome_that_cannot_be_evaluated_is_no_rejection() {
+fn an_unevaluable_unknown_outcome_is_not_a_rejection() {
     let api = own(&format!(
         "{START}Raise == result' > n /\\ n' = result'\nRead == result' = n /\\ n' = n"
     ));
@@ -79,7 +79,7 @@ fn an_action_must_not_read_the_last_result() {
 }
 
 #[test]
-fn errors_of_the_spec_need_no_history() {
+fn spec_errors_are_found_without_a_history() {
     let mut renamed = built_in("Register");
     renamed.actions.insert("peek".to_owned(), "Raed".to_owned());
 
@@ -94,7 +94,7 @@ fn errors_of_the_spec_need_no_history() {
         (own(&format!("{START}Get == result' = m")), "Own.tla:5:18"),
         (
             own(&format!("{START}Independent == \"kye\"")),
-            "`Independent` is not",
+            "`Independent` does not name",
         ),
         (
             own(&format!("{START}ResultFields == {{1}}")),

@@ -4,15 +4,15 @@ use modelfuzz_core::schedule::Rng;
 
 use super::*;
 
-/// The lists of a system.
+/// The lists that make up a system's state.
 type Data = Vec<Vec<Value>>;
 
-/// Returns the operation of a call, its argument `value`, and its result. The function gets the
-/// number of the call, and changes the data of the system.
+/// Takes a call number, updates the system's data, and returns the call's operation, `value`
+/// argument and result.
 type System = fn(&mut Data, u64, &mut Rng) -> (&'static str, Value, Value);
 
-/// Runs calls one after the other. Each call seems to overlap up to `overlap` calls on each side,
-/// and `unknown_percent` of the writes get no answer.
+/// Runs calls one at a time. Each call seems to overlap up to `overlap` calls on each side, and
+/// `unknown_percent` of the writes get no answer.
 fn record(system: System, count: u64, overlap: usize, unknown_percent: u8) -> History {
     let (rng, mut data) = (&mut Rng::new(1), vec![Vec::new()]);
     let mut calls = Vec::new();
@@ -87,7 +87,7 @@ fn overlapping_writes_that_are_read_much_later_need_little_work() {
 
 #[test]
 fn calls_without_overlap_need_no_memory_for_their_states() {
-    // The states of these calls have 100 MB together.
+    // These calls' states total 100 MB.
     let mut history = record(set, 5_000, 0, 0);
     let mut checker = Checker::new(&built_in("Set")).unwrap();
 

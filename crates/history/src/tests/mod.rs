@@ -1,4 +1,4 @@
-//! Tests of the checker, with histories in a short notation.
+//! Tests for the checker, with histories in a short notation.
 
 mod adya;
 mod built_in;
@@ -139,7 +139,7 @@ fn rejection(api: &Api, text: &str) -> Explanation {
     }
 }
 
-/// Checks that a start is correct with one end, and wrong with another end.
+/// Checks that a history prefix is accepted with one ending and rejected with another.
 #[track_caller]
 fn assert_ends(api: &Api, start: &str, correct: &str, wrong: &str) {
     assert_accepts(api, &format!("{start}; {correct}"));
@@ -167,13 +167,13 @@ fn the_explanation_shows_the_longest_order_and_the_false_condition() {
     assert_eq!(
         explanation.to_string(),
         r#"no order of the calls with key = "a" explains their results
-the longest order that works is
+the longest valid order is
   call 1, client 1, time 0 to 1: put(key = "a", value = 1) returned Nil
   call 3, client 1, from time 4: put(key = "a", value = 3) has an unknown outcome: timeout
   call 4, client 2, time 6 to 7: get(key = "a") returned 3
-the state is then
+the resulting state is
   store = [a |-> 3]
-but the spec forbids each step that could be next
+but the spec forbids every step that could come next
   call 5, client 3, time 8 to 9: get(key = "a") returned 1
     the spec allows 3
     Get needs result' = ValueOf(key), at KeyValue.tla:16:13
@@ -299,7 +299,7 @@ fn unknown_outcomes_in_a_row_do_not_need_all_orders_of_earlier_calls() {
 }
 
 #[test]
-fn sequential_consistency_allows_old_reads_of_other_clients() {
+fn sequential_consistency_allows_stale_reads_across_clients() {
     let mut api = built_in("KeyValue");
     api.consistency = Consistency::Sequential;
     let put = "put(key = 1, value = 1)";

@@ -1,4 +1,4 @@
-//! Compares the checker and the monitor with a search through all orders, on random histories.
+//! Compares the checker and the monitor with a brute-force search on random histories.
 //!
 //! The reference has its own models in Rust, and shares no code with the search or the evaluator.
 
@@ -312,7 +312,7 @@ fn compare(case: &Case, rng: &mut Rng) -> usize {
             {
                 is_monitored = is_accepted(monitor.update(&history, index, &observation));
 
-                // A new call cannot make a history wrong.
+                // A new call cannot invalidate a history.
                 let is_call = matches!(observation, Observation::Called { .. });
                 assert_eq!(
                     is_monitored,
@@ -340,9 +340,9 @@ fn compare(case: &Case, rng: &mut Rng) -> usize {
     correct
 }
 
-/// Checks 5 specs with 3 kinds of consistency, which are 10,500 histories.
+/// Checks 5 specs under 3 consistency models, for a total of 10,500 histories.
 #[test]
-fn the_verdicts_equal_those_of_a_search_through_all_orders() {
+fn verdicts_match_a_brute_force_search() {
     let case = |api, operations, initial| Case {
         api,
         operations,

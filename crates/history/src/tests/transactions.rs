@@ -1,4 +1,4 @@
-//! Tests sessions, the names of anomalies, and their explanations.
+//! Tests sessions, anomaly names and explanations.
 
 use modelfuzz_core::observation::Observation;
 
@@ -33,7 +33,7 @@ pub(super) fn statements(text: &str) -> String {
 
 #[test]
 fn each_anomaly_has_its_name_and_its_levels() {
-    // The number is that of the levels that allow the anomaly.
+    // Each number is how many levels allow the anomaly.
     let cases = [
         ("a+x1 a. b?x2 b.", "read of a value that nobody wrote", 0),
         ("a+x1 a. b?x11 b.", "duplicate element", 0),
@@ -102,7 +102,7 @@ fn the_explanation_has_only_the_transactions_of_the_anomaly() {
 T4, client "b", time 6 to 19: committed
   read key "y": <<>>
   append 2 to key "x"
-no order of these transactions works
+these transactions have no valid order
   T3 must come before T4: T3 reads key "x" without the 2 that T4 writes
   T4 must come before T3: T4 reads key "y" without the 1 that T3 writes
 the history is allowed by: read committed, snapshot isolation
@@ -152,11 +152,11 @@ fn the_reads_of_an_unknown_commit_count_after_a_read_has_seen_its_write() {
 fn a_report_says_that_the_client_had_to_abort() {
     let text = statements("a+x1 a+y2") + " -> !\n" + &statements("a. b?x1 b.");
     let report = rejection(&built_in("Serializable"), &text).to_string();
-    assert!(report.contains("had to abort after the error"), "{report}");
+    assert!(report.contains("had to abort after a statement"), "{report}");
 }
 
 #[test]
-fn an_error_of_a_statement_ends_its_transaction() {
+fn a_failed_statement_ends_its_transaction() {
     for outcome in ["?", "!"] {
         let start = statements("a+x1 a+y2") + " -> " + outcome + "\n" + &statements("a+x3 a.");
         let read = |list| format!(r#"get(key = "x") -> {list}"#);
@@ -181,7 +181,7 @@ fn a_call_without_a_session_is_a_transaction() {
 }
 
 #[test]
-fn an_argument_key_does_not_split_transactions() {
+fn a_key_argument_does_not_split_transactions() {
     let txn = |key, step| format!("txn(key = {key}, value = <<{step}>>) -> <<{step}>>;");
     let text = txn(0, r#"<<"w", 1, 1>>"#) + &txn(1, r#"<<"r", 1, Nil>>"#);
     assert_eq!(
@@ -229,7 +229,7 @@ fn an_anomaly_that_the_spec_allows_is_not_the_cause() {
 }
 
 #[test]
-fn a_store_with_initial_values_gets_no_names() {
+fn anomalies_are_unnamed_if_the_store_has_initial_values() {
     let body = "EXTENDS Serializable\nFilled == store = [x |-> 5] /\\ result = Nil";
     let api = configured(body, "INIT Filled");
 
@@ -238,14 +238,14 @@ fn a_store_with_initial_values_gets_no_names() {
 }
 
 #[test]
-fn monotonic_reads_allow_read_skew_but_no_vanishing_transaction() {
+fn monotonic_atomic_view_allows_read_skew_but_not_otv() {
     let api = built_in("MonotonicAtomicView");
     assert_accepts(&api, &statements("b?y a+x1 a+y2 a. b?x1 b+y3 b?y23 b."));
 
     let signature = rejection(&api, &statements("a+x1 a+y2 a. b?x1 b?y b.")).signature();
     assert_eq!(signature, "observed transaction vanishes (OTV)");
 
-    // Only a list shows the writes before the write of the reader.
+    // Only a list reveals the writes that precede the reader's own.
     rejection(&api, &statements("a+x1 a+y2 a. b+x3 b?x13 b?y b."));
     assert_accepts(&api, &statements("a=x1 a=y2 a. b=x3 b:x3 b:y b."));
 }
@@ -289,7 +289,7 @@ fn strong_reads_see_all_earlier_commits() {
 }
 
 #[test]
-fn a_level_with_old_reads_refuses_real_time() {
+fn a_level_with_stale_reads_rejects_real_time() {
     for level in ["ReadCommitted", "MonotonicAtomicView"] {
         let api = own(&format!("EXTENDS {level}\nRealTime == TRUE"));
         let error = Checker::new(&api).unwrap_err().to_string();
@@ -311,7 +311,7 @@ fn repeated_values_get_a_verdict_and_the_false_condition() {
 }
 
 #[test]
-fn calls_of_the_wrong_form_are_errors() {
+fn malformed_calls_are_errors() {
     let cases = [
         ("delete(key = 1)", "has no operation `delete`"),
         (
@@ -326,7 +326,7 @@ fn calls_of_the_wrong_form_are_errors() {
         ),
         (
             "txn(value = <<<<\"w\", 1, 2>>>>) -> <<>>",
-            "the result has other steps",
+            "the result's steps differ",
         ),
         (
             "put(key = 1, value = 1); append(key = 1, value = 2)",

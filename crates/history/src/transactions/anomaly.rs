@@ -1,4 +1,4 @@
-//! Anomalies: the reasons why a level of isolation rejects transactions.
+//! Anomalies: the reasons an isolation level rejects transactions.
 
 use std::fmt;
 
@@ -9,24 +9,24 @@ use super::Transaction;
 /// The explanation of rejected transactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Anomaly {
-    /// The usual name, if the anomaly has one.
+    /// The standard name, if the anomaly has one.
     pub kind: Option<AnomalyKind>,
     /// The transactions that show the anomaly, with all their statements.
     pub transactions: Vec<Transaction>,
-    /// The dependencies that form a cycle, or the reads that are wrong.
+    /// The dependencies that form a cycle, or the reads that are invalid.
     pub facts: Vec<Fact>,
     /// The built-in levels from the weakest to the strongest, and whether each allows the whole
     /// history. The answer is `None` if the search has reached its limit.
     pub levels: Vec<(&'static str, Option<bool>)>,
 }
 
-/// The usual anomalies, with the most severe first. The short names are those of Adya (1999),
-/// Berenson and others (1995), and Bailis and others (2013).
+/// The standard anomalies, most severe first. The abbreviations follow Adya (1999), Berenson et al.
+/// (1995) and Bailis et al. (2013).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AnomalyKind {
     /// A read returns a value that no transaction has written.
     UnwrittenValue,
-    /// A list has an element twice.
+    /// A list contains the same element twice.
     DuplicateElement,
     /// A read contradicts the writes of its own transaction.
     OwnWrite,
@@ -34,7 +34,7 @@ pub enum AnomalyKind {
     AbortedRead,
     /// G1b: a read sees a write that is not the last of its transaction.
     IntermediateRead,
-    /// A list has an element, but not an earlier element of the same transaction before it.
+    /// A list element is not preceded by an earlier append from the same transaction.
     PartialWrite,
     /// Of two reads of a list, neither is a prefix of the other.
     DivergingReads,
@@ -46,19 +46,19 @@ pub enum AnomalyKind {
     LostUpdate,
     /// OTV: a transaction sees a write, and then misses a write of the same transaction.
     VanishingTransaction,
-    /// G-single: a cycle with one missed write.
+    /// G-single: a cycle with exactly one anti-dependency (missed write).
     ReadSkew,
-    /// G-nonadjacent: a cycle with several missed writes, none of which follow each other.
+    /// G-nonadjacent: a cycle with several anti-dependencies, no two of them adjacent.
     LongFork,
-    /// G2-item: a cycle with two missed writes in a row.
+    /// G2-item: a cycle with two adjacent anti-dependencies.
     WriteSkew,
     /// A read misses a write that had committed before its transaction began.
     StaleRead,
-    /// Any other cycle that needs the times of the transactions.
+    /// Any other cycle that involves real-time order.
     RealTime,
 }
 
-/// A relation between two transactions, or a wrong read.
+/// A relation between two transactions, or an invalid read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fact {
     /// The position of a transaction in [`Anomaly::transactions`].
@@ -72,7 +72,7 @@ pub struct Fact {
 }
 
 impl Anomaly {
-    /// Returns the name of the anomaly. Equal bugs have equal names.
+    /// Returns the anomaly's name, which is the same for every occurrence of a bug.
     pub fn name(&self) -> Option<&'static str> {
         Some(match self.kind? {
             AnomalyKind::UnwrittenValue => "read of a value that nobody wrote",
@@ -97,7 +97,7 @@ impl Anomaly {
     /// Returns the sentence that introduces the facts.
     pub fn introduction(&self) -> &'static str {
         if self.kind >= Some(AnomalyKind::DirtyWrite) {
-            "no order of these transactions works"
+            "these transactions have no valid order"
         } else {
             "no order of the transactions explains this"
         }

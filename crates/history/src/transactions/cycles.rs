@@ -1,7 +1,7 @@
-//! Finds and names cycles in the graph of dependencies (Adya, 1999, section 3.1).
+//! Finds and names cycles in the dependency graph (Adya, 1999, section 3.1).
 //!
-//! The graph depends on the order of the writes to each key, and reads show only a part of this
-//! order. So the search tries all orders, and reports the one whose worst cycle is the mildest.
+//! The graph depends on each key's version order, which reads reveal only in part. The search tries
+//! every order and reports the one whose worst cycle is least severe.
 
 use std::collections::BTreeMap;
 
@@ -24,10 +24,10 @@ const MAX_ORDERS: usize = 2_000;
 /// exponential number of cycles.
 const MAX_VISITS: usize = 20_000_000;
 
-/// The reason why a transaction must come before another transaction.
+/// Why a transaction must come before another transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Dependency<'t> {
-    /// The later transaction writes the next version, which has this value.
+    /// The later transaction installs the next version, with this value.
     Overwrite(&'t Value, &'t Value),
     /// The later transaction reads this value, with the statement at this position.
     Sight(&'t Value, &'t Value, usize),
@@ -44,7 +44,7 @@ struct Edge<'t> {
     dependency: Dependency<'t>,
 }
 
-/// The values of one key in their order, each with the position of its transaction.
+/// A key's version order, as `(transaction index, value)` pairs.
 type Versions<'t> = Vec<(usize, &'t Value)>;
 
 /// The cycles that can be the reason for a rejection. The spec allows the other cycles.
@@ -67,7 +67,7 @@ impl Relevant<'_> {
     }
 }
 
-/// Returns the cycle that explains why the transactions are rejected. No single read may be wrong.
+/// Returns the cycle that explains the rejection. Assumes that every read is valid on its own.
 pub(super) fn find_cycle<'t>(
     transactions: &'t [Transaction],
     writers: &Writers<'_>,
@@ -105,8 +105,8 @@ pub(super) fn find_cycle<'t>(
             )?;
         }
 
-        // An order can fail for another reason than time. Otherwise an order without a cycle shows
-        // that the spec forbids something else.
+        // An order can fail for reasons unrelated to time. Otherwise, an acyclic order shows that
+        // the spec forbids something else.
         if relevant.needs_time && worst.is_none() {
             continue;
         }
@@ -210,7 +210,7 @@ fn edges<'t>(
     }
 
     for read in reads {
-        // A read of its own write depends on nothing more than this write does.
+        // Reading one's own write adds no dependency beyond those of the write.
         let key = &read.step.key;
         let is_foreign = read.own_values(transactions).is_empty();
         let Some(versions) = order.get(key).filter(|_| is_foreign) else {
@@ -237,7 +237,7 @@ fn edges<'t>(
     edges
 }
 
-/// Returns the dependencies that come from real time or from the order of a client.
+/// Returns the real-time and client-order dependencies.
 fn time_edges(transactions: &[Transaction], consistency: Consistency) -> Vec<Edge<'_>> {
     let calls = Vec::from_iter(transactions.iter().map(Transaction::to_call));
     let client_order = ClientOrder { has_sessions: true };
@@ -360,7 +360,7 @@ impl Edge<'_> {
 
         let reason = match self.dependency {
             Dependency::Overwrite(key, value) => {
-                format!("T{to} writes {value} to key {key} after the write of T{from}")
+                format!("T{to} writes {value} to key {key} after T{from}'s write")
             }
             Dependency::Sight(key, value, _) => {
                 format!("T{to} reads {value} from key {key}, which T{from} writes")

@@ -1,7 +1,7 @@
-//! Checks transactions against a level of isolation.
+//! Checks transactions against an isolation level.
 //!
-//! The spec of the level decides the verdict, with the same search as for other calls. The graph of
-//! dependencies only names the anomaly of a rejected history.
+//! The level's spec decides the verdict, using the same search as for other calls. The dependency
+//! graph only names the anomaly in a rejected history.
 
 mod anomaly;
 mod cycles;
@@ -28,7 +28,7 @@ use super::{ApiError, Call, Checker, Explanation, Verdict};
 use cycles::Relevant;
 use reduction::{Writers, reduce, select};
 
-/// The built-in specs with the names of their levels. Each level forbids more than those before it.
+/// The built-in isolation specs and their level names, from weakest to strongest.
 const LEVELS: [(&str, &str); 4] = [
     ("ReadCommitted", "read committed"),
     ("SnapshotIsolation", "snapshot isolation"),
@@ -36,14 +36,14 @@ const LEVELS: [(&str, &str); 4] = [
     ("StrictSerializable", "strict serializability"),
 ];
 
-/// The limit of the work for the first search, and for each search that explains a rejection.
+/// The work limit for the first search, and for each search that explains a rejection.
 const SHORT_LIMIT: u64 = 1_000_000;
 
-/// The limit of the work for all searches that reduce a rejected history.
+/// The work limit for all searches that reduce a rejected history.
 const REDUCTION_LIMIT: u64 = 20 * SHORT_LIMIT;
 
 impl Checker {
-    /// Checks a whole history. The calls must be sorted by their starts.
+    /// Checks a whole history. The calls must be sorted by start time.
     pub(super) fn check_all_transactions(&mut self, calls: &[&Call]) -> Result<Verdict, ApiError> {
         let transactions = join(self.api(), calls)?;
         if transactions
@@ -52,7 +52,7 @@ impl Checker {
         {
             return Err(ApiError::new(
                 "no transaction has committed, so nothing was checked\n\
-                 help: record a call of `commit` at the end of each transaction",
+                 help: record a `commit` call at the end of each transaction",
             ));
         }
         self.check_transactions(transactions)
@@ -70,8 +70,9 @@ impl Checker {
             && !operations.iter().any(commits)
         {
             return Err(ApiError::new(
-                "the operations have sessions but no commit, so the API spec would check no statement\n\
-                 help: add the operation `commit`, with the argument `session`",
+                "the operations have sessions but no commit, so the API spec would check no \
+                 statement\n\
+                 help: add a `commit` operation with a `session` argument",
             ));
         }
         Ok(())
@@ -160,7 +161,7 @@ impl Checker {
         levels
     }
 
-    /// Returns whether the spec allows transactions as soon as all of them overlap.
+    /// Returns whether the spec would allow the transactions if they all overlapped.
     fn depends_on_time(&mut self, all: &[Transaction]) -> bool {
         let mut overlapping = all.to_vec();
         for transaction in &mut overlapping {
@@ -185,7 +186,7 @@ impl Checker {
         self.allowed_anomalies.insert(allowed).clone()
     }
 
-    /// Returns whether the store is empty at first, as the levels and the names assume.
+    /// Returns whether the store is initially empty, as the levels and the names assume.
     fn starts_empty(&mut self) -> bool {
         self.free_memory();
         let empty = ("store".to_owned(), "<<>>".to_owned());
@@ -216,7 +217,7 @@ impl Checker {
         explanation
     }
 
-    /// Reduces the history, and describes the rest in `anomaly`. Returns the explanation of the rest.
+    /// Reduces the history, describes what remains in `anomaly`, and returns its explanation.
     fn add_transactions(
         &mut self,
         all: &[Transaction],
@@ -224,8 +225,8 @@ impl Checker {
     ) -> Option<Box<Explanation>> {
         let writers = Writers::new(all)?;
 
-        // The weakest level that rejects the history keeps the worst anomaly in it. But a spec with
-        // real time may allow this anomaly.
+        // Reducing against the weakest level that rejects the history preserves its worst anomaly.
+        // However, a real-time spec may allow that anomaly.
         let needs_time = self.depends_on_time(all);
         let mut verdicts = anomaly.levels.iter().map(|(_, verdict)| *verdict);
         let weakest = verdicts.position(|verdict| verdict == Some(false) && !needs_time);
@@ -295,7 +296,7 @@ fn seen_commits(all: &[Transaction]) -> BTreeSet<usize> {
     seen
 }
 
-/// Gives the anomaly of a reduced history its kind and its facts.
+/// Fills in the anomaly's kind and facts from a reduced history.
 fn name(reduced: &[Transaction], relevant: Relevant<'_>, anomaly: &mut Anomaly) {
     let writers = Writers::new(reduced).expect("the whole history has no value twice");
 

@@ -1,4 +1,4 @@
-//! Finds reads that are wrong in every order of the transactions.
+//! Finds reads that are invalid in every order of the transactions.
 
 use modelfuzz_core::trace::Value;
 
@@ -9,9 +9,9 @@ use super::transaction::{Access, Statement, Transaction};
 /// A read of a committed transaction.
 #[derive(Clone, Copy)]
 pub(super) struct Read<'t> {
-    /// The position of the transaction.
+    /// The transaction's position.
     pub reader: usize,
-    /// The position among the statements of the transaction.
+    /// The position among the transaction's statements.
     pub position: usize,
     pub step: &'t Statement,
 }
@@ -32,7 +32,7 @@ impl<'t> Read<'t> {
         reads
     }
 
-    /// Returns the values of its own transaction with which the read must end.
+    /// Returns the reader's own writes, which must appear at the end of the read.
     pub fn own_values(&self, transactions: &[Transaction]) -> Vec<Value> {
         let mut values = Vec::new();
         for step in &transactions[self.reader].steps[..self.position] {
@@ -92,7 +92,7 @@ fn check_values(
 
     let own = read.own_values(transactions);
     let Some(foreign) = seen.strip_suffix(own.as_slice()) else {
-        let text = format!("the read of key {key} by T{reader} does not end with its own writes");
+        let text = format!("T{reader}'s read of key {key} does not end with its own writes");
         return found(AnomalyKind::OwnWrite, read.reader, text);
     };
 
@@ -121,7 +121,7 @@ fn check_values(
             return found(AnomalyKind::AbortedRead, writer, text);
         }
         if own.is_empty() && index + 1 == foreign.len() && writes.last() != Some(&value) {
-            let text = format!("{start}, but not the last write of T{number} to this key");
+            let text = format!("{start}, but not T{number}'s last write to this key");
             return found(AnomalyKind::IntermediateRead, writer, text);
         }
 
@@ -149,7 +149,8 @@ fn compare(
     let mut pairs = one.step.seen().iter().zip(other.step.seen());
     let (first, second) = pairs.find(|(first, second)| first != second)?;
     let text = format!(
-        "T{} and T{} read lists from key {} that differ: one goes on with {first}, and the other with {second}",
+        "T{} and T{} read lists from key {} that diverge: one continues with {first}, and the \
+         other with {second}",
         transactions[one.reader].number, transactions[other.reader].number, one.step.key
     );
 

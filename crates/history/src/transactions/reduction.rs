@@ -1,7 +1,7 @@
 //! Reduces a rejected history to a few transactions that are still rejected.
 //!
-//! A history that a level allows stays allowed if a transaction is removed together with all
-//! traces of its writes. So a reduced history has an anomaly only if the whole history has it.
+//! A history that a level allows stays allowed if a transaction is removed together with all traces
+//! of its writes, so a reduced history has an anomaly only if the whole history has it.
 
 use modelfuzz_core::trace::Value;
 use modelfuzz_tla::hash::Map;
@@ -12,7 +12,7 @@ use super::transaction::{Access, Transaction};
 pub(super) struct Writers<'t>(Map<(&'t Value, &'t Value), usize>);
 
 impl<'t> Writers<'t> {
-    /// Returns `None` if a read cannot show which write it has seen.
+    /// Returns `None` if reads cannot be traced to a unique write.
     pub fn new(transactions: &'t [Transaction]) -> Option<Writers<'t>> {
         let mut writers = Map::default();
         for (position, transaction) in transactions.iter().enumerate() {
@@ -32,8 +32,8 @@ impl<'t> Writers<'t> {
     }
 }
 
-/// Returns the sorted positions of transactions that are rejected together, and of which none can
-/// be left out. Stops early if `is_rejected` returns `None`.
+/// Returns the sorted indices of a minimal set of transactions that is still rejected. Stops early
+/// if `is_rejected` returns `None`.
 pub(super) fn reduce(
     all: &[Transaction],
     writers: &Writers<'_>,

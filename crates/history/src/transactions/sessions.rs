@@ -1,4 +1,4 @@
-//! Joins the calls of clients to transactions.
+//! Groups client calls into transactions.
 //!
 //! ```text
 //! read(session = "a", key = 1)                 the first statement of a transaction
@@ -18,7 +18,7 @@ use modelfuzz_tla::shorten;
 use super::transaction::{Access, STEPS, Statement, Status, Transaction};
 use crate::{ApiError, Call, Outcome};
 
-/// The advice for a call with wrong steps.
+/// The help message for malformed steps.
 const FORM_OF_STEPS: &str =
     r#"help: write each step as ["r", key, value], ["w", key, value] or ["append", key, value]"#;
 
@@ -56,7 +56,7 @@ impl Role {
         }
     }
 
-    /// Returns whether the check needs the result of a call.
+    /// Returns whether the check needs a call's result.
     pub fn has_result(self) -> bool {
         matches!(self, Role::Statement(Access::Read) | Role::Whole)
     }
@@ -72,7 +72,7 @@ pub(crate) fn can_end_transaction(api: &Api, call: &Call) -> bool {
     }
 }
 
-/// Returns the session of a call. `Nil` is no session.
+/// Returns a call's session, treating `Nil` as none.
 pub(crate) fn session(call: &Call) -> Option<&Value> {
     call.argument(SESSION).filter(|name| **name != Value::NIL)
 }
@@ -85,7 +85,7 @@ struct Session<'h> {
     unanswered: Option<&'h Call>,
 }
 
-/// Returns the transactions in the order in which they began. The calls must have this order, too.
+/// Returns the transactions in start order. The calls must be sorted the same way.
 ///
 /// # Errors
 ///
@@ -120,7 +120,7 @@ pub(crate) fn join(api: &Api, calls: &[&Call]) -> Result<Vec<Transaction>, ApiEr
 }
 
 impl<'h> Session<'h> {
-    /// Fails if a call overtakes another call. The transaction of the call would be unclear.
+    /// Fails if one call overtakes another, which would make its transaction ambiguous.
     fn check_order(&mut self, call: &'h Call) -> Result<(), ApiError> {
         if call.outcome == Outcome::Open {
             self.unanswered.get_or_insert(call);
@@ -132,7 +132,7 @@ impl<'h> Session<'h> {
         };
         let message = format!(
             "the call {} has an outcome, but the earlier call {} has none\n\
-             help: let the client carry out the calls of a session one after the other",
+             help: make the client issue a session's calls one at a time",
             call.request(),
             earlier.request()
         );
@@ -165,7 +165,7 @@ impl<'h> Session<'h> {
             }
         }
 
-        // After any error of a statement, the client must abort.
+        // The client must abort after any failed statement.
         transaction.status = match role {
             Role::Commit => status(call),
             Role::Statement(_) => Status::Failed,
@@ -226,8 +226,8 @@ fn steps_of(call: &Call) -> Result<Vec<Statement>, ApiError> {
     };
     if done.len() != requested.len() || !requested.iter().zip(&done).all(is_repeated) {
         let message = format!(
-            "the result has other steps than the call: {}\n\
-             help: return the same steps, in which each read has the value that it saw",
+            "the result's steps differ from the call's: {}\n\
+             help: return the same steps, with the observed value filled in for each read",
             shorten(&call.to_string())
         );
         return Err(ApiError::at(call, message));
@@ -269,7 +269,7 @@ fn parse_step(step: &Value) -> Option<Statement> {
     Some(Statement::new(access, key.clone(), value.clone()))
 }
 
-/// Marks the reads of keys that are lists, and replaces empty lists by `Nil`.
+/// Marks the reads of keys that are lists, and replaces empty lists with `Nil`.
 fn mark_lists(transactions: &mut [Transaction]) -> Result<(), ApiError> {
     let (mut lists, mut registers) = (BTreeSet::new(), BTreeSet::new());
     for write in transactions.iter().flat_map(Transaction::writes) {
@@ -315,7 +315,7 @@ fn mark_lists(transactions: &mut [Transaction]) -> Result<(), ApiError> {
 fn argument<'c>(call: &'c Call, name: &str) -> Result<&'c Value, ApiError> {
     call.argument(name).ok_or_else(|| {
         let message = format!(
-            "the call {} has no argument `{name}`\nhelp: give the operation this argument",
+            "the call {} has no argument `{name}`\nhelp: add this argument to the operation",
             shorten(&call.request())
         );
         ApiError::at(call, message)
@@ -324,7 +324,7 @@ fn argument<'c>(call: &'c Call, name: &str) -> Result<&'c Value, ApiError> {
 
 fn unknown_operation(call: &Call) -> ApiError {
     let message = format!(
-        "a spec of transactions has no operation `{}`\n\
+        "a transactional spec has no operation `{}`\n\
          note: its operations are read, get, write, put, append, commit, abort, transaction, txn\n\
          help: choose one of them as the action, or declare the operation as unchecked",
         call.operation

@@ -15,7 +15,7 @@ use super::reduction::{Writers, select};
 use super::{Access, Anomaly, AnomalyKind, Status, Transaction};
 use crate::{Checker, Explanation, Verdict, WorkCounter};
 
-/// The limit of the work for one part.
+/// The work limit for one part.
 const PART_LIMIT: u64 = 200_000;
 
 /// The numbers of consecutive transactions that are checked together. These windows catch the local

@@ -19,9 +19,9 @@ pub struct Transaction {
     pub client: Option<Value>,
     /// Whether the transaction belongs to a session, which runs one transaction at a time.
     pub is_in_session: bool,
-    /// The time at which its first call began.
+    /// When its first call began.
     pub called: u64,
-    /// The time at which the client learned the outcome.
+    /// When the client learned the outcome.
     pub returned: Option<u64>,
     /// The outcome.
     pub status: Status,
@@ -40,9 +40,9 @@ pub enum Status {
     Seen,
     /// The client or the system has ended the transaction without a commit.
     Aborted,
-    /// A statement had an error, so the client had to abort.
+    /// A statement failed, so the client had to abort.
     Failed,
-    /// The client has not asked for a commit. So the transaction can still abort.
+    /// The client has not asked for a commit, so the transaction can still abort.
     Running,
 }
 
@@ -57,7 +57,7 @@ pub struct Statement {
     pub value: Value,
 }
 
-/// The way in which a statement uses its key.
+/// How a statement uses its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// Reads a single value.
@@ -119,7 +119,7 @@ impl Statement {
 }
 
 /// Sorts sets and record fields. The spec ignores their order, so the search for the writer of a
-/// value must ignore it, too.
+/// value must ignore it as well.
 fn normalize(value: &mut Value) {
     match value {
         Value::Seq(items) => {
@@ -150,15 +150,15 @@ impl Transaction {
         self.steps.iter().filter(|step| !step.is_read())
     }
 
-    /// Lists the reads that a level of isolation restricts, with their positions. A transaction that
-    /// may have aborted can have seen anything.
+    /// Lists the reads that an isolation level constrains, with their indices. A possibly aborted
+    /// transaction is allowed to read anything.
     pub(super) fn checked_reads(&self) -> impl Iterator<Item = (usize, &Statement)> {
         let steps = self.steps.iter().enumerate();
         steps.filter(|(_, step)| self.status.has_committed() && step.is_read())
     }
 
-    /// Returns the call of an action of the spec, or `None` if the transaction has no effect on the
-    /// verdict.
+    /// Returns the corresponding call to a spec action, or `None` if the transaction cannot affect
+    /// the verdict.
     pub(super) fn to_call(&self) -> Option<Call> {
         let has_writes = self.writes().next().is_some();
         let (steps, outcome): (Vec<&Statement>, _) = match self.status {
@@ -206,9 +206,9 @@ impl Transaction {
             + match self.status {
                 Status::Committed => ": committed",
                 Status::Unknown => ": may have committed",
-                Status::Seen => ": committed, as a read of its write shows",
+                Status::Seen => ": committed, since one of its writes was read",
                 Status::Aborted => ": aborted",
-                Status::Failed => ": had to abort after the error of a statement",
+                Status::Failed => ": had to abort after a statement failed",
                 Status::Running => ": has not committed",
             }
     }

@@ -22,7 +22,7 @@ const MAX_STATEMENTS: usize = 20;
 /// Adds the drawing, the reasons for its arrows, and the verdicts of the levels.
 pub(super) fn add_anomaly(anomaly: &Anomaly, html: &mut String) {
     if !anomaly.transactions.is_empty() {
-        push_line!(html, "<h2>The transactions</h2>");
+        push_line!(html, "<h2>Transactions</h2>");
         draw(anomaly, html);
     }
 
@@ -127,7 +127,7 @@ fn lines(transaction: &Transaction) -> Vec<String> {
     lines
 }
 
-/// Makes the first letter of an ASCII text a capital.
+/// Capitalises the first letter of an ASCII string.
 fn capitalised(text: &str) -> String {
     text[..1].to_uppercase() + &text[1..]
 }

@@ -1,4 +1,4 @@
-//! Decides which steps of a long history a page shows first.
+//! Decides which steps of a long history the report shows first.
 
 use std::collections::BTreeSet;
 
@@ -63,7 +63,7 @@ fn by_distance(explanation: &Explanation, cause: CallPart) -> Vec<CallPart> {
     steps
 }
 
-/// Returns the start and the end of a step. A call with an unknown outcome has no end.
+/// Returns the start and end of a step. A call with an unknown outcome has no end.
 pub(super) fn times(explanation: &Explanation, step: CallPart) -> (u64, Option<u64>) {
     let call = &explanation.calls[step.call];
     match (step.item, &call.outcome) {
@@ -73,7 +73,7 @@ pub(super) fn times(explanation: &Explanation, step: CallPart) -> (u64, Option<u
     }
 }
 
-/// Returns whether the result of `reader` contains the argument `value` of `writer`.
+/// Returns whether the result of `reader` contains the `value` argument of `writer`.
 fn passes_value(explanation: &Explanation, writer: CallPart, reader: CallPart) -> bool {
     let call = &explanation.calls[reader.call];
     let result = match (reader.item, &call.outcome) {

@@ -1,5 +1,5 @@
-//! A rejected history as a part of an HTML page: the false condition, the longest order that works,
-//! and the calls of each client on a time line.
+//! Renders a rejected history for the HTML report: the false condition, the longest valid order,
+//! and a timeline of each client's calls.
 
 mod anomaly;
 mod importance;
@@ -13,10 +13,10 @@ use timeline::TimeLine;
 
 use crate::escape;
 
-/// The number of steps at the end of the order that are visible at first.
+/// How many steps at the end of the order are initially visible.
 const LAST_STEPS: usize = 8;
 
-/// The maximum number of steps of the order on the page, and of calls on the long time line.
+/// The maximum number of steps in the displayed order, and of calls on the extended timeline.
 const MAX_CALLS: usize = 1000;
 
 /// The maximum number of characters of a value beside the condition.
@@ -48,7 +48,7 @@ fn add_columns(explanation: &Explanation, html: &mut String) {
     push_line!(html, "</div>");
 }
 
-/// Adds the step that cannot be next, with the false condition and its values.
+/// Adds the step that cannot come next, with the false condition and its values.
 fn add_failure(explanation: &Explanation, html: &mut String) {
     let (first, others) = explanation
         .blocked
@@ -59,7 +59,7 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
     } else {
         "call"
     };
-    push_line!(html, "<div>\n<h2>This {noun} cannot be next</h2>");
+    push_line!(html, "<div>\n<h2>This {noun} cannot come next</h2>");
 
     let call = &explanation.calls[first.step.call];
     let text = step_text(call, first.step.item, None);
@@ -81,7 +81,7 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
         let allowed = code(&first.allowed.join(" or "), MAX_VALUE);
         push_line!(
             html,
-            "<p>After the longest order, the spec allows {allowed}.</p>"
+            "<p>After the longest valid order, the spec allows {allowed}.</p>"
         );
     }
     add_condition(explanation, first, html);
@@ -89,7 +89,7 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
     if !others.is_empty() {
         push_line!(
             html,
-            "<details><summary>The other calls that could be next are forbidden, too \
+            "<details><summary>All other calls that could come next are also forbidden \
              ({})</summary>",
             others.len()
         );
@@ -104,8 +104,8 @@ fn add_failure(explanation: &Explanation, html: &mut String) {
     push_line!(html, "</div>");
 }
 
-/// Returns the position of the last call of the order that ended before a call began. A
-/// linearizable call must come after this position.
+/// Returns the position of the last ordered call that ended before a call began. Linearizability
+/// requires the call to come after it.
 fn last_ended_before(explanation: &Explanation, step: CallPart) -> Option<usize> {
     if explanation.consistency != Consistency::Linearizable || step.item.is_some() {
         return None;
@@ -122,7 +122,7 @@ fn add_condition(explanation: &Explanation, blocked: &Blocked, html: &mut String
     let condition = &blocked.condition;
     let action = escape(&blocked.action);
     let sentence = if blocked.is_invariant {
-        format!("{action} makes this invariant false")
+        format!("{action} violates this invariant")
     } else {
         format!("This condition of {action} is false")
     };
@@ -164,9 +164,9 @@ fn state_before(explanation: &Explanation, position: usize) -> &Variables {
     }
 }
 
-/// Adds the longest order. Only its last steps are visible at first.
+/// Adds the longest order. Only its last steps are initially visible.
 fn add_order(explanation: &Explanation, html: &mut String) {
-    push_line!(html, "<div>\n<h2>The longest order that works</h2>");
+    push_line!(html, "<div>\n<h2>Longest valid order</h2>");
 
     let length = explanation.order.len();
     if length == 0 {
@@ -214,7 +214,7 @@ fn add_ordered(explanation: &Explanation, position: usize, html: &mut String) {
     );
 }
 
-/// Adds a time line that fits on the screen. If it lacks calls, a longer time line follows.
+/// Adds a timeline that fits on the screen. If it lacks calls, a longer timeline follows.
 fn add_time_lines(explanation: &Explanation, html: &mut String) {
     let calls = match &explanation.key {
         Some((name, value)) => format!("calls with {}", code(&format!("{name} = {value}"), 60)),
@@ -235,22 +235,22 @@ fn add_time_lines(explanation: &Explanation, html: &mut String) {
     near.add(html);
 
     let rule = match explanation.consistency {
-        Consistency::Linearizable => "Each call must take effect between the ends of its line.",
-        Consistency::Sequential => "The calls of each client must take effect in their order.",
+        Consistency::Linearizable => "Each call must take effect at some point along its line.",
+        Consistency::Sequential => "Each client's calls must take effect in the order they were issued.",
         other => unreachable!("the report cannot explain {other:?}"),
     };
     push_line!(
         html,
-        "<p class=\"note\">Time goes to the right, not to scale. {rule} Numbers: the longest \
-         order. Red: cannot be next. Dashed: the outcome is unknown, so the call may take effect \
-         later or never. Dot: an item of a stream.</p>"
+        "<p class=\"note\">Time runs from left to right, not to scale. {rule} Numbers: position \
+         in the longest valid order. Red: cannot come next. Dashed: the outcome is unknown, so \
+         the call may take effect later or never. Dot: a stream item.</p>"
     );
 
     if !near.is_complete() {
         let long = TimeLine::long(explanation, MAX_CALLS);
         push_line!(
             html,
-            "<details><summary>A longer time line, with {} of {total} {calls}</summary>",
+            "<details><summary>Extended timeline, with {} of {total} {calls}</summary>",
             long.calls()
         );
         long.add(html);
@@ -258,7 +258,7 @@ fn add_time_lines(explanation: &Explanation, html: &mut String) {
     }
 }
 
-/// Returns a text such as ` (call 7, on n1)`.
+/// Returns a string such as ` (call 7, on n1)`.
 fn origin(call: &Call) -> String {
     let place = match (call.node, &call.client) {
         (Some(node), _) => format!(", on {node}"),
@@ -278,7 +278,7 @@ fn label(explanation: &Explanation, step: CallPart) -> String {
     step_text(&explanation.calls[step.call], step.item, key)
 }
 
-/// Returns a text such as `get(key = "a") → 5`. The text leaves out the argument `hidden`.
+/// Returns a string such as `get(key = "a") → 5`. The text omits the `hidden` argument.
 fn step_text(call: &Call, item: Option<usize>, hidden: Option<&str>) -> String {
     if let Some(item) = item {
         return format!(
@@ -301,7 +301,7 @@ fn step_text(call: &Call, item: Option<usize>, hidden: Option<&str>) -> String {
     }
 }
 
-/// Returns an element with at most `limit` characters of a text. A tooltip has more of the text.
+/// Returns an element showing at most `limit` characters, with more in a tooltip.
 fn code(text: &str, limit: usize) -> String {
     let short = escape(&cut(text, limit));
     format!(
@@ -310,7 +310,7 @@ fn code(text: &str, limit: usize) -> String {
     )
 }
 
-/// Cuts the middle out of a long text. Logs and appended strings often differ only at their ends.
+/// Cuts the middle out of a long string. Logs and appended strings often differ only at their ends.
 fn cut(text: &str, limit: usize) -> String {
     let length = text.chars().count();
     if length <= limit {

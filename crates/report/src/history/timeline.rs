@@ -1,6 +1,6 @@
-//! The calls of each client as lines from left to right.
+//! Each client's calls as lines from left to right.
 //!
-//! Only the order of times matters. So each time is as far to the right as the labels need.
+//! Only the order of timestamps matters, so they are spaced to fit the labels rather than to scale.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::importance::{by_importance, times};
 use super::{cut, label, step_text};
 use crate::escape;
 
-/// The width of a time line that fits on the screen, in characters of its labels.
+/// The maximum width of an on-screen timeline, in label characters.
 const SCREEN_WIDTH: usize = 148;
 
 /// The number of rows that fit on the screen.
@@ -21,19 +21,19 @@ const SCREEN_ROWS: usize = 10;
 /// The maximum number of steps that are considered for the screen.
 const MAX_CANDIDATES: usize = 100;
 
-/// The maximum number of characters of a label, unless the time line has room for more.
+/// The maximum label length in characters, unless the timeline has room for more.
 const MAX_LABEL: usize = 56;
 
 /// The minimum distance between two times, in characters.
 const GAP: usize = 2;
 
-/// A call or an item on the time line.
+/// A call or an item on the timeline.
 struct Mark {
     step: CallPart,
     start: u64,
     /// The time of the outcome, or `None` if the call may take effect at any later time.
     end: Option<u64>,
-    /// The position in the longest order, from 1.
+    /// The position in the longest order, starting at 1.
     position: Option<usize>,
     label: String,
 }
@@ -75,7 +75,7 @@ pub(super) struct TimeLine<'e> {
     positions: BTreeMap<u64, usize>,
     /// The width in characters.
     width: usize,
-    /// Whether the time line gets the width of the screen.
+    /// Whether the timeline stretches to the full screen width.
     fills_screen: bool,
 }
 
@@ -198,7 +198,7 @@ impl<'e> TimeLine<'e> {
         self.marks().count() == steps
     }
 
-    /// Adds the time line to a page.
+    /// Adds the timeline to the report.
     pub fn add(&self, html: &mut String) {
         let width = if self.fills_screen {
             "100%".to_owned()
@@ -244,7 +244,7 @@ impl<'e> TimeLine<'e> {
         push_line!(html, "</div></div>");
     }
 
-    /// Returns the position of a time in percent of the width. `None` is the right edge.
+    /// Returns a timestamp's position as a percentage of the width. `None` is the right edge.
     fn percent(&self, time: Option<u64>) -> f64 {
         let position = time.map_or(self.width, |time| self.positions[&time]);
         100.0 * position as f64 / self.width as f64
@@ -274,7 +274,7 @@ impl<'e> TimeLine<'e> {
         );
     }
 
-    /// Returns the classes of a mark in `style.css`.
+    /// Returns a mark's CSS classes.
     fn classes(&self, mark: &Mark) -> String {
         let blocked = &self.explanation.blocked;
         let outcome = &self.explanation.calls[mark.step.call].outcome;

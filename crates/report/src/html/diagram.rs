@@ -13,8 +13,7 @@ use crate::recording::{End, Message};
 /// The distance between two lanes in pixels. The names of the lanes must fit.
 const DISTANCE: usize = 64;
 
-/// The distance of the diagram from the left edge of the page in pixels. The numbers of the steps
-/// are before it.
+/// The diagram's left margin in pixels, which holds the step numbers.
 const LEFT: usize = 56;
 
 /// The horizontal positions of the lanes: the client, the fuzzer, the nodes. All positions are in
@@ -51,7 +50,7 @@ impl Lanes {
         LEFT + self.width() + DISTANCE / 4
     }
 
-    /// Adds the names of the lanes, which stay visible while the page scrolls.
+    /// Adds the lane headings, which stay visible while scrolling.
     pub(super) fn add_names(self, explanation: &Explanation, page: &mut String) {
         page.push_str("<div class=\"lanes\"><span style=\"left:0px\">choice</span>");
 
@@ -72,7 +71,7 @@ impl Lanes {
     }
 }
 
-/// Adds the diagram to the page.
+/// Adds the diagram to the report.
 pub(super) fn draw(explanation: &Explanation, rows: &[Row], lanes: &Lanes, page: &mut String) {
     let width = lanes.width();
     let height = rows.last().expect("the start has a row").bottom();
@@ -95,7 +94,7 @@ pub(super) fn draw(explanation: &Explanation, rows: &[Row], lanes: &Lanes, page:
     diagram.background(height);
     diagram.bands(height);
 
-    // A tick of servers has many messages whose arrows would cover each other.
+    // A server tick has many messages whose arrows would cover each other.
     let is_folded: Vec<bool> = (explanation.steps.iter())
         .map(|step| step.folded_messages().is_some())
         .collect();
@@ -273,7 +272,7 @@ impl Diagram<'_> {
             ""
         };
 
-        // The line of a lost message ends with a cross before the lane of the receiver.
+        // The line of a lost message ends with a cross before the receiver's lane.
         let before = if to > from { to - 14 } else { to + 14 };
         let (x, head) = if end == "delivered" {
             (to, " marker-end=\"url(#head)\"")
@@ -295,7 +294,7 @@ impl Diagram<'_> {
         push_line!(self.page, "</g>");
     }
 
-    /// Draws a message that is still in the network: a short line with a ring at its end.
+    /// Draws a message that is still in flight: a short line with a ring at its end.
     fn pending_message(&mut self, from: usize, to: usize, sent: usize, title: &str) {
         // A message that never arrived cannot have led to the failure.
         let class = if self.explanation.failure.is_none() {
@@ -325,11 +324,11 @@ impl Diagram<'_> {
             None => String::new(),
         };
         let end = match message.end {
-            End::Pending => "still in the network".to_owned(),
+            End::Pending => "still in flight".to_owned(),
             End::Delivered(at) => format!("delivered at {}", number(at)),
             End::Lost(at) => format!("lost at {}", number(at)),
             End::Unsent(at) => format!(
-                "lost in the crash of {from} at {}, before a disk sync",
+                "lost when {from} crashed at {}, before a disk sync",
                 number(at)
             ),
         };

@@ -1,8 +1,8 @@
-//! An execution as an HTML page without external resources: rows of text next to a diagram of the
-//! nodes.
+//! Renders an execution as a self-contained HTML report, with rows of text beside a sequence
+//! diagram.
 //!
-//! The text is wrapped here, and all lines have the same height. So the height of each row is
-//! known, and the diagram (an SVG without text) fits the rows with any font.
+//! Text is wrapped here and all lines are equally tall. Row heights are therefore known in advance,
+//! and the diagram (an SVG with no text) lines up with them in any font.
 
 mod diagram;
 
@@ -18,7 +18,7 @@ use super::recording::{RecordedEvent, ReplayStep};
 use super::text::{lines_of_output, more_choices};
 use crate::{escape, quoted};
 
-/// Returns the page.
+/// Renders the HTML report.
 pub fn html(explanation: &Explanation) -> String {
     let rows = rows(explanation);
     let lanes = Lanes::new(explanation.subject.nodes);
@@ -100,18 +100,18 @@ fn add_header(explanation: &Explanation, page: &mut String) {
 
     page.push_str(
         "<p class=\"keys\">Keys: <kbd>j</kbd> next step, <kbd>k</kbd> previous step, <kbd>n</kbd> \
-         and <kbd>p</kbd> the same among the steps that can have led to the failure, <kbd>v</kbd> \
-         the failure, <kbd>a</kbd> all steps.<br>\n\
-         Dot: the node acts. Diamond: a request of the client, or a crash, restart, loss or \
-         partition. Arrow: a reply or a message (dashed: a copy, cross: lost, ring: still in the \
-         network). Grey band: the node is down. Coloured bands: the two sides of a partition.</p>\n\
+         and <kbd>p</kbd> next and previous step that may have led to the failure, <kbd>v</kbd> \
+         jump to the failure, <kbd>a</kbd> highlight all steps.<br>\n\
+         Dot: the node acts. Diamond: a client request, or a crash, restart, loss or partition. \
+         Arrow: a reply or a message (dashed: duplicate, cross: lost, ring: still in flight). \
+         Grey band: the node is down. Coloured bands: the two sides of a partition.</p>\n\
          </header>\n\
          <input type=\"checkbox\" id=\"all\"><label for=\"all\">highlight all steps, not only \
-         those that can have led to the failure</label>\n",
+         those that may have led to the failure</label>\n",
     );
 }
 
-/// Adds the reason of the failure, so that the reader need not search for the step.
+/// Adds the reason for the failure, so that the reader need not search for the failing step.
 fn add_failure(explanation: &Explanation, page: &mut String) {
     if let Some(history) = &explanation.history {
         page.push_str(&history_html(history));
@@ -122,7 +122,7 @@ fn add_failure(explanation: &Explanation, page: &mut String) {
     }
 }
 
-/// Returns the content of an element `pre`.
+/// Returns the content of a `pre` element.
 fn escape_lines(lines: &[impl AsRef<str>]) -> String {
     // `escape` would replace tabs and line breaks.
     let lines: Vec<String> = lines
@@ -144,8 +144,8 @@ const MAX_COLUMNS: usize = 110;
 /// The maximum number of lines for an event or a change. A tooltip shows the whole text.
 const MAX_LINES: usize = 3;
 
-/// The maximum number of columns for the content of a message. The tooltips of arrows show the
-/// whole content.
+/// The maximum number of columns for a message's content. The tooltips of arrows show the whole
+/// content.
 const MAX_CONTENT_COLUMNS: usize = 80;
 
 /// The row of a step.
@@ -156,15 +156,15 @@ struct Row {
     folds: Vec<Fold>,
     /// The distance from the top of the diagram in pixels.
     top: usize,
-    /// The height in pixels. It is 0 if the page leaves out the row.
+    /// The height in pixels, or 0 if the row is omitted.
     height: usize,
-    /// Whether the step can have led to the failure.
+    /// Whether the step may have led to the failure.
     matters: bool,
     /// Whether the failure happened in this step.
     violation: bool,
 }
 
-/// A line that opens further lines: the messages of a tick, or the output of the nodes.
+/// An expandable line holding a tick's messages or the nodes' output.
 #[derive(Debug)]
 struct Fold {
     summary: String,
@@ -177,7 +177,7 @@ struct Line {
     /// The class in `style.css`.
     class: &'static str,
     text: String,
-    /// The whole text, if `text` is only the start.
+    /// The full text, if `text` is truncated.
     tooltip: Option<String>,
     /// The node whose reply to a client starts in this line.
     replier: Option<NodeId>,
@@ -186,7 +186,7 @@ struct Line {
 impl Row {
     /// Returns the vertical position of the step in the diagram: the middle of the first line.
     fn middle(&self) -> usize {
-        // The row above stands for all rows that are left out.
+        // The row above summarises all omitted rows.
         if self.height == 0 {
             return self.top - PADDING - LINE_HEIGHT / 2;
         }
@@ -328,7 +328,7 @@ fn lines(explanation: &Explanation, position: usize, step: &ReplayStep) -> Vec<L
         let summary = format!("failure: {}", failure.signature);
         add_text(&mut lines, "failure", &summary);
 
-        // The top of the page explains a rejected history better than its text.
+        // A rejected history is already explained in more detail at the top of the report.
         if explanation.history.is_none() {
             for line in failure.details().lines() {
                 add_text(&mut lines, "failure", &format!("  {line}"));
@@ -347,9 +347,9 @@ fn add_text(lines: &mut Vec<Line>, class: &'static str, text: &str) {
     }));
 }
 
-/// Adds the first lines of a text that may be long.
+/// Adds the first lines of a string that may be long.
 fn add_start(lines: &mut Vec<Line>, class: &'static str, text: &str) {
-    // Four columns stay free for ` ...`.
+    // Reserve four columns for ` ...`.
     let mut start = wrap(text, MAX_COLUMNS - 4);
     let mut tooltip = None;
     if start.len() > MAX_LINES {
@@ -468,7 +468,7 @@ fn break_position(line: &str, columns: usize) -> usize {
         }
     }
 
-    // A line must contain more than its indentation. Otherwise, `wrap` would not end.
+    // A line must contain more than its indentation, or `wrap` would never terminate.
     let least = line
         .char_indices()
         .nth(CONTINUED.len() + 1)

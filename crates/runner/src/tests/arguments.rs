@@ -1,4 +1,4 @@
-//! Help texts, and errors in arguments and files.
+//! Help output and errors in arguments and files.
 
 use super::*;
 
@@ -74,7 +74,7 @@ fn unreadable_files_are_errors() {
 }
 
 #[test]
-fn very_long_names_are_cut() {
+fn very_long_names_are_truncated() {
     let name = "n".repeat(1 << 20);
     for line in [
         format!("coverage --{name}=1"),
@@ -92,7 +92,7 @@ fn very_long_names_are_cut() {
 }
 
 #[test]
-fn wrong_arguments_are_explained() {
+fn invalid_arguments_are_explained() {
     for (line, why) in [
         ("replay", "<FILE>"),
         ("replay a b", "unexpected argument 'b' found"),
@@ -126,9 +126,10 @@ fn wrong_arguments_are_explained() {
     }
 }
 
-/// An error in the options of a file names the file, unless the command line replaces the option.
+/// An invalid option in a file is reported with the file name, unless the command line overrides
+/// it.
 #[test]
-fn wrong_options_in_a_file_are_explained() {
+fn invalid_options_in_a_file_are_explained() {
     let directory = Directory::new();
     let commands = [
         "replay",
@@ -148,7 +149,7 @@ fn wrong_options_in_a_file_are_explained() {
             let (_, err, exit) = run_line(&format!("{command} {file}"));
             assert_eq!(exit, Exit::Usage);
             assert!(
-                err.starts_with(&format!("error: in the line '# options' of {file}: {why}")),
+                err.starts_with(&format!("error: in the '# options' line of {file}: {why}")),
                 "{err}"
             );
         }
@@ -183,7 +184,7 @@ fn wrong_options_in_a_file_are_explained() {
     );
 }
 
-/// Errors of output files are reported before the command runs, and no file is left.
+/// Output file errors are reported before the command runs, and leave no file behind.
 #[test]
 fn output_files_are_checked_first() {
     let directory = Directory::new();
@@ -235,7 +236,7 @@ fn a_mistake_in_a_text_schedule_is_reported() {
 }
 
 #[test]
-fn a_number_of_executions_is_positive() {
+fn the_execution_count_must_be_positive() {
     let (_, err, exit) = run_line("coverage --runs=0");
     assert_eq!(exit, Exit::Usage);
     assert!(
@@ -265,7 +266,7 @@ fn options_with_spaces_survive_in_a_text_file() {
     let damaged = directory.file("damaged", text.replace("a+b\"", "a+b").as_bytes());
     let (_, err, exit) = run_line(&format!("replay {damaged}"));
     assert!(
-        exit == Exit::Usage && err.contains("is not closed"),
+        exit == Exit::Usage && err.contains("unterminated quote"),
         "{err}"
     );
 }

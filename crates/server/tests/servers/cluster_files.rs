@@ -23,7 +23,7 @@ fn files_can_be_directories_and_binary_files() {
     setup.write("template/text", "{node}");
     setup.write("template/inner/binary", b"\xff\0{node}");
 
-    // The first files survive a loss of power.
+    // The initial files survive a loss of power.
     assert_eq!(
         output(
             &mut *setup.start(),
@@ -128,7 +128,7 @@ fn a_node_keeps_its_files_and_its_new_command_after_an_upgrade() {
     }
 }
 
-/// A client that passes requests to `serve.py`. It refuses the first request `join`, and its reply
+/// A client that passes requests to `serve.py`. It refuses the first `join` request, and its reply
 /// to a read is the number of these requests.
 const CLIENT: &str = "
 import json, socket, sys
@@ -184,7 +184,7 @@ fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
     );
 }
 
-/// Describes a server that prints a line of `tracing` with these fields, and then runs `rest`.
+/// Describes a server that prints a `tracing` line with these fields, and then runs `rest`.
 fn traced(fields: &str, rest: &str) -> Setup {
     let line = format!(r#"{{"level":"INFO","fields":{{{fields}}},"target":"spec"}}"#);
     let code = format!("def read(*_): print(r'{line}', flush=True); {rest}");
@@ -208,7 +208,7 @@ fn a_line_that_does_not_fit_the_spec_is_an_error_of_the_setup() {
         assert_eq!(system.check(), Ok(()));
 
         let error = system.setup_error().unwrap();
-        assert_contains(&error, "the key `log_format`");
+        assert_contains(&error, "`log_format` key");
         assert!(!error.contains("--"), "{error}");
     }
 }
@@ -409,6 +409,6 @@ fn an_operation_may_end_the_server_that_its_argument_names() {
     );
     setup.write("cluster.toml", text);
 
-    // The start fails if no call of the trial succeeds.
+    // Startup fails unless a trial request succeeds.
     setup.start();
 }

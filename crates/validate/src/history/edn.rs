@@ -12,7 +12,7 @@ use crate::decimal::number_text;
 /// The maximum depth of nested values. Deeper values could overflow the stack.
 const MAX_DEPTH: usize = 100;
 
-/// The reason why a text is not EDN.
+/// An EDN syntax error.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum SyntaxError {
     /// The text ends in the middle of a value.
@@ -21,13 +21,12 @@ pub(super) enum SyntaxError {
     Invalid(String),
 }
 
-/// Reads the first value of `text`, and removes the value from `text`. After an error, `text`
-/// starts near the error.
+/// Consumes the first value from `text`. On error, `text` is left near the offending input.
 pub(super) fn read(text: &mut &str) -> Result<Value, SyntaxError> {
     read_nested(text, 0)
 }
 
-/// Removes white space, commas and comments from the start of `text`.
+/// Removes whitespace, commas and comments from the start of `text`.
 pub(super) fn skip_space(text: &mut &str) {
     loop {
         *text = text.trim_start_matches(|c: char| c.is_ascii_whitespace() || c == ',');
@@ -74,7 +73,7 @@ fn tagged(tag: &str, value: Value) -> Value {
     }
 }
 
-/// Skips white space, and each value after `#_`.
+/// Skips whitespace, and each value after `#_`.
 fn skip_ignored(text: &mut &str, depth: usize) -> Result<(), SyntaxError> {
     skip_space(text);
     while eat(text, "#_") {
@@ -84,7 +83,7 @@ fn skip_ignored(text: &mut &str, depth: usize) -> Result<(), SyntaxError> {
     Ok(())
 }
 
-/// Removes `prefix` from the start of `text`. Returns false if `text` starts otherwise.
+/// Consumes `prefix` from `text`. Returns false if it is not there.
 pub(super) fn eat(text: &mut &str, prefix: &str) -> bool {
     let rest = text.strip_prefix(prefix);
     *text = rest.unwrap_or(text);
@@ -109,7 +108,7 @@ fn record(items: Vec<Value>) -> Result<Value, SyntaxError> {
     while let Some(key) = items.next() {
         let name = spelling(&key);
         let Some(value) = items.next() else {
-            let message = format!("the key `{name}` of a map has no value");
+            let message = format!("the map key `{name}` has no value");
             return Err(SyntaxError::Invalid(message));
         };
         fields.push((name, value));
@@ -215,7 +214,7 @@ fn scalar(word: &str) -> Value {
 }
 
 fn number(word: &str) -> Option<Value> {
-    // Clojure marks its integers of any size with N.
+    // Clojure suffixes arbitrary-precision integers with N.
     let digits = word.strip_suffix('N').unwrap_or(word);
     match digits.parse() {
         Ok(integer) => Some(Value::Int(integer)),
@@ -229,7 +228,7 @@ mod tests {
     use crate::history::spellings::simplify;
 
     #[test]
-    fn values_become_values_of_tla() {
+    fn edn_values_convert_to_tla() {
         for (edn, expected) in [
             ("[nil true -3 4N 1.5]", r#"<<Nil, TRUE, -3, 4, "1.5">>"#),
             (
@@ -258,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_values_are_errors() {
+    fn invalid_values_are_errors() {
         for edn in [
             "[1}",
             "{:a}",

@@ -18,10 +18,10 @@ const COMPARE_AND_SET: [&str; 2] = ["cas", "compare_and_set"];
 /// The parameters that the checker binds itself.
 const BUILT_IN: [&str; 3] = ["call", "client", "node"];
 
-/// A call whose completion is not read yet.
+/// A call whose completion is not yet read.
 struct Invocation {
     line: u64,
-    /// The field `f`.
+    /// The `f` field.
     function: Text,
     value: Option<Value>,
     /// The position among the calls, or `None` if the operation is ignored.
@@ -40,14 +40,14 @@ impl fmt::Display for Caller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Caller::Process(process) => write!(f, "process {process}"),
-            Caller::Unnamed(_) => f.write_str("a client without the field `process`"),
+            Caller::Unnamed(_) => f.write_str("a client without a `process` field"),
         }
     }
 }
 
 /// Joins invocations and completions.
 pub(super) struct Jepsen {
-    /// Whether each value is a pair of a key and the actual value.
+    /// Whether each value is a key-value pair.
     is_independent: bool,
     /// The open call of each process.
     open: BTreeMap<Caller, Invocation>,
@@ -109,7 +109,7 @@ impl Jepsen {
         if let Some(earlier) = self.open.get(&caller) {
             return Err(LineError::new(
                 format!(
-                    "{caller} begins a call, but its call in line {} has no completion",
+                    "{caller} begins a call, but its call on line {} has no completion",
                     earlier.line
                 ),
                 "add the completion; its type is `info` if the outcome is unknown",
@@ -170,10 +170,10 @@ impl Jepsen {
         if function != invocation.function {
             return Err(LineError::new(
                 format!(
-                    "{caller} completes `{function}`, but it invoked `{}` in line {}",
+                    "{caller} completes `{function}`, but it invoked `{}` on line {}",
                     invocation.function, invocation.line
                 ),
-                "check that the history has all records, in their order",
+                "check that the history is complete and its records are in order",
             ));
         }
 
@@ -185,7 +185,7 @@ impl Jepsen {
 
         let mut value = record.take("value");
         if kind != "ok" {
-            // Old versions of Jepsen replace the value by the error.
+            // Old versions of Jepsen replace the value with the error.
             let replaced = value.filter(|value| matches!(value, Value::Str(_)));
             let error = record.take("error").or(replaced);
             let error = error_text(error.filter(|error| Some(error) != invocation.value.as_ref()));
@@ -206,7 +206,7 @@ impl Jepsen {
                         "{caller} completes a call on the key {key}, but it invoked {}",
                         call.request()
                     ),
-                    "repeat the key of the invocation in its completion",
+                    "repeat the invocation's key in its completion",
                 ));
             }
             value = Some(rest);
@@ -229,13 +229,12 @@ fn split_key(value: Option<Value>) -> Result<(Value, Value), LineError> {
     }
 
     Err(LineError::new(
-        format!("the value is {value}, expected a pair of a key and a value"),
+        format!("the value is {value}, expected a key-value pair"),
         "use --independent only if each value has a key, and skip other operations with --skip-event",
     ))
 }
 
-/// Returns the arguments for the parameters of an action. A parameter gets the field with its name.
-/// The other parameters share `value`.
+/// Binds an action's parameters. Each takes the field of the same name, and the rest share `value`.
 fn arguments(
     mut fields: Vec<(Text, Value)>,
     value: Option<Value>,
@@ -253,7 +252,7 @@ fn arguments(
         {
             return Err(LineError::new(
                 format!("the value {} seems to contain a key", Value::Seq(items)),
-                "if each value is a pair of a key and a value, add --independent",
+                "if every value is a key-value pair, add --independent",
             ));
         }
         ([], _) => Vec::new(),
@@ -264,7 +263,7 @@ fn arguments(
             let names = unbound.join(", ");
             return Err(LineError::new(
                 format!("the value is {found}, but the action needs arguments for: {names}"),
-                "write one item for each parameter, or fields with the names of the parameters",
+                "write one item for each parameter, or fields named after the parameters",
             ));
         }
     };

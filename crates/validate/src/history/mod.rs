@@ -1,4 +1,4 @@
-//! Checks recorded histories of clients against an API spec.
+//! Checks recorded client histories against an API spec.
 
 mod edn;
 mod jepsen;
@@ -23,17 +23,17 @@ use crate::validator::Log;
 use jepsen::Jepsen;
 use whole_calls::WholeCalls;
 
-/// The name of the argument with the key of a call.
+/// The name of the argument that holds a call's key.
 const KEY: &str = "key";
 
 /// Options for reading and checking histories.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HistorySettings {
-    /// Whether each value of a Jepsen history is a pair of a key and the actual value.
+    /// Whether each value of a Jepsen history is a key-value pair.
     pub is_independent: bool,
-    /// The operations to skip. In a name, `*` stands for any text.
+    /// The operations to skip. In a name, `*` is a wildcard.
     pub ignored: Vec<String>,
-    /// The maximum number of steps of a search, if it is not the default of the checker.
+    /// Overrides the checker's default search step limit.
     pub search_limit: Option<u64>,
 }
 
@@ -136,7 +136,7 @@ impl HistoryValidator {
     }
 }
 
-/// The line in which each call begins, by the number of the call.
+/// The line on which each call begins, by call number.
 type LineOfCall = BTreeMap<u64, u64>;
 
 /// The calls that are read so far.
@@ -146,12 +146,12 @@ struct Calls<'c> {
     format: LogFormat,
     list: Vec<Call>,
     lines: LineOfCall,
-    /// The number of ignored calls and of records of the nemesis.
+    /// The number of ignored calls and nemesis records.
     ignored: u64,
 }
 
 impl Calls<'_> {
-    /// Returns the operation for a name in the history, with the parameters of its action. Returns
+    /// Returns the operation for a name in the history, with its action's parameters. Returns
     /// `None` if the user ignores the operation.
     fn operation(&mut self, name: &str) -> Result<Option<(String, Vec<String>)>, LineError> {
         let operation = name.replace('-', "_");
@@ -162,9 +162,9 @@ impl Calls<'_> {
 
         let Some(parameters) = self.checker.parameters(&operation) else {
             let help = if self.checker.joins_transactions() {
-                "name Read, Write, Append, Commit, Abort or Transaction"
+                "select Read, Write, Append, Commit, Abort or Transaction"
             } else {
-                "add an action, or name one"
+                "add an action, or select one"
             };
             return Err(LineError::new(
                 format!("the spec has no action for the operation `{name}`"),
@@ -177,8 +177,8 @@ impl Calls<'_> {
         Ok(Some((operation, parameters)))
     }
 
-    /// Adds a call and returns its position. The number of the call is its line, unless several
-    /// records share a line.
+    /// Adds a call and returns its position. The call number is its line, unless several records
+    /// share a line.
     fn push(&mut self, mut call: Call, line: u64) -> usize {
         let previous = self.list.last().map_or(0, |call| call.number);
         call.number = line.max(previous + 1);
@@ -231,17 +231,17 @@ fn count(calls: &[Call], report: &mut LogReport) -> Result<(), InputError> {
 fn unknown(log: &str) -> Verdict {
     Verdict::Unknown(InputError::new(
         log,
-        "the search reached its limit, so the history may be correct or wrong",
+        "the search reached its limit, so the history may or may not be valid",
         "raise --max-steps, or record a history in which fewer calls overlap or have unknown outcomes",
     ))
 }
 
-/// Adds the place of the call to an error of the checker.
+/// Adds the call's location to a checker error.
 fn spec_error(log: &str, error: &ApiError, lines: &LineOfCall) -> InputError {
     let text = error.to_string();
     let (message, help) = text
         .rsplit_once("\nhelp: ")
-        .unwrap_or((&text, "correct the spec or the history"));
+        .unwrap_or((&text, "fix the spec or the history"));
 
     InputError {
         line: error.call.map(|number| lines[&number]),
@@ -266,7 +266,7 @@ fn rejected(log: &str, explanation: Explanation, lines: &LineOfCall) -> Verdict 
     let state = last.map_or(&explanation.initial, |last| &last.state);
     let drawing = match explanation.anomaly {
         Some(_) => "the transactions",
-        None => "the calls on a time line",
+        None => "the calls on a timeline",
     };
 
     Verdict::Rejected(Box::new(Rejection {

@@ -1,4 +1,4 @@
-//! Splits the file of a history into records: EDN maps, JSON objects or lines of Jepsen's log.
+//! Splits a history file into records: EDN maps, JSON objects or Jepsen log lines.
 
 use modelfuzz_core::trace::{Text, Value};
 use serde_json::Value as Json;
@@ -11,7 +11,7 @@ use crate::lines::{InputError, LineError, Lines};
 
 /// A part of a history: an invocation, a completion or a whole call.
 pub(super) struct Record {
-    /// The line in which the record starts.
+    /// The line on which the record starts.
     pub line: u64,
     pub fields: Vec<(Text, Value)>,
 }
@@ -39,9 +39,9 @@ impl Record {
 }
 
 /// Advice for a file that has none of the supported formats.
-pub(super) const FORMATS: &str = "docs/guides/histories.md describes the formats of histories";
+pub(super) const FORMATS: &str = "docs/guides/histories.md describes the history formats";
 
-/// Reads all records. The start of the file decides about the format.
+/// Reads all records, detecting the format from the start of the file.
 pub(super) fn read(mut lines: Lines<'_>) -> Result<Vec<Record>, InputError> {
     let text = read_text(&mut lines)?;
 
@@ -93,7 +93,7 @@ fn read_text(lines: &mut Lines<'_>) -> Result<String, InputError> {
 }
 
 struct Reader<'t> {
-    /// The text that is not read yet.
+    /// The unread input.
     rest: &'t str,
     /// The text from the position that `line` belongs to.
     counted: &'t str,
@@ -101,14 +101,14 @@ struct Reader<'t> {
 }
 
 impl Reader<'_> {
-    /// Moves `line` to the start of the text that is not read yet.
+    /// Advances `line` to the start of the unread input.
     fn count_lines(&mut self) {
         let passed = &self.counted[..self.counted.len() - self.rest.len()];
         self.line += passed.matches('\n').count() as u64;
         self.counted = self.rest;
     }
 
-    /// Reads maps that follow each other, or one list of maps.
+    /// Reads consecutive maps, or a single list of maps.
     fn read_maps(
         &mut self,
         read_value: fn(&mut &str) -> Result<Value, SyntaxError>,
@@ -139,7 +139,7 @@ impl Reader<'_> {
                     let message = format!("expected a map with fields, found {other}");
                     return Err(LineError::new(message, FORMATS));
                 }
-                // A missing bracket shows only later, so the error names the start of the record.
+                // A missing bracket is detected only later, so report the start of the record.
                 Err(error) => return Err(explain(error)),
             }
         }
@@ -168,9 +168,9 @@ impl Reader<'_> {
     }
 }
 
-/// Returns the fields of a line of Jepsen's log.
+/// Parses a Jepsen log line into fields.
 fn log_line(text: &str) -> Result<Vec<(Text, Value)>, LineError> {
-    // The logger writes any text before the process.
+    // The logger may write an arbitrary prefix before the process.
     let mut rest = text;
     let mut process = "";
     loop {
@@ -208,12 +208,12 @@ fn log_line(text: &str) -> Result<Vec<(Text, Value)>, LineError> {
 fn explain(error: SyntaxError) -> LineError {
     match error {
         SyntaxError::Truncated => LineError::new(
-            "the record that starts in this line is incomplete",
-            "the history was probably cut off: copy it again, or delete the incomplete record",
+            "the record starting on this line is incomplete",
+            "the history was probably truncated: copy it again, or delete the incomplete record",
         ),
         SyntaxError::Invalid(reason) => LineError::new(
-            format!("the record that starts in this line is invalid: {reason}"),
-            format!("correct the record; {FORMATS}"),
+            format!("the record starting on this line is invalid: {reason}"),
+            format!("fix the record; {FORMATS}"),
         ),
     }
 }
@@ -222,7 +222,8 @@ fn unclosed(close: &str) -> LineError {
     LineError::new(
         format!("the list of records ends here without `{close}`"),
         format!(
-            "the history was probably cut off: copy it again, or add `{close}` to check this part"
+            "the history was probably truncated: copy it again, or add `{close}` to check this \
+             part"
         ),
     )
 }

@@ -1,9 +1,9 @@
-//! Keeps values apart that would have the same form in TLA+.
+//! Distinguishes values that would otherwise be equal in TLA+.
 //!
 //! TLA+ has no keywords or fractions, so `:a` and `1.5` normally become the strings `"a"` and
-//! `"1.5"`, which a spec can name. But a system that stores `:a` and returns `"a"` has a bug. So the
-//! readers return such values as constants with their *spelling*, and a constant becomes a string
-//! only if no other value of the history has the same text.
+//! `"1.5"`, which a spec can refer to. However, a system that stores `:a` and returns `"a"` has a
+//! bug. The readers therefore return such values as constants that preserve their *spelling*, and a
+//! constant becomes a string only if no other value in the history has the same text.
 
 use modelfuzz_core::trace::{Text, Value};
 use modelfuzz_history::{Call, Outcome};
@@ -12,7 +12,7 @@ use modelfuzz_tla::hash::{Map, Set};
 use super::records::Record;
 use crate::lines::{InputError, LineError};
 
-/// The fields that describe a record, and are not data of the system.
+/// The fields that hold record metadata rather than system data.
 const METADATA: [&str; 9] = [
     "type",
     "f",
@@ -157,7 +157,7 @@ pub(super) fn simplify(value: &mut Value, ambiguous: &Set<String>) {
 
 /// Keeps `{}` and `[]` apart, which are the same function in TLA+.
 ///
-/// A spec may compute either as a result. So `{}` becomes a constant only if the history has both,
+/// A spec may compute either as a result, so `{}` becomes a constant only if the history has both,
 /// and a client has passed one of them to the system.
 pub(super) fn separate_empty_maps(calls: &mut [Call]) {
     let (mut arguments, mut results) = (Vec::new(), Vec::new());

@@ -171,7 +171,7 @@ fn transactions_need_neither_an_operation_nor_a_process() {
 
     // Without processes, the completions of overlapping calls would be unclear.
     let error = invalid(check("StrictSerializable", &text.replace(":ok", ":invoke")));
-    assert!(error.message.contains("the field `process`"), "{error}");
+    assert!(error.message.contains("a `process` field"), "{error}");
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn the_items_of_a_stream_are_checked() {
 }
 
 #[test]
-fn a_wrong_history_gets_an_error_with_its_line() {
+fn a_malformed_history_is_reported_with_its_line() {
     let write = "0 :invoke :write 1\n";
     let call = r#"{"operation": "read", "start": 5"#;
 
@@ -276,12 +276,12 @@ fn a_wrong_history_gets_an_error_with_its_line() {
         (
             format!("{write}{write}"),
             2,
-            "its call in line 1 has no completion",
+            "its call on line 1 has no completion",
         ),
         (
             format!("{write}0 :ok :read 1\n"),
             2,
-            "it invoked `write` in line 1",
+            "it invoked `write` on line 1",
         ),
         (
             format!("{write}1 :invoke :scan nil\n"),
@@ -314,7 +314,7 @@ fn a_wrong_history_gets_an_error_with_its_line() {
         (
             format!(r#"{call}, "end": 6, "error": "timeout"}}"#),
             1,
-            "no field `outcome`",
+            "no `outcome` field",
         ),
         (
             format!(r#"{call}, "outcome": "lost"}}"#),
@@ -356,7 +356,7 @@ fn ignored_operations_need_no_action() {
 }
 
 #[test]
-fn a_result_or_outcome_with_another_name_is_an_error() {
+fn a_misnamed_result_or_outcome_is_an_error() {
     for (fields, expected) in [
         (r#""operation": "read", "value": 1"#, "`result` is missing"),
         (

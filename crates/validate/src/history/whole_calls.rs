@@ -9,14 +9,14 @@ use super::{Calls, error_text};
 use crate::lines::LineError;
 use crate::time::{PARTS, parse_time};
 
-/// The fields in which other formats have the outcome.
+/// The fields that other formats use for the outcome.
 const OTHER_OUTCOMES: [&str; 4] = ["status", "type", "ok", "success"];
 
-/// Collects calls whose records may have any order.
+/// Collects calls whose records may appear in any order.
 #[derive(Default)]
 pub(super) struct WholeCalls {
-    /// The times in the records. Until [`WholeCalls::finish`], calls have indexes of this list as
-    /// their times.
+    /// The recorded timestamps. Until [`WholeCalls::finish`], call times are indices into this
+    /// list.
     times: Vec<i128>,
 }
 
@@ -52,7 +52,7 @@ impl WholeCalls {
         Ok(())
     }
 
-    /// Gives the calls times that have the same order as the times in their records.
+    /// Assigns call times that preserve the order of the recorded timestamps.
     pub fn finish(self, calls: &mut [Call]) {
         let mut sorted = self.times.clone();
         sorted.sort_unstable();
@@ -78,7 +78,7 @@ impl WholeCalls {
         }
     }
 
-    /// Stores the time in the field `name`, and returns its index.
+    /// Stores the time in the `name` field, and returns its index.
     fn time(&mut self, value: Option<Value>, name: &str) -> Result<u64, LineError> {
         let time = match &value {
             Some(Value::Int(number)) => parse_time(&Json::from(*number)).ok(),
@@ -97,7 +97,7 @@ impl WholeCalls {
         Ok(self.times.len() as u64 - 1)
     }
 
-    /// Works like [`WholeCalls::time`] for a time that must not be before the time at `earlier`.
+    /// Like [`WholeCalls::time`] for a time that must not be before the time at `earlier`.
     fn time_after(
         &mut self,
         value: Option<Value>,
@@ -138,19 +138,19 @@ impl WholeCalls {
     }
 }
 
-/// Fails if a record has its result or outcome in a field with another name. The field would count
-/// as an argument, and the spec would reject a correct history.
+/// Fails if a record's result or outcome is in a misnamed field. That field would be treated as an
+/// argument, and the spec would reject a valid history.
 fn check_success(lacks_result: bool, other_outcome: Option<&str>) -> Result<(), LineError> {
     if let Some(name) = other_outcome {
         return Err(LineError::new(
-            format!("the call has the field `{name}`, but no field `outcome`"),
+            format!("the call has the field `{name}`, but no `outcome` field"),
             r#"add "outcome": "success", "failed" or "unknown""#,
         ));
     }
     if lacks_result {
         return Err(LineError::new(
             "the spec describes the result of this call, but the field `result` is missing",
-            r#"rename the field with the result, or add "result": null"#,
+            r#"rename the field that holds the result, or add "result": null"#,
         ));
     }
     Ok(())
@@ -164,9 +164,9 @@ fn outcome(record: &mut Record, has_end: bool) -> Result<Outcome, LineError> {
     let kind = if record.has("outcome") {
         record.take_name("outcome")?
     } else if error.is_some() {
-        // A timeout that counts as a success or a failure would blame the system.
+        // Treating a timeout as a success or a failure would wrongly blame the system.
         return Err(LineError::new(
-            "the call has an error, but no field `outcome`",
+            "the call has an error, but no `outcome` field",
             r#"add "outcome": "failed" if the call had no effect, or else "outcome": "unknown""#,
         ));
     } else if !has_end && result.is_none() {

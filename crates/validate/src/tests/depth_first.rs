@@ -1,4 +1,4 @@
-//! Tests of the depth-first search, with the calls of clients to a register.
+//! Tests the depth-first search, using client calls to a register.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Logs and their descriptions are data: no content may cause a panic or be evaluated.
+//! Logs and log formats are data: their contents must never be evaluated or cause a panic.
 
 use modelfuzz_core::schedule::Rng;
 
@@ -9,7 +9,7 @@ const TOKENS: &str = r#"{ } [ ] ( ) " ' \ = : , . * + - ? | é 😀 \u0000 \ud80
     -1 1e999 0.5 9223372036854775807 -9223372036854775808 18446744073709551616 (?<client>.*) {9999}
     "c1" "Next" {"c1":[null]} {"id":1,"client":2} {"1":1,"c1":2} [1,"c1",{}]"#;
 
-/// Valid descriptions, each with a valid log.
+/// Valid log formats, each with a valid log.
 const EXAMPLES: [(&str, &str); 3] = [
     ("", ACCEPTED),
     (
@@ -24,7 +24,7 @@ const EXAMPLES: [(&str, &str); 3] = [
     ),
 ];
 
-/// Changes a text in one to three places.
+/// Changes a string in one to three places.
 fn damage(text: &str, rng: &mut Rng) -> Vec<u8> {
     let tokens: Vec<&str> = TOKENS.split_whitespace().collect();
     let mut bytes = text.as_bytes().to_vec();
@@ -72,7 +72,7 @@ fn check_in_all_orders(validator: &mut Validator, text: &[u8]) -> usize {
 }
 
 #[test]
-fn arbitrary_and_damaged_logs_never_panic() {
+fn arbitrary_and_corrupted_logs_never_panic() {
     let mut rng = Rng::new(1);
     for (format, text) in EXAMPLES {
         let mut validator = lock_validator(&LogFormat::parse(format).unwrap());
@@ -110,7 +110,7 @@ fn values_of_any_type_and_depth_never_panic() {
 }
 
 #[test]
-fn damaged_formats_never_panic() {
+fn corrupted_formats_never_panic() {
     let mut rng = Rng::new(2);
     let mut valid = 0;
 

@@ -274,7 +274,7 @@ fn malformed_logs_are_reported_with_their_line_and_advice() {
 }
 
 #[test]
-fn a_description_adapts_the_names_of_a_log() {
+fn a_log_format_maps_logged_names() {
     let text = r#"START
         msg=lock.wait id=1 all=["1"]
         msg=heartbeat
@@ -348,7 +348,7 @@ mod several_nodes {
     }
 
     #[test]
-    fn logs_are_merged_by_time_or_by_cause() {
+    fn logs_are_merged_in_timestamp_or_causal_order() {
         for order in [Order::Time, Order::Causal] {
             let report = check(FIRST, SECOND, order);
             assert_eq!(report.summary(), "accepted (5 events)", "{report:?}");
@@ -357,7 +357,7 @@ mod several_nodes {
     }
 
     #[test]
-    fn a_wrong_clock_matters_only_to_the_order_of_time() {
+    fn clock_skew_affects_only_timestamp_order() {
         let second = SECOND.replace("\"time\": 2", "\"time\": 0");
         assert_eq!(
             rejection(check(FIRST, &second, Order::Time)).log,
@@ -382,7 +382,7 @@ mod several_nodes {
     }
 
     #[test]
-    fn merging_by_time_needs_a_time() {
+    fn merging_by_time_needs_timestamps() {
         let second = SECOND.replace("time", "clock");
         let error = invalid(check(FIRST, &second, Order::Time));
         assert_eq!(
@@ -400,7 +400,7 @@ fn memory_does_not_grow_with_the_log() {
         Add == x' = [x EXCEPT ![1] = @ + 1]";
     let mut validator = validator(body, "INIT Init NEXT Add");
 
-    // All states together need 12 MiB. The model starts with new memory at 8 MiB.
+    // The states total 12 MiB, and the model resets its memory at 8 MiB.
     let text = "{\"event\": \"Add\"}\n".repeat(400);
     let report = validator.check(vec![log("a.log", text.as_bytes())], None, &mut |_| ());
     assert_eq!(report.verdict, Verdict::Accepted);

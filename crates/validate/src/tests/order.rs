@@ -1,4 +1,4 @@
-//! Tests of the search for an order of the lines of several logs.
+//! Tests the search for a valid interleaving of several logs.
 
 use super::*;
 
@@ -62,7 +62,7 @@ fn a_single_log_may_have_any_times() {
 }
 
 #[test]
-fn an_error_of_the_spec_in_one_order_does_not_blame_the_logs() {
+fn a_spec_error_in_one_order_does_not_blame_the_logs() {
     // Step cannot be evaluated before Stop. The other order gets further.
     let check = |after_stop| {
         let body = format!(

@@ -1,4 +1,4 @@
-//! Tests of the reports for rejected logs.
+//! Tests how rejected logs are reported.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Tests of the conversion from the values of a log to the values of a spec.
+//! Tests the conversion of logged values to spec values.
 
 use super::*;
 
@@ -102,7 +102,7 @@ fn a_prefix_can_name_the_node() {
 }
 
 #[test]
-fn lines_of_tracing_need_no_description() {
+fn tracing_output_needs_no_log_format() {
     let reader = reader(LogFormat::default());
     let event = |fields: &str| {
         let line = format!(r#"{{"level": "INFO", "target": "store", {fields}}}"#);
@@ -134,7 +134,7 @@ fn lines_of_tracing_need_no_description() {
 }
 
 #[test]
-fn the_metadata_of_tracing_is_no_variable() {
+fn tracing_metadata_is_not_a_variable() {
     let body = "VARIABLE level\nInit == level = 1\nStep == level' = level";
     let mut validator = validator(body, "INIT Init NEXT Step");
 

@@ -1,7 +1,7 @@
-//! The calls of the stable phase: a write and a read must succeed on each reachable node.
+//! Stable-phase calls: a write and a read must succeed on every reachable node.
 //!
-//! Many systems serve clients only on some nodes. So a node may also refuse a call, as long as
-//! another node serves the operation. But a node must not leave its clients without a result.
+//! Many systems serve clients only on some nodes, so a node may refuse a call as long as another
+//! node serves the operation. It must not leave the call unanswered.
 
 use std::collections::BTreeMap;
 
@@ -22,18 +22,18 @@ const READS: [&str; 2] = ["get", "read"];
 /// The maximum number of keys that a node reads. An execution has at most 255 calls.
 const MAX_KEYS: usize = 8;
 
-/// The number of calls of a write that come after reads of all keys.
+/// How many write attempts are preceded by reading every key.
 const MAX_WRITES_WITH_READS: usize = 4;
 
-/// The delay between two calls of a node doubles, until a wait has room for this many more calls.
+/// A node's retry delay doubles until only this many more calls fit in the wait.
 const CALLS_WITH_LONGEST_DELAY: usize = 8;
 
-/// The beginnings of the causes for an operation without any success.
+/// Signature prefixes for an operation that never succeeded.
 const NOT_ACCEPTED: &str = "no node accepts a call of ";
 const NO_SUCCESS: &str = "no call of ";
 
 impl Failure {
-    /// Returns whether the failure says that an operation had no success in the stable phase.
+    /// Returns whether this failure reports an operation that never succeeded in the stable phase.
     pub fn is_lack_of_success(&self) -> bool {
         let detail = &self.signature.detail;
         self.signature.oracle == LIVENESS
@@ -57,8 +57,8 @@ pub(in crate::execution) fn select_operations(
             let position = operations.position(name);
             let Some(position) = position.filter(|found| !operations[*found].needs_result()) else {
                 return Err(TargetError::Other(format!(
-                    "invalid value `{name}` in `stable_calls`: expected an operation that needs no \
-                     result of an earlier call"
+                    "invalid value `{name}` in `stable_calls`: expected an operation that does \
+                     not depend on an earlier result"
                 )));
             };
             positions.push(position);
@@ -95,7 +95,7 @@ fn is_read(operation: &Operation) -> bool {
     READS.contains(&operation.name.as_ref())
 }
 
-/// Returns a call of an operation. Its first argument has the value at the position `first`.
+/// Builds a call whose first argument takes the value at index `first`.
 pub(super) fn call(operation: usize, node: NodeId, first: usize) -> Choice {
     let node = NodeRef::to(node);
     let call = Call {
@@ -116,7 +116,7 @@ pub(super) struct Attempts {
     all: Vec<Attempt>,
     /// The length of `all` at the first success of the operation.
     first_success: Option<usize>,
-    /// The round in which each node gets its next call, and the delay after that call.
+    /// The round in which each node's next call is due, and the delay after that call.
     due: BTreeMap<NodeId, (usize, usize)>,
 }
 
@@ -146,8 +146,7 @@ impl Attempts {
         }
     }
 
-    /// Returns whether a node has served the operation, or has refused it although another node
-    /// served it before.
+    /// Returns whether a node has served the operation, or refused it after another node served it.
     fn has_answered(&self, node: NodeId) -> bool {
         self.all.iter().enumerate().any(|(position, attempt)| {
             let is_late = self.first_success.is_some_and(|first| position >= first);
@@ -177,7 +176,7 @@ impl Attempts {
         let is_success = outcome == Outcome::Succeeded && attempt.operation == self.operation;
         attempt.outcome = outcome;
         if is_success && self.first_success.is_none() {
-            // The system works now, so the other nodes get their next calls at once.
+            // The system is working now, so retry on the other nodes immediately.
             self.first_success = Some(count);
             self.due.clear();
         }
@@ -210,7 +209,7 @@ impl Observer for Attempts {
     }
 }
 
-/// The reason why an operation is not done.
+/// Why an operation is not done.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Missing {
     /// No call has succeeded.
@@ -220,8 +219,8 @@ pub(super) enum Missing {
 }
 
 impl StablePhase<'_> {
-    /// Calls the current operation on the nodes whose delay is over. Returns false if the execution
-    /// has no more numbers for calls.
+    /// Calls the current operation on every node that is due. Returns false if the execution has
+    /// run out of call numbers.
     pub(super) fn make_due_calls(&mut self, round: usize) -> Result<bool, Failure> {
         let operation = self.attempts.operation;
         let longest_delay = self.limit.div_ceil(CALLS_WITH_LONGEST_DELAY);
@@ -243,7 +242,7 @@ impl StablePhase<'_> {
         Ok(true)
     }
 
-    /// Reads all keys, because the write would replace a value that the system has lost.
+    /// Reads every key first, because the write could mask a lost value.
     fn read_before_write(&mut self, node: NodeId) -> Result<(), Failure> {
         let (execution, attempts) = (&*self.execution, &self.attempts);
         let mut positions = execution.stable_operations.iter().copied();
@@ -261,8 +260,8 @@ impl StablePhase<'_> {
         Ok(())
     }
 
-    /// Calls an operation, if the node accepts it. A read gets each value of its first argument,
-    /// which is usually the key. Returns false if the execution has no more numbers for calls.
+    /// Calls an operation if the node accepts it. A read is issued for every value of its first
+    /// argument, usually the key. Returns false if the execution has run out of call numbers.
     fn call(&mut self, operation: usize, node: NodeId) -> Result<bool, Failure> {
         let declared = &self.execution.operations()[operation];
         let keys = match declared.chosen_arguments().next() {
@@ -330,7 +329,7 @@ impl StablePhase<'_> {
         Ok(silent.map(Missing::Answer))
     }
 
-    /// Returns the failure after the last round. `wait` says how the cluster has run.
+    /// Returns the failure after the last round. `wait` describes how the cluster ran.
     pub(super) fn explain_missing_call(&self, missing: Missing, wait: &str) -> Failure {
         let name = &self.execution.operations()[self.attempts.operation].name;
         let mut attempts = Vec::from_iter(self.attempts.of(self.attempts.operation));
@@ -370,11 +369,11 @@ impl StablePhase<'_> {
 
         reason += match missing {
             Missing::Success => {
-                "help: if the operation need not succeed, name other operations in `stable_calls`"
+                "help: if the operation need not succeed, list other operations in `stable_calls`"
             }
             Missing::Answer(_) => {
-                "help: if only some nodes serve the operation, report the error of the other nodes \
-                 as a definite failure"
+                "help: if only some nodes serve the operation, report the other nodes' errors as \
+                 definite failures"
             }
         };
         Failure::of_liveness(&detail, reason)

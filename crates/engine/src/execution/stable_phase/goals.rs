@@ -1,5 +1,4 @@
-//! The goals of a wait, except for calls: conditions after healing, requirements of the spec, and
-//! streams.
+//! A wait's goals other than calls: after-healing conditions, spec requirements and streams.
 
 use modelfuzz_core::CheckError;
 use modelfuzz_core::system::Time;
@@ -9,11 +8,11 @@ use crate::failure::Failure;
 use crate::model::Model;
 use modelfuzz_history::Call;
 
-/// The number of rounds for which `P` must hold to fulfil `<>[]P`.
+/// The number of rounds for which `P` must hold to satisfy `<>[]P`.
 const LASTING_ROUNDS: usize = 16;
 const LASTING_ROUNDS_OF_SERVERS: usize = 2;
 
-/// The place of a wait in its stage.
+/// Where a wait falls within its stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Moment {
     BeforeCalls,
@@ -24,7 +23,7 @@ pub(super) enum Moment {
 pub(super) enum Unmet {
     /// A condition of `Simulation::after_healing`.
     Condition(CheckError),
-    /// The predicate `AfterHealing` of the spec.
+    /// The spec's `AfterHealing` predicate.
     Predicate,
     /// A stream that lacks items.
     Stream(Box<Call>),
@@ -34,11 +33,11 @@ pub(super) enum Unmet {
 
 /// The progress of one wait.
 ///
-/// An execution is finite, but temporal formulas are about infinite behaviours. So the wait assumes
-/// that the last part of the execution repeats for ever, and tries several such loops.
+/// Executions are finite, but temporal formulas describe infinite behaviours. The wait therefore
+/// assumes that a suffix of the execution repeats forever, and tries several such loops.
 pub(super) struct Goals {
     moment: Moment,
-    /// The indices of the requirements that no loop has fulfilled.
+    /// The indices of the requirements that no loop has satisfied.
     open: Vec<usize>,
     /// The position of the model at the start of the wait.
     start: usize,
@@ -54,7 +53,7 @@ impl Goals {
         let mut open = Vec::new();
         if let Some(model) = model {
             open = model.requirements_without(&phase.outage.nodes());
-            // The search for withheld steps causes new faults, so it belongs to the end.
+            // Probing for withheld steps injects new faults, so it must come last.
             open.retain(|index| moment == Moment::AtEnd || !model.is_fairness(*index));
         }
 
@@ -72,7 +71,7 @@ impl Goals {
         phase: &mut StablePhase<'_>,
         round: usize,
     ) -> Result<Option<Unmet>, Failure> {
-        // A damaged node can begin to refuse its work at any time.
+        // A node with corrupted files may stop serving at any time.
         let missing = phase.missing_nodes();
         if missing != phase.outage.nodes()
             && let Some(model) = phase.execution.checked_model()
@@ -82,7 +81,7 @@ impl Goals {
         }
         self.check_requirements(phase, round)?;
 
-        // The other goals are about all nodes.
+        // The remaining goals require all nodes.
         if missing.is_empty() {
             let execution = &mut *phase.execution;
             if let Err(error) = execution.system.check_healed() {
@@ -146,7 +145,7 @@ impl Goals {
         Ok(())
     }
 
-    /// Ends a wait that has an unmet goal. `wait` says how the cluster has run.
+    /// Ends a wait that has an unmet goal. `wait` describes how the cluster ran.
     ///
     /// # Errors
     ///
@@ -193,7 +192,7 @@ impl Goals {
     }
 }
 
-/// Converts the message of a condition to a failure. The first line is the signature.
+/// Converts a condition's error message to a failure. The first line is the signature.
 fn explain_condition(message: &str, wait: &str) -> Failure {
     let (detail, explanation) = message.split_once('\n').unwrap_or((message, ""));
     let reason = format!("{wait}, but the condition stayed false\n{explanation}");
@@ -210,7 +209,7 @@ fn explain_stream(call: &Call, wait: &str) -> Failure {
         None => "it has no items".to_owned(),
     };
     let reason = format!(
-        "{wait}, but the open stream of call {} still lacks an item\n    {}\n{last}",
+        "{wait}, but the open stream of call {} is still missing an item\n    {}\n{last}",
         call.number,
         call.request()
     );

@@ -1,12 +1,12 @@
 //! The stable phase: after the schedule, the cluster runs without new faults and must make progress.
 //!
-//! The phase has one or two stages. If the schedule has left an [outage](outage) that the target
-//! tolerates, the first stage keeps this outage. The last stage has all nodes. Each stage waits for
-//! three things in turn:
+//! The phase has one or two stages. If the schedule left an [outage](outage) that the target
+//! tolerates, the first stage keeps it in place. The final stage runs with all nodes. Each stage
+//! waits for three things in turn:
 //!
-//! 1. The conditions after healing and the properties of the spec become true. They come first,
-//!    because a new write could repair a lost update.
-//! 2. The [calls](calls) of clients succeed.
+//! 1. The after-healing conditions and the spec's properties hold. These come first because a new
+//!    write could repair a lost update.
+//! 2. Client [calls](calls) succeed.
 //! 3. The conditions hold again, no fair action stays enabled, and streams have all their items.
 
 mod calls;
@@ -30,17 +30,17 @@ use rounds::Rounds;
 
 pub(super) use calls::select_operations;
 
-/// A wait lasts this many times as long as the target expects, so a slow system is not blamed.
+/// The safety factor applied to the expected length of a wait, to avoid blaming a slow system.
 const PATIENCE: usize = 4;
 
-/// The number of rounds that a wait is expected to take, unless the target has its own number.
+/// The default expected length of a wait, in rounds.
 const ROUNDS_OF_TICKS: usize = 200;
 const ROUNDS_OF_TIMERS: usize = 500;
 
-/// With the default tick of cluster files, these rounds take a minute.
+/// One minute at a cluster file's default tick length.
 const ROUNDS_OF_SERVERS: usize = 15;
 
-/// The end of a wait without a failure.
+/// How a wait ended, if it did not fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Waited {
     Reached,
@@ -55,7 +55,7 @@ struct StablePhase<'a> {
     observer: &'a mut dyn Observer,
     /// The index of the next choice. Only choices with an effect count.
     index: usize,
-    /// The choices that schedules do not have. The phase may still need some of them.
+    /// The choices disabled for schedules. The phase may still need some of them.
     disabled: Disabled,
     /// The number of rounds after which a wait fails.
     limit: usize,
@@ -75,10 +75,11 @@ impl Execution {
         has_goal && self.selection.has(OracleKind::Liveness)
     }
 
-    /// Returns whether a search may leave out some stable phases.
+    /// Returns whether a search may skip some stable phases.
     ///
-    /// A stable phase of a library takes longer than a schedule, and its spec shows most bugs in
-    /// single steps. Without a spec, the phase is often the main check. For servers, it is cheap.
+    /// A library's stable phase takes longer than its schedule, and a spec catches most bugs in
+    /// individual steps. Without a spec, the phase is often the main check. For servers it is
+    /// cheap.
     pub(crate) fn may_skip_stable_phase(&self) -> bool {
         self.checked_model().is_some() && self.runtime != Runtime::Processes
     }
@@ -129,8 +130,8 @@ impl Execution {
         of_spec.or(self.profile.liveness.rounds).unwrap_or(default)
     }
 
-    /// Returns the model if its states are reliable. Without the oracle `conformance`, the model may
-    /// have stopped at an earlier event.
+    /// Returns the model if its states are reliable. Without the `conformance` oracle, the model
+    /// may have stopped at an earlier event.
     fn checked_model(&self) -> Option<&Model> {
         self.model()
             .filter(|_| self.selection.has(OracleKind::Conformance))
@@ -197,7 +198,7 @@ impl StablePhase<'_> {
         Ok(Waited::Reached)
     }
 
-    /// Calls an operation on all reachable nodes, again and again, until the calls have succeeded.
+    /// Retries an operation on all reachable nodes until it succeeds.
     fn wait_for_calls(&mut self, operation: usize) -> Result<Waited, Failure> {
         let start = self.now();
         self.attempts = Attempts::new(operation);
@@ -223,15 +224,15 @@ impl StablePhase<'_> {
         Ok(Waited::Reached)
     }
 
-    /// Returns whether the system no longer promises progress. Asking the spec takes time, so most
-    /// rounds skip the question.
+    /// Returns whether the system no longer guarantees progress. Evaluating the spec is slow, so
+    /// most rounds skip this check.
     fn is_excused(&mut self, round: usize, is_over: bool) -> Result<bool, Failure> {
         if !is_over && !round.is_power_of_two() {
             return Ok(false);
         }
 
-        // The other nodes get some calls even if they promise no progress without a damaged node,
-        // because their reads can show lost data.
+        // Call the other nodes even if they cannot guarantee progress without the corrupted node,
+        // because their reads can reveal data loss.
         let nodes = if is_over || round >= self.limit / PATIENCE {
             self.missing_nodes()
         } else {
@@ -240,7 +241,7 @@ impl StablePhase<'_> {
         Ok(!self.tolerates(&nodes)?)
     }
 
-    /// Applies a choice, even if schedules leave it out. Returns whether the choice had an effect.
+    /// Applies a choice even if it is disabled. Returns whether it had an effect.
     fn apply(&mut self, choice: Choice) -> Result<bool, Failure> {
         let observer = &mut (&mut self.attempts, &mut *self.observer);
         let has_effect = self.execution.force(self.index, choice, observer)?;

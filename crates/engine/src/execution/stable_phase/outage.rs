@@ -1,7 +1,7 @@
 //! Outages: the nodes that stay down or cut off in the first stage of the stable phase.
 //!
-//! An outage is a part of the faults that the schedule has not ended. So it needs no choice of its
-//! own, and the minimiser removes it like any other fault.
+//! An outage is a subset of the faults that the schedule left unrepaired. It needs no dedicated
+//! choice, and the minimiser removes it like any other fault.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -19,7 +19,7 @@ pub(super) struct Outage {
     down: Vec<NodeId>,
     /// The smaller side of the partition.
     cut_off: Vec<NodeId>,
-    /// The operand of the choice `partition`.
+    /// The operand of the `partition` choice.
     side: Option<NodeSet>,
 }
 
@@ -41,7 +41,7 @@ impl Outage {
     }
 }
 
-/// Writes a text such as `n2 was down and n3 was cut off`.
+/// Formats as, for example, `n2 was down and n3 was cut off`.
 impl fmt::Display for Outage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (position, node) in self.nodes().into_iter().enumerate() {
@@ -88,7 +88,7 @@ impl StablePhase<'_> {
             return Ok(answer);
         }
 
-        // A quorum may count a new or damaged node that cannot vote yet.
+        // A quorum may count a new or corrupted node that cannot vote yet.
         let status = self.execution.system.status();
         let away =
             BTreeSet::from_iter(nodes.iter().chain(&status.new_nodes).chain(&status.damaged));
@@ -96,16 +96,16 @@ impl StablePhase<'_> {
         Ok(nodes.is_empty() || is_minority && self.execution.profile.liveness.tolerates_minority)
     }
 
-    /// Ends all faults except the outage.
+    /// Repairs every fault except the outage.
     pub(super) fn repair(&mut self) -> Result<(), Failure> {
-        // `heal` comes first, because it cancels delayed crashes. Otherwise, a node could crash
-        // again while it restarts.
+        // `heal` comes first because it cancels delayed crashes, which could otherwise hit a node
+        // as it restarts.
         self.apply(Choice::Heal)?;
         if let Some(side) = self.outage.side {
             self.apply(Choice::Partition { side })?;
         }
 
-        // Until servers have run, the state of the spec may be the state from before the faults.
+        // Until the servers have run, the spec state may not reflect the faults.
         if let Time::ClusterTicks(_) = self.execution.system.status().time {
             return self.pass_round();
         }
@@ -124,7 +124,7 @@ impl StablePhase<'_> {
         Ok(())
     }
 
-    /// Lists the nodes of the outage, and the damaged nodes that refuse to work.
+    /// Lists the nodes in the outage, plus corrupted nodes that refuse to run.
     pub(super) fn missing_nodes(&self) -> Vec<NodeId> {
         let mut nodes = self.execution.system.status().refusing;
         nodes.retain(|node| !self.outage.contains(*node));

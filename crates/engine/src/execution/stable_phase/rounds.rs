@@ -12,11 +12,11 @@ use crate::failure::Failure;
 /// The maximum number of deliveries for the messages that the schedule has left in the network.
 const MAX_BACKLOG: usize = 1000;
 
-/// The maximum number of deliveries in a row for each link, at all later times. It lets time pass
-/// for nodes that answer each other for ever.
+/// The maximum number of consecutive deliveries per link after the backlog. This lets time advance
+/// even if nodes exchange messages forever.
 const DELIVERIES_PER_LINK: usize = 16;
 
-/// The number of rounds of ticks for which all clocks keep their speeds.
+/// The number of tick rounds between changes in clock speed.
 const EPOCH: usize = 32;
 
 /// The number of ticks in a round for the node whose clock is fast.
@@ -26,7 +26,7 @@ const FAST_TICKS: u8 = 3;
 #[derive(Debug, Default)]
 pub(super) struct Rounds {
     count: usize,
-    /// The nodes whose turn had no effect, since the last choice that had an effect.
+    /// The nodes whose turns have done nothing since the last effective choice.
     idle_nodes: Vec<NodeId>,
     is_idle: bool,
 }
@@ -62,7 +62,7 @@ impl StablePhase<'_> {
             Time::Ticks => self.tick_each_node()?,
             Time::Timers { waiting, .. } => self.fire_timer(waiting.first().copied())?,
             Time::ClusterTicks(_) => {
-                // A server may end long after an error of its disk, so each round restarts nodes.
+                // A server may exit long after a disk error, so restart nodes in every round.
                 self.restart_nodes()?;
                 self.apply(Choice::Tick {
                     node: NodeRef(0),
@@ -75,11 +75,11 @@ impl StablePhase<'_> {
         Ok(())
     }
 
-    /// Gives each reachable node a tick.
+    /// Ticks every reachable node.
     ///
-    /// Real systems draw random timeouts to break ties, but an adapter often fixes them. A node
-    /// that cannot win could then start each election first. So every second epoch has a node whose
-    /// clock is fast.
+    /// Real systems break ties with random timeouts, but adapters often use fixed ones, so a node
+    /// that cannot win might always start the election first. To prevent this, one node's clock
+    /// runs fast in every other epoch.
     fn tick_each_node(&mut self) -> Result<(), Failure> {
         let nodes = self.reachable_nodes();
         let epoch = self.rounds.count / EPOCH;
@@ -96,8 +96,8 @@ impl StablePhase<'_> {
         Ok(())
     }
 
-    /// Fires the timer of `first`, which is the earliest. The node whose turn it is gets a timeout
-    /// if it has set no timer, because `Node::timeout` is its only timer then.
+    /// Fires the earliest timer, which belongs to `first`. If the node whose turn it is has not set
+    /// a timer, it receives a timeout, since `Node::timeout` is its only timer.
     fn fire_timer(&mut self, first: Option<NodeId>) -> Result<(), Failure> {
         let nodes = self.reachable_nodes();
         let (series, turn) = turn(self.rounds.count, nodes.len());
@@ -108,7 +108,7 @@ impl StablePhase<'_> {
             let node = NodeRef::to(first);
             self.apply(Choice::Timeout { node })?;
         } else {
-            // Time passes slowly at first. After a long tick, nodes would suspect each other.
+            // Advance time slowly at first, because a long tick would trigger failure detectors.
             self.apply(Choice::Tick {
                 node: NodeRef::to(node),
                 count: series.min(usize::from(Choice::MAX_COUNT)) as u8,
@@ -207,8 +207,8 @@ impl StablePhase<'_> {
 
 /// Returns the series of a round, and the position of the node that has its turn.
 ///
-/// In the series `n`, each node has `n` turns in a row. With one turn each, two candidates could
-/// always start elections of the same term.
+/// In series `n`, each node takes `n` consecutive turns. With one turn each, two candidates could
+/// keep starting elections in the same term.
 fn turn(round: usize, nodes: usize) -> (usize, usize) {
     let (mut series, mut rest) = (1, round);
     while rest >= series * nodes {

@@ -1,4 +1,4 @@
-//! Finds the fair actions that wait for the simulation, and not for the system.
+//! Finds fair actions that are waiting on the simulation rather than on the system.
 //!
 //! A spec may have fairness conditions for clients, timeouts, restarts or all of `Next`. The stable
 //! phase makes few calls and no new faults, so these actions may stay enabled in a correct system.
@@ -15,8 +15,8 @@ use crate::failure::Failure;
 use crate::observer::Observer;
 
 impl StablePhase<'_> {
-    /// Removes the fairness conditions of the environment. Each suspect has the index of a
-    /// requirement.
+    /// Removes the fairness conditions that belong to the environment. Each suspect carries a
+    /// requirement index.
     pub(super) fn remove_withheld(
         &mut self,
         suspects: &mut Vec<(usize, Failure)>,
@@ -35,7 +35,7 @@ impl StablePhase<'_> {
             let model = self.execution.model_mut();
             let model = model.expect("the model has the suspects");
             for (index, failure) in std::mem::take(suspects) {
-                // The name is enough, because a call may have other arguments than the condition.
+                // Match by name only, because the call's arguments may differ from the condition's.
                 let has_name = names.0.iter().any(|name| model.mentions(index, name));
                 if !has_name && !model.has_occurred(index, start)? {
                     suspects.push((index, failure));
@@ -75,7 +75,7 @@ impl StablePhase<'_> {
     }
 }
 
-/// An observer that collects the names of events.
+/// An observer that collects event names.
 #[derive(Default)]
 struct EventNames(Vec<String>);
 

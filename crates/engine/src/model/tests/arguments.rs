@@ -1,4 +1,4 @@
-//! Tests of the conversion from the fields of events to TLA+ values.
+//! Tests the conversion of event fields to TLA+ values.
 
 use super::*;
 use modelfuzz_bridge::convert;
@@ -55,7 +55,7 @@ fn values_of_all_types_reach_the_spec() {
 }
 
 #[test]
-fn literals_that_share_a_slot_of_the_cache_stay_distinct() {
+fn literals_that_share_a_cache_slot_stay_distinct() {
     const LETTERS: &str = "abcdefghijklmnop";
 
     let mut model = register();

@@ -1,4 +1,4 @@
-//! Tests of the limits on the memory of the model.
+//! Tests the model's memory limits.
 
 use super::arguments::{register, store};
 use super::*;

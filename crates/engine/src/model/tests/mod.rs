@@ -1,5 +1,4 @@
-//! Tests with a small spec: nodes pass on a token, and a coin shows sides that events do not
-//! mention.
+//! Tests using a small spec in which nodes pass a token and flip a coin that no event reports.
 mod arguments;
 mod memory;
 mod reports;
@@ -216,7 +215,7 @@ fn the_frontier_is_bounded() {
 }
 
 #[test]
-fn an_error_of_the_spec_is_not_a_failure_of_the_system() {
+fn a_spec_error_is_not_a_system_failure() {
     let failure = model(8).step(Event::new("Break"), &mut ()).unwrap_err();
     assert_eq!(failure.signature.oracle, "spec");
     assert!(
@@ -227,7 +226,7 @@ fn an_error_of_the_spec_is_not_a_failure_of_the_system() {
 }
 
 #[test]
-fn views_are_visited_alike_with_new_memory() {
+fn views_are_unchanged_by_a_memory_reset() {
     let mut model = model(8);
     let mut runs = Vec::new();
     for _ in 0..3 {
@@ -250,7 +249,7 @@ fn views_are_visited_alike_with_new_memory() {
     assert_eq!(runs[0][3].1, runs[0][3].2);
 }
 
-/// Events that contain only a part of the information.
+/// Events that carry only partial information.
 mod missing_information {
     use super::*;
 
@@ -278,7 +277,7 @@ mod missing_information {
 
     const CONFIG: &str = "INIT Init\nNEXT Next\nINVARIANT Few\n";
 
-    /// Returns a model of the worker with more definitions.
+    /// Returns a model of the worker with extra definitions.
     fn worker(mapping: &str, frontier: usize) -> Model {
         let spec = format!("{SPEC}{mapping}\n====\n");
         load(&files("Worker", &spec, CONFIG), frontier)

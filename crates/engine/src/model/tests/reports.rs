@@ -1,4 +1,4 @@
-//! Tests of the views and the explanations that the model reports.
+//! Tests for the views and the explanations that the model reports.
 
 use super::*;
 
@@ -42,7 +42,7 @@ fn an_invariant_that_cannot_be_evaluated_is_never_skipped() {
 
 #[test]
 fn symmetry_makes_the_views_of_all_holders_equal() {
-    // Without `passes`, the whole state is symmetric, too.
+    // Without `passes`, the whole state is symmetric as well.
     let module = SPEC.replace("passes + 1", "passes");
     let without_view = CONFIG.replace("VIEW View", "");
     assert_ne!(without_view, CONFIG);

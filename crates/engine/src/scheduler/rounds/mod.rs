@@ -1,10 +1,10 @@
 //! Schedules in rounds: one node acts, and a group of nodes exchanges the resulting messages.
 //!
-//! For example, `n1` has a timeout, and three messages pass between `n1` and `n3`. This round
-//! elects `n1`, but ends before `n1` can commit anything. Many bugs of consensus need a few
-//! interrupted rounds with different majorities, which independent choices rarely produce. See
-//! Drăgoi, Enea, Ozkan, Majumdar and Niksic: "Testing Consensus Implementations Using Communication
-//! Closure" (OOPSLA 2020).
+//! For example, `n1` times out, and three messages pass between `n1` and `n3`. This round elects
+//! `n1`, but ends before `n1` can commit anything. Many consensus bugs need a few interrupted
+//! rounds with different majorities, which independent choices rarely produce. See Drăgoi, Enea,
+//! Ozkan, Majumdar and Niksic: "Testing Consensus Implementations Using Communication Closure"
+//! (OOPSLA 2020).
 
 mod settings;
 #[cfg(test)]
@@ -18,7 +18,7 @@ use super::{Kinds, Scheduler, one_of};
 use crate::features::Place;
 use settings::{Crashes, Settings};
 
-/// The percentage of rounds in which a node that acts again gets another group.
+/// The percentage of rounds in which a node that acts again is given a new group.
 const REGROUP_PERCENT: u8 = 25;
 
 /// The percentage of groups that are the smallest majority, unless the group must have all nodes.
@@ -30,7 +30,7 @@ const SECOND_TIMEOUT_PERCENT: u8 = 15;
 /// The limit for a [long first round](Settings::has_long_start). Some systems are never quiet.
 const LONG_DELIVERIES_PER_PEER: usize = 16;
 
-/// The limit for the first round at the place of a rare feature.
+/// The limit for the first round at the location of a rare feature.
 const FOCUS_DELIVERIES_PER_PEER: usize = 8;
 
 const MAX_COUNT: usize = Choice::MAX_COUNT as usize;
@@ -42,9 +42,9 @@ pub struct Rounds {
     kinds: Kinds,
     settings: Settings,
     round: Round,
-    /// The last node that has acted and is not the node of the current round.
+    /// The most recent acting node other than the current one.
     previous: Option<NodeId>,
-    /// The place at which the first round begins.
+    /// The location at which the first round begins.
     focus: Option<Place>,
     /// The next choices, in reverse order.
     rest: Vec<Choice>,
@@ -63,13 +63,13 @@ struct Round {
     deliveries_left: usize,
 }
 
-/// The treatment of messages from earlier rounds.
+/// How to handle messages from earlier rounds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum OldMessages {
     #[default]
     Deliver,
     Drop,
-    /// New messages pass the old messages, which stay for a later round.
+    /// New messages overtake old ones, which remain for a later round.
     Overtake,
 }
 
@@ -119,7 +119,7 @@ impl Round {
 }
 
 impl Rounds {
-    /// Creates a scheduler that draws these kinds of choice.
+    /// Creates a scheduler that draws these choice kinds.
     pub fn new(nodes: u8, kinds: &Kinds) -> Rounds {
         Rounds {
             nodes,
@@ -171,8 +171,8 @@ impl Rounds {
 
     /// Starts a round in which the node with a rare feature acts.
     ///
-    /// A rare state of a node often does harm only after the node restarts, becomes the leader or
-    /// answers a client. Other rounds would soon overwrite this state.
+    /// A rare node state often produces a symptom only once the node restarts, becomes leader or
+    /// answers a client. Other rounds would soon overwrite that state.
     fn start_round_at(&mut self, place: Place, rng: &mut Rng) {
         self.draw_group(place.node, rng);
 
@@ -257,7 +257,7 @@ impl Rounds {
         );
     }
 
-    /// Adds the choices that let the node of the round become a candidate.
+    /// Adds the choices that make the acting node a candidate.
     fn start_election(&mut self, rng: &mut Rng) {
         self.act(ChoiceKind::Timeout, rng);
         if rng.percent(SECOND_TIMEOUT_PERCENT) {
@@ -268,7 +268,7 @@ impl Rounds {
         }
     }
 
-    /// Adds the choices that begin a round.
+    /// Adds the choices that start a round.
     fn act(&mut self, kind: ChoiceKind, rng: &mut Rng) {
         let (small, forward_percent) = match kind {
             ChoiceKind::Deliver => {
@@ -378,7 +378,7 @@ impl Scheduler for Rounds {
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
         if self.rest.is_empty() {
-            // The functions below borrow all of `self`, so the list moves out.
+            // The functions below borrow all of `self`, so move the list out.
             let mut links = std::mem::take(&mut self.links);
             let pending = links.read(system);
 

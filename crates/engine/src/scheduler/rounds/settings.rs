@@ -1,7 +1,7 @@
-//! The probabilities of the scheduler `rounds`.
+//! The probabilities of the `rounds` scheduler.
 //!
-//! Each execution draws its probabilities again, as in swarm testing. So some executions have many
-//! duplicates or crashes, and other executions have none.
+//! As in swarm testing, the probabilities are redrawn for every execution, so some executions have
+//! many duplicates or crashes while others have none.
 
 use modelfuzz_core::schedule::{ChoiceKind, Rng};
 
@@ -17,7 +17,7 @@ pub struct Settings {
     /// The percentage of the other rounds in which the previous node acts again. This node may be
     /// a leader that does not know about its successor.
     pub return_percent: u8,
-    /// The percentage of groups that have all nodes. In these rounds, outdated nodes catch up.
+    /// The percentage of groups that include every node, which lets lagging nodes catch up.
     pub complete_percent: u8,
 
     /// The percentage of rounds that begin with a timeout if another node acts.
@@ -46,27 +46,27 @@ pub enum Crashes {
     #[default]
     AnyNode,
     OneOfGroup,
-    /// All nodes of the group, which then have only the data on their disks.
+    /// Every node in the group, leaving only on-disk state.
     WholeGroup,
 }
 
-/// The percentages of the deliveries that have a fault.
+/// Per-delivery fault probabilities, in per cent.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DeliveryFaults {
     /// The delivery may leave messages in its link.
     pub partial: u8,
     /// One message overtakes the other messages of the round in its link.
     pub reorder: u8,
-    /// The first message gets a copy, which arrives in the same round.
+    /// The first message is duplicated, and the copy arrives in the same round.
     pub duplicate: u8,
-    /// The first message gets a copy, which waits for a later round.
+    /// The first message is duplicated, and the copy is held for a later round.
     pub late_duplicate: u8,
     /// The receiver crashes after the delivery, and restarts.
     pub crash: u8,
 }
 
 impl Settings {
-    /// Draws the settings for a target that supports these kinds of choice.
+    /// Draws the settings for a target that supports these choice kinds.
     pub fn draw(kinds: &Kinds, rng: &mut Rng) -> Settings {
         let only_with = |kind, percent| if kinds.contains(&kind) { percent } else { 0 };
 
@@ -112,7 +112,7 @@ impl Settings {
     }
 }
 
-/// Draws the weight with which a kind of choice begins a round.
+/// Draws the weight with which a choice kind begins a round.
 fn draw_weight(kind: ChoiceKind, kinds: &Kinds, rng: &mut Rng) -> u32 {
     match kind {
         ChoiceKind::Timeout => one_of([5, 10, 20, 40], rng),
