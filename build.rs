@@ -1,8 +1,8 @@
-//! Tells `modelfuzz new` where a project gets the library `modelfuzz`. The script embeds the sources
-//! of the crates, and looks for a git remote that has these sources.
+//! Records where `modelfuzz new` can obtain the `modelfuzz` crate. This script embeds the crate
+//! sources and looks for a git remote that contains them.
 
 #[path = "src/new/remote.rs"]
-#[expect(dead_code, reason = "the program uses the other functions")]
+#[expect(dead_code, reason = "the CLI uses the other functions")]
 mod remote;
 
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ fn main() -> io::Result<()> {
     let remote = remote.map(|remote| remote.to_string()).unwrap_or_default();
     println!("cargo::rustc-env=MODELFUZZ_REMOTE={remote}");
 
-    // After an edit, the remote lacks the sources. After a push, it has them again.
+    // Both editing and pushing can change whether the remote contains these sources.
     watch(Path::new("src"));
     for name in ["config", "refs/remotes"] {
         if let Some(path) = git(Path::new("."), &["rev-parse", "--git-path", name]) {
@@ -32,9 +32,9 @@ fn main() -> io::Result<()> {
     Ok(())
 }
 
-/// Returns an expression with the paths and texts of the sources of all crates.
+/// Returns a Rust expression listing the path and contents of every crate's source files.
 fn sources() -> io::Result<String> {
-    // A package from a registry lacks these directories. Projects then get the library from there, too.
+    // A registry package lacks these directories, in which case projects also use the registry.
     let mut roots = Vec::new();
     if Path::new("crates/modelfuzz").is_dir() {
         roots.extend(["Cargo.toml", "LICENSE-APACHE", "LICENSE-MIT"].map(PathBuf::from));
@@ -60,15 +60,15 @@ fn sources() -> io::Result<String> {
     Ok(list + "]\n")
 }
 
-/// Lets cargo run this script again if a file or a directory changes.
+/// Tells cargo to rerun this script when a file or directory changes.
 fn watch(path: &Path) {
-    // Cargo would treat a missing path as changed in each build.
+    // Cargo would treat a missing path as changed on every build.
     if path.exists() {
         println!("cargo::rerun-if-changed={}", path.display());
     }
 }
 
-/// Adds a file, or all files in a directory. Leaves out tests, and the hidden files of editors.
+/// Adds a file or a whole directory, skipping tests and hidden editor files.
 fn add_files(path: PathBuf, paths: &mut Vec<PathBuf>) -> io::Result<()> {
     let name = path.file_name().expect("the path has a name");
     let name = name.to_string_lossy();

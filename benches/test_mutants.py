@@ -210,7 +210,7 @@ def started(directory: Path) -> list[int]:
         ("echo failure: invariant: Durable >&2; exit 77", "killed | 1 |\n| - invariant"),
         ("echo modelfuzz: SIGSEGV >&2; exit 77", "- stack overflow or invalid address"),
         ("exit 101", "- crash"),
-        ("kill -TRAP $$", "- the system ended the process"),
+        ("kill -TRAP $$", "- the system terminated the process"),
         ("exit 2", "- rejected with exit code 2"),
         ("exit 70", "- endless loop"),
         ("while :; do :; done", "- endless loop"),

@@ -1,8 +1,8 @@
-//! The targets that are part of this program: `server` and `shared_library`.
+//! The targets built into the CLI: `server` and `shared_library`.
 //!
-//! The binary of a target starts itself again for jobs and for `minimize`, and libFuzzer does
-//! the same for `-fork`. None of these command lines names the target. So an environment variable
-//! selects the target, and the program then behaves exactly like the binary of this target.
+//! A target binary re-executes itself for jobs and for `minimize`, as does libFuzzer for `-fork`.
+//! None of those command lines names the target, so an environment variable selects it and makes
+//! the CLI behave exactly like that target's binary.
 
 use std::env;
 use std::process::Command;
@@ -10,10 +10,10 @@ use std::process::Command;
 use modelfuzz_core::Target;
 use modelfuzz_runner::CommandError;
 
-/// The names of the built-in targets, including those that this build leaves out.
+/// The names of the built-in targets, including those that this build omits.
 pub const NAMES: [&str; 2] = ["server", "shared_library"];
 
-/// The environment variable that turns this program into the binary of a built-in target.
+/// The environment variable that makes the CLI act as a built-in target's binary.
 const VARIABLE: &str = "MODELFUZZ_BUILT_IN_TARGET";
 
 #[cfg(all(feature = "built-in-targets", target_os = "linux"))]
@@ -34,28 +34,28 @@ pub fn target(name: &str) -> Option<&'static dyn Target> {
     }
 }
 
-/// Runs the target that a parent process has selected, if there is one.
+/// Runs the target that a parent process has selected, if any.
 #[cfg(all(feature = "built-in-targets", target_os = "linux"))]
 #[expect(
     clippy::disallowed_methods,
-    reason = "the choice must reach the child processes of libFuzzer"
+    reason = "the selection must reach libFuzzer's child processes"
 )]
 pub fn run_selected() -> Option<std::process::ExitCode> {
     target(&env::var(VARIABLE).ok()?).map(modelfuzz_libfuzzer::run)
 }
 
-/// Returns a command that starts this program as the binary of a built-in target.
+/// Returns a command that runs the CLI as a built-in target's binary.
 ///
 /// # Errors
 ///
-/// Returns an error if this build leaves out the target.
+/// Returns an error if this build omits the target.
 pub fn command(name: &str) -> Result<Command, CommandError> {
     if target(name).is_none() {
         return Err(disabled(name));
     }
 
     let program = env::current_exe()
-        .map_err(|error| CommandError::Internal(format!("could not find this program: {error}")))?;
+        .map_err(|error| CommandError::Internal(format!("could not find the current executable: {error}")))?;
     let mut command = Command::new(program);
     command.env(VARIABLE, name);
     Ok(command)
@@ -67,7 +67,7 @@ pub fn disabled(name: &str) -> CommandError {
     CommandError::usage(message)
 }
 
-/// Whether this program uses glibc, if it runs on Linux.
+/// Whether a Linux build uses glibc.
 const IS_GLIBC: bool = cfg!(target_env = "gnu");
 
 /// Explains why a build for this system and processor does not contain a target.
@@ -80,14 +80,15 @@ fn why_disabled(name: &str, system: &str, processor: &str, is_glibc: bool) -> St
     } else {
         return format!(
             "this modelfuzz was built without the target `{name}`\n\
-             help: install modelfuzz again with the feature `built-in-targets`, which needs a C++ \
+             help: reinstall modelfuzz with the `built-in-targets` feature, which needs a C++ \
              compiler"
         );
     };
 
     format!(
-        "the target `{name}` needs {needs}, but this modelfuzz was built for {processor} {system}\n\
-         help: use a virtual machine, or check the logs of your system with `modelfuzz validate`"
+        "the target `{name}` needs {needs}, but this modelfuzz was built for {processor} \
+         {system}\n\
+         help: use a virtual machine, or check your system's logs with `modelfuzz validate`"
     )
 }
 
@@ -101,9 +102,9 @@ mod tests {
             ("server", "linux", "aarch64", true, "needs x86_64 Linux"),
             ("server", "linux", "x86_64", false, "with glibc"),
             ("server", "windows", "x86_64", true, "needs x86_64 Linux"),
-            ("server", "linux", "x86_64", true, "the feature"),
+            ("server", "linux", "x86_64", true, "` feature"),
             ("shared_library", "macos", "aarch64", false, "needs Linux"),
-            ("shared_library", "linux", "aarch64", true, "the feature"),
+            ("shared_library", "linux", "aarch64", true, "` feature"),
         ] {
             let message = why_disabled(name, system, processor, is_glibc);
             assert!(message.contains(reason), "{message}");

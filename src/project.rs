@@ -1,4 +1,4 @@
-//! The cargo-fuzz package of the current project, and building its targets.
+//! Finds the current project's cargo-fuzz package and builds its targets.
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -12,14 +12,13 @@ use toml_edit::{DocumentMut, Item};
 
 use crate::built_in;
 
-/// The manifest of the cargo-fuzz package, in the directory of a project.
+/// The cargo-fuzz manifest, relative to the project directory.
 const MANIFEST: &str = "fuzz/Cargo.toml";
 
-/// A project with a cargo-fuzz package in its directory `fuzz`.
+/// A project with a cargo-fuzz package in its `fuzz` directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FuzzProject {
-    /// The directory of the project. It is empty for the current directory, so that paths below it print
-    /// short.
+    /// The project directory. Empty for the current directory, to keep printed paths short.
     pub root: PathBuf,
 }
 
@@ -33,12 +32,12 @@ impl FuzzProject {
         Some(FuzzProject { root })
     }
 
-    /// Returns the path of the manifest of the cargo-fuzz package.
+    /// Returns the path of the cargo-fuzz manifest.
     pub fn manifest(&self) -> PathBuf {
         self.root.join(MANIFEST)
     }
 
-    /// Returns whether the package has its own version of a built-in target. This needs no cargo.
+    /// Returns whether the package has its own version of a built-in target, without running cargo.
     ///
     /// # Errors
     ///
@@ -81,8 +80,8 @@ impl FuzzProject {
         Some(directory.join("release").join(name)).filter(|path| path.is_file())
     }
 
-    /// Builds the binary of a target, optimised and without instrumentation, and returns its path.
-    /// The output of cargo goes to standard error.
+    /// Builds a target binary, optimised and without instrumentation, and returns its path. Cargo's
+    /// output goes to standard error.
     ///
     /// # Errors
     ///
@@ -99,7 +98,7 @@ impl FuzzProject {
         cargo.arg("--message-format=json-render-diagnostics");
         cargo.arg("--manifest-path").arg(&manifest);
         if !features.is_empty() {
-            // The default features would compile the other targets, too.
+            // The default features would also compile the other targets.
             cargo.args(["--no-default-features", "--features", &features.join(",")]);
         }
 
@@ -109,7 +108,7 @@ impl FuzzProject {
             .map_err(|error| no_cargo(&error))?;
         if !output.status.success() {
             return Err(CommandError::usage(format!(
-                "could not build the target `{name}`; see the messages of cargo above"
+                "could not build the target `{name}`; see cargo's output above"
             )));
         }
 
@@ -133,15 +132,15 @@ pub fn nearest_with<'a>(directory: &'a Path, file: &str) -> Option<&'a Path> {
         .find(|directory| directory.join(file).is_file())
 }
 
-/// Checks that the binaries of targets work on this system: elsewhere, they fail to compile.
+/// Checks that this platform supports target binaries, which fail to compile elsewhere.
 fn check_system() -> Result<(), CommandError> {
     if cfg!(target_os = "linux") {
         return Ok(());
     }
 
     Err(CommandError::usage(format!(
-        "the binaries of targets need Linux, but this system is {}\n\
-         help: `cargo test` searches for failures on other systems, too",
+        "target binaries require Linux, but this system is {}\n\
+         help: use `cargo test` to search for failures on other platforms",
         env::consts::OS
     )))
 }
@@ -165,22 +164,22 @@ fn check_compiler() -> Result<(), CommandError> {
 
     Err(CommandError::Usage(
         "could not find a C++ compiler (`c++`), which libFuzzer needs\n\
-         help: install the package `g++` (Debian, Ubuntu) or `gcc-c++` (Fedora)"
+         help: install `g++` (Debian, Ubuntu) or `gcc-c++` (Fedora)"
             .to_owned(),
     ))
 }
 
-/// Creates the error for a cargo that did not start.
+/// Creates the error for when cargo cannot be started.
 fn no_cargo(error: &io::Error) -> CommandError {
     CommandError::usage(format!(
-        "could not run cargo, which builds the targets of a project: {error}\n\
-         help: install Rust, or add the directory of cargo to PATH"
+        "could not run cargo, which is needed to build targets: {error}\n\
+         help: install Rust, or add cargo to your PATH"
     ))
 }
 
 /// Asks cargo for the packages in the workspace of a manifest.
 ///
-/// The crate `cargo_metadata` would add several seconds to each build of this program.
+/// The `cargo_metadata` crate would add several seconds to every CLI build.
 pub fn read_packages(manifest: &Path) -> Result<Vec<Value>, CommandError> {
     Ok(list(&read_metadata(manifest)?["packages"]).to_vec())
 }
@@ -209,7 +208,7 @@ fn read_metadata(manifest: &Path) -> Result<Value, CommandError> {
 fn read_package(manifest: &Path) -> Result<Value, CommandError> {
     let packages = read_packages(manifest)?;
 
-    // The paths of the packages can contain links.
+    // Package paths may contain symlinks.
     let wanted = manifest.canonicalize()?;
     for package in packages {
         if let Some(path) = package["manifest_path"].as_str()
@@ -346,7 +345,7 @@ mod tests {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn the_binary_is_read_from_the_messages_of_cargo() {
+    fn the_binary_path_is_read_from_cargo_messages() {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
         fs::create_dir_all(root.join("fuzz/src")).unwrap();
@@ -385,7 +384,7 @@ mod tests {
             .collect()
     }
 
-    /// Cargo compiles a package again if its features differ, and all packages that depend on it.
+    /// If a package's features differ, cargo recompiles it and all its dependents.
     #[test]
     fn the_first_run_reuses_the_build_of_the_program() {
         let mut program = features(&["--package=modelfuzz-cli"]);

@@ -1,4 +1,4 @@
-//! The files of a spec that the user names on the command line.
+//! Locates and loads a spec given on the command line.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,9 +19,9 @@ pub struct SpecSource {
 }
 
 impl SpecSource {
-    /// Finds the files of a spec. The default of `config` is the file `SPEC.cfg`, or a
-    /// configuration in the spec's own file. Other modules come from the directories of the spec and of
-    /// its configuration, and from the directories `libraries`.
+    /// Finds a spec's files. `config` defaults to `SPEC.cfg` or a configuration embedded in the
+    /// spec. Other modules are looked up next to the spec, next to its configuration and in
+    /// `libraries`.
     ///
     /// # Errors
     ///
@@ -47,7 +47,7 @@ impl SpecSource {
             });
         }
 
-        // The translator of PlusCal also writes `SPEC.cfg`, so a missing translation matters more.
+        // The PlusCal translator also writes `SPEC.cfg`, so report a missing translation first.
         if config.is_none() && !default_config(spec).exists() {
             check_modules(spec, libraries)?;
         }
@@ -57,8 +57,7 @@ impl SpecSource {
         let mut directories = vec![directory(spec), directory(&config)];
         directories.dedup();
 
-        // The loader joins each directory with the name. An absolute name selects this configuration
-        // in any case.
+        // The loader tries the name in every directory, so only an absolute path is unambiguous.
         let config = if directories.len() == 1 {
             name(&config)
         } else {
@@ -110,7 +109,7 @@ pub fn read_quint(
     QuintSpec::read(spec, config, libraries).map_err(|error| CommandError::usage(error.to_string()))
 }
 
-/// Fails if the modules of a spec cannot be loaded.
+/// Fails if a spec's modules cannot be loaded.
 fn check_modules(spec: &Path, libraries: &[PathBuf]) -> Result<(), CommandError> {
     let loader = Directories::new([&[directory(spec)], libraries].concat());
     let Err((sources, diagnostics)) = load_modules(&loader, &name(spec)) else {
@@ -124,7 +123,7 @@ fn check_modules(spec: &Path, libraries: &[PathBuf]) -> Result<(), CommandError>
     Err(error.into())
 }
 
-/// Creates the inputs of a spec from the values of `--env` and `--allow-read`.
+/// Creates a spec's inputs from the values of `--env` and `--allow-read`.
 ///
 /// # Errors
 ///
@@ -171,13 +170,13 @@ pub fn check_default_config(spec: &Path) -> Result<(), CommandError> {
     };
 
     Err(CommandError::usage(format!(
-        "{} is a symbolic link to {}\nhelp: name the configuration with --config",
+        "{} is a symbolic link to {}\nhelp: specify the configuration with --config",
         config.display(),
         target.display()
     )))
 }
 
-/// Returns `SPEC.cfg`, or the spec itself if only its own file has a configuration.
+/// Returns `SPEC.cfg`, or the spec itself if its only configuration is embedded.
 pub fn default_config(spec: &Path) -> PathBuf {
     let config = spec.with_extension("cfg");
     if !config.exists() && contains_config(spec) {

@@ -1,5 +1,4 @@
-//! Commands about a target. The program finds or builds the binary of the target, and the binary
-//! does the work.
+//! Target subcommands. The CLI finds or builds the target binary and delegates to it.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -112,7 +111,7 @@ fn run(
     replace_process(binary.command.args(arguments))
 }
 
-/// The binary of a target.
+/// A target binary.
 struct Binary {
     /// The command that starts the binary.
     command: Command,
@@ -138,7 +137,7 @@ impl Binary {
         })
     }
 
-    /// Builds the target of the current project with this name, or else selects a built-in target.
+    /// Builds the named target in the current project, falling back to a built-in target.
     fn find(name: &str, console: &mut Console<'_>) -> Result<Binary, CommandError> {
         let directory = current_directory()?;
         let is_built_in = built_in::NAMES.contains(&name);
@@ -167,7 +166,7 @@ impl Binary {
         } else if project.replaces_built_in(name)? {
             writeln!(
                 console.err,
-                "note: the target `{name}` of {} replaces the built-in target",
+                "note: the target `{name}` in {} replaces the built-in target",
                 project.manifest().display()
             )?;
             Command::new(project.build(name)?)
@@ -182,11 +181,11 @@ impl Binary {
     }
 }
 
-/// Creates the error for a target that is not built in, outside of any project.
+/// Creates the error for a target that is not built in, outside any project.
 fn no_project(name: &str, directory: &Path) -> CommandError {
     let help = similar_target(name, &built_in::NAMES).unwrap_or_else(|| {
         format!(
-            "help: change to the directory of your project, or create a target with `modelfuzz new`\n\
+            "help: change to your project directory, or create a target with `modelfuzz new`\n\
              help: these targets need no project: {}",
             built_in::NAMES.join(", ")
         )
@@ -199,7 +198,7 @@ fn no_project(name: &str, directory: &Path) -> CommandError {
     ))
 }
 
-/// Replaces this process by a program, so that signals reach the program.
+/// Replaces this process with `command`, so that it receives signals directly.
 #[cfg(unix)]
 fn replace_process(command: &mut Command) -> Ended {
     let error = std::os::unix::process::CommandExt::exec(command);
@@ -211,5 +210,5 @@ fn replace_process(command: &mut Command) -> Ended {
 
 #[cfg(not(unix))]
 fn replace_process(_: &mut Command) -> Ended {
-    unreachable!("only Linux has binaries of targets")
+    unreachable!("target binaries exist only on Linux")
 }

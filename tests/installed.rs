@@ -1,5 +1,5 @@
-//! Runs the program outside of the repository: its built-in targets, its examples, and the errors
-//! for unknown targets.
+//! Runs the CLI outside the repository to test its built-in targets, examples and unknown-target
+//! errors.
 
 #![cfg(test)]
 #![cfg(all(feature = "built-in-targets", target_os = "linux"))]
@@ -12,11 +12,11 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-/// The options for the example `c_register`, with an injected bug.
+/// The options for the `c_register` example, with an injected bug.
 const REGISTER: &str = "--library=libregister.so --spec=Register.tla --config=Fuzz.cfg \
                         --options=bug=stale_ack_counted";
 
-/// A temporary directory, in which the program runs.
+/// A temporary directory, in which the CLI runs.
 struct Home {
     _temporary: TempDir,
     current: PathBuf,
@@ -39,7 +39,7 @@ impl Home {
         home
     }
 
-    /// Copies out the example `c_register`, and compiles its library.
+    /// Copies out the `c_register` example, and compiles its library.
     fn with_register() -> Home {
         let home = Home::with_example("c_register");
         home.compile(&["-shared", "-fPIC", "register.c", "-o", "libregister.so"]);
@@ -72,7 +72,7 @@ impl Home {
         self.write("fuzz/main.rs", source);
     }
 
-    /// Creates a command that has the environment of this test. Spaces separate the arguments.
+    /// Creates a command that has the environment of this test. Arguments are split on spaces.
     fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_modelfuzz"));
         command
@@ -81,14 +81,14 @@ impl Home {
         command
     }
 
-    /// Runs the program without cargo or a compiler on its `PATH`.
+    /// Runs the CLI without cargo or a compiler on its `PATH`.
     #[track_caller]
     fn run(&self, arguments: &str, code: i32) -> String {
         let mut command = self.command(arguments);
         output(command.env_clear().env("PATH", "/nonexistent"), code)
     }
 
-    /// Returns the path of a failure of the target `shared_library`.
+    /// Returns the path of a failure of the `shared_library` target.
     fn failure(&self) -> String {
         let directory = Path::new("fuzz/artifacts/shared_library");
         let name = fs::read_dir(self.current.join(directory))
@@ -255,7 +255,7 @@ fn servers_are_found_on_the_path_of_the_user() {
             &format!("{directory}/main.c"),
             &format!("int main(void) {{ return {code}; }}"),
         );
-        // The directories of the system also have a program with this name.
+        // The system directories contain a program of the same name.
         home.compile(&[
             &format!("{directory}/main.c"),
             "-o",
@@ -338,7 +338,7 @@ fn a_target_of_the_project_replaces_a_built_in_target_with_a_note() {
 
     let text = output(&mut home.command("run server"), 0);
     assert_contains(&text, "my own server");
-    assert_contains(&text, "of fuzz/Cargo.toml replaces the built-in target");
+    assert_contains(&text, "in fuzz/Cargo.toml replaces the built-in target");
 
     // The other built-in target still works, and needs no cargo.
     assert_contains(&home.run("run shared_library", 2), "missing option");
@@ -361,7 +361,7 @@ fn errors_for_unknown_targets_give_a_hint() {
 }
 
 #[test]
-fn a_project_that_does_not_compile_is_wrong_input() {
+fn a_project_that_does_not_compile_is_a_usage_error() {
     let home = Home::new();
     home.write_project("swim", "fn main() { typo }");
     let message = output(&mut home.command("run swim"), 2);
@@ -377,7 +377,7 @@ fn a_project_that_does_not_compile_is_wrong_input() {
 
 /// libFuzzer handles SIGTERM itself, and exits with 72.
 #[test]
-fn check_has_no_signal_handlers_of_libfuzzer() {
+fn check_installs_no_libfuzzer_signal_handlers() {
     let home = Home::new();
     home.write("M.cfg", "INIT Init NEXT Next");
     home.write(
@@ -439,7 +439,7 @@ fn an_interrupted_run_waits_for_slow_servers_and_prints_its_totals() {
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
     assert!(lines.any(|line| line.unwrap().contains(" executions (")));
 
-    // The servers stand still for two seconds after the signal. Some of them may have ended.
+    // Freeze the servers for two seconds after the signal. Some may already have exited.
     let script = "servers=$(grep -ls \"^PPid:.$0$\" /proc/[0-9]*/status | cut -d/ -f3)
                   kill -STOP $servers; sleep 0.5; kill $0; sleep 2; kill -CONT $servers
                   test -n \"$servers\"";

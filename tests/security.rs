@@ -1,4 +1,4 @@
-//! Tests of the promises about specs in SECURITY.md. Each test runs the program on a hostile spec.
+//! Tests the guarantees in SECURITY.md by running the CLI on hostile specs.
 
 #![cfg(test)]
 #![cfg(target_os = "linux")]
@@ -10,7 +10,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-/// A text that no spec may print without permission.
+/// A string that no spec may print without permission.
 const SECRET: &str = "hunter2";
 
 /// The operators that can read the file `PATH`.
@@ -27,7 +27,8 @@ const TRACE_SPEC: &str = r"
     Next == x <= Len(Log) /\ PrintT(EXPR) /\ x' = x + 1
     Explained == <>(x > Len(Log))";
 
-/// The home directory of a user. It is the current directory and contains both the spec and secrets.
+/// A user's home directory, which is also the working directory and contains both the spec and
+/// secrets.
 struct Home(TempDir);
 
 impl Home {
@@ -69,7 +70,7 @@ impl Home {
     }
 
     fn run(&self, arguments: &str) -> Run {
-        // If the limits of the program fail, the limits of the shell end the test.
+        // The shell's limits are a backstop in case the CLI's own limits fail.
         let output = Command::new("sh")
             .args(["-c", r#"ulimit -t 60; ulimit -d 4000000; exec "$0" "$@""#])
             .arg(env!("CARGO_BIN_EXE_modelfuzz"))
@@ -86,7 +87,7 @@ impl Home {
     }
 }
 
-/// The exit code and all output of the program.
+/// The CLI's exit code and combined output.
 #[derive(Debug)]
 struct Run {
     code: Option<i32>,
@@ -94,7 +95,7 @@ struct Run {
 }
 
 impl Run {
-    /// Checks the exit code and a part of the output. The output must not contain the secret.
+    /// Checks the exit code and part of the output. The output must not contain the secret.
     #[track_caller]
     fn assert(&self, code: i32, message: &str) {
         assert!(!self.text.contains(SECRET), "{self:?}");
@@ -122,7 +123,7 @@ fn a_spec_reads_only_files_that_the_command_line_allows() {
             run.assert(0, "welcome");
         }
 
-        // A file does not allow its neighbours.
+        // Allowing one file does not allow its neighbours.
         let run = home.print(&reader.replace("PATH", ".secret"), "--allow-read=M.cfg");
         run.assert(2, "--allow-read=PATH");
     }
@@ -169,7 +170,7 @@ fn a_trace_spec_reads_only_its_log_and_allowed_files() {
     }
 }
 
-/// `validate` checks events with the same model as the binaries of targets.
+/// `validate` checks events with the same model as target binaries.
 #[test]
 fn a_spec_that_checks_events_reads_no_files() {
     let home = Home::new();
@@ -263,14 +264,14 @@ fn links_do_not_turn_other_files_into_modules_or_configurations() {
             .assert(2, "symbolic link");
     }
 
-    // Projects share modules by links.
+    // Projects share modules through symlinks.
     home.link("Shared.tla", "data/Shared.tla");
     home.write_spec("INSTANCE Shared\nInit == x = 0\nNext == x' = x");
     home.run("check M.tla").assert(0, "no error found");
 }
 
 #[test]
-fn a_search_stops_at_the_limits_of_time_and_memory() {
+fn a_search_stops_at_its_time_and_memory_limits() {
     let home = Home::new();
     home.write_spec("Init == x = 0\nNext == x' \\in {2 * x + 1, 2 * x + 2}");
 
@@ -281,23 +282,23 @@ fn a_search_stops_at_the_limits_of_time_and_memory() {
 }
 
 #[test]
-fn one_operator_cannot_escape_the_limit_of_memory() {
+fn one_operator_cannot_escape_the_memory_limit() {
     let expr = "RandomSetOfSubsets(2^60, 1000, 1..1000)";
 
     Home::new()
         .print(expr, "--memory=20")
-        .assert(5, "far beyond '--memory'");
+        .assert(5, "greatly exceeded '--memory'");
 }
 
 #[test]
 #[ignore = "slow"]
-fn one_operator_cannot_escape_the_limit_of_time() {
+fn one_operator_cannot_escape_the_time_limit() {
     let run = Home::new().print("RandomSetOfSubsets(2^60, 0, 1..100000)", "--seconds=1");
-    run.assert(5, "far beyond '--seconds'");
+    run.assert(5, "greatly exceeded '--seconds'");
 }
 
 #[test]
-fn damaged_specs_do_not_crash_the_program() {
+fn corrupt_specs_do_not_crash_the_cli() {
     let home = Home::new();
     let files: [(&str, &[u8]); 2] = [
         ("Mutex.tla", include_bytes!("tla/specs/Mutex.tla")),

@@ -15,9 +15,9 @@ from .binaries import Program
 from .bugs import Bug
 from .project import ROOT, Error
 
-# The target names the cause of a failure. If the system ends the process, only libFuzzer reports it.
+# The target prints a failure's signature. If the process dies, only libFuzzer reports it.
 FAILURE = re.compile(r"failure: (.*)")
-CRASH = re.compile(r"SUMMARY: (.*)|error: (the system ended the process|an execution does not end)")
+CRASH = re.compile(r"SUMMARY: (.*)|error: (the system terminated the process|an execution timed out)")
 EXECUTIONS = re.compile(r"stat::number_of_executed_units: *(\d+)")
 
 # The exit code after a bug in modelfuzz itself.
@@ -26,8 +26,8 @@ INTERNAL_ERROR = 4
 # The same seed would lead to the same failure, and the next seeds belong to other trials.
 SEED_STEP = 1_000_000
 
-# A new process executes its whole corpus again. For servers, this can take as long as the search
-# before it. So they keep only this many schedules.
+# A new process re-executes its whole corpus. For servers that can take as long as the preceding
+# search, so only this many schedules are kept.
 KEPT_SCHEDULES = 120
 
 MINIMISE_RUNS = 2000
@@ -45,9 +45,9 @@ class Result:
 
 
 def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -> Result:
-    """Fuzzes for at most `limit` CPU-seconds. After another failure, a new process continues.
+    """Fuzzes for at most `limit` CPU-seconds, restarting after any unrelated failure.
 
-    The directory `kept` gets the schedules of all failures.
+    All failing schedules are saved in `kept`.
     """
     result = Result()
 
@@ -93,7 +93,7 @@ def keep_newest(corpus: Path) -> None:
 
 
 def fuzz(command: list[str], limit: float) -> tuple[str | None, int]:
-    """Runs one process. Returns the cause of its failure, and the number of its executions."""
+    """Runs one process, and returns its failure signature and execution count."""
     cause, executions = None, 0
     last_lines = deque(maxlen=20)
 

@@ -1,4 +1,4 @@
-//! Sets `cfg(sanitized)` in builds with a sanitizer, which has signal handlers of its own.
+//! Sets `cfg(sanitized)` when building with a sanitizer, which installs its own signal handlers.
 
 #[expect(
     clippy::disallowed_methods,

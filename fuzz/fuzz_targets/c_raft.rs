@@ -1,3 +1,3 @@
-//! The fuzz target of C-Raft, in C.
+//! Fuzzes the C-Raft library.
 
 modelfuzz::fuzz_target!(c_raft_target::simulation());

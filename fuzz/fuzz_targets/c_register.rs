@@ -1,3 +1,3 @@
-//! The fuzz target of the register in C, the sample of a system behind the C interface.
+//! Fuzzes the example register that demonstrates the C interface.
 
 modelfuzz::fuzz_target!(c_register_target::simulation());

@@ -1,3 +1,3 @@
-//! The fuzz target of the canary, which tests the fuzzing itself.
+//! Fuzzes the canary, which tests the fuzzer itself.
 
 modelfuzz::fuzz_target!(canary_target::simulation());

@@ -1,3 +1,3 @@
-//! The fuzz target of the chitchat crate.
+//! Fuzzes the `chitchat` crate.
 
 modelfuzz::fuzz_target!(chitchat_target::simulation());

@@ -1,3 +1,3 @@
-//! The fuzz target of etcd's raft, in Go.
+//! Fuzzes etcd's Raft library, written in Go.
 
 modelfuzz::fuzz_target!(etcd_raft_target::simulation());

@@ -1,3 +1,3 @@
-//! The fuzz target of hashicorp/raft, in Go.
+//! Fuzzes hashicorp/raft, written in Go.
 
 modelfuzz::fuzz_target!(hashicorp_raft_target::simulation());

@@ -1,3 +1,3 @@
-//! The fuzz target of the small Raft with injected bugs.
+//! Fuzzes a small Raft implementation with injectable bugs.
 
 modelfuzz::fuzz_target!(micro_raft_target::simulation());

@@ -1,3 +1,3 @@
-//! The fuzz target of the omnipaxos crate.
+//! Fuzzes the `omnipaxos` crate.
 
 modelfuzz::fuzz_target!(omnipaxos_target::simulation());

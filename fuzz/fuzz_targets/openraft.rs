@@ -1,3 +1,3 @@
-//! The fuzz target of the openraft crate.
+//! Fuzzes the `openraft` crate.
 
 modelfuzz::fuzz_target!(openraft_target::simulation());

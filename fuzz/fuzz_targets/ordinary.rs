@@ -1,4 +1,4 @@
-//! An ordinary fuzz target: libFuzzer mutates the bytes, and the spec gives the check and the
+//! An ordinary fuzz target: libFuzzer mutates the bytes, and the spec provides the oracle and
 //! coverage. The system is two-phase commit with an injected bug.
 
 #![no_main]

@@ -1,3 +1,3 @@
-//! The fuzz target of the raft crate.
+//! Fuzzes the `raft` crate.
 
 modelfuzz::fuzz_target!(raft_rs_target::simulation());

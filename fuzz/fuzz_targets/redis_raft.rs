@@ -1,3 +1,3 @@
-//! The fuzz target of RedisRaft's library, in C.
+//! Fuzzes RedisRaft's C library.
 
 modelfuzz::fuzz_target!(redis_raft_target::simulation());

@@ -1,3 +1,3 @@
-//! The fuzz target of a system in a shared library that the user names.
+//! Fuzzes a system in a user-supplied shared library.
 
 modelfuzz::fuzz_target!(modelfuzz_shared_library::SharedLibrary);

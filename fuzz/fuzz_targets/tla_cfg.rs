@@ -1,4 +1,4 @@
-//! Fuzzes the parser of `.cfg` files, and checks a spec with each configuration.
+//! Fuzzes the `.cfg` parser and checks a spec with each resulting configuration.
 #![no_main]
 
 use explore::explore;

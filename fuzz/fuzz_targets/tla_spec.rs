@@ -1,5 +1,5 @@
-//! Fuzzes the parser and the evaluator of TLA+. They must not panic, overflow the stack or hang on
-//! any text.
+//! Fuzzes the TLA+ parser and evaluator, which must not panic, overflow the stack or hang on any
+//! input.
 #![no_main]
 
 use explore::explore;
@@ -10,8 +10,7 @@ mod explore;
 const CONFIG: &str = "INIT Init NEXT Next INVARIANT Inv CONSTANTS N = 2 S = {a, b}";
 
 fuzz_target!(|text: &str| {
-    // Most texts lack some definitions that the configuration names, so they are tried without a
-    // configuration, too.
+    // Most inputs lack definitions that the configuration refers to, so also try them without it.
     let explored = explore(text, CONFIG);
     if !explored {
         explore(text, "");

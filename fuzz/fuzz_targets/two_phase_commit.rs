@@ -1,3 +1,3 @@
-//! The fuzz target of the small two-phase commit with injected bugs.
+//! Fuzzes a small two-phase commit implementation with injectable bugs.
 
 modelfuzz::fuzz_target!(two_phase_commit_target::simulation());

@@ -1,6 +1,6 @@
 #!/bin/bash -eu
-# Builds the fuzz targets for OSS-Fuzz and ClusterFuzzLite. Copies their binaries, seeds and options to $OUT. The caller
-# sets the environment variables of OSS-Fuzz, such as $SRC, $OUT and $SANITIZER.
+# Builds the fuzz targets for OSS-Fuzz and ClusterFuzzLite, and copies their binaries, seeds and
+# options to $OUT. Expects the OSS-Fuzz environment variables, such as $SRC, $OUT and $SANITIZER.
 cd "$SRC/modelfuzz"
 
 sanitizer=${SANITIZER:-address}
@@ -8,7 +8,7 @@ sanitizer=${SANITIZER:-address}
 cargo fuzz build --release --features all --sanitizer "$sanitizer"
 built=target/x86_64-unknown-linux-gnu/release
 
-# Shared libraries that exist on all machines of OSS-Fuzz.
+# Shared libraries available on every OSS-Fuzz machine.
 everywhere='linux-vdso|ld-linux|libc\.so|libm\.so|libdl\.so|librt\.so|libpthread\.so|libgcc_s\.so|libstdc\+\+\.so|libresolv\.so'
 
 # why_not BINARY: prints the reason if a target cannot run on these machines.
@@ -39,14 +39,14 @@ for source in fuzz/fuzz_targets/*.rs; do
 
   # The example has an injected bug, and the other two targets have no system of their own.
   case $name in ordinary | server | shared_library) continue ;; esac
-  # The only check of this target fails because of a known bug.
+  # This target's only check fails because of a known bug.
   [ "$name" != chitchat ] || continue
-  # The feature `all` leaves out targets that take minutes to compile.
+  # The `all` feature omits targets that take minutes to compile.
   [ -e "$built/$name" ] || continue
 
   why=$(why_not "$built/$name")
   if [ -n "$why" ]; then
-    echo "$name is left out: $why"
+    echo "$name is skipped: $why"
     case $name in
     c_raft | etcd_raft | redis_raft) continue ;;
     *) exit 1 ;;
@@ -56,11 +56,12 @@ for source in fuzz/fuzz_targets/*.rs; do
 done
 rm -f "$log"
 
-# A target for servers is a copy of the binary `server`. The file etcd.modelfuzz names its cluster file and its program.
+# A server target is a copy of the `server` binary. etcd.modelfuzz specifies its cluster file and
+# executable.
 if program=$(command -v etcd); then
   add etcd "$built/server"
   mkdir -p "$OUT/etcd_files"
   cp "$program" targets/servers/etcd/*.{cfg,tla,toml} "$OUT/etcd_files"
 else
-  echo "etcd is left out: its program is not installed"
+  echo "etcd is skipped: its program is not installed"
 fi

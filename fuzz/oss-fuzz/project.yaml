@@ -1,4 +1,5 @@
-# Belongs to the directory projects/modelfuzz of OSS-Fuzz. Fill in your repository and contact before you submit it.
+# Goes in OSS-Fuzz's projects/modelfuzz directory. Fill in your repository and contact before
+# submitting it.
 homepage: "https://example.org/modelfuzz"
 main_repo: "https://example.org/modelfuzz.git"
 primary_contact: "maintainers@example.org"

@@ -1,4 +1,4 @@
-//! Runs the commands of the target `server` on a server that modelfuzz cannot control.
+//! Runs the `server` target's subcommands on a server that modelfuzz cannot control.
 
 #![cfg(all(feature = "server", target_arch = "x86_64"))]
 
@@ -25,7 +25,7 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
     )
     .unwrap();
 
-    // The first server would look correct, and the second one would look like it has a bug.
+    // The first server would appear correct, and the second would appear buggy.
     for action in ["swapon", "swapon_and_abort"] {
         let cluster = format!("server.command = ['{{here}}/a.out', 'restart', '{action}']");
         fs::write(directory.path().join("cluster.toml"), cluster).unwrap();

@@ -98,7 +98,7 @@ fn a_fault_that_is_turned_off_causes_no_failure() {
         "faults.disable = ['crash lose']\nfaults.enable = ['crash-at']",
         "",
     );
-    let parts = ["not found: crash lose", " calls succeeded (", "no quorum"];
+    let parts = ["cannot be found: crash lose", " calls succeeded (", "no quorum"];
     cluster.run("-runs=40 -seed=1", SUCCESS, &parts);
     cluster.run("replay lose", USAGE, &["(`crash n1 lose`) does not run"]);
 

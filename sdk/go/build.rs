@@ -43,15 +43,15 @@ fn main() {
 /// The environment variable that selects the goroutine scheduling order.
 const ORDER: &str = "GOROUTINE_ORDER";
 
-/// The platform of the program.
+/// The target platform.
 const WASI: [(&str, &str); 2] = [("GOOS", "wasip1"), ("GOARCH", "wasm")];
 
-/// A template for `go list`. It tells Cargo about each file of a local module.
+/// A `go list` template that tells Cargo to watch every file in local modules.
 const FILES: &str = r#"{{if and .Module (or .Module.Main .Module.Replace)}}{{range .GoFiles -}}
 cargo:rerun-if-changed={{$.Dir}}/{{.}}
 {{end}}{{end}}"#;
 
-/// Builds the package in the directory `go` to the file `node.wasm`.
+/// Builds the package in the `go` directory into `node.wasm`.
 fn build(go: &Path) -> Result<(), String> {
     println!("cargo:rerun-if-changed=go");
     println!("cargo:rerun-if-env-changed={ORDER}");
@@ -84,7 +84,7 @@ fn run(command: &mut Command) -> Result<(), String> {
     let output = command
         .current_dir("go")
         .output()
-        .map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
+        .map_err(|error| format!("could not run go ({error}); install Go 1.26 or newer"))?;
     if !output.status.success() {
         return Err(format!("go: {}", String::from_utf8_lossy(&output.stderr)));
     }

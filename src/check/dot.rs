@@ -1,11 +1,11 @@
-//! Writes the graph of the reachable states in the format of Graphviz.
+//! Writes the reachable state graph in Graphviz format.
 
 use std::io::{self, Write};
 
 use modelfuzz_tla::checker::VisitedStep;
 use modelfuzz_tla::{Spec, shorten};
 
-/// The number of bytes of a value that are written.
+/// Values are truncated to this many bytes.
 const MAX_VALUE: usize = 200;
 
 /// Writes the beginning of a graph.
@@ -16,7 +16,7 @@ pub(super) fn start(out: &mut dyn Write) -> io::Result<()> {
     )
 }
 
-/// Writes a step, and its second state if the state is new.
+/// Writes a step, and its destination state if that is new.
 pub(super) fn step(spec: &Spec, step: &VisitedStep<'_>, out: &mut dyn Write) -> io::Result<()> {
     if step.is_new {
         let mut label = String::new();

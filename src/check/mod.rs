@@ -274,7 +274,8 @@ fn check_liveness(
 
     if let Some(error) = liveness_error(spec) {
         let error = error.note(
-            "help: `--skip-check=liveness` checks invariants and the parts []P and [][A]_v of properties",
+            "help: `--skip-check=liveness` checks invariants and the []P and [][A]_v parts of \
+             properties",
         );
         return Err(spec_error(spec, error));
     }
@@ -303,7 +304,8 @@ fn check_liveness(
     Ok(())
 }
 
-/// Returns the exit code. After a limit, the remaining states may still have a violation.
+/// Returns the exit code. Hitting a limit is not a success, since unexplored states may contain a
+/// violation.
 fn exit(verdict: &Verdict) -> Exit {
     match verdict {
         Verdict::Ok => Exit::Success,
@@ -330,7 +332,7 @@ pub(crate) fn unwritable(file: &Path, error: &io::Error) -> CommandError {
     }
 }
 
-/// Writes the graph of the states that the search has found.
+/// Writes the explored state graph.
 fn write_dot(
     file: &Path,
     spec: &Spec,
@@ -355,7 +357,7 @@ fn write_dot(
     visited.map_err(|error| spec_error(spec, error.to_diagnostic()))
 }
 
-/// Writes the counterexample, if there is one.
+/// Writes the counterexample, if any.
 fn write_itf(
     file: &Path,
     result: &Report<'_>,

@@ -1,4 +1,4 @@
-//! Progress of a search, and its limits on time and memory.
+//! Progress reporting and time and memory limits for a search.
 
 #![expect(
     clippy::disallowed_methods,
@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 use modelfuzz_runner::Progress as StatusLine;
 use modelfuzz_tla::checker::{Limit, Progress, Stage};
 
-/// The time between two lines of progress where the output is not a terminal.
+/// The interval between progress lines when not on a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The time between two measurements of the memory of the process.
+/// How often to measure memory usage.
 const MEMORY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Prints the progress of a search and stops it at a limit.
@@ -24,7 +24,7 @@ pub(super) struct Monitor {
     /// The memory limit in bytes, if the system reports memory.
     allowed: Option<u64>,
     state: Mutex<State>,
-    /// The memory limit, once it was reached.
+    /// Set once the memory limit has been reached.
     over: OnceLock<Limit>,
 }
 
@@ -36,7 +36,7 @@ struct State {
 }
 
 impl Monitor {
-    /// Creates a monitor. The default memory limit is the free memory of the machine.
+    /// Creates a monitor. The memory limit defaults to what is available on the machine.
     pub(super) fn new(time: Option<Duration>, memory: Option<u64>) -> Monitor {
         let start = Instant::now();
         let state = Mutex::new(State {
@@ -60,7 +60,7 @@ impl Monitor {
         self.allowed
     }
 
-    /// Prints progress at intervals. Returns the limit that was reached, if any; all later calls
+    /// Prints progress periodically. Returns the limit that was reached, if any; all later calls
     /// return it again.
     pub(super) fn poll(&self, progress: &Progress) -> Option<Limit> {
         let now = Instant::now();
@@ -68,7 +68,7 @@ impl Monitor {
             return Some(limit);
         }
 
-        // If the state is locked, another worker does this work right now.
+        // If the state is locked, another worker is already doing this.
         let mut state = self.state.try_lock().ok()?;
         let interval = if state.line.is_terminal() {
             Duration::from_secs(1)
@@ -89,7 +89,7 @@ impl Monitor {
         self.check_memory(&mut state, now)
     }
 
-    /// Removes the line of progress from the terminal.
+    /// Erases the progress line.
     pub(super) fn clear(&self) {
         self.state.lock().expect("no worker panics").line.clear();
     }
@@ -121,8 +121,7 @@ impl Monitor {
         None
     }
 
-    /// Measures the memory of the process at intervals. Returns the limit if the process exceeds
-    /// it.
+    /// Periodically measures memory usage, and returns the limit if it is exceeded.
     fn check_memory(&self, state: &mut State, now: Instant) -> Option<Limit> {
         if now.duration_since(state.measured) < MEMORY_INTERVAL {
             return None;
@@ -160,14 +159,14 @@ fn line(progress: &Progress, elapsed: Duration, rate: f64) -> String {
     }
 }
 
-/// Returns the memory of this process in bytes, if the system reports it.
+/// Returns this process's resident memory in bytes, if the OS reports it.
 pub(super) fn resident() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     field(&status, "VmRSS:")
 }
 
-/// Returns nine tenths of the memory that this process can use, in bytes: the free memory of the
-/// machine, or the limit of the control group if that is less.
+/// Returns 90% of the memory available to this process, in bytes: the machine's free memory or the
+/// cgroup limit, whichever is lower.
 fn available() -> Option<u64> {
     let meminfo = std::fs::read_to_string("/proc/meminfo").ok()?;
     // The free memory does not include the memory that this process already uses.
@@ -183,7 +182,7 @@ fn available() -> Option<u64> {
     Some(usable / 10 * 9)
 }
 
-/// Returns a field of a file below `/proc`, converted from KiB to bytes.
+/// Returns a field from a `/proc` file, converted from KiB to bytes.
 fn field(text: &str, name: &str) -> Option<u64> {
     let rest = text.lines().find_map(|line| line.strip_prefix(name))?;
     let kibibytes: u64 = rest.split_whitespace().next()?.parse().ok()?;
@@ -204,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn time_ends() {
+    fn the_time_limit_stops_the_search() {
         let monitor = Monitor::new(Some(Duration::ZERO), None);
         assert_eq!(monitor.poll(&Progress::default()), Some(Limit::Time));
         assert!(monitor.is_over());
@@ -213,7 +212,7 @@ mod tests {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn memory_ends() {
+    fn the_memory_limit_stops_the_search() {
         let monitor = Monitor::new(None, Some(1));
         std::thread::sleep(MEMORY_INTERVAL);
         assert!(monitor.is_over());

@@ -9,10 +9,10 @@ use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, Spec, State, changes, itf, shorten};
 use serde_json::{Value as Json, json};
 
-/// The version of the JSON. It changes if a field changes its meaning or is removed.
+/// The JSON format version. Bump it when a field is removed or changes meaning.
 const SCHEMA: &str = "modelfuzz-check/1";
 
-/// The number of bytes of a value that are printed.
+/// Values are truncated to this many bytes.
 const MAX_VALUE: usize = 10_000;
 
 /// The result of a search.
@@ -24,13 +24,14 @@ pub(super) struct Report<'r> {
     pub memory: Option<u64>,
 }
 
-/// The names and values that are printed of a state.
+/// The names and values to print for a state.
 pub(super) type Fields = Vec<(String, Value)>;
 
 /// The printed parts of a counterexample: the variables of each state, or the fields of the ALIAS.
 pub(super) struct Shown {
     pub states: Vec<Fields>,
-    /// The error of an ALIAS that cannot be evaluated. The variables are printed instead.
+    /// The error from evaluating the ALIAS, if any, in which case the variables are printed
+    /// instead.
     pub alias_error: Option<String>,
 }
 
@@ -162,7 +163,7 @@ impl Report<'_> {
         )
     }
 
-    /// Returns the results for the further violated conditions.
+    /// Returns the results for any additional violations.
     fn others(&self) -> Vec<CheckResult> {
         let mut results = Vec::new();
         for (verdict, actions) in &self.found.others {
@@ -192,7 +193,7 @@ impl Report<'_> {
             path, repeats_from, ..
         } = &self.found.verdict
         {
-            // The action after those of the path leads back to the start of the loop.
+            // The action following the path leads back to the start of the loop.
             let action = self.found.actions.get(path.len());
             writeln!(out, "{}\n", repetition(path.len(), *repeats_from, action))?;
         }
@@ -207,12 +208,10 @@ impl Report<'_> {
     ///   `time`, `memory`, `fault`;
     /// - `message`: the verdict as a sentence;
     /// - `generated`, `distinct`, `depth`, `left_on_queue`: counts;
-    /// - `collision`: `calculated` and `actual` (or null), probabilities that two states were taken
-    ///   for one;
+    /// - `collision`: the `calculated` and `actual` (or null) fingerprint collision probabilities;
     /// - `coverage`: for each action its `action`, `distinct` and `generated`;
-    /// - `counterexample`: null, or a trace in the Informal Trace Format, of the fields of the
-    ///   ALIAS where there is one;
-    /// - `others`: the messages about further violated conditions, with `--keep-going`;
+    /// - `counterexample`: null, or an ITF trace, which uses the ALIAS fields if there is an ALIAS;
+    /// - `others`: messages for additional violations, with `--keep-going`;
     /// - `behaviours`: null, or the number of random behaviours, with `--runs`.
     pub(super) fn print_json(&self, out: &mut dyn Write) -> io::Result<()> {
         let found = self.found;
@@ -258,7 +257,7 @@ impl Report<'_> {
         writeln!(out, "{object:#}")
     }
 
-    /// Returns the verdict in one word, for programs.
+    /// Returns the verdict as a machine-readable word.
     pub(super) fn word(&self) -> &'static str {
         match &self.found.verdict {
             Verdict::Ok => "ok",
@@ -276,7 +275,7 @@ impl Report<'_> {
         }
     }
 
-    /// Returns the verdict in a sentence, with its place in the source.
+    /// Returns the verdict as a sentence, with its source location.
     pub(super) fn message(&self) -> String {
         match &self.found.verdict {
             Verdict::Ok => "no error found".to_owned(),
@@ -320,7 +319,7 @@ impl Report<'_> {
 
     fn limit(&self, limit: Limit) -> String {
         let reached = match limit {
-            Limit::States => "limit of distinct states reached".to_owned(),
+            Limit::States => "distinct state limit reached".to_owned(),
             Limit::Depth => "depth limit reached".to_owned(),
             Limit::Successors => "one state has more than 4,194,304 successors".to_owned(),
             Limit::Time => "time limit reached".to_owned(),
@@ -340,7 +339,7 @@ impl Report<'_> {
     }
 }
 
-/// Adds the index of the first state that is repeated forever, if there is one.
+/// Adds the index of the first state that is repeated forever, if any.
 pub(super) fn with_loop(mut trace: Json, verdict: &Verdict) -> Json {
     if let (Json::Object(trace), Verdict::Liveness { repeats_from, .. }) = (&mut trace, verdict) {
         trace.insert("loop".to_owned(), json!(repeats_from));
@@ -361,7 +360,7 @@ fn repetition(states: usize, from: usize, action: Option<&String>) -> String {
     format!("back to state {}{action}, and so on forever", from + 1)
 }
 
-/// Returns a text such as ` (Send)`, or the empty text if the action is not known.
+/// Returns a suffix such as ` (Send)`, or an empty string if the action is unknown.
 fn action_suffix(action: Option<&String>) -> String {
     match action {
         Some(action) => format!(" ({})", shorten(action)),
@@ -433,12 +432,12 @@ fn print_state(state: &[(String, Value)], out: &mut dyn Write) -> io::Result<()>
     Ok(())
 }
 
-/// Shortens a line to `MAX_VALUE` bytes, and says so at its end.
+/// Truncates a line to `MAX_VALUE` bytes and marks it as truncated.
 fn cut(line: String) -> String {
     if line.len() <= MAX_VALUE {
         return line;
     }
 
     let start = &line[..floor_char_boundary(&line, MAX_VALUE)];
-    format!("{start}... (cut: {} bytes in all)", line.len())
+    format!("{start}... (truncated from {} bytes)", line.len())
 }

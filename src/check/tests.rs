@@ -1,4 +1,4 @@
-//! Tests that run the command from its arguments to its output.
+//! End-to-end tests of `check`.
 
 use std::process::ExitCode;
 
@@ -122,7 +122,7 @@ fn a_search_stops_at_its_limits() {
     let spec = counting(&temp, "CHECK_DEADLOCK FALSE");
     for (option, message, left) in [
         ("depth", "unknown: depth limit reached", 1),
-        ("max-states", "unknown: limit of distinct states reached", 0),
+        ("max-states", "unknown: distinct state limit reached", 0),
     ] {
         let (out, _, code) = run_line(&format!("{spec} --{option}=2"));
         assert!(
@@ -327,7 +327,7 @@ fn random_behaviours_are_reproducible() {
 }
 
 #[test]
-fn the_graph_of_states_is_written_for_graphviz() {
+fn the_state_graph_is_written_for_graphviz() {
     let temp = tempdir().unwrap();
     let spec = counting(&temp, "CHECK_DEADLOCK FALSE CONSTRAINT Small");
     let file = Path::new(&spec).with_file_name("states.dot");
@@ -450,7 +450,7 @@ fn postconditions_assumptions_and_initial_states_are_checked() {
 }
 
 #[test]
-fn errors_name_the_place_or_the_argument() {
+fn errors_name_the_location_or_the_argument() {
     let temp = tempdir().unwrap();
     for (config, place) in [
         ("INVARIANT Wrong", "Count.tla:9:"),
@@ -548,7 +548,7 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     assert!(!other.exists(), "there is no counterexample");
 }
 
-/// The directory of the spec has another configuration with the same name.
+/// The spec's directory has another configuration with the same name.
 #[test]
 fn the_option_selects_the_configuration() {
     let temp = tempdir().unwrap();
@@ -564,7 +564,7 @@ fn the_option_selects_the_configuration() {
 }
 
 #[test]
-fn modules_are_found_in_the_library() {
+fn modules_are_found_on_the_module_path() {
     let temp = tempdir().unwrap();
     let spec = counting(&temp, "");
     let directory = Path::new(&spec).parent().unwrap();

@@ -1,7 +1,7 @@
-//! Ends the process if it goes far beyond `--seconds` or `--memory`.
+//! Terminates the process if it greatly exceeds `--seconds` or `--memory`.
 //!
-//! The search checks both limits itself and then prints its result. But it cannot check them while
-//! the spec is loaded, or inside of one built-in operator.
+//! The search normally enforces both limits and prints its result, but it cannot do so while
+//! loading the spec or inside a built-in operator.
 
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
@@ -10,13 +10,13 @@ use modelfuzz_runner::{Exit, print_message};
 
 use super::monitor::resident;
 
-/// The time between two checks.
+/// The polling interval.
 const INTERVAL: Duration = Duration::from_millis(20);
 
-/// The least time that a search gets after its limit, to stop and to print its result.
+/// The minimum grace period for a search to stop and print its result.
 const MIN_EXTRA_TIME: Duration = Duration::from_secs(5);
 
-/// The least memory that a search gets above its limit, in bytes.
+/// The minimum headroom above the memory limit, in bytes.
 const MIN_EXTRA_MEMORY: u64 = 128 << 20;
 
 /// A thread that enforces the limits until this value is dropped.
@@ -25,7 +25,7 @@ pub(super) struct Watchdog {
 }
 
 impl Watchdog {
-    /// Starts the thread if there is a limit. The process may use twice as much as each limit.
+    /// Starts the thread if any limit is set. The process may use up to twice each limit.
     #[expect(clippy::disallowed_methods, reason = "a time limit needs a clock")]
     pub(super) fn start(time: Option<Duration>, memory: Option<u64>) -> Option<Watchdog> {
         if time.is_none() && memory.is_none() {
@@ -58,10 +58,10 @@ impl Watchdog {
 #[expect(clippy::disallowed_methods, reason = "the main thread does not return")]
 fn end_process(option: &str) -> ! {
     print_message(format_args!(
-        "unknown: the check went far beyond '{option}' and was ended without a result\n\
+        "unknown: the check greatly exceeded '{option}' and was terminated without a result\n\
          help: raise the limit, or use smaller constants\n"
     ));
 
-    // The search may have found a violation that is not printed yet, so this is no success.
+    // The search may have found a violation without printing it yet, so do not report success.
     std::process::exit(Exit::Unknown as i32)
 }

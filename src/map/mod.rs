@@ -1,4 +1,4 @@
-//! `modelfuzz map`: proposes a mapping module for the logs of a system.
+//! `modelfuzz map`: proposes a mapping module for a system's logs.
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +18,7 @@ use crate::check::unwritable;
 use crate::spec_source::default_config;
 use crate::validate::logs::{LogArgs, check_paths, open};
 
-/// The maximum number of ties that the report shows for one event. The module has all of them.
+/// The maximum number of ties to report per event. The module lists them all.
 const MAX_TIES: usize = 3;
 
 /// Arguments of `map`.
@@ -45,8 +45,7 @@ pub struct MapArgs {
     max_evaluations: u64,
 }
 
-/// The name and the text of a log. The command reads each log twice, but standard input can be read
-/// only once.
+/// A log's name and contents, buffered because logs are read twice and standard input cannot be.
 type Text = (String, Vec<u8>);
 
 /// Runs the command.
@@ -59,7 +58,7 @@ pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
         config: &source.config,
     };
 
-    // The search can take long, so wrong arguments are reported first.
+    // The search can be slow, so report invalid arguments first.
     let name = module_name(args, &files)?;
     let format = input.format()?;
     let runs = read_runs(input)?;
@@ -75,7 +74,7 @@ pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
         other => CommandError::usage(other.to_string()),
     })?;
 
-    // The verdict comes from the validator and from the text of the module, not from the search.
+    // The verdict comes from validating the generated module, not from the search.
     let module = proposal.module(&files, &name);
     let spec = files.load_extension(&name, &module).map_err(|error| {
         CommandError::Internal(format!("the proposed module does not load\n{error}"))
@@ -119,7 +118,7 @@ fn module_name(args: &MapArgs, files: &SpecFiles<'_>) -> Result<String, CommandE
     };
     creatable(path).map_err(|error| unwritable(path, &error))?;
 
-    // The new module would hide another module with its name.
+    // The new module would shadow an existing one of the same name.
     let file = modelfuzz_runner::name(path);
     let is_taken =
         |name: &str| files.loader.load(&file).is_some() || modelfuzz_tla::is_standard(name);
@@ -134,13 +133,13 @@ fn module_name(args: &MapArgs, files: &SpecFiles<'_>) -> Result<String, CommandE
     }
 }
 
-/// Reads all logs, and groups them by their runs.
+/// Reads all logs and groups them by run.
 fn read_runs(input: &LogArgs) -> Result<Vec<Vec<Text>>, CommandError> {
     check_paths(&input.logs)?;
     if input.order() == Some(Order::Causal) {
         return Err(CommandError::usage(
-            "invalid value 'causal' for '--order': `map` must know the order of the lines\n\
-             help: use --order=time, with the logs of nodes that ran on one machine",
+            "invalid value 'causal' for '--order': `map` needs totally ordered lines\n\
+             help: use --order=time with logs from nodes that ran on one machine",
         ));
     }
 
@@ -194,7 +193,8 @@ fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
     }
 
     if !proposal.has_all_actions() {
-        text += "help: if an event is no step of the spec, skip it with --skip-event=EVENT\n";
+        text += "help: if an event does not correspond to a spec step, skip it with \
+         --skip-event=EVENT\n";
     }
     let is_rejected = reports.iter().any(|one| one.verdict != Verdict::Accepted);
     if proposal.reached_limit && (is_rejected || !proposal.has_all_actions()) {
@@ -223,7 +223,7 @@ fn describe_case(event: &str, case: &Case) -> String {
     let mut text = format!("{event} ({} line{plural}): {actions}\n", case.lines);
 
     for tie in case.ties.iter().take(MAX_TIES) {
-        text += &format!("    fits as well: {tie}\n");
+        text += &format!("    also fits: {tie}\n");
     }
     if case.ties.len() > MAX_TIES {
         text += &format!(
@@ -250,7 +250,8 @@ fn validate_command(args: &MapArgs, out: &Path) -> String {
         directories.push(directory(&config));
     }
 
-    // `validate` finds modules beside the new module, beside the configuration, and in a library.
+    // `validate` looks for modules next to the new module, next to the configuration and on the
+    // module path.
     let spec_directory = directory(&args.spec);
     if !directories.contains(&spec_directory) {
         options.push(format!("--module-path={}", spec_directory.display()));

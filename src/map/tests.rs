@@ -1,4 +1,4 @@
-//! Tests that run the command with the spec of `docs/guides/logs.md`.
+//! Tests that run the command with the spec from `docs/guides/logs.md`.
 
 use std::fs;
 use std::process::ExitCode;
@@ -11,8 +11,7 @@ use crate::{Cli, execute};
 const GOT: &str = "{\"event\": \"got\", \"who\": \"c1\"}\n{\"event\": \"lost\", \"who\": \"c1\"}\n\
                    {\"event\": \"got\", \"who\": \"c2\"}\n{\"event\": \"lost\", \"who\": \"c2\"}\n";
 
-/// Runs a command in which `DIR` stands for a directory. Returns its output with its errors, and its
-/// exit code.
+/// Runs a command, substituting the directory for `DIR`. Returns its combined output and exit code.
 fn modelfuzz(directory: &TempDir, line: &str) -> (String, ExitCode) {
     let path = directory.path().display().to_string();
     let line = line.replace("DIR", &path);
@@ -45,7 +44,7 @@ fn validate_accepts_the_module_with_the_printed_command() {
     assert_eq!(code, ExitCode::SUCCESS, "{text}");
     assert!(text.contains("got (10 lines): Acquire(who)\n"), "{text}");
     assert!(
-        text.contains("Release(who)\n    fits as well: Expire(who)\n"),
+        text.contains("Release(who)\n    also fits: Expire(who)\n"),
         "{text}"
     );
 
@@ -76,7 +75,7 @@ fn a_line_that_no_action_explains_is_named() {
 }
 
 #[test]
-fn wrong_input_is_an_error() {
+fn invalid_input_is_an_error() {
     let cases = [
         ("", "", "the log is empty"),
         (GOT, "--skip-event=*", "all lines are ignored"),

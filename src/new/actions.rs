@@ -15,10 +15,10 @@ use super::names::{distinct_names, is_word_char, shorten_expression, words};
 use super::outline::Nodes;
 use operator::Operator;
 
-/// The maximum number of elements that are examined to find the type of a set.
+/// The maximum number of elements to examine when inferring a set's type.
 const MAX_ELEMENTS: usize = 1 << 16;
 
-/// The type of a parameter, as far as Rust and C have one for it.
+/// A parameter's type, to the extent that Rust and C can express it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Domain {
     /// A node.
@@ -29,17 +29,17 @@ pub enum Domain {
     Integer,
     /// `TRUE` or `FALSE`.
     Boolean,
-    /// Another or an unknown type.
+    /// Any other type, or an unknown one.
     Other,
 }
 
 /// A parameter of an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Parameter {
-    /// The name in the definition of the action.
+    /// The name in the action's definition.
     pub name: String,
-    /// The set of possible values, as the spec writes it. If the other parameters determine the
-    /// value, this is the value.
+    /// The set of possible values as written in the spec, or the value itself if the other
+    /// parameters determine it.
     pub range: String,
     /// Whether the other parameters determine the value, as in `Handle(m.mdest, m)`.
     pub is_determined: bool,
@@ -60,17 +60,17 @@ impl Parameter {
 pub struct Action {
     /// The name in the spec.
     pub name: String,
-    /// The name of the events that are steps of the action.
+    /// The name of the action's events.
     pub event: String,
     /// The parameters of the operator that matches the events.
     pub parameters: Vec<Parameter>,
     /// The definition of this operator, such as `m \in msgs /\ Receive(m)`. `None` if the operator
     /// is the action itself.
     ///
-    /// modelfuzz only evaluates the operator that matches an event, and not the next-state
-    /// relation. So the operator must repeat the conditions around the action.
+    /// modelfuzz evaluates only the operator that matches an event, not the next-state relation, so
+    /// the operator must repeat the conditions surrounding the action.
     pub definition: Option<String>,
-    /// An operator without the parameters that the code of the system may not know, such as
+    /// An operator without the parameters that the implementation may not know, such as
     /// `ReceiveEvent == \E m \in msgs : Receive(m)`. `None` if there are no such parameters.
     pub suggestion: Option<String>,
 }
@@ -82,8 +82,8 @@ impl Action {
         distinct_names(names).into_iter().zip(&self.parameters)
     }
 
-    /// Returns the end of a comment about the action, such as `, where i \in Node`. Each condition
-    /// is between two `quote`s.
+    /// Returns a comment suffix such as `, where i \in Node`, with each condition wrapped in
+    /// `quote`.
     pub fn where_clause(&self, quote: &str) -> String {
         let mut text = String::new();
         for parameter in &self.parameters {
@@ -100,7 +100,7 @@ impl std::fmt::Display for Action {
     }
 }
 
-/// Returns the names of parameters in parentheses, or nothing if there are no parameters.
+/// Returns the parenthesised parameter names, or an empty string if there are none.
 pub fn parameter_list<'a>(parameters: impl IntoIterator<Item = &'a Parameter>) -> String {
     let names: Vec<&str> = parameters
         .into_iter()
@@ -153,7 +153,7 @@ impl Events {
         self.unnamed.push(shorten_expression(step));
     }
 
-    /// Returns the name of an action. If several instances have an action `Send`, their names are
+    /// Returns an action's name. If several instances have an action `Send`, their names are
     /// `In_Send` and `Out_Send`.
     fn unique_name(&self, next: &NextAction, all: &[NextAction]) -> String {
         let mut name = String::new();
@@ -296,7 +296,7 @@ fn argument(
         },
     };
 
-    // These bounds have a name that occurs in the argument and is no parameter.
+    // These bounds bind a name that occurs in the argument but is not a parameter.
     let mut hidden = Vec::new();
     for context in &occurrence.context {
         let Context::Exists { bound, superset } = context else {
@@ -389,7 +389,7 @@ fn bound_set(bound: &Bound) -> &Expr {
     set.expect("only bounded quantifiers surround an action")
 }
 
-/// Returns the name or the tuple of names that stands for an element of the set of a bound.
+/// Returns the name or tuple of names that a quantifier bound introduces.
 fn element(bound: &Bound) -> Expr {
     let mut names: Vec<Expr> = bound_names(bound).into_iter().map(Expr::name).collect();
     match bound.pattern {

@@ -1,9 +1,9 @@
-//! The archive of the library `modelfuzz`, for projects that cannot get the library from a remote.
+//! Vendors the `modelfuzz` crate as an archive, for projects that cannot fetch it from a remote.
 //!
 //! Cargo reads packaged crates only from a registry, and a local registry needs an entry in
-//! `.cargo/config.toml`. Cargo ignores that file if it starts in another directory. So each crate is
-//! a dependency with a path. Its directory has only a manifest, and a shared build script unpacks the
-//! sources.
+//! `.cargo/config.toml`, which cargo ignores when run from another directory. Each crate is
+//! therefore a path dependency whose directory contains only a manifest, and a shared build script
+//! unpacks the sources.
 
 use std::collections::BTreeMap;
 
@@ -13,21 +13,21 @@ use super::dependencies;
 use super::source::LIBRARY;
 use super::template::fill;
 
-/// The directory of the archive, in the root of the user's workspace.
+/// The archive directory, relative to the user's workspace root.
 pub const DIRECTORY: &str = "third_party/modelfuzz";
 
-/// The paths and texts of the files in the repository of modelfuzz that build.rs selects.
+/// The paths and contents of the source files that build.rs embeds.
 const SOURCES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/library_sources.rs"));
 
-/// The size of a header in a tar file. Each file is padded to a multiple of this size.
+/// The tar header size. Every file is padded to a multiple of it.
 const BLOCK: usize = 512;
 
-/// Returns whether this program contains the sources of the library.
+/// Returns whether the CLI contains the library sources.
 pub fn is_available() -> bool {
     !SOURCES.is_empty()
 }
 
-/// Returns the files of [`DIRECTORY`], as pairs of path and text.
+/// Returns the files of [`DIRECTORY`], as `(path, contents)` pairs.
 pub fn files() -> Vec<(String, String)> {
     let manifests = manifests();
 
@@ -45,7 +45,7 @@ pub fn files() -> Vec<(String, String)> {
     let unpack = include_str!("templates/archive/build.rs.txt");
     let mut files = vec![
         ("README.md".to_owned(), readme),
-        // The user's rules, such as `*.tar`, must not hide these files from git.
+        // The user's ignore rules, such as `*.tar`, must not hide these files from git.
         (".gitignore".to_owned(), "!*\n".to_owned()),
         ("sources.tar".to_owned(), tar(&packed)),
         ("lib.rs".to_owned(), root.to_owned()),
@@ -74,7 +74,7 @@ fn source(path: &str) -> Option<&'static str> {
 /// Returns the directories and the manifests of the library, and of all our crates that it depends on.
 fn manifests() -> BTreeMap<String, DocumentMut> {
     let read = |path: &str| -> DocumentMut {
-        let text = source(path).expect("the program contains the sources");
+        let text = source(path).expect("the CLI embeds the sources");
         text.parse().expect("cargo has read the manifest")
     };
     let workspace = read("Cargo.toml");
@@ -93,8 +93,8 @@ fn manifests() -> BTreeMap<String, DocumentMut> {
     manifests
 }
 
-/// Removes the tests and the references to our workspace from the manifest of a crate. Returns the
-/// directories of our crates that the manifest depends on.
+/// Strips tests and workspace references from a crate's manifest. Returns the directories of the
+/// modelfuzz crates it depends on.
 ///
 /// The crates cannot be a workspace themselves, because cargo may count them as members of the
 /// user's workspace.
@@ -122,8 +122,8 @@ fn make_standalone(manifest: &mut DocumentMut, workspace: &Item) -> Vec<String> 
     directories
 }
 
-/// Replaces each `workspace = true` in the dependencies by the entry of the workspace. Returns the
-/// directories of our own crates.
+/// Replaces every `workspace = true` dependency with the workspace's entry. Returns the directories
+/// of our own crates.
 fn resolve_dependencies(parent: &mut Item, workspace: &Item) -> Vec<String> {
     let parent = parent.as_table_mut().expect("cargo has read the manifest");
     parent.remove("dev-dependencies");
@@ -139,7 +139,7 @@ fn resolve_dependencies(parent: &mut Item, workspace: &Item) -> Vec<String> {
             let shared = &workspace["dependencies"][name];
             let mut entry = dependencies::inherit(shared, own).expect("cargo has read the entry");
 
-            // The shared path starts at the root of the workspace.
+            // The shared path is relative to the workspace root.
             if let Some(directory) = shared.get("path").and_then(Item::as_str) {
                 entry.insert("path", format!("../../{directory}").into());
                 directories.push(directory.to_owned());
@@ -157,7 +157,7 @@ fn with_unpacking(script: &str) -> String {
     fill(include_str!("templates/archive/own_build.rs.txt"), &script)
 }
 
-/// Returns a tar file. The file has no times and no owners, so it depends only on the sources.
+/// Builds a tar file without timestamps or owners, so that it depends only on the sources.
 fn tar(files: &[(&str, &str)]) -> String {
     let mut archive = String::new();
     for (path, text) in files {
@@ -234,7 +234,7 @@ mod tests {
         assert!(paths.len() <= 20, "{paths:?}");
     }
 
-    /// `include!` rejects the attributes of a crate.
+    /// `include!` rejects crate-level attributes.
     #[test]
     fn the_root_of_each_crate_can_be_included() {
         for directory in manifests().keys() {
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn the_program_tar_unpacks_the_archive() {
+    fn tar_can_unpack_the_archive() {
         let directory = tempfile::tempdir().unwrap();
         let full_block = "x".repeat(BLOCK);
         let files = [("a/b.rs", "größe"), ("c", &full_block), ("d", "")];

@@ -1,17 +1,17 @@
-//! The source files of a target whose system has the C interface.
+//! Source files for a target that uses the C interface.
 
 use super::actions::{Action, Domain};
 use super::crate_files::Language;
 use super::outline::Outline;
 use super::template::fill;
 
-/// The function in `src/lib.rs` that returns the code of the nodes.
+/// The function in `src/lib.rs` that loads the node implementation.
 const LOAD: &str = "\
 fn load(_: &Options) -> Result<Library, TargetError> {
     Ok(modelfuzz::linked_library!()?)
 }";
 
-/// The file with the events, which depends on the spec.
+/// The events file, which is generated from the spec.
 pub const EVENTS_FILE: &str = "events.h";
 
 pub fn language(name: &str) -> Language {
@@ -28,7 +28,7 @@ pub fn language(name: &str) -> Language {
              | `build.rs` | the commands that compile the C code |\n"
         ),
         connect: format!(
-            "`{name}.c`. To compile a file of your project, add\n   \
+            "`{name}.c`. To compile a file from your project, add\n   \
              `.file(\"../../my_code.c\")` to `build.rs`.\n\n   \
              Your code must be deterministic: it must not use clocks, threads or random numbers."
         ),
@@ -36,7 +36,7 @@ pub fn language(name: &str) -> Language {
     }
 }
 
-/// Returns the files that do not depend on the spec, as pairs of path and text.
+/// Returns the files that do not depend on the spec, as `(path, contents)` pairs.
 pub fn files(name: &str) -> Vec<(String, String)> {
     let build_script = fill(
         include_str!("templates/build.rs.txt"),
@@ -72,7 +72,7 @@ pub fn events(outline: &Outline) -> String {
     fill(include_str!("templates/events.h.txt"), &values)
 }
 
-/// Returns the C constant with the number of an event.
+/// Returns the name of the C constant for an event.
 fn event_number(name: &str) -> String {
     format!("EVENT_{}", name.to_uppercase())
 }
@@ -86,7 +86,7 @@ fn schema_line(action: &Action) -> String {
     format!("    \"event {}{fields}\\n\"\n", action.event)
 }
 
-/// Returns the function that reports the event of an action, or a comment if C has no type for a
+/// Returns the function that reports an action's event, or a comment if C has no type for a
 /// parameter.
 fn report(action_name: &str, action: &Action) -> String {
     let number = event_number(action_name);
@@ -101,7 +101,7 @@ fn report(action_name: &str, action: &Action) -> String {
             Domain::Nodes | Domain::Other => return instructions(&number, action),
         };
 
-        // The underscore avoids keywords of C and the other names in the function.
+        // The underscore avoids clashes with C keywords and other names in the function.
         let name = format!("{}_", name.trim_end_matches('_'));
         parameters += &format!(", {c_type} {name}");
         writes += &format!("\n    {write}(&s->out, {name});");

@@ -17,7 +17,7 @@ pub struct Changes {
     new: Vec<(PathBuf, String)>,
     /// Manifests and generated files, which may exist.
     replaced: Vec<(PathBuf, String)>,
-    /// Generated files that are outdated, but stay because the user has edited them.
+    /// Outdated generated files that are kept because the user has edited them.
     pub conflicts: Vec<PathBuf>,
 }
 
@@ -37,8 +37,8 @@ impl Changes {
         exists(manifest) || self.replaced.iter().any(|(path, _)| path == manifest)
     }
 
-    /// Writes a file that depends on the spec. If the user has edited the file, the new text goes
-    /// to a file whose name ends with `.new`.
+    /// Writes a file derived from the spec. If the user has edited it, the new version is written
+    /// with a `.new` suffix.
     ///
     /// # Errors
     ///
@@ -61,8 +61,8 @@ impl Changes {
         Ok(())
     }
 
-    /// Writes the text for the file `original` to `path`. Returns false if the file there is
-    /// outdated, but has edits.
+    /// Writes the new contents of `original` to `path`. Returns false if that file is outdated but
+    /// has been edited.
     fn try_generate(
         &mut self,
         original: &Path,
@@ -84,7 +84,7 @@ impl Changes {
     ///
     /// # Errors
     ///
-    /// Returns an error if the manifest cannot be read or is invalid, and the error of `edit`.
+    /// Returns an error if the manifest is unreadable or invalid, or if `edit` fails.
     pub fn edit_manifest(
         &mut self,
         path: PathBuf,
@@ -133,7 +133,7 @@ impl Changes {
             write::create(path, text, &mut written)?;
         }
 
-        // Manifests change last, so they never name a crate that does not exist.
+        // Update manifests last, so that they never refer to a missing crate.
         for replacement in replacements {
             replacement.finish(&mut written)?;
         }
@@ -141,7 +141,7 @@ impl Changes {
     }
 }
 
-/// Returns whether a path is taken. Unlike [`Path::exists`], this also finds broken links.
+/// Returns whether a path is taken. Unlike [`Path::exists`], this also finds broken symlinks.
 pub fn exists(path: &Path) -> bool {
     path.symlink_metadata().is_ok()
 }
@@ -153,7 +153,7 @@ pub fn already_exists(path: &Path) -> CommandError {
     ))
 }
 
-/// Returns the path for the new text of a generated file that the user has edited.
+/// Returns the path for the new version of a generated file that the user has edited.
 pub fn proposal_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".new");
@@ -169,11 +169,11 @@ fn read(path: &Path) -> Result<Option<String>, CommandError> {
     }
 }
 
-/// Ends the lines of a text with CR LF if all lines of the old text do.
+/// Converts line endings to CRLF if the old text used it throughout.
 fn with_line_ends_of(old: &str, text: String) -> String {
     let returns = old.matches("\r\n").count();
     if returns > 0 && returns == old.matches('\n').count() {
-        // The text may have both kinds of line end, and no line must get a second CR.
+        // Normalise first, in case the text has mixed line endings.
         text.replace("\r\n", "\n").replace('\n', "\r\n")
     } else {
         text

@@ -1,4 +1,4 @@
-//! `modelfuzz new --ci`: writes GitHub workflows that fuzz the targets of a project.
+//! `modelfuzz new --ci`: writes GitHub workflows that fuzz a project's targets.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +11,7 @@ use super::{archive, cluster_files};
 use crate::Ended;
 use crate::project::{current_directory, nearest_with};
 
-/// The paths of the files below the root of the repository, and their templates.
+/// Output paths, relative to the repository root, and their templates.
 const TEMPLATES: [(&str, &str); 5] = [
     (
         ".github/workflows/modelfuzz-pull-request.yml",
@@ -38,24 +38,24 @@ const SERVERS: (&str, &str) = (
     include_str!("templates/ci/servers.yml"),
 );
 
-/// The variable of GitHub with the repository of modelfuzz, if this program does not know it.
+/// The GitHub variable that supplies the modelfuzz repository URL when this build does not know it.
 const SOURCE_VARIABLE: &str = "MODELFUZZ_REPOSITORY";
 
-/// The version of Go that targets in Go need.
+/// The Go version that Go targets require.
 const GO_VERSION: &str = "1.26";
 
 /// The facts about a project that the workflows depend on.
 #[derive(Debug)]
 struct Project {
-    /// The path from the root of the repository to the project, such as `.` or `./services/lock`.
+    /// The path from the repository root to the project, such as `.` or `./services/lock`.
     directory: String,
-    /// Whether the directory of the project has a `Cargo.toml`.
+    /// Whether the project directory has a `Cargo.toml`.
     is_cargo_project: bool,
     has_go_target: bool,
 }
 
 impl Project {
-    /// Examines the project in the directory `root` of a repository.
+    /// Examines the project at `root` within a repository.
     fn new(root: &Path, repository: &Path) -> Result<Project, CommandError> {
         let below = root.strip_prefix(repository).expect("it is a parent");
 
@@ -89,7 +89,7 @@ impl Project {
     }
 }
 
-/// Converts a relative path to a text that YAML and shells read literally between double quotes.
+/// Converts a relative path to a string that is safe inside double quotes in both YAML and shell.
 fn plain_path(path: &Path) -> Result<String, CommandError> {
     let is_plain = |c: char| c.is_alphanumeric() || " +-._".contains(c);
 
@@ -98,7 +98,7 @@ fn plain_path(path: &Path) -> Result<String, CommandError> {
         let part = part.to_string_lossy();
         if !part.chars().all(is_plain) {
             return Err(CommandError::usage(format!(
-                "the workflows cannot name the file or directory `{part}`\n\
+                "the workflows cannot refer to the file or directory `{part}`\n\
                  help: use only letters, digits, spaces and `+-._` in its name"
             )));
         }
@@ -118,7 +118,7 @@ fn has_go_module(directory: &Path, depth: u32) -> bool {
     depth > 0 && entries.any(|entry| has_go_module(&entry.path(), depth - 1))
 }
 
-/// Returns the workflow for the cluster files of a repository, if it has some.
+/// Returns the workflow for a repository's cluster files, if it has any.
 fn server_workflow(repository: &Path) -> Result<Option<String>, CommandError> {
     let mut lines = Vec::new();
     for path in cluster_files::find(repository) {
@@ -144,8 +144,8 @@ pub fn run(console: &mut Console<'_>) -> Ended {
     let current = current_directory()?;
     let root = nearest_with(&current, "fuzz/Cargo.toml");
 
-    // GitHub and ClusterFuzzLite look for their files only in the root of the repository. In a
-    // worktree or a submodule, `.git` is a file.
+    // GitHub and ClusterFuzzLite look for their files only in the repository root. In a worktree or
+    // a submodule, `.git` is a file.
     let start = root.unwrap_or(&current);
     let git_root = start.ancestors().find(|path| path.join(".git").exists());
     let repository = git_root.unwrap_or(start);
@@ -167,7 +167,7 @@ pub fn run(console: &mut Console<'_>) -> Ended {
         )));
     }
 
-    // Paths below the current directory print short.
+    // Print paths relative to the current directory where possible.
     let short = repository.strip_prefix(&current).unwrap_or(repository);
     write_files(short, &files, console)?;
 
@@ -189,11 +189,11 @@ fn write_files(
 ) -> Result<(), CommandError> {
     for (path, _) in files {
         let path = repository.join(path);
-        // Unlike `exists`, this also finds broken links.
+        // Unlike `exists`, this also finds broken symlinks.
         if path.symlink_metadata().is_ok() {
             return Err(CommandError::usage(format!(
                 "{} already exists, so no file was written\n\
-                 help: move the file away, run the command again, and merge both versions",
+                 help: move the file aside, run the command again, and merge the two versions",
                 path.display()
             )));
         }
@@ -217,24 +217,26 @@ fn print_next_steps(
     if has_targets {
         writeln!(
             console.out,
-            "\nCommit these files. On GitHub, each pull request then runs `cargo test`. Each \
-             night, four machines\nfuzz for one hour, and push their corpus to the branch \
-             `fuzz-corpus` of your repository."
+            "\n\
+             Commit these files. GitHub will run `cargo test` on every pull request. Every \
+             night, four machines\n\
+             will fuzz for an hour and push their corpus to your repository's `fuzz-corpus` \
+             branch."
         )?;
     }
 
     if let Some(workflow) = server_workflow {
         writeln!(
             console.out,
-            "\n{} fuzzes each cluster file for one hour each night.\n\
-             Before you commit it, complete its step `Install the servers`.",
+            "\n{} fuzzes each cluster file for an hour every night.\n\
+             Before you commit it, fill in its `Install the servers` step.",
             SERVERS.0
         )?;
         if workflow.contains(SOURCE_VARIABLE) {
             writeln!(
                 console.out,
-                "On GitHub, set the variable {SOURCE_VARIABLE} to the URL of a git repository with \
-                 modelfuzz."
+                "On GitHub, set the {SOURCE_VARIABLE} variable to the URL of a git repository \
+                 containing modelfuzz."
             )?;
         }
     }

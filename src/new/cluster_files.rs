@@ -1,17 +1,17 @@
-//! Finds the cluster files of a repository, for the workflow that fuzzes servers.
+//! Finds a repository's cluster files, for the workflow that fuzzes servers.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use toml_edit::{DocumentMut, Item};
 
-/// Directories with the results of builds, or with the code of other projects.
+/// Directories that hold build output or third-party code.
 const SKIPPED: [&str; 4] = ["node_modules", "target", "third_party", "vendor"];
 
 /// The maximum number of directories between the root and a cluster file.
 const MAX_DEPTH: u32 = 6;
 
-/// Returns the sorted paths of the cluster files below a directory. Does not follow links.
+/// Returns the sorted paths of the cluster files below a directory. Does not follow symlinks.
 pub fn find(root: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     add_files(root, MAX_DEPTH, &mut found);

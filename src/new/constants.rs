@@ -1,4 +1,4 @@
-//! The values of constants in a configuration, and the text of the configuration for fuzzing.
+//! Handles constant values in a configuration, and renders the fuzzing configuration.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -54,7 +54,7 @@ pub fn config_text(config: &Config, guessed: &[String]) -> String {
     text
 }
 
-/// Returns the prefix `[Module] ` of a value that applies only to one module.
+/// Returns the `[Module] ` prefix of a value that applies only to one module.
 fn within(module: Option<&Ident>) -> String {
     module.map_or(String::new(), |module| format!("[{}] ", module.name))
 }
@@ -87,7 +87,7 @@ pub fn assignment(name: &str, value: Constant) -> Assignment {
     }
 }
 
-/// Creates a value that has no place in a file.
+/// Creates a value with no source location.
 pub fn constant(kind: ConstantKind) -> Constant {
     Constant {
         kind,
@@ -123,7 +123,7 @@ pub fn model_values<'a>(
     names
 }
 
-/// Renames the model values in a value. `names` has pairs of an old and a new name.
+/// Renames the model values within a value, given `(old, new)` name pairs.
 pub fn rename(value: &mut Constant, names: &[(Rc<str>, Rc<str>)]) {
     match &mut value.kind {
         ConstantKind::ModelValue(name) => {

@@ -1,5 +1,5 @@
-//! The crate of a target in C or Go. Such a target needs a build script, so it cannot be a test of
-//! the user's package.
+//! The crate for a C or Go target. These need a build script, so they cannot be tests in the user's
+//! package.
 
 use toml_edit::InlineTable;
 
@@ -15,17 +15,17 @@ pub struct Language {
     pub build_dependencies: &'static str,
     /// The imports of `src/lib.rs`.
     pub imports: &'static str,
-    /// The type that the function `load` returns.
+    /// The type that the `load` function returns.
     pub code_type: &'static str,
-    /// The function `load`, which returns the code of the nodes.
+    /// The `load` function, which loads the node implementation.
     pub load: &'static str,
     /// Whether the nodes have clocks.
     pub has_runtime: bool,
     /// The rows of the README's table of files.
     pub file_rows: String,
-    /// The instructions of the README for connecting the system.
+    /// The README's instructions for connecting the system.
     pub connect: String,
-    /// The instruction of the README for reporting an event.
+    /// The README's instructions for reporting an event.
     pub report: &'static str,
 }
 
@@ -37,12 +37,12 @@ pub fn crate_name(name: &str) -> String {
 /// Returns the source of the target's binary.
 pub fn binary_source(name: &str) -> String {
     format!(
-        "//! The binary of the fuzz target `{name}`.\n\nmodelfuzz::fuzz_target!({}::simulation());\n",
+        "//! The `{name}` fuzz target binary.\n\nmodelfuzz::fuzz_target!({}::simulation());\n",
         crate_name(name)
     )
 }
 
-/// Returns the files that all languages have, as pairs of path and text.
+/// Returns the files common to all languages, as `(path, contents)` pairs.
 pub fn files(
     outline: &Outline,
     name: &str,
@@ -66,7 +66,7 @@ pub fn files(
 fn readme(outline: &Outline, name: &str, language: &Language) -> String {
     let mut crashes = "";
     if !mapping::has_crash(outline) {
-        crashes = "\n   The spec has no action `Crash`, so nodes never crash.\n   \
+        crashes = "\n   The spec has no `Crash` action, so nodes never crash.\n   \
                    The end of the mapping module explains how to enable crashes.\n";
     }
 

@@ -1,8 +1,8 @@
-//! The dependencies of a target in Rust.
+//! The dependencies of a Rust target.
 //!
-//! The user declares them once, in the manifest of the package. The cargo-fuzz package builds the
-//! same file as a binary, and cargo cannot share dependencies between packages. So modelfuzz keeps
-//! marked copies in the manifest of the cargo-fuzz package.
+//! The user declares them once, in the package manifest. The cargo-fuzz package builds the same
+//! file as a binary, but cargo cannot share dependencies between packages, so modelfuzz maintains
+//! marked copies in its manifest.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,17 +15,17 @@ use super::destination::{Destination, manifest_in};
 use super::package;
 use super::paths::{real, relative};
 
-/// The comment behind each copied entry. All other entries belong to the user.
+/// The trailing comment that marks a copied entry. All other entries belong to the user.
 const MARK: &str = "# from ../Cargo.toml";
 
-/// The entries of dependencies. A key is a platform, such as `cfg(unix)`, and a name.
+/// Dependency entries, keyed by platform (such as `cfg(unix)`) and name.
 type Entries = BTreeMap<(Option<String>, String), InlineTable>;
 
-/// Lets the cargo-fuzz package import the same crates as the tests of the project.
+/// Syncs the cargo-fuzz package's dependencies with those of the project's tests.
 ///
 /// # Errors
 ///
-/// Returns an error if the manifest of the cargo-fuzz package cannot be read or is invalid.
+/// Returns an error if the cargo-fuzz manifest cannot be read or is invalid.
 pub fn update(destination: &Destination, changes: &mut Changes) -> Result<(), CommandError> {
     let path = destination.fuzz().join("Cargo.toml");
     if !changes.will_exist(&path) {
@@ -39,7 +39,8 @@ pub fn update(destination: &Destination, changes: &mut Changes) -> Result<(), Co
     })
 }
 
-/// Passes on the features of `modelfuzz`. Its entry is no copy, because it also has `libfuzzer`.
+/// Propagates the `modelfuzz` features. That entry is not a plain copy, because it also enables
+/// `libfuzzer`.
 fn add_features_of_library(manifest: &mut DocumentMut, entries: &Entries) -> Option<()> {
     let of_tests = entries.get(&(None, "modelfuzz".to_owned()))?;
     let wanted = of_tests.get("features")?.as_array()?;
@@ -58,7 +59,7 @@ fn add_features_of_library(manifest: &mut DocumentMut, entries: &Entries) -> Opt
     Some(())
 }
 
-/// Returns the crates that a test of the project can import, with paths for the directory `fuzz`.
+/// Returns the crates that the project's tests can import, with paths relative to `fuzz`.
 fn of_tests(destination: &Destination) -> Entries {
     let mut entries = Entries::new();
 
@@ -74,10 +75,10 @@ fn of_tests(destination: &Destination) -> Entries {
     let enabled = enabled_by_default(&manifest);
 
     for (platform, parent) in platforms(&manifest) {
-        // An entry for tests replaces an ordinary entry. The library still enables its features.
+        // A dev-dependency replaces a normal one, whose features the library still enables.
         let ordinary = children(parent.get("dependencies"));
         for (name, item) in ordinary.chain(children(parent.get("dev-dependencies"))) {
-            // Cargo reports an invalid entry.
+            // Leave invalid entries for cargo to report.
             let Some(mut entry) = resolve(destination, name, item) else {
                 continue;
             };
@@ -92,7 +93,7 @@ fn of_tests(destination: &Destination) -> Entries {
     entries
 }
 
-/// Returns a dependency of the project as an entry for the directory `fuzz`.
+/// Returns a dependency of the project as an entry for the `fuzz` directory.
 fn resolve(destination: &Destination, name: &str, item: &Item) -> Option<InlineTable> {
     let (mut entry, directory): (_, &Path) = if item.get("workspace").is_some() {
         let top = manifest_in(destination.top())?;
@@ -130,7 +131,7 @@ fn enabled_by_default(manifest: &DocumentMut) -> Vec<&str> {
     enabled
 }
 
-/// Replaces the marked entries of a manifest. An entry of the user takes precedence over a copy.
+/// Replaces a manifest's marked entries. The user's own entries take precedence over copies.
 fn replace_copies(manifest: &mut DocumentMut, mut entries: Entries) -> Result<(), String> {
     let mut outdated = Vec::new();
     for (platform, parent) in platforms(manifest) {
@@ -143,7 +144,7 @@ fn replace_copies(manifest: &mut DocumentMut, mut entries: Entries) -> Result<()
         }
     }
 
-    // The other copies keep their places, so an unchanged project changes no file.
+    // The remaining copies stay in place, so the file changes only if the project has.
     outdated.retain(|key| !entries.contains_key(key));
     for (platform, name) in outdated {
         table_of(manifest, platform.as_deref())?.remove(&name);
@@ -179,7 +180,7 @@ fn table_of<'m>(
     }
 }
 
-/// Returns the parents of the tables of dependencies: the manifest itself, and each platform.
+/// Returns the tables that can contain dependency tables: the manifest root and each platform.
 fn platforms(manifest: &DocumentMut) -> Vec<(Option<String>, &Item)> {
     let mut parents = vec![(None, manifest.as_item())];
     for (platform, parent) in children(manifest.get("target")) {
@@ -194,8 +195,8 @@ fn children(item: Option<&Item>) -> impl Iterator<Item = (&str, &Item)> {
     table.into_iter().flat_map(|table| table.iter())
 }
 
-/// Combines the entry of a dependency in the workspace with its entry in a package. Returns `None`
-/// if an entry is invalid.
+/// Merges a workspace dependency with a package's entry for it. Returns `None` if either is
+/// invalid.
 pub fn inherit(shared: &Item, own: &Item) -> Option<InlineTable> {
     let mut entry = as_entry(shared)?;
     for (key, own_value) in as_entry(own)? {
@@ -215,7 +216,7 @@ pub fn inherit(shared: &Item, own: &Item) -> Option<InlineTable> {
     Some(entry)
 }
 
-/// Converts each form of a dependency to an inline table.
+/// Normalises a dependency to an inline table.
 fn as_entry(item: &Item) -> Option<InlineTable> {
     if let Some(version) = item.as_str() {
         return Some(InlineTable::from_iter([("version", version)]));

@@ -1,4 +1,4 @@
-//! Finds the project that gets a new target, and reads its manifests.
+//! Finds the project to add a target to, and reads its manifests.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use super::paths::{real, relative};
 use super::source::Source;
 use crate::project::nearest_with;
 
-/// The project that gets the target. It need not have any manifest yet.
+/// The project to add the target to, which may not have a manifest yet.
 #[derive(Clone, Debug)]
 pub struct Destination {
     /// The absolute path of the project.
@@ -19,8 +19,8 @@ pub struct Destination {
 }
 
 impl Destination {
-    /// Finds the project of a directory: the nearest parent with `Cargo.toml` or `fuzz/Cargo.toml`,
-    /// else the directory itself. The packages in `fuzz` are no projects.
+    /// Finds the enclosing project: the nearest ancestor with `Cargo.toml` or `fuzz/Cargo.toml`, or
+    /// else the directory itself. Packages under `fuzz` do not count.
     pub fn around(directory: &Path) -> Destination {
         let directory = real(directory);
         let with_fuzz = nearest_with(&directory, "fuzz/Cargo.toml");
@@ -45,7 +45,7 @@ impl Destination {
         self.root.join("fuzz")
     }
 
-    /// Returns the directory with the lock file and the archive of the library.
+    /// Returns the directory with the lock file and the library archive.
     pub fn top(&self) -> &Path {
         self.workspace.as_deref().unwrap_or(&self.root)
     }
@@ -58,19 +58,19 @@ impl Destination {
         }
     }
 
-    /// Returns the edition of Rust in which the tests of the project are written.
+    /// Returns the Rust edition that the project's tests use.
     pub fn edition(&self) -> String {
         self.package_value("edition")
             .unwrap_or_else(|| "2024".to_owned())
     }
 
-    /// Returns whether the project is a package of the first edition, which is the default.
+    /// Returns whether the package uses the 2015 edition, which is cargo's default.
     pub fn is_edition_2015(&self) -> bool {
         let edition = self.package_value("edition");
         self.package_value("name").is_some() && edition.is_none_or(|edition| edition == "2015")
     }
 
-    /// Reads a key of the table `package`, which may come from the workspace.
+    /// Reads a `[package]` key, which may be inherited from the workspace.
     fn package_value(&self, key: &str) -> Option<String> {
         let own = manifest_in(&self.root)?;
         if let Some(text) = own.get("package")?.get(key)?.as_str() {
@@ -113,7 +113,7 @@ impl Destination {
         None
     }
 
-    /// Returns whether a pattern in the members of the workspace matches a directory.
+    /// Returns whether a directory matches a pattern in `workspace.members`.
     pub fn is_member(&self, directory: &Path) -> bool {
         let Some(workspace) = &self.workspace else {
             return false;
@@ -124,8 +124,8 @@ impl Destination {
     }
 }
 
-/// Reads the manifest in a directory. Returns `None` if the manifest is missing or invalid. Cargo, or
-/// the edit of the manifest, reports an invalid manifest.
+/// Reads a directory's manifest, or returns `None` if it is missing or invalid. An invalid manifest
+/// is reported later, by cargo or when it is edited.
 pub fn manifest_in(directory: &Path) -> Option<DocumentMut> {
     let text = fs::read_to_string(directory.join("Cargo.toml")).ok()?;
     text.parse().ok()
@@ -156,7 +156,7 @@ pub fn is_excluded(directory: &str, manifest: &DocumentMut) -> bool {
         .any(|path| Path::new(directory).starts_with(path))
 }
 
-/// Returns the paths in an array of the table `workspace`.
+/// Returns the paths in a `[workspace]` array.
 fn workspace_paths<'m>(manifest: &'m DocumentMut, key: &str) -> Vec<&'m str> {
     let item = manifest.get("workspace").and_then(|table| table.get(key));
     let Some(paths) = item.and_then(Item::as_array) else {
@@ -191,7 +191,7 @@ fn name_of_directory(root: &Path) -> String {
         .to_lowercase()
         .replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
 
-    // The other names belong to the library, or would hide a crate of Rust.
+    // These names would clash with our library or shadow a standard Rust crate.
     let is_taken = ["modelfuzz", "core", "std", "test"].contains(&name.as_str());
     if name.starts_with(|c: char| c.is_ascii_lowercase()) && !is_taken {
         name

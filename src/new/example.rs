@@ -8,7 +8,7 @@ use modelfuzz_runner::{CommandError, Console, Exit};
 use super::write::{self, Written};
 use crate::Ended;
 
-/// An example that is part of this program.
+/// An example that is part of the CLI.
 #[derive(ValueEnum, Clone, Copy, Debug)]
 #[value(rename_all = "snake_case")]
 pub enum Example {
@@ -26,7 +26,7 @@ pub enum Example {
     CRegister,
 }
 
-/// Includes files of a directory, each with its name.
+/// Embeds files from a directory along with their names.
 macro_rules! files {
     ($directory:literal, [$($name:literal),* $(,)?]) => {
         [$(($name, include_str!(concat!($directory, "/", $name)))),*]
@@ -34,7 +34,8 @@ macro_rules! files {
 }
 
 impl Example {
-    /// Returns the names and texts of the files. `include` in `Cargo.toml` must list them, too.
+    /// Returns the file names and contents. The files must also be listed under `include` in
+    /// `Cargo.toml`.
     fn files(self) -> Vec<(&'static str, &'static str)> {
         match self {
             Example::Sentinel => Vec::from(files!(
@@ -102,7 +103,7 @@ impl Example {
                 ]
             )),
             Example::CRegister => {
-                // These files are links, because an archive cannot contain another package.
+                // These files are symlinks, because a crate archive cannot contain another package.
                 let mut files = Vec::from(files!(
                     "examples/c_register",
                     ["register.c", "Register.tla", "Fuzz.cfg"]
@@ -113,23 +114,23 @@ impl Example {
         }
     }
 
-    /// Returns a sentence about the programs that the example needs, and the commands to run it.
+    /// Returns the example's prerequisites and the commands to run it.
     fn instructions(self) -> (&'static str, &'static [&'static str]) {
         const RUN_CLUSTER: &str = "modelfuzz run server --cluster=cluster.toml";
 
         match self {
             Example::Sentinel => (
-                "Install the programs redis-server and redis-sentinel.",
+                "Install redis-server and redis-sentinel.",
                 &[RUN_CLUSTER],
             ),
             Example::Redis | Example::RedisCluster => {
-                ("Install the program redis-server.", &[RUN_CLUSTER])
+                ("Install redis-server.", &[RUN_CLUSTER])
             }
             Example::RedisraftServer => (
                 "Build Redis 7.2 and RedisRaft, and put redis-server and redisraft.so into a DIRECTORY.",
                 &["export REDIS_RAFT=DIRECTORY", RUN_CLUSTER],
             ),
-            Example::Etcd => ("Install the program etcd.", &[RUN_CLUSTER]),
+            Example::Etcd => ("Install etcd.", &[RUN_CLUSTER]),
             Example::CRegister => (
                 "Install a C compiler.",
                 &[
@@ -142,13 +143,13 @@ impl Example {
     }
 }
 
-/// Writes the files of an example into a new directory, which has the name of the example.
+/// Writes an example into a new directory named after it.
 pub fn run(example: Example, console: &mut Console<'_>) -> Ended {
     let value = example.to_possible_value().expect("no example is skipped");
     let name = value.get_name();
 
     let directory = Path::new(name);
-    // Unlike `exists`, this also finds broken links.
+    // Unlike `exists`, this also finds broken symlinks.
     if directory.symlink_metadata().is_ok() {
         return Err(CommandError::usage(format!(
             "{name} already exists\nhelp: run the command in another directory"

@@ -1,4 +1,4 @@
-//! Files that `modelfuzz new` derives from a spec, and writes again when the spec changes.
+//! Files that `modelfuzz new` derives from a spec and regenerates when the spec changes.
 //!
 //! Each file ends with a checksum of its text. The checksum shows whether the user has edited the
 //! file, and an edited file is never replaced.
@@ -9,25 +9,25 @@ use modelfuzz_tla::hash::stable64;
 
 const MARK: &str = "`modelfuzz new` replaces this file unless you edit it. Checksum:";
 
-/// The result of comparing an existing file with a new text.
+/// The result of comparing an existing file with its regenerated version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Update {
-    /// The file was made from the same text. The user may have edited it since.
+    /// The generated contents are unchanged, though the user may have edited the file.
     NotNeeded,
-    /// The file is outdated, and nothing in it belongs to the user.
+    /// The file is outdated and unedited.
     Replace,
     /// The file is outdated, but the user has edited or written it.
     Conflict,
 }
 
-/// Appends the checksum to the text of a file, as a comment.
+/// Appends a checksum comment to a file's contents.
 pub fn with_checksum(path: &Path, text: &str) -> String {
     let comment = if is_tla(path) { r"\*" } else { "//" };
     let text = text.trim_end();
     format!("{text}\n\n{comment} {MARK} {}\n", checksum(path, text))
 }
 
-/// Compares the text of an existing file with a new text. Both come from [`with_checksum`].
+/// Compares an existing file with its regenerated version. Both come from [`with_checksum`].
 pub fn update(path: &Path, existing: &str, new: &str) -> Update {
     let (text, recorded) = split(existing);
     if recorded == split(new).1 {
@@ -56,8 +56,8 @@ fn is_tla(path: &Path) -> bool {
 }
 
 fn checksum(path: &Path, text: &str) -> String {
-    // git may change the ends of lines. Formatters change the layout of code, but in TLA+, the
-    // layout has a meaning.
+    // git may change line endings, and formatters may change the layout. In TLA+, however, layout
+    // is significant.
     let text = if is_tla(path) {
         text.trim_end().replace('\r', "")
     } else {
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn formatting_is_no_edit_of_code() {
+    fn reformatting_does_not_count_as_an_edit() {
         let path = Path::new("a.rs");
         let formatted = with_checksum(path, "f(a, b)").replace("a, b", "\n\ta,\n\tb,\n");
         let new = with_checksum(path, "g()");

@@ -24,7 +24,7 @@ const PACKAGE: [(&str, &str); 8] = [
     ("order/main.go", include_str!("../../sdk/go/order/main.go")),
 ];
 
-/// The keywords of Go that could be parameters in a spec, and other names in the generated file.
+/// Go keywords that could be spec parameters, and other names used in the generated file.
 const RESERVED: [&str; 26] = [
     "break",
     "case",
@@ -54,16 +54,16 @@ const RESERVED: [&str; 26] = [
     "var",
 ];
 
-/// The function in `src/lib.rs` that returns the code of the nodes.
+/// The function in `src/lib.rs` that loads the node implementation.
 const LOAD: &str = r#"fn load(_: &Options) -> Result<Program, TargetError> {
-    // The first start compiles the program into this directory.
+    // The program is compiled into this directory on first use.
     let directory = Path::new(env!("OUT_DIR"));
     let wasm = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
     // SAFETY: only this target writes to its `OUT_DIR`.
     unsafe { Program::load(wasm, directory) }
 }"#;
 
-/// The file with the events, which depends on the spec.
+/// The events file, which is generated from the spec.
 pub const EVENTS_FILE: &str = "go/report.go";
 
 pub fn language() -> Language {
@@ -79,17 +79,16 @@ pub fn language() -> Language {
                     | `go/modelfuzz/` | the package that connects the program to modelfuzz |\n\
                     | `build.rs` | the command that builds the program |\n"
             .to_owned(),
-        connect: "`go/main.go`. To use the module of your project, import it there\n   \
-                  and run `go mod edit -replace=my/module=../../.. && go mod tidy` in the directory \
-                  `go`.\n\n   \
-                  Your code may use goroutines, timers, the clock and random numbers."
+        connect: "`go/main.go`. To use your project's module, import it there\n   and run `go \
+         mod edit -replace=my/module=../../.. && go mod tidy` in the `go` directory.\n\n   Your \
+         code may use goroutines, timers, the clock and random numbers."
             .to_owned(),
         report: "call its function in `go/report.go`",
         ..Language::default()
     }
 }
 
-/// Returns the files that do not depend on the spec, as pairs of path and text.
+/// Returns the files that do not depend on the spec, as `(path, contents)` pairs.
 pub fn files(name: &str) -> Vec<(String, String)> {
     let build_script = include_str!("templates/go_build.rs.txt");
 
@@ -118,7 +117,7 @@ pub fn events(outline: &Outline, name: &str) -> String {
     text
 }
 
-/// Returns the function that reports the event of an action.
+/// Returns the function that reports an action's event.
 fn report(action_name: &str, action: &Action) -> String {
     let mut parameters = Vec::new();
     let mut fields = String::new();
@@ -131,7 +130,7 @@ fn report(action_name: &str, action: &Action) -> String {
     }
 
     format!(
-        "\n// report{name} reports a step {action}{conditions}.\n\
+        "\n// report{name} reports the action {action}{conditions}.\n\
          func report{name}({parameters}) {{\n\
          \tmodelfuzz.Event(\"{event}\"{fields})\n\
          }}\n",

@@ -1,27 +1,27 @@
-//! The mapping module of a new target. It defines the events that do not match an action of the
-//! spec by name.
+//! Generates a target's mapping module, which defines the events that do not match a spec action by
+//! name.
 
 use super::actions::{Action, Domain, Parameter, parameter_list};
 use super::outline::Outline;
 
-/// Returns the name of the mapping module, such as `LockEvents`.
+/// Returns the mapping module's name, such as `LockEvents`.
 pub fn module_name(outline: &Outline) -> String {
     format!("{}Events", outline.module)
 }
 
-/// Returns whether the spec has the action `Crash`. The simulated cluster reports a crash as an
-/// event with this name.
+/// Returns whether the spec has a `Crash` action, matching the event that the simulated cluster
+/// reports for crashes.
 pub fn has_crash(outline: &Outline) -> bool {
     outline.has_crash
 }
 
-/// Returns a note for the user if the spec has no action `Crash`.
+/// Returns a note for the user if the spec has no `Crash` action.
 pub fn crash_note(outline: &Outline) -> Option<String> {
     if has_crash(outline) {
         return None;
     }
 
-    let mut note = "the spec has no action `Crash`, so nodes never crash".to_owned();
+    let mut note = "the spec has no `Crash` action, so nodes never crash".to_owned();
     let mut actions = outline.actions.iter();
     if let Some(similar) = actions.find(|action| action.name.to_lowercase().contains("crash")) {
         note += &format!(", unless `{similar}` describes a crash");
@@ -32,14 +32,14 @@ pub fn crash_note(outline: &Outline) -> Option<String> {
     Some(note)
 }
 
-/// Returns the text of the mapping module.
+/// Returns the mapping module's text.
 pub fn module(outline: &Outline) -> String {
     let name = module_name(outline);
     let spec = &outline.module;
     let dashes = "-".repeat(28);
     let mut text = format!(
         r"{dashes} MODULE {name} {dashes}
-\* modelfuzz checks each event of the system against the operator with the same name.
+\* modelfuzz checks every event against the operator of the same name.
 \* By default, this is the action in {spec}.tla.
 \* Define an operator here if an event does not match an action.
 \* modelfuzz does not evaluate the next-state relation, so each operator must repeat its conditions.
@@ -67,7 +67,7 @@ EXTENDS {spec}
     text
 }
 
-/// Returns the parameters whose values the code of the system may not know.
+/// Returns the parameters whose values the implementation may not know.
 fn unknown_parameters(action: &Action) -> Vec<&Parameter> {
     action
         .parameters
@@ -104,7 +104,7 @@ fn operator(action: &Action, definition: &str, spec: &str) -> String {
     text + &format!("{}{fields} =={definition}\n", action.event)
 }
 
-/// Returns a comment with an operator for an action with parameters that the code may not know.
+/// Returns a comment suggesting an operator that omits parameters the code may not know.
 fn suggested_operator(action: &Action, suggestion: &str) -> String {
     let unknown = unknown_parameters(action);
     format!(
@@ -130,11 +130,11 @@ fn unnamed_step(step: &str, spec: &str) -> String {
 
 const CRASH: &str = r#"
 \* The simulated cluster reports a crash as the event Crash(i, kept), but the spec has no such action.
-\* There are three solutions:
-\* - Define Crash(i, kept) here. It removes the state that node i loses. If kept is TRUE, the disk
+\* There are three options:
+\* - Define Crash(i, kept) here. It clears the state that node i loses. If kept is TRUE, the disk
 \*   keeps all writes, otherwise only the synced writes.
-\* - If an action for the restart already removes this state, the crash itself needs no action.
+\* - If a restart action already clears this state, the crash itself needs no action.
 \*   Call `.ignore_events(&["Crash"])` on the simulation.
 \* - Turn crashes off. Call `.disable(&[modelfuzz::ChoiceKind::Crash])` on the simulation.
-\* A target that was created with this spec starts with the third solution.
+\* Targets generated from this spec initially use the third option.
 "#;

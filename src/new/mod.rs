@@ -86,8 +86,8 @@ pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
     run_in(&current_directory()?, args, console)
 }
 
-/// Passes the dependencies of a project on to its cargo-fuzz package, if `name` is a test of the
-/// project. Returns whether the manifest of the cargo-fuzz package has changed.
+/// Copies a project's dependencies to its cargo-fuzz package if `name` is one of its tests. Returns
+/// whether that package's manifest changed.
 ///
 /// # Errors
 ///
@@ -168,7 +168,7 @@ fn run_in(directory: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended 
     // The target would still use the outdated files.
     if !changes.conflicts.is_empty() {
         return Err(CommandError::usage(
-            "the target is not up to date until you have merged the files with your edits",
+            "the target is not up to date until you merge your edits into the new files",
         ));
     }
     Ok(Exit::Success.into())

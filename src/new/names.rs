@@ -1,7 +1,7 @@
 //! Names and comments in generated files.
 
-/// Names that a target cannot have. They are directories or features of a cargo-fuzz package, names
-/// that Rust reserves for crates, or directories in which cargo builds.
+/// Names that would clash with a cargo-fuzz directory or feature, a reserved crate name or a cargo
+/// build directory.
 const RESERVED: [&str; 15] = [
     "artifacts",
     "build",
@@ -20,7 +20,7 @@ const RESERVED: [&str; 15] = [
     "tests",
 ];
 
-/// The keywords of Rust that could be names in a spec.
+/// Rust keywords that could be names in a spec.
 const KEYWORDS: &[&str] = &[
     "abstract", "final", "override", "priv", "try", "typeof", "unsized", "virtual", "yield", "as",
     "async", "await", "become", "box", "break", "const", "continue", "crate", "do", "dyn", "else",
@@ -57,7 +57,7 @@ pub fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// Returns the words of an expression, including the names of fields.
+/// Returns the words in an expression, including field names.
 pub fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c| !is_word_char(c))
 }
@@ -105,7 +105,7 @@ pub fn snake(name: &str) -> String {
     snake
 }
 
-/// Converts several names to snake case. If two results are equal, the second one gets a number.
+/// Converts names to snake case, appending numbers to resolve collisions.
 pub fn distinct_names<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
     let mut distinct = Vec::new();
     for name in names {
@@ -124,7 +124,7 @@ pub fn distinct_names<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
 /// The maximum length of an expression in a comment, in characters.
 const MAX_EXPRESSION: usize = 100;
 
-/// Shortens an expression for a comment of one line in Rust, C or TLA+.
+/// Shortens an expression to fit a one-line comment in Rust, C or TLA+.
 pub fn shorten_expression(text: &str) -> String {
     // These pairs would end a comment in C or TLA+.
     let text = text
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_follow_the_conventions_of_rust() {
+    fn names_follow_rust_conventions() {
         assert_eq!(camel("lock_service_2"), "LockService2");
 
         for (name, expected) in [

@@ -1,4 +1,4 @@
-//! Reads a spec: its actions, variables and constants, and a configuration for fuzzing.
+//! Reads a spec: its actions, variables and constants, and a fuzzing configuration.
 
 mod draft;
 mod guess;
@@ -34,7 +34,7 @@ use nodes::{DEFAULT_NODES, node_name};
 /// The maximum number of initial states. A target keeps all of them in memory.
 const MAX_INITIAL_STATES: usize = 1_000_000;
 
-/// The file of a module.
+/// A module's source file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpecFile {
     /// The file name, such as `Lock.tla`.
@@ -46,36 +46,36 @@ pub struct SpecFile {
 /// The parts of a spec from which a target is generated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outline {
-    /// The name of the root module.
+    /// The root module's name.
     pub module: String,
-    /// The files of the spec. The root module is the last one.
+    /// The spec's files. The root module is the last one.
     pub files: Vec<SpecFile>,
-    /// The variables, in the order of their declaration.
+    /// The variables, in declaration order.
     pub variables: Vec<String>,
     /// The actions, in the order of the next-state relation.
     pub actions: Vec<Action>,
     /// The steps of the next-state relation that have no event, shortened.
     pub unnamed: Vec<String>,
-    /// The constant or the operator that is the set of nodes, if there is one.
+    /// The constant or the operator that is the set of nodes, if any.
     pub nodes: Option<String>,
-    /// The part of the mapping module that gives values to the nodes, such as `n1 == 1`.
+    /// The part of the mapping module that assigns values to the nodes, such as `n1 == 1`.
     pub node_definitions: String,
     pub node_count: u8,
-    /// The constant that the option `--nodes` can change, if there is one.
+    /// The constant that the `--nodes` option can change, if any.
     pub resizable_nodes: Option<String>,
-    /// The configuration for fuzzing.
+    /// The fuzzing configuration.
     pub config: String,
     /// The constants whose values in the configuration are guesses.
     pub guessed: Vec<String>,
-    /// Whether the next-state relation has steps of an operator `Crash`.
+    /// Whether the next-state relation includes a `Crash` operator.
     pub has_crash: bool,
-    /// The path and the text of the user's configuration, if the configuration has its own file.
+    /// The path and contents of the user's configuration, if it is a separate file.
     pub source_config: Option<(PathBuf, String)>,
     /// The Quint files from which a module was translated.
     pub quint_files: Vec<PathBuf>,
-    /// The hash of the next-state relation, from which the operators of events were made.
+    /// A hash of the next-state relation from which the event operators were derived.
     pub next_hash: u64,
-    /// Further notes for the user, without the prefix `note: `.
+    /// Additional notes for the user, without the `note: ` prefix.
     pub notes: Vec<String>,
 }
 
@@ -137,8 +137,8 @@ impl Outline {
         Ok(outline)
     }
 
-    /// Reads a spec. `root` is the file name of its root module, and `config` the name and text of
-    /// a configuration for TLC.
+    /// Reads a spec. `root` is the root module's file name, and `config` the name and contents of a
+    /// TLC configuration.
     ///
     /// # Errors
     ///
@@ -176,7 +176,8 @@ impl Outline {
         }
 
         let spec = draft.load().map_err(|error| {
-            // An error in the user's own configuration has a better place than one in the draft.
+            // Prefer an error in the user's own configuration, whose location is more useful than
+            // one in the draft.
             let own = config.and_then(|config| config_error(&files, config));
             own.unwrap_or(error).to_string()
         })?;
@@ -238,7 +239,8 @@ impl Outline {
         let model = Model::load(&files, &[], &Options::default()).map_err(|error| {
             let module = mapping::module_name(self);
             format!(
-                "{error}note: a target could not load {module}.tla and Fuzz.cfg, so nothing was written"
+                "{error}note: the target would be unable to load {module}.tla and Fuzz.cfg, so \
+                 nothing was written"
             )
         })?;
 
@@ -248,7 +250,8 @@ impl Outline {
             if !node_value(index, model.spec()).is_ok_and(|found| found == *value) {
                 let name = node_name(index);
                 self.notes.push(format!(
-                    "events call a node {name}, but `{name}` is something else in the spec\n\
+                    "events refer to a node as {name}, but `{name}` means something else in the \
+                     spec\n\
                      help: rename `{name}` in the spec"
                 ));
             }
@@ -263,7 +266,8 @@ impl Outline {
     }
 }
 
-/// Fills the configuration of a spec that has none. Returns the constants with guessed values.
+/// Guesses a configuration for a spec that has none. Returns the constants whose values were
+/// guessed.
 fn guess_config(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<String>, String> {
     let module = draft.module;
     draft.config = guess::behaviour(declarations).ok_or_else(|| {
@@ -285,7 +289,7 @@ fn guess_config(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<St
 }
 
 /// Checks that a target can compute and store all initial states. Returns a note if there are more
-/// than the model follows.
+/// than the model can track.
 fn check_initial_states(spec: &Spec, root: &str) -> Result<Option<String>, String> {
     let help = "help: pass a configuration whose INIT is the state in which your system starts: \
                 `--config FILE.cfg`";
@@ -320,13 +324,13 @@ fn check_initial_states(spec: &Spec, root: &str) -> Result<Option<String>, Strin
         return Ok(None);
     }
     Ok(Some(format!(
-        "the spec has more than {followed} initial states, but at most {followed} states may match \
-         the events\n\
-         help: define the state in which your system starts, and name it after INIT in Fuzz.cfg"
+        "the spec has more than {followed} initial states, but at most {followed} states may \
+         match the events\n\
+         help: define the state in which your system starts, and use it as INIT in Fuzz.cfg"
     )))
 }
 
-/// Returns the errors of a spec with the user's configuration.
+/// Returns any errors from loading the spec with the user's configuration.
 fn config_error(files: &[SpecFile], (name, text): (&str, &str)) -> Option<LoadError> {
     let modules = files.iter().map(|file| (&*file.name, &*file.text));
     let all = modules.chain([(name, text)]);
@@ -363,8 +367,8 @@ fn no_action(outline: &Outline, root: &str) -> String {
     )
 }
 
-/// Returns whether the next-state relation has steps of an operator `Crash`. This operator may list
-/// several actions.
+/// Returns whether the next-state relation includes a `Crash` operator, which may comprise several
+/// actions.
 fn has_crash(spec: &Spec, actions: &[Action]) -> bool {
     if actions.iter().any(|action| action.event == "Crash") {
         return true;
@@ -383,7 +387,7 @@ fn spec_files(modules: &[Module], sources: &SourceMap) -> Vec<SpecFile> {
     for module in modules.iter().filter(|module| !module.standard) {
         let file = sources.file(module.span.file).expect("a module has a file");
 
-        // A file may have several modules. The module that names the file is loaded last.
+        // A file may contain several modules. The one it is named after is loaded last.
         files.retain(|known| known.path != file.path);
         files.push(SpecFile {
             name: format!("{}.tla", module.name.name),
@@ -394,7 +398,7 @@ fn spec_files(modules: &[Module], sources: &SourceMap) -> Vec<SpecFile> {
     files
 }
 
-/// Parses a configuration file, or the configuration in the file of a module.
+/// Parses a configuration file, or a configuration embedded in a module's file.
 fn read_config(name: &str, text: &str, sources: &mut SourceMap) -> Result<Config, String> {
     let path = Path::new(name);
     let file = sources.add(path, text.to_owned());

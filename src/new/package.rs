@@ -1,5 +1,5 @@
-//! Changes the manifests of a project: those of its package, its workspace and its cargo-fuzz
-//! package. The rest of each manifest stays as it is.
+//! Edits a project's package, workspace and cargo-fuzz manifests, preserving everything else in
+//! them.
 
 use std::path::Path;
 
@@ -11,8 +11,8 @@ use super::crate_files::crate_name;
 use super::destination::is_excluded;
 use super::paths::{real, relative};
 
-/// The lock file of modelfuzz. A fuzz package starts with these versions if the project has no lock
-/// file, because modelfuzz is tested with them. Cargo removes the entries that it does not need.
+/// modelfuzz's own lock file. If the project has none, the fuzz package starts from these tested
+/// versions, and cargo drops the entries it does not need.
 pub const LOCK: &str = include_str!("../../Cargo.lock");
 
 /// The packages that compile and run Go programs. They are too slow with assertions.
@@ -39,7 +39,7 @@ const LIBRARY: [&str; 9] = [
 
 type Edited = Result<(), String>;
 
-/// Adds the library to the dependencies of the project's tests.
+/// Adds the library as a dev-dependency.
 pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> Edited {
     if !has_package(manifest) {
         return Err("the manifest has no [package]\n\
@@ -56,8 +56,8 @@ pub fn add_test_dependency(manifest: &mut DocumentMut, library: InlineTable) -> 
     Ok(())
 }
 
-/// Halves the time that `cargo test` needs to compile the library. Cargo would otherwise prepare
-/// for changes of its code, and for a debugger. `manifest` is that of the workspace, if there is one.
+/// Halves the time `cargo test` takes to compile the library, by disabling incremental compilation
+/// and debug info for it. Pass the workspace manifest if there is one.
 pub fn speed_up_test_build(manifest: &mut DocumentMut) -> Edited {
     let mut settings = InlineTable::from_iter([("debug", false), ("incremental", false)]);
     settings.insert("codegen-units", 1.into());
@@ -69,7 +69,7 @@ pub fn speed_up_test_build(manifest: &mut DocumentMut) -> Edited {
     Ok(())
 }
 
-/// Lists a test in the manifest if cargo does not find the tests of the package itself.
+/// Declares a test in the manifest if automatic test discovery is off.
 pub fn declare_test(manifest: &mut DocumentMut, name: &str) -> Edited {
     let finds_tests = manifest["package"].get("autotests").and_then(Item::as_bool);
     if finds_tests != Some(false) {
@@ -89,14 +89,14 @@ pub fn exclude(manifest: &mut DocumentMut, directory: &str) -> Edited {
     push(manifest, "workspace", "exclude", &[], directory)
 }
 
-/// Prepares a cargo-fuzz package for targets. `library` has the feature `libfuzzer`.
+/// Prepares a cargo-fuzz package for targets. `library` has the `libfuzzer` feature.
 pub fn prepare_fuzz_package(manifest: &mut DocumentMut, library: InlineTable) -> Edited {
     if !has_package(manifest) {
         return Err("the manifest has no [package], but a cargo-fuzz package needs one".to_owned());
     }
     set_if_missing(manifest, &["dependencies"], "modelfuzz", library)?;
 
-    // Cargo ignores the profiles of a member of a workspace.
+    // Cargo ignores profiles in workspace members.
     if manifest.contains_key("workspace") {
         for key in ["debug-assertions", "overflow-checks"] {
             set_if_missing(manifest, &["profile", "release"], key, true)?;
@@ -105,14 +105,14 @@ pub fn prepare_fuzz_package(manifest: &mut DocumentMut, library: InlineTable) ->
     Ok(())
 }
 
-/// Makes the file of a test a binary of the cargo-fuzz package.
+/// Registers a test file as a binary in the cargo-fuzz package.
 pub fn add_rust_target(manifest: &mut DocumentMut, name: &str) -> Edited {
     let path = format!("../tests/{name}/main.rs");
     add_to_list(manifest, "bin", binary(name, &path))
 }
 
-/// Adds a target that has a crate of its own: a binary, an optional dependency on the crate, and a
-/// feature that enables both. So `modelfuzz run NAME` compiles only this target.
+/// Adds a target with its own crate: a binary, an optional dependency, and a feature that enables
+/// both, so that `modelfuzz run NAME` compiles only this target.
 pub fn add_target_crate(manifest: &mut DocumentMut, name: &str) -> Edited {
     let target = crate_name(name);
     let mut dependency = InlineTable::from_iter([("path", name)]);
@@ -127,7 +127,7 @@ pub fn add_target_crate(manifest: &mut DocumentMut, name: &str) -> Edited {
     }
     push(manifest, "features", "default", &[], name)?;
 
-    // `cargo test` in the directory `fuzz` then runs the test of the crate.
+    // This makes `cargo test` in `fuzz` run the crate's test.
     if manifest.contains_key("workspace") {
         push(manifest, "workspace", "members", &[], name)?;
         push(manifest, "workspace", "default-members", &["."], name)?;
@@ -138,7 +138,7 @@ pub fn add_target_crate(manifest: &mut DocumentMut, name: &str) -> Edited {
     add_to_list(manifest, "bin", binary)
 }
 
-/// Makes the runtime of Go programs fast enough, in tests and in fuzz runs.
+/// Optimises the runtime for Go programs, in both tests and fuzz runs.
 pub fn speed_up_go(manifest: &mut DocumentMut) -> Edited {
     if !manifest.contains_key("workspace") {
         return Ok(());
@@ -155,8 +155,8 @@ pub fn speed_up_go(manifest: &mut DocumentMut) -> Edited {
     Ok(())
 }
 
-/// Repeats the patches of a workspace, so that the fuzz package builds the same code. `from` and
-/// `to` are the directories of the two manifests.
+/// Copies a workspace's patches so that the fuzz package builds the same code. `from` and `to` are
+/// the two manifests' directories.
 pub fn copy_patches(workspace: &DocumentMut, from: &Path, manifest: &mut DocumentMut, to: &Path) {
     let Some(registries) = workspace.get("patch").and_then(Item::as_table_like) else {
         return;
@@ -225,7 +225,7 @@ fn set_if_missing(
     Ok(true)
 }
 
-/// Adds a text to an array, unless the array has it. A new array starts with `first`.
+/// Appends a string to an array unless it is already present. A new array starts with `first`.
 fn push(manifest: &mut DocumentMut, parent: &str, key: &str, first: &[&str], text: &str) -> Edited {
     let array = table(manifest, &[parent])?
         .entry(key)
@@ -257,7 +257,7 @@ fn add_to_list(manifest: &mut DocumentMut, list: &str, new: Table) -> Edited {
     Ok(())
 }
 
-/// Returns the table of a binary, with the same keys as cargo-fuzz writes.
+/// Returns a `[[bin]]` table with the same keys that cargo-fuzz writes.
 fn binary(name: &str, path: &str) -> Table {
     let mut binary = Table::new();
     binary.insert("name", value(name));

@@ -1,9 +1,9 @@
-//! Paths between the files of a project. Generated files contain only relative paths.
+//! Paths between a project's files. Generated files contain only relative paths.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-/// Returns an absolute path without links and `..`. The end of the path need not exist.
+/// Returns an absolute path with symlinks and `..` resolved. Trailing components need not exist.
 pub fn real(path: &Path) -> PathBuf {
     if let Ok(real) = fs::canonicalize(path) {
         return real;

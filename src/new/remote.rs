@@ -1,6 +1,6 @@
-//! Finds a git remote from which colleagues can get the sources of modelfuzz.
+//! Finds a git remote from which other users can fetch the modelfuzz sources.
 //!
-//! build.rs includes this file, so the file uses only the standard library.
+//! build.rs includes this file, so it must use only the standard library.
 
 use std::fmt;
 use std::path::Path;
@@ -14,7 +14,7 @@ pub struct Remote {
 }
 
 impl Remote {
-    /// Reads a text of the form `URL#REVISION`.
+    /// Parses `URL#REVISION`.
     pub fn parse(text: &str) -> Option<Remote> {
         let (url, revision) = text.rsplit_once('#')?;
         (url.contains("://") && !revision.is_empty()).then(|| Remote {
@@ -23,8 +23,8 @@ impl Remote {
         })
     }
 
-    /// Returns the commit with a URL that has no credentials. Returns `None` if the URL works only
-    /// on this machine or for this user.
+    /// Creates a remote with credentials stripped from its URL. Returns `None` if the URL works
+    /// only on this machine or for this user.
     pub fn shared(url: &str, commit: &str) -> Option<Remote> {
         Some(Remote {
             url: shared_url(url)?,
@@ -32,13 +32,13 @@ impl Remote {
         })
     }
 
-    /// Returns the commit of a clone, if no file has changed and a branch of a remote contains the
-    /// commit.
+    /// Returns a clone's current commit, if the working tree is clean and a remote branch contains
+    /// it.
     #[cfg_attr(not(test), allow(dead_code, reason = "only build.rs examines a clone"))]
     pub fn of_clone(directory: &Path) -> Option<Remote> {
         let git = |arguments: &[&str]| git(directory, arguments);
 
-        // The sources may be a directory in the repository of another project.
+        // The sources may be vendored in another project's repository.
         let is_root = git(&["rev-parse", "--show-prefix"])?.is_empty();
         if !is_root || !git(&["status", "--porcelain", "--untracked-files=no"])?.is_empty() {
             return None;
@@ -92,14 +92,15 @@ fn shared_url(url: &str) -> Option<String> {
     let (user, address) = rest.rsplit_once('@').unwrap_or(("", rest));
     let (host, path) = address.split_once('/')?;
 
-    // Another `@` is part of the path, and does not end the name of a user.
+    // This `@` belongs to the path rather than following a user name.
     if user.contains('/') {
         return None;
     }
 
     match scheme {
         "https" | "http" | "git" => Some(format!("{scheme}://{host}/{path}")),
-        // Another user is a personal account. A host without a dot is an alias in `~/.ssh/config`.
+        // Any other user is a personal account, and a host without a dot is an alias in
+        // `~/.ssh/config`.
         "ssh" if ["", "git"].contains(&user) && host.contains('.') => Some(format!("ssh://{rest}")),
         _ => None,
     }

@@ -1,4 +1,4 @@
-//! `modelfuzz new NAME -- COMMAND`: writes the first cluster file for a server.
+//! `modelfuzz new NAME -- COMMAND`: drafts a cluster file for a server.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use super::{changes, paths, write};
 use crate::Ended;
 use crate::project::current_directory;
 
-/// Runs the command of a server once, and writes `NAME.toml` into the current directory.
+/// Runs the server command once and writes `NAME.toml` to the current directory.
 pub fn run(name: &str, command: &[String], console: &mut Console<'_>) -> Ended {
     let directory = paths::real(&current_directory()?);
     let name = format!("{name}.toml");
@@ -32,7 +32,7 @@ pub fn run(name: &str, command: &[String], console: &mut Console<'_>) -> Ended {
     writeln!(console.out, "{}", draft.summary)?;
     writeln!(
         console.out,
-        "Created {name}, which lists all further steps. This is the next step:"
+        "Created {name}, which lists the remaining steps. Next, run:"
     )?;
     writeln!(console.out, "  {}", draft.next_step)?;
     Ok(Exit::Success.into())

@@ -1,4 +1,4 @@
-//! The place from which a project gets the library `modelfuzz`.
+//! Where a project obtains the `modelfuzz` crate.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};
@@ -12,7 +12,7 @@ use super::destination::Destination;
 use super::paths::{real, relative};
 use super::remote::Remote;
 
-/// The directory of the library in the sources of modelfuzz, and beside the archive.
+/// The library's path within a modelfuzz checkout or the archive directory.
 pub const LIBRARY: &str = "crates/modelfuzz";
 
 /// The source of the library.
@@ -29,7 +29,7 @@ impl Source {
     ///
     /// # Errors
     ///
-    /// Returns an error if the text names no source.
+    /// Returns an error if the value is not a valid source.
     pub fn parse(text: &str, destination: &Destination) -> Result<Source, CommandError> {
         if text == "archive" && archive::is_available() {
             Ok(Source::archive(destination))
@@ -42,14 +42,13 @@ impl Source {
         } else {
             Err(CommandError::usage(format!(
                 "invalid value '{text}' for '--modelfuzz': expected URL#REVISION of a git \
-                 repository, a version such as {}, the source directory of modelfuzz, or `archive`",
+                 repository, a version such as {}, a modelfuzz source directory, or `archive`",
                 env!("CARGO_PKG_VERSION")
             )))
         }
     }
 
-    /// Returns a source that has the same version as this program, and that works in each clone of
-    /// the project.
+    /// Returns a source that matches the CLI's version and works in every clone of the project.
     pub fn of_this_program(destination: &Destination) -> Source {
         if let Some(remote) = remote_of_this_program() {
             Source::git(&remote)
@@ -74,7 +73,7 @@ impl Source {
         Source::Remote(InlineTable::from_iter([("version", version)]))
     }
 
-    /// Returns the library in the sources of modelfuzz, or beside the archive.
+    /// Returns the library within a modelfuzz checkout or the archive directory.
     pub fn in_directory(directory: &Path) -> Source {
         Source::Path(directory.join(LIBRARY))
     }
@@ -119,14 +118,14 @@ impl Source {
     }
 }
 
-/// Returns the remote that has the sources of this program, if colleagues can reach it.
+/// Returns the remote that the CLI was built from, if other users can reach it.
 pub fn remote_of_this_program() -> Option<Remote> {
     // build.rs examines a clone. The checkout of `cargo install --git` has only a local remote.
     let cloned = Remote::parse(env!("MODELFUZZ_REMOTE"));
     cloned.or_else(|| installed_from(&env::current_exe().ok()?))
 }
 
-/// Returns the remote from which `cargo install --git` has installed a program.
+/// Returns the remote from which `cargo install --git` installed an executable.
 fn installed_from(program: &Path) -> Option<Remote> {
     let root = program
         .parent()
@@ -148,7 +147,7 @@ fn installed_from(program: &Path) -> Option<Remote> {
     Remote::shared(url, commit)
 }
 
-/// Returns whether a text is a version, such as `1`, `0.3`, `0.3.1` or `0.3.1-beta.2`.
+/// Returns whether a string is a version, such as `1`, `0.3`, `0.3.1` or `0.3.1-beta.2`.
 fn is_version(text: &str) -> bool {
     // The semver crate only parses versions with three numbers.
     let (numbers, suffix) = text.split_at(text.find('-').unwrap_or(text.len()));

@@ -1,4 +1,4 @@
-//! The directory `spec` of a target, whose files are all generated from the spec.
+//! A target's `spec` directory, which is generated entirely from the spec.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use super::template::fill;
 /// The longest line that rustfmt accepts.
 const MAX_LINE_WIDTH: usize = 100;
 
-/// The longest chain of calls that rustfmt keeps in one line.
+/// The longest method chain that rustfmt keeps on one line.
 const MAX_INLINE_WIDTH: usize = 60;
 
 /// The file `mod.rs` of a Rust target without a spec.
@@ -22,8 +22,8 @@ pub const NO_SPEC: &str = include_str!("templates/no_spec.rs.txt");
 /// The files of a spec as a target sees them.
 pub struct SpecDirectory<'a> {
     outline: &'a Outline,
-    /// For each module of the spec, its path relative to the directory. `None` if the directory gets a
-    /// copy, because the module is not part of the project.
+    /// Each module's path relative to the directory, or `None` if the module is outside the project
+    /// and must be copied.
     paths: Vec<Option<String>>,
     /// The relative path and the text of the user's configuration, if it is part of the project.
     config: Option<(String, &'a str)>,
@@ -34,7 +34,7 @@ pub struct SpecDirectory<'a> {
 impl<'a> SpecDirectory<'a> {
     /// Finds the paths from the directory to the modules in the project. Both paths are absolute.
     pub fn new(outline: &'a Outline, directory: &Path, project: &Path) -> SpecDirectory<'a> {
-        // `include_str!` follows links before it resolves `..`.
+        // `include_str!` follows symlinks before it resolves `..`.
         let directory = real(directory);
 
         let include_path = |file: &Path| {
@@ -45,13 +45,13 @@ impl<'a> SpecDirectory<'a> {
 
         let mut paths = Vec::new();
         for file in &outline.files {
-            // The name of the file must be the name of the module, which a link can change.
-            // The path of a translation is only a description, so the directory gets a copy.
+            // The file name must match the module name, which may not hold after resolving a
+            // symlink. A translated module has no real path, so it is copied.
             let module = real(&file.path);
             paths.push(include_path(&module).filter(|_| module.ends_with(&file.name)));
         }
 
-        // Files outside of the project count too, because an outdated translation must not run.
+        // Include files outside the project, because an outdated translation must never run.
         let mut quint_files = Vec::new();
         for path in &outline.quint_files {
             quint_files.push(relative(&directory, &real(path)));
@@ -66,7 +66,7 @@ impl<'a> SpecDirectory<'a> {
         }
     }
 
-    /// Returns the files for a target in Rust, as pairs of name and text.
+    /// Returns the files for a Rust target, as `(name, contents)` pairs.
     pub fn rust_files(&self) -> Vec<(String, String)> {
         let mut files = self.tla_files();
         files.push(("mod.rs".to_owned(), self.module("pub mod events;\n\n")));
@@ -74,14 +74,14 @@ impl<'a> SpecDirectory<'a> {
         files
     }
 
-    /// Returns the files for a target in C or Go, as pairs of name and text.
+    /// Returns the files for a C or Go target, as `(name, contents)` pairs.
     pub fn foreign_files(&self) -> Vec<(String, String)> {
         let mut files = self.tla_files();
         files.push(("mod.rs".to_owned(), self.module("")));
         files
     }
 
-    /// Returns `mod.rs`. `events` declares the module with the events, if there is one.
+    /// Returns `mod.rs`. `events` declares the module with the events, if any.
     fn module(&self, events: &str) -> String {
         let nodes = match self.outline.node_count {
             // Three nodes are the default.
@@ -112,7 +112,7 @@ impl<'a> SpecDirectory<'a> {
         files
     }
 
-    /// Returns the function `files`, which includes the spec in the binary.
+    /// Returns the `files` function, which includes the spec in the binary.
     fn function(&self) -> String {
         let outline = self.outline;
         let mut paths = format!("        \"{}\",\n", mapping_file(outline));
@@ -124,7 +124,7 @@ impl<'a> SpecDirectory<'a> {
         let result = match &outline.resizable_nodes {
             Some(constant) => format!("files.with_nodes(\"{constant}\", nodes)"),
             None => format!(
-                "// The configuration fits only this number of nodes.\n    \
+                "// The configuration is valid only for this number of nodes.\n    \
                  modelfuzz::generated::check_nodes(nodes, {count}..={count})?;\n    \
                  Ok(files)"
             ),
@@ -200,7 +200,7 @@ fn events(outline: &Outline) -> String {
     text + &functions
 }
 
-/// Returns the function that creates the event of an action.
+/// Returns the function that creates an action's event.
 fn event(function: &str, action: &Action) -> String {
     let mut parameters = Vec::new();
     let mut body = String::new();
@@ -214,7 +214,7 @@ fn event(function: &str, action: &Action) -> String {
         calls.push(format!(".with(\"{}\", {name})", parameter.name));
     }
 
-    // Long signatures and chains take several lines, as with rustfmt.
+    // Wrap long signatures and chains the way rustfmt would.
     let mut signature = format!("pub fn {function}({}) -> Event {{", parameters.join(", "));
     if signature.len() > MAX_LINE_WIDTH && !parameters.is_empty() {
         let parameters = parameters.join(",\n    ");
@@ -229,7 +229,7 @@ fn event(function: &str, action: &Action) -> String {
     let conditions = action.where_clause("`");
     format!(
         "
-/// Creates the event of a step `{action}`{conditions}.
+/// Creates the event for the action `{action}`{conditions}.
 {signature}
     {body}
 }}

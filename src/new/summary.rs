@@ -18,7 +18,7 @@ pub struct Summary<'a> {
     pub source: &'a Source,
     pub outline: Option<&'a Outline>,
     pub written: &'a [PathBuf],
-    /// The generated files that are outdated, but have edits.
+    /// Generated files that are outdated but have been edited.
     pub conflicts: &'a [PathBuf],
     pub current_directory: &'a Path,
 }
@@ -33,13 +33,14 @@ impl Summary<'_> {
         if self.is_new
             && let Some(url) = self.source.git_url()
         {
-            writeln!(out, "note: cargo gets the library `modelfuzz` from {url}")?;
+            writeln!(out, "note: cargo will fetch the `modelfuzz` crate from {url}")?;
         }
         if self.is_new && self.target.shares_profile() {
             writeln!(
                 out,
-                "note: the package `fuzz` uses the release profile of your workspace\n\
-                 help: set `debug-assertions = true` there, or `modelfuzz run` skips `debug_assert!`"
+                "note: the `fuzz` package uses your workspace's release profile\n\
+                 help: set `debug-assertions = true` there, or `modelfuzz run` skips \
+                 `debug_assert!`"
             )?;
         }
         if self.conflicts.is_empty() {
@@ -58,7 +59,7 @@ impl Summary<'_> {
             let directory = self.shown(&library);
             writeln!(
                 out,
-                "wrote {directory} (the library as an archive; commit it, too)"
+                "wrote {directory} (a vendored copy of the library; commit it)"
             )?;
         }
 
@@ -75,7 +76,7 @@ impl Summary<'_> {
             writeln!(
                 out,
                 "warning: {} is outdated, but you have edited it\n\
-                 help: repeat your edits in {}, and then rename that file",
+                 help: reapply your edits to {}, then rename it to replace the original",
                 self.shown(path),
                 self.shown(&proposal_path(path))
             )?;
@@ -83,7 +84,7 @@ impl Summary<'_> {
         Ok(())
     }
 
-    /// Prints the actions of the spec, and everything that the user must check.
+    /// Prints the spec's actions, and everything that the user must check.
     fn print_spec(&self, outline: &Outline, out: &mut dyn Write) -> io::Result<()> {
         let actions: Vec<String> = outline.actions.iter().map(ToString::to_string).collect();
         let plural = if actions.len() == 1 { "" } else { "s" };
@@ -99,7 +100,7 @@ impl Summary<'_> {
         if !outline.unnamed.is_empty() {
             writeln!(
                 out,
-                "note: some steps of the spec have no name; {mapping}.tla lists them"
+                "note: some spec steps have no name; {mapping}.tla lists them"
             )?;
         }
         if !outline.guessed.is_empty() {
@@ -113,8 +114,8 @@ impl Summary<'_> {
         if !bounds.is_empty() {
             writeln!(
                 out,
-                "note: an event fails if its number is not in the set from the spec: {}\n\
-                 help: if a set only keeps the model small for TLC, replace it by `Nat`",
+                "note: the spec rejects events whose values are outside these bounds: {}\n\
+                 help: if a set only keeps the model small for TLC, replace it with `Nat`",
                 bounds.join(", ")
             )?;
         }
@@ -127,7 +128,8 @@ impl Summary<'_> {
             // The code that turns crashes off belongs to the user.
             Some(_) if !self.target.mentions_crashes() => writeln!(
                 out,
-                "note: the spec has no action `Crash`, so a crash of a node is a failure\n\
+                "note: the spec has no `Crash` action, so any node crash is reported as a \
+                 failure\n\
                  help: the end of {mapping}.tla explains how to describe or turn off crashes"
             ),
             _ => Ok(()),
@@ -139,7 +141,8 @@ impl Summary<'_> {
         let name = self.target.name;
         let step = match (self.target.system, self.is_new, self.outline) {
             (System::Rust, true, None) => format!(
-                "{directory}/main.rs tests a small example, which you can replace by your own code.\n\
+                "{directory}/main.rs tests a small example, which you can replace with your own \
+                 code.\n\
                  To search for failures, run `cargo test --test {name}`."
             ),
             (System::Rust, true, Some(_)) => format!(
@@ -147,7 +150,7 @@ impl Summary<'_> {
                  its steps as events.\nThen run `cargo test --test {name}`."
             ),
             (System::Rust, false, Some(_)) => format!(
-                "{directory}/spec/events.rs has a function for the event of each action.\n\
+                "{directory}/spec/events.rs defines an event constructor for every action.\n\
                  To check your events against the spec, run `cargo test --test {name}`."
             ),
             (System::C | System::Go, true, _) => format!(
@@ -160,7 +163,7 @@ impl Summary<'_> {
     }
 }
 
-/// Lists the conditions such as `v \in 1..3`. The values of clients soon exceed these sets.
+/// Lists numeric bounds such as `v \in 1..3`, which client values soon exceed.
 fn bounds_of_numbers(outline: &Outline) -> Vec<String> {
     let mut bounds = Vec::new();
     for parameter in outline.actions.iter().flat_map(|action| &action.parameters) {

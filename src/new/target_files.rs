@@ -1,7 +1,7 @@
-//! Decides which files a target gets, and how the manifests of its project change.
+//! Determines a target's files and the changes to its project's manifests.
 //!
-//! A target in Rust is a test of the user's package, in `tests/NAME`. The cargo-fuzz package builds
-//! the same file as a binary. A target in C or Go is a crate of its own, in `fuzz/NAME`.
+//! A Rust target is a test in the user's package, under `tests/NAME`, which the cargo-fuzz package
+//! also builds as a binary. A C or Go target is a separate crate in `fuzz/NAME`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -95,7 +95,7 @@ impl<'a> TargetFiles<'a> {
         changes.generate(self.directory().join(path), &events)
     }
 
-    /// Writes the files that belong to the user from now on, and adds the target to the manifests.
+    /// Writes the files that the user will maintain, and adds the target to the manifests.
     pub fn create(
         &self,
         outline: Option<&Outline>,
@@ -110,7 +110,7 @@ impl<'a> TargetFiles<'a> {
             (System::Rust, _) => self.create_test(outline, source, changes),
             (_, Some(outline)) => self.create_crate(outline, source, changes),
             (_, None) => Err(CommandError::usage(
-                "a target in C or Go needs a spec\nhelp: add `--spec=FILE.tla`",
+                "a C or Go target needs a spec\nhelp: add `--spec=FILE.tla`",
             )),
         }
     }
@@ -136,7 +136,7 @@ impl<'a> TargetFiles<'a> {
         let is_new_package = !exists(&root.join("Cargo.toml"));
         if self.destination.is_edition_2015() {
             return Err(CommandError::usage(
-                "the package uses the edition 2015, but a target needs 2018 or later\n\
+                "the package uses the 2015 edition, but a target needs 2018 or later\n\
                  help: set `edition` in Cargo.toml, or run the command in a new package for tests",
             ));
         }
@@ -235,7 +235,7 @@ impl<'a> TargetFiles<'a> {
         })
     }
 
-    /// Returns whether the user's code of the target ignores crashes or turns them off.
+    /// Returns whether the user's target code ignores or disables crashes.
     pub fn mentions_crashes(&self) -> bool {
         let file = match self.system {
             System::Rust => "main.rs",
@@ -245,16 +245,15 @@ impl<'a> TargetFiles<'a> {
             .is_ok_and(|code| code.contains("ChoiceKind::Crash") || code.contains("\"Crash\""))
     }
 
-    /// Returns whether the cargo-fuzz package is a member of the user's workspace. The package then
-    /// cannot enable assertions with a profile of its own.
+    /// Returns whether the cargo-fuzz package is a member of the user's workspace, in which case it
+    /// cannot enable assertions in its own profile.
     pub fn shares_profile(&self) -> bool {
         let manifest = manifest_in(&self.destination.fuzz());
         manifest.is_some_and(|manifest| !manifest.contains_key("workspace"))
     }
 }
 
-/// Returns the source of the library for a project. Writes the archive of the library if the
-/// project needs the archive and lacks it.
+/// Returns the project's source for the library, writing the archive if it is needed and missing.
 ///
 /// # Errors
 ///
@@ -272,7 +271,7 @@ pub fn provide_library(
         (Some(given), Some(known)) if text(&given) != text(&known) => {
             return Err(CommandError::usage(format!(
                 "the project already depends on `modelfuzz = {}`\n\
-                 help: leave out the option, or change the dependency in all manifests first",
+                 help: omit the option, or change the dependency in all manifests first",
                 text(&known)
             )));
         }
@@ -309,7 +308,7 @@ fn exclude(
     })
 }
 
-/// Returns `main.rs` of a Rust target: an example that works, or empty nodes for a spec.
+/// Returns a Rust target's `main.rs`: a skeleton if there is a spec, otherwise a working example.
 fn test_source(name: &str, outline: Option<&Outline>) -> String {
     let name = ("name", name.to_owned());
     let Some(outline) = outline else {

@@ -1,6 +1,6 @@
-//! Fills the templates of generated files.
+//! Template expansion for generated files.
 
-/// Replaces each `{{name}}` in a template by the value with this name.
+/// Replaces every `{{name}}` in a template with the corresponding value.
 pub fn fill(template: &str, values: &[(&str, String)]) -> String {
     let mut filled = String::new();
     let mut rest = template;

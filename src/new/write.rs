@@ -10,7 +10,7 @@ use tempfile::NamedTempFile;
 /// The paths of all written files, in order.
 pub type Written = Vec<PathBuf>;
 
-/// Creates a file and its directories.
+/// Creates a file and its parent directories.
 ///
 /// # Errors
 ///
@@ -35,10 +35,9 @@ pub fn lock(root: &Path) -> Option<File> {
     Some(directory)
 }
 
-/// The new text of a file. The text is in a temporary file until [`Replacement::finish`] replaces
-/// the old file.
+/// A file's new contents, staged in a temporary file until [`Replacement::finish`] is called.
 ///
-/// The new file has the permissions of the old file, and links to the file stay links.
+/// The file's permissions and any symlinks to it are preserved.
 #[derive(Debug)]
 pub struct Replacement<'a> {
     path: &'a Path,
@@ -71,7 +70,7 @@ impl<'a> Replacement<'a> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the file cannot be written. The old file does not change then.
+    /// Returns an error if the file cannot be written, leaving the old file unchanged.
     pub fn finish(self, written: &mut Written) -> Result<(), CommandError> {
         let Some((old, temporary)) = self.replaced else {
             return create(self.path, self.text, written);
@@ -85,8 +84,8 @@ impl<'a> Replacement<'a> {
     }
 }
 
-/// Writes the new text of a file to a temporary file. Returns the real path of the old file and
-/// the temporary file.
+/// Stages new contents in a temporary file. Returns the old file's canonical path and the temporary
+/// file.
 fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, NamedTempFile)> {
     // A file can only be renamed within its file system, so it is created next to the old file.
     let old = fs::canonicalize(path)?;
@@ -102,7 +101,7 @@ fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, NamedTempFil
 ///
 /// # Errors
 ///
-/// Returns an error if the file is read-only or a broken link.
+/// Returns an error if the file is read-only or a broken symlink.
 pub fn check_writable(path: &Path) -> Result<(), CommandError> {
     if path.symlink_metadata().is_err() {
         return Ok(());

@@ -1,4 +1,4 @@
-//! `modelfuzz validate --history`: checks the calls of clients against an API spec.
+//! `modelfuzz validate --history`: checks client histories against an API spec.
 
 use std::path::Path;
 
@@ -128,13 +128,13 @@ fn find_spec(spec: &Path, config: Option<&Path>) -> Result<ApiSpec, CommandError
     if built_in::text(&name).is_none() {
         let names: Vec<&str> = built_in::names().collect();
         return Err(CommandError::usage(format!(
-            "no spec `{name}` comes with modelfuzz\nhelp: name a file SPEC.tla, or one of: {}",
+            "there is no built-in spec `{name}`\nhelp: pass a SPEC.tla file, or one of: {}",
             names.join(", ")
         )));
     }
     if config.is_some() {
         return Err(CommandError::usage(format!(
-            "'--config' has no effect, because {name} comes with modelfuzz\nhelp: write a module \
+            "'--config' has no effect, because {name} is a built-in spec\nhelp: write a module \
              that extends {name}"
         )));
     }

@@ -1,4 +1,4 @@
-//! Checks traces in ITF, which have states instead of events.
+//! Checks ITF traces, which contain states rather than events.
 
 use std::fs::File;
 use std::io::Read;
@@ -14,7 +14,7 @@ use super::{Checker, ValidateArgs, check_each, note_properties};
 use crate::Ended;
 use crate::spec_source::SpecSource;
 
-/// Returns whether a file has the usual name of a trace, or begins like a trace.
+/// Returns whether a file looks like an ITF trace, judging by its name or first bytes.
 pub(super) fn is_trace(path: &Path) -> bool {
     if path.to_string_lossy().ends_with(".itf.json") {
         return true;
@@ -25,7 +25,7 @@ pub(super) fn is_trace(path: &Path) -> bool {
         return false;
     }
 
-    // If the file is unreadable, the check of the log reports the error.
+    // An unreadable file is reported later, when it is checked as a log.
     let mut start = Vec::new();
     let result = File::open(path).and_then(|file| file.take(64).read_to_end(&mut start));
     start.retain(|byte| !byte.is_ascii_whitespace());
@@ -34,7 +34,7 @@ pub(super) fn is_trace(path: &Path) -> bool {
 
 /// Runs the command for traces.
 pub(super) fn run(args: &ValidateArgs, source: &SpecSource, console: &mut Console<'_>) -> Ended {
-    check_options(args, "a trace in ITF has states instead of events")?;
+    check_options(args, "an ITF trace contains states rather than events")?;
     check_paths(&args.input.logs)?;
 
     let spec = source.load()?;

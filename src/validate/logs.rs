@@ -1,4 +1,4 @@
-//! The logs that the user names on the command line, and the options for reading them.
+//! Input logs and the options for reading them.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -54,12 +54,12 @@ pub enum MergeOrder {
 }
 
 impl LogArgs {
-    /// Finds the files of a spec.
+    /// Finds a spec's files.
     pub fn source(&self, spec: &Path) -> Result<SpecSource, CommandError> {
         SpecSource::new(spec, self.config.as_deref(), &self.module_path)
     }
 
-    /// Reads the description of the logs.
+    /// Reads the log format file.
     pub fn format(&self) -> Result<LogFormat, CommandError> {
         let mut format = match &self.log_format {
             None => LogFormat::default(),
@@ -85,8 +85,7 @@ impl LogArgs {
         })
     }
 
-    /// Creates a validator with these options. `limit` is the maximum number of steps of a
-    /// depth-first search.
+    /// Creates a validator with these options. `limit` caps the number of depth-first search steps.
     pub fn validator(
         &self,
         spec: Spec,
@@ -106,14 +105,14 @@ impl LogArgs {
 pub fn check_paths(logs: &[PathBuf]) -> Result<(), CommandError> {
     if logs.is_empty() {
         return Err(CommandError::usage(
-            "no log given\nhelp: name one or more files, or `-` for standard input",
+            "no log given\nhelp: pass one or more files, or `-` for standard input",
         ));
     }
 
-    // A second reader would wait for the lock of the first reader for ever.
+    // A second reader would deadlock on the standard input lock.
     if logs.iter().filter(|log| is_stdin(log)).count() > 1 {
         return Err(CommandError::usage(
-            "`-` is given more than once\nhelp: standard input can be only one log",
+            "`-` is given more than once\nhelp: standard input can be read only once",
         ));
     }
 

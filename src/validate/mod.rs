@@ -77,13 +77,12 @@ enum Format {
     Html,
 }
 
-/// The stack size of a thread that checks a log, in bytes. The limits on evaluation keep it within
-/// half of this.
+/// A worker thread's stack size in bytes. The evaluation limits keep usage below half of this.
 const STACK_SIZE: usize = 4 << 20;
 
 /// Runs the command.
 pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
-    // A check can take long, so a wrong output file is reported first.
+    // Validation can be slow, so report an unusable output path first.
     if let Some(path) = &args.out {
         creatable(path).map_err(|error| unwritable(path, &error))?;
     }
@@ -165,8 +164,7 @@ fn check_single(args: &ValidateArgs, validator: &mut Validator) -> Result<LogRep
 /// Checks one log. Each thread has its own checker.
 type Checker<'c> = Box<dyn FnMut(&Path) -> Result<LogReport, CommandError> + 'c>;
 
-/// Checks each log by itself, several at the same time. Passes the reports to `add` in the order of
-/// the logs.
+/// Checks the logs independently and in parallel, passing the reports to `add` in input order.
 fn check_each<'c>(
     args: &ValidateArgs,
     new_checker: &(dyn Fn() -> Result<Checker<'c>, CommandError> + Sync),
@@ -193,7 +191,7 @@ fn check_each<'c>(
                 return Ok(());
             };
             if sender.send((index, check(path))).is_err() {
-                // The command has ended with an error.
+                // The command has already failed.
                 return Ok(());
             }
         }
@@ -247,7 +245,7 @@ fn reads_log(text: &str) -> bool {
     words(text).any(|word| READERS.contains(&word))
 }
 
-/// Splits a text at each character that cannot be in a TLA+ name.
+/// Splits text at every character that cannot appear in a TLA+ name.
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphanumeric() && c != '_')
 }
@@ -270,7 +268,7 @@ fn own_text(source: &SpecSource) -> Result<String, CommandError> {
     Ok(text)
 }
 
-/// Removes the comments of a module. Comments in parentheses can be nested.
+/// Strips a module's comments, including nested block comments.
 fn without_comments(text: &str) -> String {
     let mut result = String::new();
     let mut depth = 0;
@@ -295,7 +293,7 @@ fn without_comments(text: &str) -> String {
     result
 }
 
-/// Writes a result to the file of `--out`, or to standard output.
+/// Writes a result to the `--out` file or standard output.
 fn write_result(
     args: &ValidateArgs,
     text: &str,

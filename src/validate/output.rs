@@ -1,4 +1,4 @@
-//! Prints the results of `modelfuzz validate` as text, JSON or an HTML page.
+//! Prints the results of `modelfuzz validate` as text, JSON or an HTML report.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,14 @@ use serde_json::json;
 
 use super::{Format, ValidateArgs, write_result};
 
-/// The version of the JSON. It changes if a field changes its meaning or is removed.
+/// The JSON format version. Bump it when a field is removed or changes meaning.
 const SCHEMA: &str = "modelfuzz-validate/1";
 
 /// The results for all logs so far.
 pub(super) struct Results<'a> {
     args: &'a ValidateArgs,
     reports: Vec<LogReport>,
-    /// The text that is not written yet. With `--out`, all text waits here until the end.
+    /// Buffered output. With `--out`, everything is buffered until the end.
     text: String,
 }
 
@@ -38,13 +38,13 @@ impl<'a> Results<'a> {
         }
     }
 
-    /// Adds the result of a log. Prints text at once.
+    /// Adds a log's result, printing it immediately in text format.
     pub(super) fn add(
         &mut self,
         report: LogReport,
         console: &mut Console<'_>,
     ) -> Result<(), CommandError> {
-        // An error of a single log is printed at the end.
+        // If there is only one log, its error is printed at the end.
         let is_error =
             self.args.input.logs.len() == 1 && matches!(report.verdict, Verdict::Invalid(_));
         if self.args.format == Format::Text && !is_error {
@@ -60,7 +60,7 @@ impl<'a> Results<'a> {
         Ok(())
     }
 
-    /// Prints the rest: everything that concerns all logs.
+    /// Prints the overall summary.
     ///
     /// `missing_actions` returns the actions that never occurred.
     pub(super) fn finish(
@@ -108,8 +108,8 @@ impl<'a> Results<'a> {
         totals
     }
 
-    /// Returns the exit code. A log that could not be checked is more important than a rejected
-    /// log, and a rejected log is more important than an unknown verdict.
+    /// Returns the exit code. A log that could not be checked outranks a rejection, which outranks
+    /// an unknown verdict.
     pub(super) fn exit(&self) -> Exit {
         let totals = self.totals();
         if totals.invalid > 0 {
@@ -147,15 +147,14 @@ impl<'a> Results<'a> {
             totals.invalid
         );
         if totals.rejected > 0 && self.args.history.is_on() {
-            text += "help: check a rejected history alone to see the reason\n";
+            text += "help: check a rejected history on its own to see the reason\n";
         } else if totals.rejected > 0 {
-            text += "help: check a rejected log alone to see its last lines and the state of the \
-                     spec\n";
+            text += "help: check a rejected log on its own to see its last lines and the spec state\n";
         }
         text + &self.coverage(missing)
     }
 
-    /// Returns a text such as `3 logs`.
+    /// Returns a string such as `3 logs`.
     fn count(&self) -> String {
         let noun = if self.args.history.is_on() {
             "histories"
@@ -193,12 +192,12 @@ impl<'a> Results<'a> {
         text
     }
 
-    /// Returns the number of steps of each action in all logs.
+    /// Returns step counts by action, across all logs.
     fn actions(&self) -> BTreeMap<&str, u64> {
         sum(self.reports.iter().map(|report| &report.actions))
     }
 
-    /// Returns the number of comparisons of each variable in all logs.
+    /// Returns comparison counts by variable, across all logs.
     fn compared(&self) -> BTreeMap<&str, u64> {
         sum(self.reports.iter().map(|report| &report.compared))
     }
@@ -215,7 +214,7 @@ impl<'a> Results<'a> {
             blocks: Vec::new(),
         };
 
-        // The page starts with the failures.
+        // The report starts with the failures.
         let has_several = self.reports.len() > 1;
         for report in &self.reports {
             let Verdict::Rejected(rejection) = &report.verdict else {
@@ -275,7 +274,7 @@ fn rows(counts: BTreeMap<&str, u64>) -> Vec<Vec<String>> {
         .collect()
 }
 
-/// Adds up the counts of several logs for each name.
+/// Sums the per-log counts by name.
 fn sum<'r>(all: impl Iterator<Item = &'r BTreeMap<String, u64>>) -> BTreeMap<&'r str, u64> {
     let mut sum = BTreeMap::new();
     for (name, count) in all.flatten() {
@@ -299,7 +298,7 @@ fn add_rejection(rejection: &Rejection, document: &mut Document) {
         .blocks
         .push(Block::Figure(format!("<pre>{lines}</pre>"), String::new()));
 
-    document.heading("State of the spec before this line");
+    document.heading("Spec state before this line");
     let rows = rejection
         .state
         .iter()

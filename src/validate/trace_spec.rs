@@ -24,7 +24,7 @@ pub(super) fn run(
     let log_variable = log_variable(text, inputs.variables().unwrap_or_default())?;
     if args.input.logs.is_empty() {
         return Err(CommandError::usage(
-            "no log given\nhelp: name one or more files",
+            "no log given\nhelp: pass one or more files",
         ));
     }
 
@@ -63,7 +63,7 @@ pub(super) fn run(
     Ok(results.exit().into())
 }
 
-/// Rejects the options for events. `reason` says why they have no effect.
+/// Rejects event-related options. `reason` explains why they have no effect.
 pub(super) fn check_options(args: &ValidateArgs, reason: &str) -> Result<(), CommandError> {
     let options = [
         ("--log-format", args.input.log_format.is_some()),
@@ -102,7 +102,7 @@ fn log_variable(text: &str, given: &[(String, String)]) -> Result<String, Comman
         return Ok(name.to_owned());
     }
 
-    // Among several candidates, a name such as `TRACE_PATH` decides.
+    // If there are several candidates, prefer a name such as `TRACE_PATH`.
     let mut likely = unset.clone();
     likely.retain(|name| {
         let name = name.to_uppercase();

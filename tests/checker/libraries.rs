@@ -5,7 +5,7 @@
 use std::fs;
 use std::process::{Command, Output};
 
-/// Runs the program in a directory in which `Top.tla` extends `a/A.tla` and `b/B.tla`.
+/// Runs the CLI in a directory in which `Top.tla` extends `a/A.tla` and `b/B.tla`.
 fn run(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
         .args(arguments)
@@ -15,7 +15,7 @@ fn run(arguments: &[&str]) -> Output {
 }
 
 #[test]
-fn the_option_library_can_be_repeated() {
+fn module_path_can_be_repeated() {
     let directory = tempfile::tempdir().unwrap();
     let log = directory.path().join("log");
     fs::write(&log, "{\"event\": \"Next\"}\n").unwrap();

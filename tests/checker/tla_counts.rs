@@ -1,13 +1,13 @@
-//! Checks specs in `tests/tla/specs` against the numbers of states that TLC finds. Needs no Java.
+//! Checks the specs in `tests/tla/specs` against TLC's state counts, without needing Java.
 
 use std::process::Command;
 
 #[test]
-fn specs_have_the_counts_of_tlc() {
+fn state_counts_match_tlc() {
     for (name, verdict, distinct) in [
         ("DisabledAction", "ok", 3),
         ("FixedRound", "ok", 3),
-        // The TLC of the differential test is too old for this spec.
+        // The TLC version used by the differential test is too old for this spec.
         ("recent/JavaProperty", "ok", 3),
         ("ReplacedByValues", "ok", 3),
         ("ReplacedFormulas", "property", 4),

@@ -1,4 +1,4 @@
-//! Runs `modelfuzz check` on the models of github.com/tlaplus/Examples. Compares the results with
+//! Runs `modelfuzz check` on the models from github.com/tlaplus/Examples. Compares the results with
 //! those of TLC, which are in `tests/tlaplus-examples.json`.
 //!
 //! `.ci/public-specs` runs these tests every night. Environment variables control them:
@@ -8,8 +8,8 @@
 //! - `TLAPLUS_EXAMPLES_TLC_SECONDS`: skip models for which TLC needed more time.
 //! - `TLAPLUS_EXAMPLES_ONLY`: run only models whose configuration has this text in its path.
 //!
-//! Known differences have a reason in the field `differs`. The test fails at other differences, and
-//! if a known difference no longer exists. A tenth of the models may reach the time limit.
+//! Known differences are explained in the `differs` field. The test fails on any other difference,
+//! or if a known one disappears. Up to a tenth of the models may time out.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 #![expect(
@@ -170,8 +170,8 @@ fn print_row(model: &Value, ours: Option<&Outcome>, comparison: &Comparison, tim
     }
 }
 
-/// Returns the result of TLC, as far as it is comparable. A search that ends at a violation visits
-/// states in any order, so only the length of the counterexample is compared.
+/// Returns the comparable parts of TLC's result. A search that stops at a violation visits states
+/// in arbitrary order, so only the counterexample length is compared.
 fn expected(model: &Value) -> Outcome {
     let number = |key: &str| model[key].as_u64();
     let all = |verdict: &str| Outcome {
@@ -249,7 +249,7 @@ fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
                 .map(|workers| format!("--jobs={workers}")),
         )
         .arg(&spec)
-        // Some specs read files by a path from here.
+        // Some specs read files relative to this directory.
         .arg("--allow-read=.")
         .current_dir(checkout)
         .stdout(Stdio::from(fs::File::create(&stdout).unwrap()))

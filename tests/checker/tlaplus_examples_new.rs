@@ -1,11 +1,12 @@
-//! Runs `modelfuzz new` on the models of github.com/tlaplus/Examples that `modelfuzz check` loads.
+//! Runs `modelfuzz new` on the models from github.com/tlaplus/Examples that `modelfuzz check`
+//! loads.
 //!
 //! `.ci/public-specs` runs this test every night. `TLAPLUS_EXAMPLES` names a checkout of the
 //! repository, and `TLAPLUS_EXAMPLES_ONLY` selects the models with this text in their path.
 //!
-//! For each model, the test checks these things:
+//! For each model, the test checks that:
 //!
-//! - `new` lists each action that `check` lists.
+//! - `new` lists every action that `check` lists.
 //! - The generated module and configuration load as in a target.
 //! - The actions with their conditions have the same steps as the next-state relation, in the first
 //!   states of the model.
@@ -29,7 +30,7 @@ use modelfuzz_tla::loader::{Directories, Memory};
 use modelfuzz_tla::{Context, Evaluator, Limits, Occurrence, Spec, State, pretty};
 use serde_json::Value;
 
-/// The models for which `new` fails, with a part of its error.
+/// Models for which `new` is expected to fail, each with a fragment of the error.
 const FAILURES: [(&str, &str); 8] = [
     // `check` fails with the same error.
     ("CoffeeCan3000Beans.cfg", "more than 1000000 elements"),
@@ -46,7 +47,7 @@ const FAILURES: [(&str, &str); 8] = [
 /// The number of states in which the steps are compared.
 const STATES: usize = 30;
 
-/// The steps of a state with more successors are not compared, because this takes too long.
+/// States with more successors than this take too long to compare.
 const MAX_SUCCESSORS: usize = 2_000;
 
 #[derive(Default)]

@@ -1,7 +1,7 @@
-//! Compares `modelfuzz check` with TLC: verdicts, numbers of states, and lengths of counterexamples
-//! must be equal.
+//! Compares `modelfuzz check` with TLC. Verdicts, state counts and counterexample lengths must
+//! match.
 //!
-//! If TLC is missing, the tests only compare modelfuzz with one worker and with three.
+//! Without TLC, the tests only compare one-worker and three-worker runs of modelfuzz.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
@@ -14,11 +14,10 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::checker::{CheckLimits, CheckResult, Verdict, Workers, check_with};
 use modelfuzz_tla::loader::Directories;
 
-/// A comment in configurations for which a deadlock is an error. Old versions of TLC do not know
-/// `CHECK_DEADLOCK`.
+/// Marks configurations in which a deadlock is an error. Old TLC versions lack `CHECK_DEADLOCK`.
 const DEADLOCK: &str = "\\* a deadlock is an error";
 
-/// The result of a search, as far as it must be equal in both model checkers.
+/// The parts of a result on which both model checkers must agree.
 ///
 /// `length` is the number of states in the counterexample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +79,7 @@ fn run_tlc(jar: &Path, case: &Case) -> Outcome {
 
     let mut command = tlc::command(jar, work.path(), Some(&library()), is_small);
     if !case.deadlock {
-        // This flag turns the check for deadlocks off.
+        // This flag disables deadlock checking.
         command.arg("-deadlock");
     }
     command
@@ -342,7 +341,7 @@ fn large_specs_of_targets() {
 }
 
 #[test]
-fn incomplete_output_of_tlc_is_no_result() {
+fn incomplete_tlc_output_is_rejected() {
     let lines = [
         "Model checking completed. No error has been found.",
         "4 states generated, 3 distinct states found, 0 states left on queue.",

@@ -22,11 +22,11 @@ impl Durable for Values {
 pub enum Message {
     /// Announces the primary. It does not wait for the disk.
     Hello,
-    /// Contains a value that is on the disk of the primary.
+    /// Carries a value that is on the primary's disk.
     Copy(u64),
-    /// Confirms that a value is on the disk of the sender.
+    /// Acknowledges that a value is on the sender's disk.
     Safe(u64),
-    /// Announces that the disk of the primary has synced.
+    /// Announces that the primary has synced its disk.
     Synced,
 }
 

@@ -23,7 +23,7 @@ Few == \\A i \\in Node : heard[i] < 2
 
 const CONFIG: &str = "CONSTANT Node = {n1, n2, n3}\nINIT Init\nNEXT Next\n";
 
-/// The text of each call. It contains HTML, which the page must escape.
+/// The text of every call. It contains HTML, which the report must escape.
 const CALL: &str = "</svg><script>alert('&\"')</script>";
 
 pub struct Echo;

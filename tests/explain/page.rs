@@ -1,5 +1,4 @@
-//! Reads HTML pages, and checks their layout in Chromium. The environment variable `CHROMIUM` can
-//! name another browser.
+//! Parses HTML reports and checks their layout in Chromium. Set `CHROMIUM` to use another browser.
 
 use std::fs;
 use std::path::Path;
@@ -71,7 +70,7 @@ pub fn rows(page: &str) -> (Vec<(String, usize)>, usize) {
     (rows, top)
 }
 
-/// Returns the number of pixels in a style, which has only one.
+/// Returns the single pixel value in a style attribute.
 pub fn pixels(style: &str) -> usize {
     style
         .split(':')
@@ -217,7 +216,7 @@ fn the_layout_is_correct_in_light_and_dark_mode() {
 }
 
 #[test]
-fn the_texts_of_a_long_page_do_not_overlap() {
+fn labels_in_a_long_report_do_not_overlap() {
     let schedule = Random::choices().schedule(&mut Rng::new(1), 500);
     let Some((report, _)) = open(
         "explain-browser-long",

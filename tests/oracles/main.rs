@@ -47,7 +47,7 @@ fn each_bug_is_found_by_one_oracle() {
         let failures = failures(Some(bug));
         let oracles: Vec<&str> = failures.keys().copied().collect();
 
-        // Each bug has the name of its oracle.
+        // Each bug is named after its oracle.
         assert_eq!(oracles, [bug], "{description}: {failures:?}");
         assert!(failures[bug] > EXECUTIONS / 100, "{bug}: {failures:?}");
     }

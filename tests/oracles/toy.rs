@@ -9,7 +9,7 @@ use modelfuzz_core::system::{Applied, Status, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{ApiSpec, Description, Options, Profile, SpecFiles, Target, TargetError};
 
-/// The injected bugs. Each one has the name of the only oracle that finds it.
+/// The injected bugs, each named after the only oracle that finds it.
 pub const BUGS: [(&str, &str); 10] = [
     ("conformance", "a node that is down stores an entry"),
     ("invariant", "a leader is still the leader after it crashes"),
@@ -269,7 +269,7 @@ impl Logs {
         trace.push(entry("Decide", leader, self.decided.len() - 1, value));
         self.apply_all(leader, trace);
 
-        // With the bug `quorum`, the other nodes store the entry only now.
+        // With the `quorum` bug, the other nodes store the entry only now.
         for node in self.up() {
             self.store_all(node, trace);
         }
@@ -377,7 +377,7 @@ fn node_event(name: &'static str, node: NodeId) -> Event {
     Event::new(name).with("i", Value::Node(node))
 }
 
-/// Returns an event about an entry. The first entry has the position 0.
+/// Returns an event for the entry at a zero-based position.
 fn entry(name: &'static str, node: NodeId, position: usize, value: u64) -> Event {
     node_event(name, node)
         .with("index", Value::uint(position as u64 + 1))

@@ -1,4 +1,4 @@
-//! Tests that the commands take Quint files, and report their names and lines.
+//! Tests that subcommands accept Quint files and report Quint file names and line numbers.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -47,7 +47,7 @@ fn check_needs_no_configuration() {
 }
 
 #[test]
-fn a_type_error_has_the_message_of_quint() {
+fn a_type_error_includes_the_quint_message() {
     if !has_quint() {
         return;
     }

@@ -1,7 +1,7 @@
 //! Compares modelfuzz with `quint run` on the examples of github.com/informalsystems/quint.
 //!
-//! `QUINT_EXAMPLES` names the directory `examples` of a checkout. `examples.json` has the arguments
-//! that Quint needs for some examples, and a part of the message for each known exception.
+//! `QUINT_EXAMPLES` points to the `examples` directory of a checkout. `examples.json` lists the
+//! extra Quint arguments that some examples need, and a message fragment for each known exception.
 
 use std::fs;
 use std::path::{Path, PathBuf};

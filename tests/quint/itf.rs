@@ -1,4 +1,4 @@
-//! Tests of `validate` with traces in ITF. They do not need Quint.
+//! Tests of `validate` with ITF traces. They do not need Quint.
 
 use crate::Directory;
 

@@ -1,4 +1,4 @@
-//! Tests that a translation means the same as the Quint spec, or else is an error.
+//! Tests that translation either preserves a Quint spec's meaning or fails.
 
 use modelfuzz_quint::QuintSpec;
 use modelfuzz_tla::{Evaluator, Spec, State};
@@ -120,7 +120,7 @@ fn the_configuration_selects_the_module_and_adds_invariants() {
     let error = load(&directory, "m.cfg", "").err().unwrap();
     assert!(error.contains("several main modules: one, two"), "{error}");
 
-    // The same process must notice a change of the file.
+    // The same process must notice when the file changes.
     directory.write("m.qnt", &text.replace("N = 2", "N = 4"));
     let spec = load(&directory, "two.cfg", "").unwrap();
     assert_eq!(initial_state(&spec).values()[0].to_string(), "4");

@@ -1,4 +1,4 @@
-//! Runs the program on specs in Quint and PlusCal, and on traces in ITF.
+//! Runs the CLI on Quint and PlusCal specs and ITF traces.
 
 #![cfg(test)]
 #![cfg(unix)]
@@ -29,7 +29,7 @@ fn has_quint() -> bool {
     *IS_INSTALLED
 }
 
-/// The current directory of a user.
+/// A user's working directory.
 struct Directory(TempDir);
 
 impl Directory {
@@ -70,9 +70,9 @@ impl Directory {
         expect(&mut self.command(arguments), code, parts)
     }
 
-    /// Lets Quint write a random trace to `run.itf.json`. Returns the trace, or Quint's errors.
+    /// Runs Quint to write a random trace to `run.itf.json`. Returns the trace or Quint's errors.
     fn quint_run(&self, spec: &Path, options: &[String]) -> Result<Json, String> {
-        // The default backend would download a program. With some specs, Quint takes very long.
+        // The default backend would download an executable. Quint is very slow on some specs.
         let output = Command::new("sh")
             .args(["-c", r#"ulimit -t 60; exec "$0" "$@""#, "quint"])
             .args(["run", "--backend=typescript", "--out-itf=run.itf.json"])

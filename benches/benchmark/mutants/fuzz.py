@@ -16,10 +16,10 @@ from ..trial import EXECUTIONS, FAILURE
 # The number that selects no mutant.
 UNMUTATED = 0
 
-# An execution that takes longer is an endless loop. The options of a target can change both limits.
+# A longer execution counts as an infinite loop. Target options can override both limits.
 FLAGS = ["-timeout=3", "-rss_limit_mb=1024", "-verbosity=0", "-reload=0", "-print_final_stats=1"]
 
-# docs/guides/failures.md explains the exit codes.
+# docs/reference/exit-codes.md explains the exit codes.
 FAILED = (1, 77)
 REJECTED = 2
 UNKNOWN = 5
@@ -31,7 +31,7 @@ INTERRUPTED = (72, -signal.SIGINT, -signal.SIGTERM, -signal.SIGHUP)
 PANIC = 101
 CRASHES = (-signal.SIGABRT, -signal.SIGBUS, -signal.SIGILL, -signal.SIGSEGV, -signal.SIGTRAP)
 
-# The limit of memory until libFuzzer starts: half of the memory of the machine.
+# The memory limit until libFuzzer starts: half of the machine's memory.
 MEMORY_BYTES = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 2
 
 ENDLESS_LOOP = "endless loop"
@@ -39,7 +39,7 @@ CPU_LIMIT = "the limit of CPU time"
 
 
 class Outcome(StrEnum):
-    """What has become of a mutant."""
+    """What happened to a mutant."""
 
     NOT_COMPILED = "did not compile"
     NOT_REACHED = "never reached"
@@ -60,10 +60,10 @@ class Limits:
 
 @dataclass
 class Result:
-    """The end of a run. The unmutated system survives if it has no failure."""
+    """The result of a run. The unmutated system counts as surviving if it does not fail."""
 
     outcome: Outcome
-    # The cause of a failure, the messages of an error, or the reason why a survivor ended early.
+    # A failure signature, error messages, or the reason a survivor stopped early.
     cause: str = ""
     executions: int = 0
     cpu_seconds: float = 0.0
@@ -84,7 +84,7 @@ class Fuzzer:
     def run(self, mutant: int, limits: Limits) -> Result:
         result = self.run_once(mutant, limits)
 
-        # libFuzzer's timeout uses the clock, so a busy machine can cause it once.
+        # libFuzzer's timeout uses wall time, so a busy machine can trigger it spuriously.
         if result.cause == ENDLESS_LOOP:
             result = self.run_once(mutant, limits)
 
@@ -104,7 +104,7 @@ class Fuzzer:
             flags = [f"-seed={self.seed}", f"-runs={limits.runs}", f"-artifact_prefix={name}/"]
             variables = {
                 "MODELFUZZ_MUTANT_LOG": str(log),
-                # With this variable, the target ends when this process ends.
+                # Makes the target exit when this process does.
                 "MODELFUZZ_PARENT": str(os.getpid()),
                 "RUST_BACKTRACE": "0",
             }
@@ -181,14 +181,14 @@ def judge(code: int, cause: str | None, has_started: bool, messages: str) -> tup
     if code == OUT_OF_MEMORY:
         return Outcome.KILLED, "out of memory"
     if code in FAILED or code in CRASHES:
-        return Outcome.KILLED, cause or "the system ended the process"
+        return Outcome.KILLED, cause or "the system terminated the process"
     if code == PANIC:
         return Outcome.KILLED, f"crash: {messages}"
 
-    # The unmutated run has the same arguments. So a mutant is the cause, for example if it lets the
-    # adapter report a call that no client has made.
+    # The unmutated run had the same arguments, so the mutant is to blame. For example, it may make
+    # the adapter report a call that no client made.
     if code == REJECTED:
         return Outcome.KILLED, f"rejected with exit code {code}: {messages}"
 
-    # An error of modelfuzz must count neither as a kill nor as a survivor.
+    # A modelfuzz error must count neither as a kill nor as a survivor.
     return Outcome.ERROR, f"exit code {code}\n{messages}"

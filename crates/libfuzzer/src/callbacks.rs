@@ -1,4 +1,4 @@
-//! The functions that libFuzzer finds by their names.
+//! The callbacks that libFuzzer looks up by symbol name.
 //!
 //! A macro defines them in the binary. If this library defined them, they would also replace the
 //! mutators of an ordinary fuzz target.
@@ -40,7 +40,7 @@ macro_rules! define_callbacks {
                 _max_size: usize,
                 _seed: c_uint,
             ) -> usize {
-                // SAFETY: libFuzzer passes an input of its corpus, which is never empty.
+                // SAFETY: libFuzzer passes a corpus input, which is never empty.
                 let second = unsafe { ::std::slice::from_raw_parts(second, second_size) };
                 $crate::callbacks::cross_over(second)
             }

@@ -1,5 +1,4 @@
-//! Executes the inputs of libFuzzer: checks them against the model, reports failures, and prints
-//! statistics.
+//! Executes libFuzzer's inputs, checks them against the model, and reports failures and statistics.
 
 use std::cell::{Cell, RefCell};
 use std::path::PathBuf;
@@ -30,22 +29,22 @@ use crate::engine::{self, Input};
 use crate::signature::OriginalSignature;
 use crate::{input_recorder, panic_handlers, report, signals, timeout_watchdog};
 
-/// The time between two checks that the directories can still be written to.
+/// How often to check that the output directories are still writable.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The result of an input after which libFuzzer reads the counters.
+/// The return value that tells libFuzzer to read the counters.
 const ACCEPT: libc::c_int = 0;
 
-/// The result of an input that libFuzzer must not add to its corpus.
+/// The return value that tells libFuzzer not to add the input to its corpus.
 const REJECT: libc::c_int = -1;
 
 thread_local! {
-    /// The driver. libFuzzer calls it on the main thread only. It is leaked, because exit handlers
-    /// need it after the destructors of thread-local values have run.
+    /// libFuzzer calls the driver only on the main thread. It is leaked because exit handlers need
+    /// it after thread-local destructors have run.
     static DRIVER: Cell<Option<&'static RefCell<Driver>>> = const { Cell::new(None) };
 }
 
-/// The directories of the run, if it writes to any.
+/// The run's output directories, if any.
 static DIRECTORIES: OnceLock<Directories> = OnceLock::new();
 
 /// A target with everything that a fuzz run needs.
@@ -53,24 +52,24 @@ pub(crate) struct Driver {
     runner: Runner<'static>,
     search: Search,
     choices: usize,
-    /// The only signature that counts, if libFuzzer minimises an input.
+    /// The signature to preserve while libFuzzer minimises an input.
     original_signature: Option<OriginalSignature>,
     log: Option<Log>,
-    /// The log, if this process is a job. The parent process reads the files beside the log.
+    /// This job's log, if the process is a job. The parent reads the files next to it.
     job_log: Option<PathBuf>,
     /// Whether the verdict is "unknown" if the run has checked too little.
     needs_verdict: bool,
     status: Status,
     /// The failure signatures, or `None` if the first failure ends the run.
     groups: Option<FailureGroups>,
-    /// The text file of a failure, without choices.
+    /// The template for a failure's text file, with no choices filled in.
     file: ReproFile,
     /// The hashes of the inputs that libFuzzer has read from files.
     loaded: Set<u128>,
-    /// Whether the user has named the input files. They then run as they are, as with `replay`.
+    /// Whether the user passed individual input files, which run unmodified as in `replay`.
     runs_named_files: bool,
     has_skipped_schedule: bool,
-    /// Whether libFuzzer has loaded its corpus and asks for new inputs.
+    /// Whether libFuzzer has finished loading its corpus and started requesting new inputs.
     is_searching: bool,
     start: Instant,
     next_directory_check: Duration,
@@ -81,7 +80,7 @@ impl Driver {
     ///
     /// # Errors
     ///
-    /// Returns an error if the options do not fit the target or the spec has errors.
+    /// Returns an error if the options are invalid for the target or the spec has errors.
     #[expect(
         clippy::disallowed_methods,
         reason = "directories are checked at intervals"
@@ -139,7 +138,7 @@ impl Driver {
         Ok(driver)
     }
 
-    /// Returns whether the run may use a stored schedule. Warns about the first one that it may not.
+    /// Returns whether the run may use a stored schedule, warning about the first one it rejects.
     fn admit(&mut self, schedule: &Schedule) -> bool {
         if self.runs_named_files {
             return true;
@@ -159,29 +158,29 @@ impl Driver {
         false
     }
 
-    /// Returns whether the first failure ends the run, whatever its signature is.
+    /// Returns whether the first failure stops the run, regardless of its signature.
     pub(crate) fn stops_at_each_failure(&self) -> bool {
         let known = self.search.totals().known_failures().entries();
         let reports_all = known.iter().all(|entry| entry.is_tolerated);
         self.groups.is_none() && self.original_signature.is_none() && reports_all
     }
 
-    /// Returns the text file of a failure, without choices.
+    /// Returns the template for a failure's text file.
     pub(crate) fn file(&self) -> &ReproFile {
         &self.file
     }
 
-    /// Executes one input and sets the counters of its features. Returns the result for libFuzzer.
+    /// Executes one input, sets its feature counters and returns the result for libFuzzer.
     fn test(&mut self, input: &mut Input) -> Result<libc::c_int, CommandError> {
-        // libFuzzer reads recent files again after a second. If these inputs changed the search,
-        // the run would depend on the clock.
+        // libFuzzer reloads recent files after a second. If those inputs affected the search, the
+        // run would depend on timing.
         let plan = input.take_plan();
         let is_loaded = plan.is_none();
         if is_loaded && !self.loaded.insert(stable128(input.bytes())) && self.is_searching {
             return Ok(REJECT);
         }
 
-        // A crossover can also take the choices beyond the limit of an execution.
+        // A crossover can also pick up choices beyond the execution's length limit.
         if is_loaded && !self.admit(&Schedule::from_bytes(input.bytes(), usize::MAX)) {
             return Ok(REJECT);
         }
@@ -210,7 +209,7 @@ impl Driver {
         Ok(ACCEPT)
     }
 
-    /// Runs the plan of an input, or else its bytes. Returns the failure, if there is one.
+    /// Runs the input's plan, or its bytes if it has none, and returns any failure.
     fn execute(
         &mut self,
         input: &mut Input,
@@ -232,7 +231,7 @@ impl Driver {
         })
     }
 
-    /// Reports a failure. Without `--keep-going`, this ends the process.
+    /// Reports a failure, and exits unless `--keep-going` is set.
     fn fail(&mut self, mut failure: Failure, input: &Input) -> Result<(), CommandError> {
         if failure.signature.oracle == CRASH {
             failure.choice = Some(input_recorder::CHOICE.load(Ordering::Relaxed));
@@ -248,7 +247,7 @@ impl Driver {
             self.stop_without_verdict(&failure);
         }
 
-        // Fuzzing keeps no events, so the schedule runs again.
+        // Events are not recorded while fuzzing, so rerun the schedule.
         let mut log = ExecutionLog::default();
         let repeated = self.runner.run(&schedule, &mut log);
         if let Ok(repeated) = &repeated
@@ -276,20 +275,20 @@ impl Driver {
         Ok(())
     }
 
-    /// Returns whether a failure only shows that no call of a fuzz run has succeeded.
+    /// Returns whether a failure merely reflects that no call has succeeded in the whole run.
     fn has_never_worked(&self, failure: &Failure) -> bool {
         let is_fuzz_run = self.needs_verdict && DIRECTORIES.get().is_some();
         is_fuzz_run && failure.is_lack_of_success() && !self.search.totals().reached().has_success
     }
 
-    /// Ends a run whose system serves no call even without faults. That is more often a mistake in
-    /// the adapter or in the cluster file than a bug.
+    /// Stops a run whose system serves no calls even without faults. This usually indicates a
+    /// mistake in the adapter or cluster file rather than a bug.
     fn stop_without_verdict(&mut self, failure: &Failure) -> ! {
         self.report_end();
         print_message(format_args!("{}\n", failure.reason));
         input_recorder::discard();
 
-        // The parent process of a job gives the verdict.
+        // A job leaves the verdict to its parent.
         let Some(reason) = self.report_missing() else {
             signals::exit(0)
         };
@@ -297,12 +296,12 @@ impl Driver {
         signals::exit(Exit::Unknown as i32)
     }
 
-    /// Ends a run with `--keep-going` after a failure that needs no choice.
+    /// Stops a `--keep-going` run after a failure that occurs even with an empty schedule.
     fn stop_early(&mut self) -> ! {
         self.finish_groups();
         self.report_end();
         print_message(format_args!(
-            "modelfuzz: warning: the run stops, because the system fails without any choice\n"
+            "modelfuzz: warning: stopping, because the system fails even with an empty schedule\n"
         ));
 
         // A job has sent the failure to its parent process, and has no list of signatures.
@@ -311,7 +310,7 @@ impl Driver {
         signals::exit(code)
     }
 
-    /// Ends the process after an error that is no failure of the system.
+    /// Exits after an error that is not a failure of the system under test.
     fn stop(&mut self, error: &CommandError) -> ! {
         self.report_end();
         keep_going::print_summary(false);
@@ -339,7 +338,7 @@ impl Driver {
         }
     }
 
-    /// Updates the log and the status, and checks the directories, if these steps are due.
+    /// Updates the log and status line and checks the directories, whenever each is due.
     fn report_progress(&mut self) {
         let statistics = self.search.statistics();
         if let Some(log) = &mut self.log {
@@ -353,7 +352,7 @@ impl Driver {
             self.status.clear();
             check_directories();
 
-            // The user should not learn only after hours that no call succeeds.
+            // Warn early if no calls succeed, rather than after hours of fuzzing.
             if self.next_directory_check == DIRECTORY_CHECK_INTERVAL {
                 print_message(self.warnings());
             }
@@ -388,14 +387,14 @@ impl Driver {
         if DIRECTORIES.get().is_some() && !self.loaded.is_empty() && !self.is_searching {
             self.status.clear();
             print_message(format_args!(
-                "modelfuzz: warning: the run only loaded its corpus, and tried no new schedule; \
+                "modelfuzz: warning: the run only loaded its corpus and tried no new schedules; \
                  run longer, or prune the corpus with `modelfuzz merge`\n"
             ));
         }
     }
 
-    /// Prints the things that never happened in a fuzz run. Returns the explanation if the verdict
-    /// of a run without failures is "unknown".
+    /// Prints what the run never reached. Returns an explanation if that makes the verdict
+    /// "unknown".
     fn report_missing(&self) -> Option<String> {
         let reached = self.search.totals().reached();
         if DIRECTORIES.get().is_none() || reached.executions == 0 {
@@ -410,7 +409,7 @@ impl Driver {
             return None;
         }
 
-        // The exit code of an interrupted run says already that the run is incomplete.
+        // An interrupted run's exit code already shows that it is incomplete.
         if !self.needs_verdict || shutdown::is_requested() {
             return None;
         }
@@ -432,7 +431,7 @@ impl Driver {
     }
 }
 
-/// Returns a warning if the second execution of a schedule does not confirm its failure.
+/// Returns a warning if rerunning a schedule does not reproduce its failure.
 fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<String> {
     let result = match second {
         Some(second) if second.signature == first.signature => return None,
@@ -470,7 +469,7 @@ fn driver() -> &'static RefCell<Driver> {
         .expect("the driver is installed before libFuzzer starts")
 }
 
-/// Sets the driver that executes all inputs. `directories` are checked at intervals.
+/// Sets the driver that executes all inputs. `directories` are checked periodically.
 pub(crate) fn install(driver: Driver, directories: Option<Directories>) {
     DRIVER.set(Some(Box::leak(Box::new(RefCell::new(driver)))));
     if let Some(directories) = directories {
@@ -483,8 +482,8 @@ pub(crate) fn install(driver: Driver, directories: Option<Directories>) {
     signals::at_exit(finish);
 }
 
-/// Prints the final statistics and closes the files of the run. Ends the process with another exit
-/// code if `--keep-going` has found a failure, or if the verdict is "unknown".
+/// Prints the final statistics and closes the run's files. Overrides the exit code if
+/// `--keep-going` found a failure or the verdict is "unknown".
 pub(crate) extern "C" fn finish() {
     let mut unknown = None;
 
@@ -517,17 +516,16 @@ fn check_directories() {
     }
 }
 
-/// Executes an input that libFuzzer's mutator has not written.
+/// Executes an input that did not come from the mutator.
 pub fn test_bytes(bytes: &[u8]) -> i32 {
     // SAFETY: the bytes outlive the call.
     test(unsafe { Input::fixed(bytes.as_ptr(), bytes.len()) })
 }
 
-/// Executes one input. After a failure, the process stores the input and ends. With
-/// `--keep-going`, the input is only rejected.
+/// Executes one input. On failure, saves the input and exits, or just rejects it under
+/// `--keep-going`.
 pub(crate) fn test(mut input: Input) -> libc::c_int {
-    // Both calls replace signal handlers of libFuzzer, which exist only after libFuzzer has
-    // started.
+    // Both calls replace signal handlers that libFuzzer installs only once it has started.
     shutdown::poll(finish);
     timeout_watchdog::install();
 
@@ -551,7 +549,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_that_does_not_repeat_gets_a_warning() {
+    fn an_unreproducible_failure_causes_a_warning() {
         let (lost, stale) = (wrong("lost"), wrong("stale"));
 
         assert_eq!(repetition_warning(&lost, Some(&lost)), None);

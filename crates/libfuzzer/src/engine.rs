@@ -1,11 +1,10 @@
 //! The interface to libFuzzer: starts libFuzzer, and provides the functions that libFuzzer calls.
 //!
-//! An execution may replace choices in its input, because the search needs the running
-//! system. libFuzzer has the input twice. The custom mutator writes to a buffer, from which
-//! libFuzzer takes inputs for the corpus and for artifacts. Then libFuzzer passes a copy to the
-//! target. After the execution, libFuzzer checks that the copy still equals the buffer. So
-//! [`Input::set`] changes both, and libFuzzer keeps the schedule that was executed. Only inputs
-//! that the mutator has just written are changed.
+//! The search makes choices while the system runs, so an execution may rewrite its own input.
+//! libFuzzer holds two copies of that input: the buffer that the custom mutator writes, from which
+//! corpus entries and artifacts are saved, and the copy passed to the target. It checks afterwards
+//! that the two still match. [`Input::set`] therefore updates both, and libFuzzer saves the
+//! schedule that actually ran. Only inputs fresh from the mutator are modified.
 
 use std::cell::Cell;
 use std::ffi::CString;
@@ -31,18 +30,18 @@ unsafe extern "C" {
     ) -> libc::c_int;
 }
 
-/// Runs libFuzzer. It usually ends the process and does not return.
+/// Runs libFuzzer, which usually exits instead of returning.
 pub(crate) fn run(arguments: &[CString]) -> ExitCode {
     let mut pointers: Vec<*mut libc::c_char> = arguments
         .iter()
         .map(|argument| argument.as_ptr().cast_mut())
         .collect();
     let mut count =
-        libc::c_int::try_from(pointers.len()).expect("the arguments of a process fit into an int");
+        libc::c_int::try_from(pointers.len()).expect("the argument count fits in an int");
     pointers.push(std::ptr::null_mut());
     let mut argv = pointers.as_mut_ptr();
 
-    // OSS-Fuzz finds fuzz targets by this name, which each binary must contain.
+    // OSS-Fuzz identifies fuzz targets by searching binaries for this name.
     std::hint::black_box("LLVMFuzzerTestOneInput");
 
     hide_warnings();
@@ -64,7 +63,7 @@ fn hide_warnings() {
     }
 }
 
-/// Ends the start of libFuzzer.
+/// Restores standard error once libFuzzer has started.
 pub fn initialize() {
     if let Some(stderr) = STDERR.take() {
         replace_stderr(&stderr);
@@ -83,7 +82,7 @@ fn replace_stderr(file: &impl AsRawFd) {
 ///
 /// `data` must point to `size` bytes that libFuzzer allocated for this call.
 unsafe extern "C" fn test_one_input(data: *const u8, size: usize) -> libc::c_int {
-    // SAFETY: the caller guarantees it.
+    // SAFETY: guaranteed by the caller.
     driver::test(unsafe { Input::from_libfuzzer(data, size) })
 }
 
@@ -95,14 +94,14 @@ thread_local! {
     static STDERR: Cell<Option<OwnedFd>> = const { Cell::new(None) };
 }
 
-/// Keeps the second input of a crossover for the mutator of the search. Returns 0, so that libFuzzer
-/// calls [`mutate`], which decides what happens.
+/// Saves the second crossover input for our mutator. Returns 0 so that libFuzzer falls back to
+/// [`mutate`], which decides whether to use it.
 pub fn cross_over(second: &[u8]) -> usize {
     driver::set_other_input(Schedule::from_bytes(second, usize::MAX));
     0
 }
 
-/// Lets libFuzzer change the first `size` bytes of a buffer, and returns their new number.
+/// Applies libFuzzer's own mutator to the first `size` bytes, and returns the new length.
 pub(crate) fn mutate_bytes(buffer: &mut [u8], size: usize) -> usize {
     libfuzzer_sys::fuzzer_mutate(buffer, size, buffer.len())
 }
@@ -112,9 +111,9 @@ pub(crate) fn mutate_bytes(buffer: &mut [u8], size: usize) -> usize {
 ///
 /// # Safety
 ///
-/// `data` must point to `size` and to `max_size` bytes that nothing else refers to.
+/// `data` must be valid and unaliased for the larger of `size` and `max_size` bytes.
 pub unsafe fn mutate(data: *mut u8, size: usize, max_size: usize, seed: libc::c_uint) -> usize {
-    // SAFETY: the caller guarantees it.
+    // SAFETY: guaranteed by the caller.
     let bytes = unsafe { std::slice::from_raw_parts_mut(data, size.max(max_size)) };
 
     driver::between_executions();
@@ -161,9 +160,9 @@ pub(crate) struct Input {
     /// The copy that libFuzzer passed to the target.
     data: *const u8,
     size: usize,
-    /// The buffer of the mutator, if the execution may replace choices.
+    /// The mutator's buffer, if the execution may replace choices.
     buffer: Option<*mut u8>,
-    /// The plan of the search, if the mutator has just written the input.
+    /// The search's plan, if the input is fresh from the mutator.
     plan: Option<Plan>,
 }
 
@@ -189,7 +188,7 @@ impl Input {
     /// `data` must point to `size` bytes that libFuzzer allocated for this call. They must stay
     /// valid as long as the input is used, and nothing else may refer to them.
     unsafe fn from_libfuzzer(data: *const u8, size: usize) -> Input {
-        // SAFETY: the caller guarantees it.
+        // SAFETY: guaranteed by the caller.
         let mut input = unsafe { Input::fixed(data, size) };
 
         if let Some((plan, buffer)) = PLANNED.take()
@@ -212,7 +211,7 @@ impl Input {
         unsafe { std::slice::from_raw_parts(self.data, self.size) }
     }
 
-    /// Returns the plan of the search. Inputs from a corpus have none.
+    /// Takes the search's plan. Corpus inputs have none.
     pub(crate) fn take_plan(&mut self) -> Option<Plan> {
         self.plan.take()
     }
@@ -233,7 +232,7 @@ impl Input {
         );
 
         for place in [buffer, self.data.cast_mut()] {
-            // SAFETY: libFuzzer allocated both places to write to, and both have `size` bytes.
+            // SAFETY: libFuzzer allocated both buffers as writable, and each holds `size` bytes.
             unsafe {
                 place
                     .add(at)

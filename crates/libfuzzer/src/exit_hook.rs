@@ -1,6 +1,6 @@
-//! Reports a system that ends the process or hangs while a command such as `replay` runs it.
+//! Reports a system that exits or hangs during a subcommand such as `replay`.
 //!
-//! Without this, the command would end as if there were no failure, or never end.
+//! Otherwise the subcommand would appear to succeed, or would never finish.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,7 +18,7 @@ const HELP: &str = "\n\
                     help: `modelfuzz minimize` runs schedules in child processes, and reports \
                     crashes and hangs\n";
 
-/// Starts to watch the process, until [`remove`] is called. An execution may take `timeout_seconds`.
+/// Monitors the process until [`remove`] is called, allowing `timeout_seconds` per execution.
 pub(crate) fn install(timeout_seconds: u32) {
     IS_RUNNING.store(true, Ordering::Relaxed);
     signals::at_exit(report_exit);
@@ -26,20 +26,21 @@ pub(crate) fn install(timeout_seconds: u32) {
 
     std::thread::Builder::new()
         .spawn(move || report_hang(timeout_seconds))
-        .expect("could not start the thread that detects hangs");
+        .expect("could not start the hang detection thread");
 }
 
-/// Ends the watch: the command is done.
+/// Stops monitoring once the subcommand has finished.
 pub(crate) fn remove() {
     IS_RUNNING.store(false, Ordering::Relaxed);
 }
 
-/// Ends the process if an execution takes too long.
+/// Terminates the process if an execution takes too long.
 fn report_hang(timeout_seconds: u32) {
     let mut execution = 0;
     let mut seconds = 0;
 
-    // A clock would go on while a debugger stops the process, so this loop counts the seconds.
+    // Count seconds instead of reading a clock, which would keep running while a debugger has the
+    // process stopped.
     while seconds < timeout_seconds {
         std::thread::sleep(Duration::from_secs(1));
         let current = current_execution();
@@ -52,16 +53,16 @@ fn report_hang(timeout_seconds: u32) {
         }
     }
 
-    fail("an execution does not end")
+    fail("an execution timed out")
 }
 
 extern "C" fn report_exit() {
     if IS_RUNNING.load(Ordering::Relaxed) {
-        fail("the system ended the process");
+        fail("the system terminated the process");
     }
 }
 
-/// Prints an error and ends the process. Signal handlers may call this function.
+/// Prints an error and terminates the process. Safe to call from a signal handler.
 pub(crate) fn fail(message: &str) -> ! {
     for text in ["error: ", message, HELP] {
         write(text.as_bytes());

@@ -11,15 +11,15 @@ use modelfuzz_runner::fuzz::flags::{CommandLine, timeout_seconds};
 
 use crate::signals;
 
-/// The environment variable with which cargo-fuzz names the file for the text.
+/// The environment variable in which cargo-fuzz passes the output path.
 pub(crate) const PATH_VARIABLE: &str = "RUST_LIBFUZZER_DEBUG_PATH";
 
-/// Writes the choices of the input that have an effect, with the nodes that act. If the system
-/// crashes or hangs, the text has all choices as the bytes name them.
+/// Writes the choices that take effect, resolved to the nodes that act. If the system crashes or
+/// hangs, all choices are written as encoded instead.
 ///
 /// # Errors
 ///
-/// Returns an error if the options are wrong, or if a file cannot be read or written.
+/// Returns an error if the options are invalid, or if a file cannot be read or written.
 pub(crate) fn write(
     target: &dyn Target,
     line: &CommandLine,
@@ -27,7 +27,7 @@ pub(crate) fn write(
 ) -> Result<(), CommandError> {
     let [input] = line.artifacts.files() else {
         return Err(CommandError::usage(format!(
-            "with the environment variable {PATH_VARIABLE}, the arguments must name one file"
+            "expected exactly one input file, because {PATH_VARIABLE} is set"
         )));
     };
     let bytes = std::fs::read(input).map_err(|error| CommandError::unreadable(input, error))?;

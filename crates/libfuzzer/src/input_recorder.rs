@@ -1,13 +1,13 @@
 //! Keeps the current input, so that it is not lost when the process dies.
 //!
-//! If an execution fails, libFuzzer writes its input to a file. It cannot do so if the process is
-//! killed, for example because the system runs out of memory. So this module copies each input to a
-//! small file that is mapped into memory. The operating system keeps the file after the death of
-//! the process. The next run turns its contents into an ordinary file (`recorded_input::recover`).
+//! libFuzzer saves a failing input, but cannot do so if the process is killed, for example by the
+//! OOM killer. This module therefore copies every input into a small memory-mapped file, which
+//! outlives the process. The next run converts it into an ordinary artifact
+//! (`recorded_input::recover`).
 //!
-//! Each process has one file, in a hidden directory next to the artifacts. The file is locked as
-//! long as the process lives. After a crash or a timeout, libFuzzer ends the process without exit
-//! handlers. The next run then sees that the input is stored, and only removes the file.
+//! Each process keeps one file in a hidden directory next to the artifacts, and holds a lock on it
+//! while alive. After a crash or timeout, libFuzzer exits without running exit handlers. In that
+//! case the next run finds the input already saved and simply removes the file.
 
 use std::fs::{self, File};
 use std::io;
@@ -24,8 +24,8 @@ use modelfuzz_runner::print_message;
 /// The current input, or `None` between executions.
 static INPUT: Mutex<Option<Vec<u8>>> = Mutex::new(None);
 
-/// Whether another thread reports the current input and will end the process. The input must not
-/// change any more.
+/// Whether another thread is reporting the current input before exiting. Once this is set, the
+/// input must not change.
 static IS_FROZEN: AtomicBool = AtomicBool::new(false);
 
 /// The index of the choice that the system is applying.
@@ -34,7 +34,7 @@ pub(crate) static CHOICE: AtomicUsize = AtomicUsize::new(0);
 /// The number of attempts to lock [`INPUT`].
 const MAX_LOCK_ATTEMPTS: u32 = 1000;
 
-/// The settings of the recorder. Processes that do not fuzz have none.
+/// Unset in processes that do not fuzz.
 static SETTINGS: OnceLock<Settings> = OnceLock::new();
 
 /// The recorder, or `None` if its file could not be created. It is created before the first
@@ -58,7 +58,7 @@ pub(crate) fn install(artifacts: Artifacts, capacity: usize, description: String
     });
 }
 
-/// Starts the execution of an input.
+/// Marks the start of an execution.
 pub(crate) fn begin(input: &[u8]) {
     let mut current = INPUT.lock().unwrap_or_else(PoisonError::into_inner);
     let bytes = current.get_or_insert_default();
@@ -81,7 +81,7 @@ pub(crate) fn change(at: usize, bytes: &[u8]) {
     }
 }
 
-/// Ends the execution.
+/// Marks the end of an execution.
 pub(crate) fn end() {
     *INPUT.lock().unwrap_or_else(PoisonError::into_inner) = None;
     if let Some(Some(recorder)) = RECORDER.get() {
@@ -89,12 +89,11 @@ pub(crate) fn end() {
     }
 }
 
-/// Forbids changes of the current input, because it is being reported.
+/// Prevents changes to the current input while it is being reported.
 pub(crate) fn freeze() {
     IS_FROZEN.store(true, Ordering::Relaxed);
 }
 
-/// Returns whether changes of the current input are forbidden.
 pub(crate) fn is_frozen() -> bool {
     IS_FROZEN.load(Ordering::Relaxed)
 }
@@ -112,26 +111,26 @@ pub(crate) fn current() -> Option<(Vec<u8>, usize)> {
     None
 }
 
-/// Removes the file of this process, so that the next run does not report the current input.
+/// Removes this process's file, so that the next run does not report the current input.
 pub(crate) fn discard() {
     if let Some(Some(recorder)) = RECORDER.get() {
         remove(&recorder.path);
     }
 }
 
-/// Removes the file of this process, unless it has the only copy of an input.
+/// Removes this process's file, unless it holds the only copy of an input.
 pub(crate) fn close() {
     let Some(Some(recorder)) = RECORDER.get() else {
         return;
     };
 
-    // A process that the system forked has the same recorder.
+    // Processes forked by the system inherit the recorder.
     if std::process::id() == recorder.process && !recorder.has_only_copy() {
         remove(&recorder.path);
     }
 }
 
-/// The file of this process, mapped into memory.
+/// This process's memory-mapped file.
 struct Recorder {
     memory: AtomicPtr<u8>,
     capacity: u32,
@@ -155,7 +154,7 @@ impl Recorder {
             Err(error) => {
                 print_message(format_args!(
                     "modelfuzz: could not record inputs: {error}; if the process is killed, its \
-                     input is lost\n"
+                     input will be lost\n"
                 ));
                 None
             }
@@ -195,8 +194,8 @@ impl Recorder {
     }
 
     fn word(&self, at: usize) -> &AtomicU32 {
-        // SAFETY: the words of the head are within the mapping, which is never removed. They are
-        // aligned to four bytes, and all access to them is atomic.
+        // SAFETY: the header words lie within the mapping, which is never unmapped. They are
+        // four-byte aligned and only accessed atomically.
         unsafe { AtomicU32::from_ptr(self.memory.load(Ordering::Relaxed).add(at).cast()) }
     }
 
@@ -219,7 +218,7 @@ impl Recorder {
         let at = at.min(capacity);
         let length = bytes.len().min(capacity - at);
 
-        // SAFETY: the mapping has `capacity` bytes after the head, and only one thread executes
+        // SAFETY: the mapping has `capacity` bytes after the header, and only one thread executes
         // inputs.
         unsafe {
             ptr::copy_nonoverlapping(
@@ -231,7 +230,7 @@ impl Recorder {
         length
     }
 
-    /// Returns whether an execution is running whose input is in no other file.
+    /// Returns whether the currently executing input is saved nowhere else.
     fn has_only_copy(&self) -> bool {
         let Ok(bytes) = fs::read(&self.path) else {
             return false;

@@ -2,20 +2,20 @@
 //!
 //! The `main` function that `modelfuzz::fuzz_target!` defines calls [`run`] with the target.
 //!
-//! If the first argument names a command, such as `replay`, the binary runs this command of
+//! If the first argument is a subcommand such as `replay`, the binary hands it to
 //! [`modelfuzz_runner`]. Otherwise it starts libFuzzer.
 //!
-//! The binary works with `cargo fuzz` and with plain cargo, with and without sanitizers. It needs
-//! no instrumentation, because the states of the spec are the coverage.
+//! The binary can be built with `cargo fuzz` or plain cargo, with or without sanitizers. It needs
+//! no instrumentation, because coverage comes from spec states.
 //!
-//! The macro `libfuzzer_sys::fuzz_target!` would leave `main` to libFuzzer, so there could be no
-//! commands. This crate therefore does the work of the macro: it installs the panic hook, connects
-//! the mutator, and prints schedules for `cargo fuzz fmt`.
+//! `libfuzzer_sys::fuzz_target!` leaves `main` to libFuzzer, which would rule out subcommands. This
+//! crate does the macro's work instead: it installs the panic hook, connects the mutator and prints
+//! schedules for `cargo fuzz fmt`.
 //!
 //! An ordinary fuzz target uses that macro and calls [`execute`] instead.
 
 #[cfg(not(target_os = "linux"))]
-compile_error!("the binaries of fuzz targets need Linux; on other systems, use `cargo test`");
+compile_error!("fuzz target binaries require Linux; on other platforms, use `cargo test`");
 
 #[doc(hidden)]
 pub mod callbacks;

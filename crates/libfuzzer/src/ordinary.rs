@@ -1,4 +1,4 @@
-//! Ordinary fuzz targets, in which libFuzzer has the `main` function and mutates bytes.
+//! Ordinary fuzz targets, where libFuzzer provides `main` and mutates raw bytes.
 
 use std::cell::RefCell;
 
@@ -15,16 +15,16 @@ use crate::signature::{self, OriginalSignature};
 use crate::{panic_handlers, signals, timeout_watchdog};
 
 thread_local! {
-    /// The system with its checks. libFuzzer runs all inputs on one thread. The value is leaked,
-    /// because a destructor would run code of the system after the last input.
+    /// The system and its checks. libFuzzer runs all inputs on one thread. The value is leaked
+    /// because its destructor would run the code under test after the last input.
     static CHECKER: RefCell<Option<&'static mut Checker>> = const { RefCell::new(None) };
 }
 
 /// Runs and checks a schedule, and sets libFuzzer's counters. Only the first call creates the
 /// target.
 ///
-/// A failure aborts the process, so that libFuzzer stores the input. An error of the target or of
-/// its spec ends the process with exit code 2.
+/// A failure aborts the process so that libFuzzer saves the input. An error in the target or its
+/// spec exits with code 2.
 pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -> T) {
     let result = CHECKER.with_borrow_mut(|checker| {
         let checker = match checker {
@@ -45,7 +45,7 @@ pub fn execute<T: Target + 'static>(schedule: &Schedule, create: impl FnOnce() -
 
 struct Checker {
     runner: Runner<'static>,
-    /// The search only computes features. It plans no schedule.
+    /// Used only to compute features, never to plan schedules.
     search: Search,
     original_signature: Option<OriginalSignature>,
 }
@@ -60,7 +60,7 @@ impl Checker {
 
         let mut runner = Runner::new(target, &target.defaults())?;
 
-        // The hook of `libfuzzer-sys` would abort without the signature.
+        // The `libfuzzer-sys` panic hook would abort without printing the signature.
         panic_handlers::continue_after_panic();
         timeout_watchdog::install();
 
@@ -97,12 +97,12 @@ impl Checker {
         std::process::abort()
     }
 
-    /// Prints the choices that have led to a failure, and the failure.
+    /// Prints a failure and the choices that led to it.
     fn print(&mut self, schedule: &Schedule, mut failure: Failure) -> Result<(), SetUpError> {
         let applied = self.runner.applied_choices(schedule)?;
         let format = self.runner.execution().text_format();
 
-        let mut text = "\nthe choices that had an effect:\n".to_owned();
+        let mut text = "\nchoices that took effect:\n".to_owned();
         for (number, choice) in (1..).zip(&applied.0) {
             text += &format!("{number:4}. {}\n", format.show(*choice));
         }

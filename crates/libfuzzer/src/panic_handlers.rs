@@ -1,4 +1,4 @@
-//! Ends the binary of a target after a panic of modelfuzz or of the system.
+//! Handles panics in a target binary, whether in modelfuzz or in the system under test.
 
 use std::panic::PanicHookInfo;
 
@@ -9,7 +9,7 @@ use modelfuzz_runner::Exit;
 
 use crate::{input_recorder, report, signals};
 
-/// Lets the runner return panics of the system as failures.
+/// Makes the runner return the system's panics as failures.
 pub(crate) fn continue_after_panic() {
     panics::handle_all_threads(Handlers {
         modelfuzz: report_bug,
@@ -17,7 +17,7 @@ pub(crate) fn continue_after_panic() {
     });
 }
 
-/// Lets a panic of the system store the input and end the process.
+/// Makes a panic in the system save the input and exit.
 pub(crate) fn exit_after_panic() {
     panics::handle_all_threads(Handlers {
         modelfuzz: report_bug,
@@ -25,11 +25,11 @@ pub(crate) fn exit_after_panic() {
     });
 }
 
-/// Ends the process during an execution, and stores no input.
+/// Exits during an execution without saving the input.
 pub(crate) fn exit_without_failure(exit: Exit) -> ! {
     input_recorder::discard();
 
-    // The exit handlers would report that the system has ended the process.
+    // The exit handlers would blame the system for the exit.
     signals::exit(exit as i32)
 }
 

@@ -1,7 +1,7 @@
 //! Reports the failure that ends a run, and stores its input.
 //!
-//! libFuzzer stores an input only after a crash. It would then print a stack that is the same for
-//! all failures. So this module writes the file, under the name that libFuzzer would choose.
+//! libFuzzer saves an input only after a crash, and would print the same stack trace for every
+//! failure. This module writes the file itself, under the name libFuzzer would have chosen.
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -29,11 +29,11 @@ struct Context {
     target: &'static str,
     options: Vec<String>,
     choices: usize,
-    /// The text file of a failure, without choices.
+    /// The template for a failure's text file, with no choices filled in.
     file: ReproFile,
     known_bugs: KnownBugs,
     artifacts: Artifacts,
-    /// Whether the report leaves out the lines for other tools.
+    /// Whether to omit the lines meant for other tools.
     is_quiet: bool,
     follows_up: bool,
     prints_final_stats: bool,
@@ -56,8 +56,8 @@ pub(crate) fn install(target: &dyn Target, line: &CommandLine, file: ReproFile) 
     });
 }
 
-/// Stores an input with its text file, prints its failure, and ends the process. The text file of a
-/// panic has no events, because the system cannot run again.
+/// Saves an input and its text file, prints the failure and exits. After a panic the text file
+/// contains no events, because the system cannot be rerun.
 pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
     let context = CONTEXT
         .get()
@@ -66,7 +66,7 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], log: &ExecutionLog) -> ! {
     let path = match context.artifacts.store(input) {
         Ok(path) => path,
         Err(error) => {
-            // The file of the recorder stays, so the next run can store the input.
+            // Keep the recorder's file so that the next run can recover the input.
             print_message(format_args!("\n{failure}error: {error}\n"));
             signals::exit(context.exit_code)
         }

@@ -22,11 +22,11 @@ use crate::driver::{self, Driver};
 use crate::panic_handlers;
 use crate::{engine, exit_hook, fmt, input_recorder, report, signals};
 
-/// Runs the binary of a target: a command if the first argument names one, otherwise libFuzzer.
+/// Runs the subcommand named by the first argument, or libFuzzer if there is none.
 ///
 /// The binary must also contain [`define_callbacks!`](crate::define_callbacks).
 ///
-/// The function returns after a command or an error. libFuzzer ends the process itself.
+/// Returns only after a subcommand or an error, because libFuzzer exits by itself.
 pub fn run(target: &'static dyn Target) -> ExitCode {
     let _scope = Owner::Modelfuzz.enter();
     panic_handlers::continue_after_panic();
@@ -90,8 +90,8 @@ fn dispatch(
     Ok(engine::run(&line.arguments))
 }
 
-/// Returns the options from the environment, or else from the file `NAME.modelfuzz` beside the
-/// binary. In this file, `$OUT` stands for the directory of the binary.
+/// Reads options from the environment, falling back to `NAME.modelfuzz` next to the binary. In that
+/// file, `$OUT` expands to the binary's directory.
 fn inherited_options() -> Result<String, CommandError> {
     if let Some(options) = variable(OPTIONS_VARIABLE) {
         return Ok(options.to_string_lossy().into_owned());
@@ -105,7 +105,7 @@ fn inherited_options() -> Result<String, CommandError> {
     let text =
         std::fs::read_to_string(&path).map_err(|error| CommandError::unreadable(&path, error))?;
     let options = split_options(&text).ok_or_else(|| {
-        CommandError::usage(format!("a quote in {} is not closed", path.display()))
+        CommandError::usage(format!("unclosed quote in {}", path.display()))
     })?;
 
     let out = directory(&path).to_string_lossy().into_owned();
@@ -115,13 +115,13 @@ fn inherited_options() -> Result<String, CommandError> {
 
 fn program() -> Result<PathBuf, CommandError> {
     std::env::current_exe()
-        .map_err(|error| CommandError::Internal(format!("could not find this program: {error}")))
+        .map_err(|error| CommandError::Internal(format!("could not find the current executable: {error}")))
 }
 
-/// Chooses and prints a seed if libFuzzer would choose a seed without printing it.
+/// Chooses and prints a seed if libFuzzer would otherwise pick one silently.
 fn choose_seed(line: &mut CommandLine) {
     let has_seed = line.number::<i64>("seed").is_some_and(|seed| seed != 0);
-    // All child processes of libFuzzer would get the same seed.
+    // All of libFuzzer's child processes would get the same seed.
     if has_seed || !line.is_quiet() || line.directories.is_none() || line.has_children {
         return;
     }
@@ -142,7 +142,7 @@ fn run_jobs(
 ) -> Result<ExitCode, CommandError> {
     if line.log.is_some() {
         return Err(CommandError::usage(
-            "the argument '--log' cannot be used with '--jobs': each job has a log of its own",
+            "the argument '--log' cannot be used with '--jobs': each job writes its own log",
         ));
     }
 
@@ -179,15 +179,15 @@ fn run_jobs(
     )
 }
 
-/// Lets this process end with its parent, if the parent asks for it.
+/// Arranges for this process to exit with its parent, if the parent requested that.
 fn follow_parent() -> Result<(), CommandError> {
     let Some(parent) = variable(jobs::PARENT_VARIABLE) else {
         return Ok(());
     };
 
-    // SAFETY: this is the only thread, so no other one reads the environment.
+    // SAFETY: this is the only thread, so nothing else reads the environment.
     unsafe {
-        // This process is the parent of the processes that it starts.
+        // Our own children must not mistake that process for their parent.
         std::env::remove_var(jobs::PARENT_VARIABLE);
     }
 
@@ -195,7 +195,7 @@ fn follow_parent() -> Result<(), CommandError> {
         && !shutdown::follow_parent(parent)
     {
         return Err(CommandError::Internal(
-            "the parent process has ended".to_owned(),
+            "the parent process has exited".to_owned(),
         ));
     }
     Ok(())
@@ -206,7 +206,7 @@ fn to_utf8(arguments: &[OsString]) -> Result<Vec<String>, CommandError> {
     for argument in arguments {
         let Some(word) = argument.to_str() else {
             return Err(CommandError::usage(
-                "the arguments of commands must be UTF-8",
+                "subcommand arguments must be valid UTF-8",
             ));
         };
         words.push(word.to_owned());
@@ -222,7 +222,7 @@ fn run_command(
 ) -> Result<ExitCode, CommandError> {
     let words = to_utf8(arguments)?;
 
-    // The parent process of `verdict` reports how it ends.
+    // For `verdict`, the parent process reports crashes and hangs.
     if words[0] != "verdict" {
         exit_hook::install(timeout_seconds(target));
     }
@@ -232,8 +232,8 @@ fn run_command(
     Ok(exit.expect("the first argument names a command").into())
 }
 
-/// Returns an error if the first argument is neither a flag nor a corpus, but is similar to a
-/// command.
+/// Rejects a first argument that is neither a flag nor a corpus and looks like a mistyped
+/// subcommand.
 fn reject_mistyped_command(name: &str) -> Result<(), CommandError> {
     if name.starts_with('-') || Path::new(name).exists() {
         return Ok(());
@@ -256,17 +256,17 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
         None => None,
     };
 
-    // SAFETY: this is the only thread, so no other one reads the environment.
+    // SAFETY: this is the only thread, so nothing else reads the environment.
     unsafe { std::env::set_var(OPTIONS_VARIABLE, join_options(&settings.to_args(target))) };
 
-    // The system may add handlers that call these handlers. For example, the runtime of Go programs
-    // handles SIGILL to report a panic. So this call comes before the system starts, and before
-    // `Target::profile`, which may load the system.
+    // The system may install handlers that chain to ours; for example, the runtime for Go programs
+    // handles SIGILL to report panics. This call must therefore precede both the system's start-up
+    // and `Target::profile`, which may load the system.
     let failed =
         |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
     signals::install().map_err(failed)?;
 
-    // Only a run that fuzzes has directories. Other runs have their inputs in files already.
+    // Only fuzzing runs have output directories. In other runs, the inputs are already on disk.
     if let Some(directories) = &line.directories {
         directories.check()?;
         let current = describe_run(target, settings);
@@ -301,15 +301,15 @@ fn describe_run(target: &dyn Target, settings: &Settings) -> ReproFile {
 }
 
 fn warn_about_disabled_choices(target: &dyn Target, settings: &Settings) {
-    // The start of the execution reports an error in the profile.
+    // Errors in the profile are reported when the execution starts.
     let disabled = target
         .profile(&settings.options)
         .unwrap_or_default()
         .disabled;
     if !disabled.is_empty() {
         print_message(format_args!(
-            "modelfuzz: warning: the target leaves out these choices, so bugs that need them are \
-             not found: {disabled}\n"
+            "modelfuzz: warning: the target disables these choices, so bugs that need them \
+             cannot be found: {disabled}\n"
         ));
     }
 }

@@ -8,9 +8,9 @@
 //!   and write files, so this stack must be large.
 //! - The alternate stacks of other threads are too small for libFuzzer's handlers.
 //!
-//! So the handlers of this module pass a crash in any thread on to the main thread, which has a
-//! large alternate stack. They use another signal that libFuzzer handles, [`DUMP`]. Signals that a
-//! sanitizer handles are left to the sanitizer, which prints more details and also writes the file.
+//! These handlers therefore forward a crash on any thread to the main thread, which has a large
+//! alternate stack. They do so with [`DUMP`], another signal that libFuzzer handles. Signals
+//! handled by a sanitizer are left alone, since it prints more detail and also saves the input.
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -22,7 +22,7 @@ use modelfuzz_runner::fuzz::signals::{check, current_action, write};
 
 use crate::exit_hook;
 
-/// The signals of crashes with their messages.
+/// Crash signals and their messages.
 const CRASHES: [(libc::c_int, &str); 5] = [
     (
         libc::SIGSEGV,
@@ -30,15 +30,15 @@ const CRASHES: [(libc::c_int, &str); 5] = [
     ),
     (libc::SIGBUS, "modelfuzz: SIGBUS: invalid address\n"),
     (libc::SIGILL, "modelfuzz: SIGILL: invalid instruction\n"),
-    (libc::SIGFPE, "modelfuzz: SIGFPE: invalid arithmetic\n"),
+    (libc::SIGFPE, "modelfuzz: SIGFPE: arithmetic error\n"),
     (libc::SIGABRT, "modelfuzz: SIGABRT: aborted\n"),
 ];
 
-/// The signal that lets libFuzzer write the file. libFuzzer handles it like a crash.
+/// The signal that makes libFuzzer save the input, as it would after a crash.
 const DUMP: libc::c_int = libc::SIGTRAP;
 
-/// The other signals that libFuzzer handles. They get the default action with the flag for the
-/// alternate stack, which libFuzzer keeps. Systems such as Go run on small stacks.
+/// The other signals that libFuzzer handles. They are set to the default action with `SA_ONSTACK`,
+/// which libFuzzer preserves. This matters for runtimes with small stacks, such as Go's.
 const OTHERS: [libc::c_int; 6] = [
     DUMP,
     libc::SIGINT,
@@ -48,7 +48,7 @@ const OTHERS: [libc::c_int; 6] = [
     libc::SIGALRM,
 ];
 
-/// The size of the alternate stack of the main thread in bytes.
+/// The size of the main thread's alternate stack.
 const STACK_BYTES: usize = 256 * 1024;
 
 /// The `pthread_t` of the main thread.
@@ -83,8 +83,7 @@ pub(crate) fn install() -> io::Result<()> {
         )?;
     }
 
-    // A file that reaches its size limit is like a full disk. libFuzzer would report a crash of the
-    // system.
+    // Treat the file size limit like a full disk. libFuzzer would report it as a crash.
     handle(
         libc::SIGXFSZ,
         ignore as *const () as libc::sighandler_t,
@@ -106,11 +105,11 @@ pub(crate) fn report_and_exit() {
     let handler = report_exit as *const () as libc::sighandler_t;
     for (signal, _) in CRASHES {
         handle(signal, handler, libc::SA_SIGINFO | libc::SA_RESETHAND)
-            .expect("the signals of crashes can be handled");
+            .expect("crash signals can be handled");
     }
 }
 
-/// Ends the process with exit code 0 after a crash, or after this many seconds.
+/// Arranges to exit with code 0 on a crash or after `seconds`.
 pub(crate) fn succeed_after_crash(seconds: u32) {
     extern "C" fn succeed(_: libc::c_int) {
         exit(0)
@@ -118,16 +117,15 @@ pub(crate) fn succeed_after_crash(seconds: u32) {
 
     let handler = succeed as *const () as libc::sighandler_t;
     for (signal, _) in CRASHES {
-        handle(signal, handler, 0).expect("the signals of crashes can be handled");
+        handle(signal, handler, 0).expect("crash signals can be handled");
     }
 
-    handle(libc::SIGALRM, handler, 0).expect("the signal of the timer can be handled");
+    handle(libc::SIGALRM, handler, 0).expect("the timer signal can be handled");
     // SAFETY: the function has no preconditions.
     unsafe { libc::alarm(seconds) };
 }
 
-/// Sets the handler of a signal, and lets it run on the alternate stack. Does nothing if a
-/// sanitizer handles the signal.
+/// Installs a signal handler on the alternate stack, unless a sanitizer already handles the signal.
 fn handle(signal: libc::c_int, handler: libc::sighandler_t, flags: libc::c_int) -> io::Result<()> {
     let mut action = current_action(signal)?;
     if cfg!(sanitized) && action.sa_sigaction != libc::SIG_DFL {
@@ -143,7 +141,7 @@ fn handle(signal: libc::c_int, handler: libc::sighandler_t, flags: libc::c_int) 
 /// Handles a crash during a command.
 extern "C" fn report_exit(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut libc::c_void) {
     write_message(signal);
-    exit_hook::fail("the system ended the process")
+    exit_hook::fail("the system terminated the process")
 }
 
 /// Handles a crash during a fuzz run.
@@ -163,7 +161,7 @@ fn write_message(signal: libc::c_int) {
     }
 }
 
-/// Ends the process without exit handlers. Signal handlers may call this function.
+/// Exits without running exit handlers. Async-signal-safe.
 pub(crate) fn exit(code: libc::c_int) -> ! {
     // SAFETY: the function has no preconditions, and signal handlers may call it.
     unsafe { libc::_exit(code) }
@@ -177,8 +175,8 @@ pub(crate) fn at_exit(run: extern "C" fn()) {
     unsafe { libc::atexit(run) };
 }
 
-/// Ends the process like after a crash: the main thread lets libFuzzer write the input. Other
-/// threads wait here.
+/// Terminates as if after a crash: libFuzzer saves the input on the main thread, while other
+/// threads block here.
 pub(crate) fn fail() -> ! {
     // SAFETY: the main thread lives as long as the process, and signal handlers may call the
     // function.
@@ -188,7 +186,7 @@ pub(crate) fn fail() -> ! {
     wait()
 }
 
-/// Waits until another thread ends the process. The thread still handles signals.
+/// Waits until another thread terminates the process. The thread still handles signals.
 pub(crate) fn wait() -> ! {
     loop {
         // SAFETY: the function has no preconditions.

@@ -1,12 +1,11 @@
-//! Lines that tell ClusterFuzz and libFuzzer the signature of a failure.
+//! Output lines that convey a failure signature to ClusterFuzz and libFuzzer.
 //!
 //! ```text
 //! DEDUP_TOKEN: invariant: ReadsAreFresh
 //! ASSERTION FAILED: FuzzerHash=edidcoefachc invariant ReadsAreFresh
 //! ```
 //!
-//! Both tools usually tell bugs apart by their stacks. But all violations of a spec have the same
-//! stack.
+//! Both tools normally distinguish bugs by stack trace, but all spec violations share the same one.
 
 use std::ffi::OsString;
 use std::process::{Command, Stdio};
@@ -15,10 +14,10 @@ use modelfuzz_engine::failure::{CRASH, Signature};
 use modelfuzz_report::printable;
 use modelfuzz_tla::hash::stable64;
 
-/// The start of the line that libFuzzer's minimiser compares.
+/// The prefix of the line that libFuzzer's minimiser compares.
 const TOKEN: &str = "DEDUP_TOKEN: ";
 
-/// The flag of the child processes in which libFuzzer tries smaller inputs.
+/// The flag that marks the child processes in which libFuzzer tries smaller inputs.
 const MINIMIZING: &str = "-minimize_crash_internal_step=1";
 
 /// Returns both lines for a signature.
@@ -34,14 +33,14 @@ fn token(signature: &Signature) -> String {
     printable(&signature.to_string().replace('\n', " ")).to_string()
 }
 
-/// Returns the text by which ClusterFuzz knows a bug.
+/// Returns the crash state by which ClusterFuzz identifies a bug.
 ///
-/// ClusterFuzz cuts the text after 80 characters, and merges similar texts unless they contain
-/// `FuzzerHash=`. It also replaces long numbers, so the hash has only letters.
+/// ClusterFuzz truncates it to 80 characters and merges similar states unless they contain
+/// `FuzzerHash=`. It also masks long numbers, so the hash uses only letters.
 fn crash_state(signature: &Signature) -> String {
     let mut text = token(signature);
 
-    // The line of a panic changes with each edit of its file.
+    // A panic's line number changes whenever its file is edited.
     if signature.oracle == CRASH {
         text.retain(|character| !character.is_ascii_digit());
     }
@@ -55,13 +54,13 @@ fn crash_state(signature: &Signature) -> String {
     format!("FuzzerHash={hash} {text}")
 }
 
-/// The signature that must remain while libFuzzer minimises an input.
+/// The signature to preserve while libFuzzer minimises an input.
 #[derive(Debug)]
 pub(crate) struct OriginalSignature(Option<String>);
 
 impl OriginalSignature {
-    /// Runs the original input in a child process, because the input may crash. Returns `None` if
-    /// libFuzzer does not minimise.
+    /// Runs the original input in a child process, since it may crash. Returns `None` unless
+    /// libFuzzer is minimising.
     pub(crate) fn find() -> Option<OriginalSignature> {
         let mut arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
         let position = arguments.iter().position(|word| word == MINIMIZING)?;
@@ -82,7 +81,8 @@ impl OriginalSignature {
         Some(OriginalSignature(token.map(str::to_owned)))
     }
 
-    /// Returns whether a failure has this signature. No check reports a signature that ends the process.
+    /// Returns whether a failure has this signature. If the original input kills the process, no
+    /// failed check matches.
     pub(crate) fn is(&self, signature: &Signature) -> bool {
         self.0.as_ref() == Some(&token(signature))
     }

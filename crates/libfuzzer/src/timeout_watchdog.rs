@@ -1,9 +1,9 @@
-//! Ends the process if libFuzzer cannot report a timeout.
+//! Terminates the process if libFuzzer cannot report a timeout.
 //!
-//! libFuzzer reports a timeout in a signal handler, which allocates memory and opens files. If the
-//! signal interrupts an allocation, the handler waits forever for the lock of the allocator. So
-//! this module starts a timer before the handler. If the handler does not end in time, the process
-//! ends as after any timeout. The next run recovers the input with [`crate::input_recorder`].
+//! libFuzzer reports timeouts from a signal handler that allocates memory and opens files. If the
+//! signal interrupts an allocation, the handler deadlocks on the allocator's lock. This module
+//! starts a timer before calling the handler, and exits with the usual timeout code if it expires.
+//! The next run recovers the input through [`crate::input_recorder`].
 
 use std::mem::MaybeUninit;
 use std::ptr;
@@ -18,15 +18,15 @@ use crate::signals;
 /// The number of seconds that libFuzzer's handler may take.
 const TIMEOUT_SECONDS: libc::time_t = 10;
 
-/// The signal of the timer. Nothing else in this program uses it.
+/// The timer's signal, which is otherwise unused.
 const SIGNAL: libc::c_int = libc::SIGVTALRM;
 
-/// The exit code of libFuzzer after a timeout.
+/// libFuzzer's exit code after a timeout.
 const EXIT_CODE: libc::c_int = 70;
 
 const MESSAGE: &str = "modelfuzz: timeout: the execution took too long, and libFuzzer could not \
                        write the input to a file; if the input is a schedule, the next run with \
-                       the same -artifact_prefix writes it\n";
+                       the same -artifact_prefix will recover it\n";
 
 /// libFuzzer's handler and the timer, or `None` if libFuzzer has no handler.
 static WATCHDOG: OnceLock<Option<Watchdog>> = OnceLock::new();
@@ -38,12 +38,11 @@ type Handler = extern "C" fn(libc::c_int, *mut libc::siginfo_t, *mut libc::c_voi
 
 struct Watchdog {
     handler: Handler,
-    /// The timer, unless the system has refused it. libFuzzer needs the real clock in either case.
+    /// The timer, if it could be created. libFuzzer needs the real clock either way.
     timer: Option<usize>,
 }
 
-/// Watches libFuzzer's handler from now on. Call this when libFuzzer has installed it. Later calls
-/// have no effect.
+/// Wraps libFuzzer's handler, which must already be installed. Later calls have no effect.
 pub(crate) fn install() {
     WATCHDOG.get_or_init(replace_handler);
 }
@@ -72,18 +71,18 @@ fn replace_handler() -> Option<Watchdog> {
 
 /// Creates a timer that sends [`SIGNAL`].
 fn create_timer() -> Option<usize> {
-    // SAFETY: all zeros are a valid event.
+    // SAFETY: an all-zero `sigevent` is valid.
     let mut event: libc::sigevent = unsafe { MaybeUninit::zeroed().assume_init() };
     event.sigev_notify = libc::SIGEV_SIGNAL;
     event.sigev_signo = SIGNAL;
 
-    // SAFETY: all zeros are a valid action.
+    // SAFETY: an all-zero `sigaction` is valid.
     let mut action: libc::sigaction = unsafe { MaybeUninit::zeroed().assume_init() };
     action.sa_sigaction = end_process as *const () as libc::sighandler_t;
     action.sa_flags = libc::SA_ONSTACK;
 
     let mut timer: libc::timer_t = ptr::null_mut();
-    // SAFETY: all pointers are valid, and the handler takes the number of the signal.
+    // SAFETY: all pointers are valid, and the handler takes the signal number.
     let is_created = unsafe {
         libc::sigaction(SIGNAL, &raw const action, ptr::null_mut()) == 0
             && libc::timer_create(libc::CLOCK_MONOTONIC, &raw mut event, &raw mut timer) == 0
@@ -116,7 +115,7 @@ extern "C" fn handle_timeout(
     let _real_environment = environment::enter(None);
     (watchdog.handler)(signal, info, context);
 
-    // The signal comes at intervals. The handler returns if the execution still has time.
+    // The signal fires periodically, and the handler returns if the execution has time left.
     if is_first {
         set_timer(watchdog.timer, 0);
         IS_REPORTING.store(false, Ordering::Relaxed);
@@ -145,7 +144,7 @@ fn set_timer(timer: Option<usize>, seconds: libc::time_t) {
     unsafe { libc::timer_settime(timer as libc::timer_t, 0, &raw const time, ptr::null_mut()) };
 }
 
-/// Ends the process without exit handlers, because they could block, too.
+/// Exits without running exit handlers, which could also deadlock.
 extern "C" fn end_process(_: libc::c_int) {
     write(MESSAGE.as_bytes());
     signals::exit(EXIT_CODE);

@@ -1,5 +1,5 @@
-//! Checks the undocumented behaviour of libFuzzer that `src/engine.rs` relies on. `counters.rs`
-//! checks the number of features that libFuzzer distinguishes.
+//! Checks the undocumented libFuzzer behaviour that `src/engine.rs` relies on. `counters.rs` checks
+//! how many features libFuzzer can distinguish.
 
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 #![allow(clippy::print_stderr, reason = "the callbacks write to the log")]
@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicPtr, Ordering};
 use libfuzzer_sys as _;
 use modelfuzz_engine::features::{COUNTERS, Feature};
 
-/// The variable that tells a test that it runs in the child process.
+/// The environment variable that marks the child process.
 const CHILD: &str = "MODELFUZZ_TEST_CHILD";
 
 /// The input that the mutator writes.
@@ -82,7 +82,7 @@ unsafe extern "C" fn execute(data: *mut u8, _: usize) -> c_int {
     0
 }
 
-/// Fuzzes in a child process, because libFuzzer ends its process. Returns the log and the corpus.
+/// Fuzzes in a child process, since libFuzzer calls `exit`. Returns the log and the corpus.
 #[expect(clippy::disallowed_methods, reason = "a variable marks the child")]
 fn fuzz() -> (String, Vec<Vec<u8>>) {
     if std::env::var_os(CHILD).is_some() {

@@ -12,7 +12,7 @@ use modelfuzz_engine::features::{COUNTERS, Feature, SIZE, VIEW_SIZE};
 /// The number of inputs in the corpus. A counter can have this many values.
 const INPUTS: u8 = 4;
 
-/// The variable that tells the test that it runs in the child process.
+/// The environment variable that marks the child process.
 const CORPUS: &str = "MODELFUZZ_TEST_CORPUS";
 
 unsafe extern "C" {
@@ -47,7 +47,7 @@ fn run_libfuzzer(corpus: &str) {
     unsafe { LLVMFuzzerRunDriver(&raw mut count, &raw mut argv, execute) };
 }
 
-/// libFuzzer ends its process, so the test starts itself again in a child process.
+/// libFuzzer calls `exit`, so the test reruns itself in a child process.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "a variable marks the child")]
 fn libfuzzer_distinguishes_all_values_of_all_counters() {

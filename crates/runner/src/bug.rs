@@ -1,4 +1,4 @@
-//! Reports panics of modelfuzz itself.
+//! Reports panics in modelfuzz itself.
 
 use std::panic::PanicHookInfo;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use modelfuzz_engine::panics::{self, Handlers};
 
 use crate::Exit;
 
-/// Lets a panic in any thread end the process with [`Exit::Internal`].
+/// Makes a panic on any thread exit with [`Exit::Internal`].
 ///
 /// Call this function only in programs that contain no system under test.
 pub fn exit_on_panic() {
@@ -26,8 +26,8 @@ fn report_bug(info: &PanicHookInfo<'_>) -> ! {
     std::process::exit(Exit::Internal as i32)
 }
 
-/// Returns whether a test asks for a panic of modelfuzz with `MODELFUZZ_TEST_PANIC`. Release builds
-/// ignore the variable.
+/// Returns whether a test has requested an internal panic through `MODELFUZZ_TEST_PANIC`. Release
+/// builds ignore the variable.
 #[doc(hidden)]
 #[expect(
     clippy::disallowed_methods,

@@ -1,8 +1,8 @@
 //! Runs schedules in a child process, so that a crash or a hang is a failure like any other.
 //!
-//! The child process is this program with the hidden command `verdict`. The parent process writes
-//! schedules to its standard input. The child prints each choice before it applies the next one, so
-//! the parent knows how far the child came.
+//! The child is this executable running the hidden `verdict` subcommand, and reads schedules from
+//! standard input. It prints each choice before applying the next, so the parent can tell how far
+//! it got.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -24,7 +24,7 @@ use crate::{CommandError, Console, Exit, Outcome, Settings, VerdictArgs};
 /// The name of the hidden command.
 const COMMAND: &str = "verdict";
 
-/// The start of each message to the parent process. The system may print to the same output.
+/// Marks messages to the parent, since the system may print to the same stream.
 const PREFIX: &str = "modelfuzz verdict: ";
 
 /// The first message. Other programs, such as tests, do not print it.
@@ -37,10 +37,10 @@ const SKIPPED: &str = "skipped";
 const NO_FAILURE: &str = "nothing";
 const FAILURE: &str = "found ";
 
-/// The time between two checks of the child process.
+/// How often to poll the child process.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// The default limit for the start of a system and for each choice.
+/// The default timeout for system start-up and for each choice.
 const TIMEOUT_SECONDS: u64 = 5;
 
 /// The same limit for a slow target.
@@ -64,8 +64,7 @@ pub(crate) fn default_timeout(runtime: Runtime) -> u64 {
     }
 }
 
-/// Encodes schedules for the child process. Each one begins with its number of bytes (32 bits,
-/// little-endian).
+/// Encodes schedules for the child, each prefixed with its byte length as a little-endian `u32`.
 fn encode(schedules: &[Schedule]) -> Vec<u8> {
     let mut encoded = Vec::new();
     for bytes in schedules.iter().map(Schedule::to_bytes) {
@@ -88,7 +87,7 @@ fn decode(mut encoded: &[u8]) -> Vec<Schedule> {
     schedules
 }
 
-/// Runs the command `verdict` in the child process.
+/// Runs the `verdict` command in the child process.
 pub(super) fn run_verdict(
     target: &dyn Target,
     args: &VerdictArgs,
@@ -127,15 +126,15 @@ fn send_verdicts(
     Ok(Exit::Success)
 }
 
-/// Sends a message to the parent process at once, because the next choice may end this process.
+/// Sends a message to the parent immediately, because the next choice may kill this process.
 fn send(console: &mut Console<'_>, message: &str) -> io::Result<()> {
     writeln!(console.out, "{PREFIX}{message}")?;
     console.out.flush()
 }
 
-/// Returns the messages in the output of a child process.
+/// Returns the messages in a child process's output.
 fn messages(output: &str) -> impl Iterator<Item = &str> {
-    // The system may have printed the start of the line.
+    // The message may follow an unterminated line from the system.
     output
         .lines()
         .filter_map(|line| line.split_once(PREFIX))
@@ -146,7 +145,7 @@ struct ChoicePrinter<'a, 'b>(&'a mut Console<'b>);
 
 impl Observer for ChoicePrinter<'_, '_> {
     fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
-        // An observer cannot return an error. The message with the verdict fails in the same way.
+        // An observer cannot return an error, but sending the verdict will fail in the same way.
         let _ = match applied {
             Applied::Done(done) => send(self.0, &format!("{APPLIED}{done}")),
             Applied::Skipped => send(self.0, SKIPPED),
@@ -154,12 +153,12 @@ impl Observer for ChoicePrinter<'_, '_> {
     }
 }
 
-/// An execution in the child process, as far as it came.
+/// A possibly incomplete execution in the child process.
 #[derive(Debug, Default)]
 struct Report {
     /// The choices that had an effect.
     done: Vec<Choice>,
-    /// The number of all choices that were applied.
+    /// The total number of choices applied.
     choices: usize,
     failure: Option<Signature>,
     is_complete: bool,
@@ -209,13 +208,13 @@ pub(crate) struct ChildRunner {
 /// The result of an execution in a child process.
 #[derive(Clone, Debug)]
 pub(crate) struct ChildOutcome {
-    /// The failure, if there is one.
+    /// The failure, if any.
     pub failure: Option<FailedRun>,
-    /// Whether the schedule ended the child process or did not end itself.
+    /// Whether the schedule killed or hung the child process.
     pub died: bool,
 }
 
-/// A child process that has ended.
+/// A child process that has exited.
 struct EndedChild {
     out: String,
     err: String,
@@ -237,12 +236,12 @@ impl ChildRunner {
         }
     }
 
-    /// Runs schedules one after the other. Returns `None` if this program does not have the command
-    /// `verdict`, as in tests.
+    /// Runs schedules in sequence. Returns `None` if this executable has no `verdict` subcommand,
+    /// as in tests.
     ///
     /// # Errors
     ///
-    /// Returns an error if no process can be started or the options do not fit the target.
+    /// Returns an error if no process can be started or the options are invalid for the target.
     pub(crate) fn run_all(
         &self,
         schedules: &[Schedule],
@@ -262,12 +261,12 @@ impl ChildRunner {
 
             let reports = match parse_output(&child.out) {
                 Some(reports) => reports,
-                // The first child did not greet, so this program does not have the command.
+                // The first child sent no greeting, so this executable lacks the subcommand.
                 None if outcomes.is_empty() => return Ok(None),
                 None => return Err(internal("it printed nothing")),
             };
 
-            // The child could not set up the system. That is no failure of a schedule.
+            // The child could not set up the system, which is not the schedule's fault.
             if reports.is_empty() || child.sent_error().is_some() {
                 return Err(child.start_error());
             }
@@ -280,7 +279,7 @@ impl ChildRunner {
         Ok(Some(outcomes))
     }
 
-    /// Runs a schedule and returns its failure, if there is one.
+    /// Runs a schedule and returns its failure, if any.
     ///
     /// # Errors
     ///
@@ -316,7 +315,7 @@ impl ChildRunner {
             .stderr(err.try_clone()?)
             .spawn()?;
 
-        // Writing fails if the process has ended, which its status reports.
+        // Writing fails if the child has already exited, which its exit status will show.
         let mut input = child.stdin.take().expect("standard input is a pipe");
         let _ = input.write_all(&encode(schedules));
         // The child starts when its input is closed.
@@ -330,8 +329,7 @@ impl ChildRunner {
         })
     }
 
-    /// Waits until the process ends. Kills it if it sends no message for too long, and returns
-    /// `None`.
+    /// Waits for the child to exit. If it stays silent for too long, kills it and returns `None`.
     #[expect(clippy::disallowed_methods, reason = "only a clock can detect a hang")]
     fn wait(&self, child: &mut Child, out: &File) -> io::Result<Option<ExitStatus>> {
         let mut last_size = 0;
@@ -359,15 +357,14 @@ impl ChildRunner {
     }
 }
 
-/// Creates a temporary file, and returns a writer and a reader. Each has its own position, so
-/// reading does not disturb a process that writes.
+/// Creates a temporary file and returns a writer and a reader with independent offsets.
 fn output_file() -> io::Result<(File, File)> {
     let file = tempfile::NamedTempFile::new()?;
     let reader = file.reopen()?;
     Ok((file.into_file(), reader))
 }
 
-/// Returns whether the prefix of a message ends in this range of the output.
+/// Returns whether a message prefix ends within this range of the output.
 fn has_message(mut out: &File, range: Range<u64>) -> io::Result<bool> {
     for block in range.clone().step_by(BLOCK_SIZE) {
         // The prefix may start before the block.
@@ -384,7 +381,7 @@ fn has_message(mut out: &File, range: Range<u64>) -> io::Result<bool> {
     Ok(false)
 }
 
-/// Returns an error if the messages of a child process show that modelfuzz itself has panicked.
+/// Returns an error if the child's output shows that modelfuzz itself panicked.
 ///
 /// The exit code does not show this, because the system can exit with any code.
 pub(crate) fn check_for_own_bug(stderr: &str) -> Result<(), CommandError> {
@@ -410,7 +407,7 @@ fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutc
         };
     }
 
-    // The child did not print the choice that ended it.
+    // The child never printed the choice that killed it.
     done.extend(schedule.0.get(choices));
     let signature = Signature {
         oracle: CRASH,
@@ -435,15 +432,15 @@ impl EndedChild {
             .unwrap_or_else(|| self.err.trim_end().to_owned());
         if message.is_empty() {
             return internal(format!(
-                "it ended before the first execution: {}",
+                "it exited before the first execution: {}",
                 self.ending()
             ));
         }
         CommandError::usage(message)
     }
 
-    /// Describes how the process ended. The text must be stable, because it becomes
-    /// the signature of a failure.
+    /// Describes how the process terminated. This becomes a failure signature, so it must stay
+    /// stable.
     fn ending(&self) -> String {
         let Some(status) = self.status else {
             return "no end within the time for one execution".to_owned();
@@ -460,7 +457,7 @@ impl EndedChild {
     }
 }
 
-/// Returns the signal that ended a process.
+/// Returns the signal that killed a process.
 #[cfg(unix)]
 fn signal(status: ExitStatus) -> Option<i32> {
     std::os::unix::process::ExitStatusExt::signal(&status)
@@ -518,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn the_output_shows_how_far_each_execution_came() {
+    fn the_output_shows_how_far_each_execution_got() {
         let messages = [
             GREETING,
             BEGIN,
@@ -528,7 +525,7 @@ mod tests {
             SKIPPED,
             "did timeout n1",
         ];
-        // The system prints a word of the protocol, and a text without a line break.
+        // The system prints a protocol keyword and an unterminated line.
         let output = messages.map(|message| format!("nothing\nnoise{PREFIX}{message}\n"));
 
         let reports = parse_output(&output.concat()).unwrap();

@@ -7,7 +7,7 @@ use clap::builder::StyledStr;
 use crate::Stream;
 use crate::error::{CommandError, Exit, Outcome, sanitize};
 
-/// The two output streams of a command. Tests replace them by buffers.
+/// A command's output streams, which tests replace with buffers.
 #[expect(missing_debug_implementations, reason = "streams have nothing to show")]
 pub struct Console<'a> {
     /// Receives results.
@@ -17,7 +17,7 @@ pub struct Console<'a> {
 }
 
 impl Console<'_> {
-    /// Ends a command: prints the message of an error and returns the exit code.
+    /// Prints a command's error, if any, and returns its exit code.
     pub fn conclude(&mut self, outcome: Outcome) -> Exit {
         let error = match outcome {
             Ok(exit) => match self.out.flush().map_err(CommandError::from) {

@@ -6,8 +6,8 @@
 //! "\x40\x00\x00\x00\x00\x00\x00\x00\x01\x01\x00\x00\x00\x00\x00\x00"
 //! ```
 //!
-//! This is the format of libFuzzer, which reads the same file. Each entry has the bytes of its
-//! choices. The comments are only for people.
+//! This is libFuzzer's dictionary format, and libFuzzer reads the same file. Each entry holds
+//! encoded choices; the comments are ignored.
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ use modelfuzz_core::schedule::text::TextFormat;
 
 use crate::{CommandError, files};
 
-/// Returns the lines of an entry. They begin with an empty line, so they can follow other entries.
+/// Formats an entry with a leading blank line, ready to be appended to a dictionary.
 pub fn entry(schedule: &Schedule, format: &TextFormat) -> String {
     let mut text = "\n".to_owned();
     for choice in &schedule.0 {
@@ -30,11 +30,11 @@ pub fn entry(schedule: &Schedule, format: &TextFormat) -> String {
     text
 }
 
-/// Reads the entries of a dictionary.
+/// Reads a dictionary's entries.
 ///
 /// # Errors
 ///
-/// Returns an error if the file cannot be read, or if a line is no sequence of choices.
+/// Returns an error if the file cannot be read or a line is not a sequence of choices.
 pub fn read(path: &Path) -> Result<Vec<Schedule>, CommandError> {
     files::regular(path)?;
     let text =

@@ -1,5 +1,5 @@
-//! `replay --format=dump`: runs a schedule up to a choice, and writes the files and the memory of all
-//! nodes to a directory.
+//! `replay --format=dump`: runs a schedule up to a given choice, and dumps every node's files and
+//! memory to a directory.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use super::replay::exit;
 use super::schedule_files::Input;
 use crate::{CommandError, Console, Outcome};
 
-/// Runs the first `at` choices, or else the whole schedule, and then writes the directory.
+/// Runs the first `at` choices (all of them by default) and writes the dump.
 pub(super) fn run(
     target: &dyn Target,
     input: &Input,
@@ -27,7 +27,7 @@ pub(super) fn run(
     }
     if Path::new(directory).symlink_metadata().is_ok() {
         return Err(CommandError::usage(format!(
-            "{directory} already exists; name a new directory with --out"
+            "{directory} already exists; choose a new directory with --out"
         )));
     }
 
@@ -40,9 +40,9 @@ pub(super) fn run(
     };
     let Some(processes) = runner.execution_mut().system_mut().processes() else {
         return Err(CommandError::usage(
-            "--format=dump: this target has no directories or core files, because its nodes are not \
-             processes\n\
-             help: to debug a node, run the binary of the target in a debugger",
+            "--format=dump: this target has no data directories or core dumps, because its \
+             nodes are not processes\n\
+             help: to debug a node, run the target binary in a debugger",
         ));
     };
     let commands = processes

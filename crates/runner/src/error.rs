@@ -1,4 +1,4 @@
-//! Errors and exit codes of commands.
+//! Command errors and exit codes.
 
 use std::fmt;
 use std::io;
@@ -12,21 +12,20 @@ use modelfuzz_tla::{LoadError, shorten};
 
 /// The exit code of a command.
 ///
-/// A binary that libFuzzer drives exits as libFuzzer does: 0, 77 for a failure or crash, 70 for a
-/// timeout, 71 when it is out of memory, 1 for a directory or file that it cannot use.
+/// A binary driven by libFuzzer uses libFuzzer's codes instead: 0 for success, 77 for a failure or
+/// crash, 70 for a timeout, 71 for out of memory, and 1 for an unusable file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
-    /// The command is done and found no failure.
+    /// The command finished without finding a failure.
     Success = 0,
     /// The command found a failure.
     Failure = 1,
-    /// The arguments or an input file are wrong.
+    /// An argument or input file is invalid.
     Usage = 2,
     /// A replay differs from the recorded execution, or the system is not deterministic.
     Differs = 3,
-    /// An internal error, or an error of something that modelfuzz needs, such as a build that
-    /// fails.
+    /// An error in modelfuzz or in something it depends on.
     Internal = 4,
     /// The verdict is unknown: a search reached its limit, or a run has checked too little.
     Unknown = 5,
@@ -41,19 +40,19 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// An error that ends a command.
+/// An error that aborts a command.
 #[derive(Debug)]
 pub enum CommandError {
-    /// The arguments or an input file are wrong. The message says what was given, what is allowed
-    /// and what to do.
+    /// An argument or input file is invalid. The message states what was given, what is allowed and
+    /// what to do.
     Usage(String),
     /// clap rejected the command line.
     Arguments(clap::Error),
     /// A spec or its configuration is invalid.
     Spec(Box<LoadError>),
-    /// An internal error, or an error of something that modelfuzz needs.
+    /// An error in modelfuzz or in something it depends on.
     Internal(String),
-    /// The reader of the output has gone, as in `modelfuzz ... | head`.
+    /// The output pipe was closed, as in `modelfuzz ... | head`.
     Unread,
 }
 
@@ -146,8 +145,8 @@ impl From<SetUpError> for CommandError {
 }
 
 impl From<io::Error> for CommandError {
-    /// Converts an error of printing. Errors of named files are reported with the name, where the
-    /// files are opened.
+    /// Converts an error from writing to the console. File errors are converted where the file is
+    /// opened, so that they include its name.
     fn from(error: io::Error) -> CommandError {
         match error.kind() {
             io::ErrorKind::BrokenPipe => CommandError::Unread,
@@ -161,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_words_are_cut() {
+    fn long_words_are_truncated() {
         let message =
             CommandError::usage(format!("--{}: no such option", "ä".repeat(1 << 20))).to_string();
         assert!(

@@ -1,4 +1,4 @@
-//! Checks of files that the user names, made before any long work starts.
+//! Validates user-supplied paths before any lengthy work starts.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -49,11 +49,11 @@ pub fn creatable(path: &Path) -> io::Result<()> {
     fs::remove_file(path)
 }
 
-/// Checks that files can be written to a directory. A run may need to write there only after hours.
+/// Checks up front that a directory is writable, since a run may not write to it for hours.
 ///
 /// # Errors
 ///
-/// Returns an error if a file with one byte cannot be written. (A full disk may still accept empty
+/// Returns an error if a one-byte file cannot be written. (A full disk may still accept empty
 /// files.)
 pub fn writable(directory: &Path) -> io::Result<()> {
     let mut path = directory.join(format!(".modelfuzz-{}", std::process::id()));

@@ -1,4 +1,4 @@
-//! Known bugs: the stored failures in the directory `findings`.
+//! Known bugs: the stored failures in the `findings` directory.
 //!
 //! The file `findings/lost_write.txt` describes the bug `lost_write`:
 //!
@@ -42,10 +42,10 @@ struct KnownBug {
 }
 
 impl KnownBugs {
-    /// Reads the stored failures of a target.
+    /// Reads a target's stored failures.
     ///
-    /// The directory can also have scripts, and schedules with the operations of another cluster file.
-    /// So a file that does not fit is no error. Its bug then counts as new.
+    /// The directory may also contain scripts, or schedules for another cluster file's operations.
+    /// Such files are skipped silently, so their bugs count as new.
     pub(crate) fn read(target: &dyn Target, profile: &Profile) -> KnownBugs {
         let text_format = TextFormat::new(target, profile);
 
@@ -64,19 +64,20 @@ impl KnownBugs {
     pub fn of(target: &dyn Target, options: &Options) -> KnownBugs {
         match target.profile(options) {
             Ok(profile) => KnownBugs::read(target, &profile),
-            // The start of the system reports the error.
+            // The error is reported when the system starts.
             Err(_) => KnownBugs::default(),
         }
     }
 
-    /// Returns whether a known bug has this signature, and has only the faults and operations in `names`.
+    /// Returns whether some known bug has this signature and uses only faults and operations in
+    /// `names`.
     pub fn explain(&self, signature: &str, names: &BTreeSet<String>) -> bool {
         self.with_signature(signature)
             .any(|bug| bug.faults_and_operations.is_subset(names))
     }
 
-    /// Returns the lines that compare a failure with the known bugs. `names` has the faults and
-    /// operations of the failure. The list is empty if the target has no known bugs.
+    /// Returns notes comparing a failure with the target's known bugs, if it has any. `names` holds
+    /// the failure's faults and operations.
     pub fn notes(&self, signature: &str, names: &BTreeSet<String>) -> Vec<String> {
         let (mut equal, mut similar) = (Vec::new(), Vec::new());
         for bug in self.with_signature(signature) {
@@ -109,7 +110,7 @@ impl KnownBugs {
     }
 
     fn with_signature(&self, signature: &str) -> impl Iterator<Item = &KnownBug> {
-        // A file has no spaces at the end of its signature.
+        // Signatures read from files have no trailing whitespace.
         self.bugs
             .iter()
             .filter(|bug| bug.signature == signature.trim())
@@ -147,7 +148,7 @@ mod tests {
         Operations::new([Operation::write(), Operation::read()]).unwrap()
     }
 
-    /// Reads known bugs from files with these names and these lines after the first line.
+    /// Reads known bugs from files given as a name and the contents after the first line.
     fn read(files: &[(&str, &str)]) -> KnownBugs {
         let directory = tempfile::tempdir().unwrap();
         let findings = directory.path().join(DIRECTORY);
@@ -213,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn other_files_are_no_known_bugs() {
+    fn unrelated_files_are_not_known_bugs() {
         let known = read(&[
             ("other.txt", "# target other\n# finding check: lost"),
             ("invalid.txt", "# finding check: lost\nfly n1"),

@@ -1,7 +1,7 @@
-//! The command line of fuzz targets, without libFuzzer.
+//! The command-line interface of target binaries, independent of libFuzzer.
 //!
-//! The program `modelfuzz` builds the binary of a target and forwards [`TargetCommand`]s to it, such
-//! as `replay`. Both sides use the same definitions, so the help needs no build.
+//! The `modelfuzz` CLI builds a target binary and forwards [`TargetCommand`]s such as `replay` to
+//! it. Both share these definitions, so showing help requires no build.
 //!
 //! [`run`] parses a command line and runs the command. A command prints to a [`Console`] and returns
 //! an [`Exit`] code:
@@ -19,7 +19,7 @@
 //! assert_eq!(exit, Some(Exit::Usage));
 //! ```
 //!
-//! The module `fuzz` has the command line of `run`.
+//! The `fuzz` module implements the `run` command line.
 
 /// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
 macro_rules! push_line {
@@ -75,8 +75,8 @@ pub use schedule_files::{write_schedule, write_text_beside};
 pub use settings::Settings;
 pub use terminal::{Stream, detect_colour, print_message};
 
-/// Runs the command that the arguments (without the name of the program) start with. Returns `None`
-/// if the first argument names no command.
+/// Runs the subcommand named by the first argument, or returns `None` if there is no such
+/// subcommand. `arguments` excludes the program name.
 pub fn run(target: &dyn Target, arguments: &[String], console: &mut Console<'_>) -> Option<Exit> {
     if !is_command(arguments.first()?) {
         return None;
@@ -92,7 +92,7 @@ pub fn is_command(name: &str) -> bool {
         || commands().find_subcommand(name).is_some()
 }
 
-/// Returns the command that a mistyped name may mean.
+/// Suggests a subcommand for a mistyped name.
 pub fn similar_command(name: &str) -> Option<String> {
     let commands = commands();
     let names = commands.get_subcommands().map(Command::get_name);

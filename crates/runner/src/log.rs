@@ -1,6 +1,6 @@
-//! The log of a run: the growth of its coverage, as JSON with one object a line.
+//! The run log, which records coverage growth as JSON lines.
 //!
-//! Several processes may append to the same file, one after the other. Each process counts from 0.
+//! Successive processes may append to the same file, each counting from 0.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -16,7 +16,7 @@ use crate::{CommandError, print_message};
 /// The longest time between two samples, unless one execution takes longer.
 const MAX_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The coverage of a process after some executions.
+/// A snapshot of a process's coverage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sample {
     /// The number of executions.
@@ -83,7 +83,7 @@ impl Log {
         Ok(log)
     }
 
-    /// Adds a sample if the executions have grown by a twelfth, or if two seconds have passed.
+    /// Adds a sample if the execution count has grown by a twelfth or two seconds have passed.
     pub fn tick(&mut self, statistics: Statistics) {
         let executions = statistics.executions;
         let time = self.start.elapsed();
@@ -111,9 +111,9 @@ impl Log {
         }));
     }
 
-    /// Writes a line. Prints a warning at the first error, because a run is useful without its log.
+    /// Writes a line. Errors only cause a warning, because a run is still useful without its log.
     fn write_or_warn(&mut self, line: &Line) {
-        // A failed write sets this flag, so a series of errors gives one warning.
+        // A failed write sets this flag, so consecutive errors produce a single warning.
         let was_torn = self.is_torn;
         if let Err(error) = self.write(line)
             && !was_torn
@@ -127,7 +127,7 @@ impl Log {
     fn write(&mut self, line: &Line) -> io::Result<()> {
         let mut text = serde_json::to_string(line)? + "\n";
         if self.is_torn {
-            // End the incomplete line, so that it does not spoil this line.
+            // Terminate the incomplete line so that it does not corrupt this one.
             text.insert(0, '\n');
         }
 
@@ -155,7 +155,7 @@ fn last_byte(path: &str) -> io::Result<u8> {
 
 /// Returns the last complete sample of a log, if the log can be read and has a sample.
 pub fn last_sample(path: &Path) -> Option<Sample> {
-    // The log of a long run is large. These bytes contain several lines.
+    // Logs can be large, so read only enough of the tail to cover several lines.
     const END_BYTES: u64 = 1024;
 
     let mut file = File::open(path).ok()?;
@@ -172,8 +172,8 @@ pub fn last_sample(path: &Path) -> Option<Sample> {
 
 /// Reads a log. Returns the samples of all processes in order.
 ///
-/// A process that continues with the corpus of an earlier one reaches the same features again. So
-/// the curve stays flat until the process has reached more features than the earlier one.
+/// A process that resumes from an earlier corpus rediscovers the same features, so the curve stays
+/// flat until it overtakes its predecessor.
 ///
 /// # Errors
 ///
@@ -191,7 +191,7 @@ pub fn read(path: &Path) -> Result<Vec<Sample>, CommandError> {
             Err(_) if index > 0 => {}
             Err(error) => {
                 return Err(CommandError::usage(format!(
-                    "{} is not a log of modelfuzz: {error}",
+                    "{} is not a modelfuzz log: {error}",
                     path.display()
                 )));
             }
@@ -204,7 +204,7 @@ pub fn read(path: &Path) -> Result<Vec<Sample>, CommandError> {
 /// Combines the samples of several processes.
 #[derive(Default)]
 struct Samples {
-    /// The last sample of the processes before.
+    /// The last sample from the preceding processes.
     before: Sample,
     all: Vec<Sample>,
 }
@@ -219,7 +219,7 @@ impl Samples {
     fn add(&mut self, sample: Sample) {
         let before = self.before;
         let sample = Sample {
-            // A damaged log may contain any numbers.
+            // A corrupt log may contain any numbers.
             executions: before.executions.saturating_add(sample.executions),
             checked: before.checked.saturating_add(sample.checked),
             planned: before.planned.saturating_add(sample.planned),
@@ -307,7 +307,7 @@ mod tests {
             read(&path)
                 .unwrap_err()
                 .to_string()
-                .contains(" is not a log of modelfuzz: ")
+                .contains(" is not a modelfuzz log: ")
         );
     }
 }

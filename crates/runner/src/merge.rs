@@ -1,7 +1,7 @@
-//! The command `merge`: selects few schedules that reach all features of some corpora.
+//! `merge`: selects a small set of schedules that covers all features of the given corpora.
 //!
-//! libFuzzer's `-set_cover_merge` has the same purpose. But it stores all features of all inputs as
-//! text, which takes gigabytes after a run of some minutes.
+//! libFuzzer's `-set_cover_merge` does the same job, but stores every input's features as text,
+//! which takes gigabytes after a few minutes of fuzzing.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -16,13 +16,13 @@ use modelfuzz_tla::hash::Map;
 use crate::schedule_files::{create_directory, files_in, read_schedule, write_schedule};
 use crate::{Activity, CommandError, Console, Exit, MergeArgs, Outcome, Runner, Settings};
 
-/// Copies schedules with new features to a corpus. Schedules that fail are reported and left out.
+/// Copies schedules with new features into a corpus. Failing schedules are reported and skipped.
 pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'_>) -> Outcome {
     let settings = Settings::from_args(target, &args.search)?;
     if settings.coverage == CoverageSource::None {
         return Err(CommandError::usage(
             "invalid value 'none' for '--coverage': without features, `merge` would keep no \
-             schedule; expected model, view or events",
+             schedules; expected model, view or events",
         ));
     }
 
@@ -51,7 +51,7 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
             let choice = runner.execution().text_format().show(choice);
             writeln!(
                 console.err,
-                "{path} has the disabled choice `{choice}`, so it is left out"
+                "skipping {path}, which contains the disabled choice `{choice}`"
             )?;
             continue;
         }
@@ -60,13 +60,13 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
             runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}))?;
         if let Some(failure) = failure {
             if search.count_if_known(&failure) {
-                writeln!(console.err, "{path} has a known failure, so it is left out")?;
+                writeln!(console.err, "skipping {path}, which triggers a known failure")?;
                 continue;
             }
 
             writeln!(
                 console.err,
-                "{path} fails, so it is left out: {}",
+                "skipping {path}, which fails: {}",
                 failure.signature
             )?;
             exit = Exit::Failure;
@@ -111,7 +111,8 @@ fn source_files(args: &MergeArgs) -> Result<Vec<String>, CommandError> {
         files.extend(files_in(directory)?);
         if Some(fs::canonicalize(directory)?) == into {
             return Err(CommandError::usage(format!(
-                "cannot merge {directory} into itself; name a new directory to prune a corpus"
+                "cannot merge {directory} into itself; to prune a corpus, merge it into a new \
+                 directory"
             )));
         }
     }
@@ -130,7 +131,7 @@ fn select<'a>(
     covered: &mut FeatureSet,
     limit: usize,
 ) -> Vec<&'a Schedule> {
-    // Gains only fall, so the queue may hold old gains.
+    // Gains only decrease, so stale queue entries are still upper bounds.
     let mut queue = BinaryHeap::new();
     for (index, candidate) in candidates.iter().enumerate() {
         queue.push((u32::MAX, Reverse(candidate.schedule.0.len()), index));
@@ -152,12 +153,12 @@ fn select<'a>(
     selected
 }
 
-/// A set with one bit for each feature of the corpora.
+/// A bitset over the features of all corpora.
 #[derive(Default)]
 struct FeatureSet(Vec<u64>);
 
 impl FeatureSet {
-    /// Creates a set. `numbers` has the bit of each known feature, and receives the new features.
+    /// Creates a set. `numbers` maps features to bit indices, and is extended with any new ones.
     fn new(features: &[Feature], numbers: &mut Map<Feature, usize>) -> FeatureSet {
         let mut words = Vec::new();
         for feature in features {

@@ -1,5 +1,5 @@
-//! `minimize`: makes the schedule of a failure smaller. For a directory, it groups the failures by
-//! signature and minimises one of each group.
+//! `minimize`: shrinks a failing schedule. Given a directory, it groups the failures by signature
+//! and minimises one from each group.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -111,7 +111,7 @@ fn minimize_file(target: &dyn Target, args: &MinimizeArgs, console: &mut Console
 /// Finds the line `minimised from 60 to 5 choices in ...` in this command's output.
 #[cfg(target_os = "linux")]
 pub(crate) fn printed_summary(output: &str) -> Option<&str> {
-    // The system may have printed other lines before.
+    // The system may have printed other lines first.
     output
         .lines()
         .rfind(|line| line.starts_with("minimised from "))
@@ -129,7 +129,7 @@ fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
     match &args.out {
         Some(out) => Ok(out.clone()),
         None if is_descriptor(input) => Err(CommandError::usage(format!(
-            "{input} is not a regular file; name a file for the result with --out"
+            "{input} is not a regular file; specify an output file with --out"
         ))),
         None => match input.strip_suffix(".txt") {
             Some(stem) => Ok(format!("{stem}.min.txt")),
@@ -248,8 +248,7 @@ impl Minimizer<'_> {
         Ok(outcomes)
     }
 
-    /// Minimises a schedule. Returns the result and the time, or `None` if the schedule does not
-    /// fail.
+    /// Minimises a schedule. Returns the result and elapsed time, or `None` if it does not fail.
     #[expect(clippy::disallowed_methods, reason = "the command prints the time")]
     fn minimize(
         &mut self,
@@ -299,8 +298,8 @@ impl Minimizer<'_> {
         self.settings.record(&mut self.runner, &minimized.schedule)
     }
 
-    /// Minimises the shortest schedule of a group, prints the result, and writes it to the directory
-    /// `out`.
+    /// Minimises a group's shortest schedule, prints the result, and writes it to the `out`
+    /// directory.
     fn minimize_group(
         &mut self,
         signature: &Signature,

@@ -1,4 +1,4 @@
-//! Parses the options of a target, from the command line and from files.
+//! Parses a target's options, from the command line and from files.
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use modelfuzz_core::{Target, TargetOption};
@@ -72,7 +72,7 @@ fn own_option(declared: &TargetOption) -> Arg {
 /// Reads the options that [`with_own_options`] has added.
 pub fn add_own_options(target: &dyn Target, matches: &ArgMatches, execution: &mut ExecutionArgs) {
     for name in target.defaults().extra.into_keys() {
-        // Some commands lack some options.
+        // Not every subcommand defines every option.
         if let Ok(Some(values)) = matches.try_get_many::<String>(&name) {
             let values: Vec<&str> = values.map(String::as_str).collect();
             execution.extra.insert(name, values.join(","));
@@ -80,12 +80,12 @@ pub fn add_own_options(target: &dyn Target, matches: &ArgMatches, execution: &mu
     }
 }
 
-/// Parses options for executions, such as `--nodes=5`. The result may name code, so do not use this
-/// function for the contents of a file.
+/// Parses execution options such as `--nodes=5`. Options can refer to code, so never use this on
+/// the contents of a file.
 ///
 /// # Errors
 ///
-/// Returns an error if an option does not exist or its value is not allowed.
+/// Returns an error if an option is unknown or has an invalid value.
 pub fn parse_options(target: &dyn Target, options: &[String]) -> Result<SearchArgs, CommandError> {
     let command = Command::new("options")
         .no_binary_name(true)
@@ -98,10 +98,10 @@ pub fn parse_options(target: &dyn Target, options: &[String]) -> Result<SearchAr
     Ok(args)
 }
 
-/// Adds the options of a schedule to those of the command line, which win.
+/// Merges a schedule's options with the command line, which takes precedence.
 ///
-/// All options from files pass through this function. A stranger may have written the file, so an
-/// option that can name code is an error, unless the command line replaces it.
+/// All options from files pass through this function. Files are untrusted, so an option that can
+/// refer to code is an error unless the command line overrides it.
 pub(crate) fn add_recorded_options(
     target: &dyn Target,
     command_line: &ExecutionArgs,

@@ -1,4 +1,4 @@
-//! The random schedules of `coverage` and `check-target`.
+//! Random schedules for `coverage` and `check-target`.
 
 use modelfuzz_core::schedule::{Choice, Configuration, Rng, Schedule};
 use modelfuzz_core::{Options, Target, TargetOption};
@@ -17,11 +17,11 @@ pub(crate) struct RandomSchedules {
 }
 
 impl RandomSchedules {
-    /// Prepares the schedules of a target.
+    /// Prepares a target's schedules.
     ///
     /// # Errors
     ///
-    /// Returns an error if the options do not fit the target.
+    /// Returns an error if the options are invalid for the target.
     pub(crate) fn new(
         target: &dyn Target,
         options: &Options,

@@ -30,7 +30,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     let needs_model = matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf);
     if needs_model && !input.settings.options.model {
         return Err(CommandError::usage(
-            "this format shows the states of the spec, so it cannot be used with '--no-model'",
+            "this format shows spec states, so it cannot be used with '--no-model'",
         ));
     }
     if args.format == ReplayFormat::Tla {
@@ -60,7 +60,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     }
 }
 
-/// Runs the schedule, and returns the choices that had an effect as an entry of a dictionary.
+/// Runs the schedule and formats the choices that took effect as a dictionary entry.
 fn dictionary_entry(
     target: &dyn Target,
     input: &Input,
@@ -71,33 +71,34 @@ fn dictionary_entry(
 
     if applied.0.is_empty() {
         return Err(CommandError::usage(format!(
-            "no choice of {} has an effect, so there is no entry",
+            "no choice in {} has an effect, so the entry would be empty",
             input.path
         )));
     }
     Ok(dictionary::entry(&applied, &input.text_format))
 }
 
-/// Returns the directory for a format that has several files.
+/// Returns the output directory for a multi-file format.
 fn out_directory(args: &ReplayArgs) -> Result<&str, CommandError> {
     args.out.as_deref().ok_or_else(|| {
-        CommandError::usage("this format writes several files: name a directory with --out")
+        CommandError::usage("this format writes several files; specify a directory with --out")
     })
 }
 
-/// Turns a success into an error if some choices did not run. They might have caused a failure.
+/// Turns success into an error if any choices were disabled, since they might have caused a
+/// failure.
 fn confirm(input: &Input, exit: Exit) -> Outcome {
     match &input.disabled {
         Some(disabled) if exit == Exit::Success => Err(CommandError::usage(format!(
             "there is no verdict for {}: {disabled}\n\
-             help: allow these choices again, or remove them from the schedule",
+             help: re-enable these choices, or remove them from the schedule",
             input.path
         ))),
         _ => Ok(exit),
     }
 }
 
-/// Runs the schedule once, and returns the execution in a format.
+/// Runs the schedule once and renders the execution in the requested format.
 fn render(
     target: &dyn Target,
     input: &Input,
@@ -245,7 +246,8 @@ fn print_steps(
                 printable(&shorten(&difference))
             );
 
-            // Another program or processor explains the difference, and the bug is still there.
+            // A different executable or processor explains the difference, and the bug is still
+            // there.
             let is_same_bug = now.failure.is_some() && now.failure == then.failure;
             if is_same_bug && !then.changed_dependencies(&now).is_empty() {
                 Ok((text, Exit::Failure))
@@ -280,7 +282,7 @@ fn explain(
     Ok(explanation.with_history(runner.execution().explanation()))
 }
 
-/// Writes a spec that lets TLC check the events of the execution.
+/// Writes a spec that lets TLC check the execution's events.
 fn write_trace_spec(
     target: &dyn Target,
     input: &Input,

@@ -1,5 +1,4 @@
-//! Reads and writes schedules and the other files of commands. Existing files are never
-//! overwritten.
+//! Reads and writes schedules and other command output. Existing files are never overwritten.
 
 use std::fmt::Display;
 use std::fs::{self, File};
@@ -21,7 +20,7 @@ use crate::files;
 use crate::settings::dependencies;
 use crate::{CommandError, Console, ExecutionArgs, KnownBugs, ReproFile};
 
-/// The maximum size of a file with a schedule, in bytes.
+/// The maximum size of a schedule file.
 const MAX_BYTES: u64 = 16 << 20;
 
 /// A schedule from a file, with the settings to run it.
@@ -29,28 +28,28 @@ const MAX_BYTES: u64 = 16 << 20;
 pub(crate) struct Input {
     /// The path of the file.
     pub path: String,
-    /// The settings from the command line and from the file. The command line wins.
+    /// The file's settings, overridden by the command line.
     pub settings: Settings,
     /// The schedule.
     pub schedule: Schedule,
-    /// The words for the calls and faults of the schedule.
+    /// The names of the schedule's calls and faults.
     pub text_format: TextFormat,
-    /// A description of the choices that do not run, if the target leaves some out.
+    /// Describes any choices that will not run because the target disables them.
     pub disabled: Option<String>,
     ignored: KnownFailures,
     known_bugs: KnownBugs,
-    /// The whole file, if it has the text format.
+    /// The parsed file, if it is in text format.
     pub recorded: Option<ReproFile>,
-    /// The text file beside an input of libFuzzer.
+    /// The text file beside a libFuzzer input.
     beside: Option<ReproFile>,
 }
 
 impl Input {
-    /// Reads a file. Options of the command line win over those in the file.
+    /// Reads a file. Command-line options override those in the file.
     ///
     /// # Errors
     ///
-    /// Returns an error if an option is wrong, or if the file cannot be read, is too large or
+    /// Returns an error if an option is invalid, or if the file cannot be read, is too large or
     /// belongs to another target.
     pub(crate) fn read(
         target: &dyn Target,
@@ -58,7 +57,7 @@ impl Input {
         args: &ExecutionArgs,
         console: &mut Console<'_>,
     ) -> Result<Input, CommandError> {
-        // Errors of the command line come first, so that they are not blamed on the file.
+        // Check the command line first, so that its errors are not blamed on the file.
         let mut settings = Settings::from_args(target, &args.to_search_args())?;
 
         let bytes = read_bytes(path)?;
@@ -66,7 +65,7 @@ impl Input {
             let merged = add_recorded_options(target, args, &head.options)
                 .and_then(|args| Settings::from_args(target, &args));
             settings = merged.map_err(|error| {
-                CommandError::usage(format!("in the line '# options' of {path}: {error}"))
+                CommandError::usage(format!("in the '# options' line of {path}: {error}"))
             })?;
         }
 
@@ -104,13 +103,13 @@ impl Input {
         })
     }
 
-    /// Returns the text file that says how the schedule was recorded.
+    /// Returns the text file that describes how the schedule was recorded.
     pub(crate) fn text_file(&self) -> Option<&ReproFile> {
         self.recorded.as_ref().or(self.beside.as_ref())
     }
 
-    /// Creates a runner for the schedule. Warns if the schedule was recorded with other programs or
-    /// on another processor, or if some of its choices do not run.
+    /// Creates a runner for the schedule. Warns if it was recorded with different executables or on
+    /// a different processor, or contains disabled choices.
     ///
     /// # Errors
     ///
@@ -136,8 +135,7 @@ impl Input {
         Ok(runner)
     }
 
-    /// Returns the lines that say whether the failure of a schedule is known, and whether fuzz runs
-    /// ignore it.
+    /// Returns notes on whether the failure is known and whether fuzz runs suppress it.
     pub(crate) fn notes(&self, signature: Option<&Signature>, schedule: &Schedule) -> String {
         let mut text = String::new();
         let Some(signature) = signature else {
@@ -176,7 +174,7 @@ impl Input {
     }
 }
 
-/// Reads the choices of a file that an execution runs. Prints a note if a part of the file has no effect.
+/// Reads the choices to execute from a file, printing a note if part of it is ignored.
 ///
 /// # Errors
 ///
@@ -200,7 +198,7 @@ pub(crate) fn read_schedule(
     Ok(schedule)
 }
 
-/// Returns the profile of a target.
+/// Returns a target's profile.
 pub(crate) fn profile(target: &dyn Target, options: &Options) -> Result<Profile, CommandError> {
     target
         .profile(options)
@@ -211,7 +209,7 @@ fn not_a_schedule(path: &str, error: impl Display) -> CommandError {
     CommandError::usage(format!("{path} is not a schedule: {error}"))
 }
 
-/// Parses the comments of a file that has them. Fails if the file belongs to another target.
+/// Parses the file's header comments, if any. Fails if the file belongs to another target.
 fn parse_head(
     target: &dyn Target,
     path: &str,
@@ -243,7 +241,7 @@ fn parse_head(
     Ok(head)
 }
 
-/// Parses a file that has the text format. Returns `None` for an input of libFuzzer.
+/// Parses a text schedule. Returns `None` for a binary one.
 fn parse_text(
     path: &str,
     bytes: &[u8],
@@ -261,8 +259,8 @@ fn parse_text(
     }
 }
 
-/// Parses choices without any comments, as `replay --format=schedule` prints them. Returns `None`
-/// if no line starts with the name of a choice: then the bytes are an input of libFuzzer.
+/// Parses bare choices, as printed by `replay --format=schedule`. Returns `None` if no line starts
+/// with a choice name, in which case the file is a binary schedule.
 fn parse_choices(text: &str, format: &TextFormat) -> Result<Option<ReproFile>, TextError> {
     let mut first_words = text
         .lines()
@@ -276,13 +274,13 @@ fn parse_choices(text: &str, format: &TextFormat) -> Result<Option<ReproFile>, T
     ))
 }
 
-/// Returns the text file beside an input of libFuzzer, if both have the same schedule.
+/// Returns the text file beside a libFuzzer input, if both have the same schedule.
 fn text_beside(path: &str, bytes: &[u8], format: &TextFormat) -> Option<ReproFile> {
     let recorded = read_repro_file(&text_path(Path::new(path)), format)?;
     let choices = Schedule::from_bytes(bytes, usize::MAX).0;
 
-    // The text lacks the choices beyond the limit of `--max-choices`. But an empty schedule is a prefix
-    // of every input, so it matches only an empty input.
+    // The text omits choices beyond `--max-choices`, so compare prefixes. An empty schedule would
+    // be a prefix of anything, so it matches only an empty input.
     let prefix = &recorded.schedule.0;
     if choices.starts_with(prefix) && prefix.is_empty() == choices.is_empty() {
         Some(recorded)
@@ -291,10 +289,10 @@ fn text_beside(path: &str, bytes: &[u8], format: &TextFormat) -> Option<ReproFil
     }
 }
 
-/// Returns the comments of the text file beside an input of libFuzzer, if the input has calls.
+/// Returns the header of the text file next to a binary schedule, if the schedule contains calls.
 ///
-/// The input names an operation by its position, and the text names it by its name. So the files
-/// may belong together although they differ for the current operations.
+/// The binary form identifies operations by index and the text form by name, so the two files may
+/// belong together even if they disagree under the current operations.
 fn head_beside_calls(path: &str, bytes: &[u8]) -> Option<ReproFile> {
     let choices = Schedule::from_bytes(bytes, usize::MAX).0;
     if !choices
@@ -308,8 +306,7 @@ fn head_beside_calls(path: &str, bytes: &[u8]) -> Option<ReproFile> {
     ReproFile::parse_comments(std::str::from_utf8(&text).ok()?).ok()
 }
 
-/// Reads a file that the user has not named. Returns `None` if the file is missing or has another
-/// format.
+/// Reads a file that was found implicitly. Returns `None` if it is missing or in another format.
 pub(crate) fn read_repro_file(path: &Path, format: &TextFormat) -> Option<ReproFile> {
     let bytes = read_bytes(path.to_str()?).ok()?;
     ReproFile::parse(std::str::from_utf8(&bytes).ok()?, format).ok()
@@ -337,7 +334,7 @@ fn to_schedule(
     if recorded.is_none() && !bytes.len().is_multiple_of(CHOICE_BYTES) {
         writeln!(
             console.err,
-            "note: {path}: the last bytes are ignored, because a choice has {CHOICE_BYTES} bytes"
+            "note: {path}: ignoring trailing bytes, because a choice takes {CHOICE_BYTES} bytes"
         )?;
     }
 
@@ -345,7 +342,8 @@ fn to_schedule(
     if ignored > 0 {
         writeln!(
             console.err,
-            "note: {path}: only the first {choices} choices are run; --max-choices={} runs all",
+            "note: {path}: only the first {choices} choices are run; --max-choices={} runs them \
+             all",
             choices + ignored
         )?;
     }
@@ -356,12 +354,12 @@ fn to_schedule(
 
 pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
     let failed = |error| CommandError::unreadable(Path::new(path), error);
-    // A descriptor is often a pipe, which the user passes on purpose.
+    // A file descriptor is often a pipe that the user passed deliberately.
     if !files::is_descriptor(path) {
         files::regular(Path::new(path))?;
     }
 
-    // One more byte than the limit shows that the file is too large.
+    // Read one byte past the limit to detect oversized files.
     let mut bytes = Vec::new();
     File::open(path)
         .map_err(failed)?
@@ -377,8 +375,7 @@ pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
     Ok(bytes)
 }
 
-/// Returns the files in a directory, sorted by name. Leaves out directories and the text files that
-/// describe other files.
+/// Lists a directory's files by name, skipping subdirectories and files that describe other files.
 ///
 /// # Errors
 ///
@@ -412,7 +409,7 @@ fn is_description(file: &Path) -> bool {
     input.is_file() && text_path(&input) == file
 }
 
-/// Returns the path of the text file that describes an input of libFuzzer.
+/// Returns the path of the text file that describes a libFuzzer input.
 fn text_path(path: &Path) -> PathBuf {
     let in_subdirectory = text_path_for_cargo_fuzz(path);
     if cfg!(fuzzing) || in_subdirectory.is_file() {
@@ -424,14 +421,14 @@ fn text_path(path: &Path) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// Returns the path of the text file that a binary of cargo-fuzz writes. The file is in a subdirectory,
-/// because cargo-fuzz takes each new file beside an input for another input.
+/// Returns the text file's path under cargo-fuzz. It goes in a subdirectory, because cargo-fuzz
+/// treats every new file next to an input as another input.
 fn text_path_for_cargo_fuzz(path: &Path) -> PathBuf {
     path.with_file_name("text").join(files::name(path) + ".txt")
 }
 
-/// Returns the options with which a binary of cargo-fuzz has found an input of this target, and the
-/// path of their file. The options are not checked.
+/// Returns the unchecked options under which a cargo-fuzz binary found this input, and the file
+/// they came from.
 #[cfg(target_os = "linux")]
 pub(crate) fn options_of_cargo_fuzz(
     target: &dyn Target,
@@ -445,8 +442,8 @@ pub(crate) fn options_of_cargo_fuzz(
     is_needed.then_some((head.options, path))
 }
 
-/// Creates a directory, unless it exists, and checks that files can be created in it. A command may
-/// need the directory only after hours.
+/// Creates a directory if necessary and checks up front that it is writable, since it may not be
+/// needed for hours.
 ///
 /// # Errors
 ///
@@ -454,7 +451,7 @@ pub(crate) fn options_of_cargo_fuzz(
 pub(crate) fn create_directory(path: &str) -> Result<PathBuf, CommandError> {
     if path.is_empty() {
         return Err(CommandError::usage(
-            "the name of the directory is empty; use '.' for the current directory",
+            "the directory name is empty; use '.' for the current directory",
         ));
     }
 
@@ -469,8 +466,8 @@ pub(crate) fn create_directory(path: &str) -> Result<PathBuf, CommandError> {
     Ok(directory)
 }
 
-/// Writes the schedule of a failure to a directory, as bytes and as text. Returns the path of the
-/// bytes.
+/// Writes a failing schedule to a directory in binary and text form, and returns the binary file's
+/// path.
 ///
 /// # Errors
 ///
@@ -482,14 +479,14 @@ pub(crate) fn write_failure(directory: &Path, file: &ReproFile) -> Result<PathBu
     Ok(path)
 }
 
-/// Writes the text file that describes an input of libFuzzer, and returns its path.
+/// Writes the text file that describes a libFuzzer input, and returns its path.
 ///
-/// An existing file with the same schedule stays. It may contain notes of the user, or show what the
-/// system did before a fix.
+/// An existing file with the same schedule is kept, since it may contain the user's notes or record
+/// the behaviour before a fix.
 ///
 /// # Errors
 ///
-/// Returns an error if the file cannot be written or has other contents.
+/// Returns an error if the file cannot be written or has different contents.
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let path = text_path(path);
     if cfg!(fuzzing) {
@@ -517,19 +514,18 @@ pub(crate) fn write_repro_file(path: &Path, file: &ReproFile) -> Result<(), Comm
 
     modelfuzz_report::create(path, file.text().as_bytes()).map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => CommandError::usage(format!(
-            "the file {} already exists and contains another schedule; move or delete it",
+            "the file {} already exists and contains a different schedule; move or delete it",
             path.display()
         )),
         _ => CommandError::unwritable(path, &error),
     })
 }
 
-/// Writes the bytes of a schedule to a new file. An existing file with the same bytes is not an
-/// error.
+/// Writes a binary schedule to a new file. An existing identical file is not an error.
 ///
 /// # Errors
 ///
-/// Returns an error if the file has other contents or cannot be written.
+/// Returns an error if the file has different contents or cannot be written.
 pub fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandError> {
     let bytes = schedule.to_bytes();
     match modelfuzz_report::create(path, &bytes) {
@@ -559,7 +555,7 @@ pub(crate) fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
     }
 }
 
-/// Writes a text to a new file, or to standard output if `path` is `None`.
+/// Writes text to a new file, or to standard output if `path` is `None`.
 ///
 /// # Errors
 ///
@@ -579,7 +575,7 @@ pub(crate) fn print_or_write(
     Ok(())
 }
 
-/// Writes a text to a new file.
+/// Writes text to a new file.
 ///
 /// # Errors
 ///
@@ -588,8 +584,7 @@ pub(crate) fn write_text(path: &Path, text: &str) -> Result<(), CommandError> {
     modelfuzz_report::create(path, text.as_bytes()).map_err(|error| not_created(path, &error))
 }
 
-/// Checks the value of `--out` before a command does its work. Returns `None` for standard output,
-/// which has the name `-`.
+/// Validates `--out` before any work starts. Returns `None` for standard output, including `-`.
 ///
 /// # Errors
 ///
@@ -606,7 +601,7 @@ pub(crate) fn check_out(out: Option<&str>) -> Result<Option<&str>, CommandError>
 fn not_created(path: &Path, error: &io::Error) -> CommandError {
     match error.kind() {
         ErrorKind::AlreadyExists => CommandError::usage(format!(
-            "the file {} already exists; name another one with --out",
+            "the file {} already exists; choose another path with --out",
             path.display()
         )),
         _ => CommandError::unwritable(path, error),

@@ -1,4 +1,4 @@
-//! Settings of executions and of coverage, as the options of the command line set them.
+//! Execution and coverage settings, resolved from command-line options.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -13,17 +13,17 @@ use modelfuzz_tla::nearest;
 
 use crate::{CommandError, ExecutionArgs, SearchArgs};
 
-/// Settings for the executions of a target and for coverage.
+/// A target's execution and coverage settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// Options of executions.
+    /// Execution options.
     pub options: Options,
     /// The coverage that guides the search.
     pub coverage: CoverageSource,
 }
 
 impl Settings {
-    /// Returns the settings that apply if the user sets none.
+    /// Returns the target's default settings.
     pub fn defaults(target: &dyn Target) -> Settings {
         Settings {
             options: target.defaults(),
@@ -31,11 +31,11 @@ impl Settings {
         }
     }
 
-    /// Changes the defaults of a target as the options say.
+    /// Applies options on top of the target's defaults.
     ///
     /// # Errors
     ///
-    /// Returns an error if a value is not allowed.
+    /// Returns an error if a value is invalid.
     pub fn from_args(target: &dyn Target, args: &SearchArgs) -> Result<Settings, CommandError> {
         let mut settings = Settings::defaults(target);
         set_options(target, &args.execution, &mut settings.options)?;
@@ -59,7 +59,7 @@ impl Settings {
         args
     }
 
-    /// Returns the arguments with which `replay` and `minimize` repeat an execution.
+    /// Returns the arguments that `replay` and `minimize` need to reproduce an execution.
     pub fn replay_args(&self, target: &dyn Target) -> Vec<String> {
         let mut settings = self.clone();
         let defaults = Settings::defaults(target);
@@ -68,8 +68,8 @@ impl Settings {
         settings.file_args(target)
     }
 
-    /// Returns the arguments that the text file of a schedule records. The hashes of its states
-    /// depend on `--view` and `--symmetry`.
+    /// Returns the arguments to record in a text schedule. These include `--view` and `--symmetry`,
+    /// which affect its state hashes.
     pub fn file_args(&self, target: &dyn Target) -> Vec<String> {
         let mut settings = self.clone();
         settings.coverage = CoverageSource::default();
@@ -152,7 +152,7 @@ impl Settings {
     }
 }
 
-/// Lists the things outside of the target on which the executions of a system depend.
+/// Lists the external dependencies that affect a system's executions.
 pub(crate) fn dependencies(system: &mut dyn System) -> Vec<(String, String)> {
     let processes = system.processes();
     processes.map_or(Vec::new(), |processes| processes.dependencies())
@@ -187,7 +187,7 @@ fn parse_value<T: FromStr<Err: Display>>(option: &str, value: &str) -> Result<T,
     value.parse().map_err(|error| invalid(option, value, error))
 }
 
-/// Checks that a value fits into the line `# options` of a file.
+/// Checks that a value can be stored in a file's `# options` line.
 fn one_line(option: &str, value: &str) -> Result<String, CommandError> {
     if value.contains(char::is_control) {
         return Err(invalid(option, value, "control characters are not allowed"));

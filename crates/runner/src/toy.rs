@@ -1,4 +1,4 @@
-//! A small target for tests of commands.
+//! A small target for testing subcommands.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
@@ -10,7 +10,7 @@ use modelfuzz_core::{Description, Options, SpecFiles, Target, TargetError, Targe
 #[derive(Debug)]
 pub(crate) struct Toy;
 
-/// The spec of the counter.
+/// The counter's spec.
 const SPEC: &str = "---- MODULE Toy ----
 EXTENDS Naturals
 CONSTANT Server
@@ -21,7 +21,7 @@ Next == \\E node \\in Server : Add(node)
 ====
 ";
 
-/// The configuration of the spec.
+/// The spec's configuration.
 const CONFIG: &str = "CONSTANT Server = {n1, n2, n3, n4}
 INIT Init
 NEXT Next

@@ -1,14 +1,14 @@
-//! Checks a spec like `modelfuzz check`, with limits that keep each execution short. The fuzz
-//! targets for TLA+ use it.
+//! Shared by the TLA+ fuzz targets: checks a spec like `modelfuzz check`, with limits that keep
+//! executions short.
 
 use modelfuzz_tla::checker::{CheckLimits, check};
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::{Limits, Spec};
 
-/// Loads a spec and explores some of its states. Renders error messages to test them, too. Returns
-/// whether there was a state.
+/// Loads a spec and explores some of its states, also exercising error rendering. Returns whether
+/// any state was found.
 pub(crate) fn explore(spec: &str, config: &str) -> bool {
-    // The name of the file must be the name of the module.
+    // The file name must match the module name.
     let name = spec
         .split("MODULE")
         .nth(1)

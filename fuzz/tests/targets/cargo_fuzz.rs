@@ -1,10 +1,10 @@
-//! The things that cargo-fuzz and ClusterFuzz ask of a target. `.ci/cargo-fuzz` runs the real tools.
+//! What cargo-fuzz and ClusterFuzz expect from a target. `.ci/cargo-fuzz` runs the real tools.
 
 use crate::runner::{
     CRASH, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, USAGE, binary, bytes,
 };
 
-/// Returns the text of `cargo fuzz fmt` for a schedule.
+/// Returns the `cargo fuzz fmt` output for a schedule.
 fn formatted(schedule: &str, options: &str) -> String {
     let directory = Directory::new();
     directory.write("file", bytes(schedule));
@@ -28,7 +28,7 @@ fn fmt_works_for_each_kind_of_failure() {
     }
 }
 
-/// Moves the text file of a failure to the directory that a binary of cargo-fuzz uses.
+/// Moves a failure's text file to where a cargo-fuzz binary would write it.
 fn move_text_file(directory: &Directory, file: &str) {
     directory.create("text");
     let path = |start| directory.path().join(format!("{start}{file}.txt"));
@@ -61,10 +61,10 @@ fn the_text_file_of_an_input_cannot_name_code() {
     output.reports("only the command line may set options that can run code");
 }
 
-/// Without the filter, libFuzzer would accept a smaller input with the other cause.
+/// Without the filter, libFuzzer would accept a smaller input with the other signature.
 #[test]
 #[ignore = "slow"]
-fn libfuzzer_keeps_the_cause_while_it_minimises() {
+fn libfuzzer_preserves_the_signature_while_minimising() {
     let directory = Directory::new();
     let options = "--inject=two-bugs --max-choices=60 -seed=1";
     directory.canary(&format!("{options} --keep-going -runs=2000"), CRASH);

@@ -1,5 +1,4 @@
-//! The commands of target binaries: `check-target`, `coverage`, `replay` and errors in their
-//! arguments.
+//! The `check-target`, `coverage` and `replay` subcommands, including argument errors.
 
 use serde_json::Value;
 
@@ -86,7 +85,7 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
 }
 
 #[test]
-fn maps_and_clocks_are_deterministic_also_in_another_process() {
+fn maps_and_clocks_are_deterministic_across_processes() {
     // Ticks advance the clock, but the target declares them as unused.
     for (source, code) in [("random-map", SUCCESS), ("clock", FAILURE)] {
         let arguments = format!("check-target --runs=5 --inject={source}");
@@ -109,7 +108,7 @@ fn check_target_finds_a_restart_that_loses_writes() {
         problems.len() == 1 && problems[0].contains("restart"),
         "{output:#?}"
     );
-    output.prints("crashes, keeps its writes and restarts, and then:");
+    output.prints("failed after a crash and restart that lost no writes:");
     output.prints("Restarted");
 }
 
@@ -121,7 +120,7 @@ fn coverage_starts_with_what_was_not_reached() {
     directory.write("corpus/two", bytes("timeout n1\ntimeout n2\n"));
 
     let output = directory.canary("coverage corpus", SUCCESS);
-    let start = "# canary: coverage of 2 schedules of the corpus\n\n## Not reached\n";
+    let start = "# canary: coverage of 2 corpus schedules\n\n## Not reached\n";
     assert!(output.stdout.starts_with(start), "{output:#?}");
     output.prints("- actions never taken: Copy, Crash, Restart\n");
     output.prints("- never true together with the other conditions of Restart: Canary.tla:");
@@ -150,7 +149,7 @@ fn random_schedules_cover_all_actions() {
     for line in [
         "coverage of 300 random schedules",
         "- actions never taken: none",
-        "- ignored events that never happened: none",
+        "- ignored events that never occurred: none",
         "- invariants never evaluated: none",
         "- conditions never false: 0 of 5\n",
     ] {
@@ -276,7 +275,7 @@ fn replay_finds_nondeterminism() {
     );
 }
 
-/// The configuration of the canary contains a SPECIFICATION.
+/// The canary's configuration contains a SPECIFICATION.
 #[test]
 fn a_trace_spec_needs_no_init_in_the_configuration() {
     let directory = Directory::new();

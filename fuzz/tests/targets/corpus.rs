@@ -1,4 +1,4 @@
-//! The corpus holds the progress of the search, so other processes can continue a run.
+//! The corpus captures the search's progress, so another process can resume a run.
 
 use std::fs::File;
 use std::time::{Duration, SystemTime};
@@ -46,7 +46,7 @@ fn a_corpus_loses_no_feature_of_a_run() {
     );
 }
 
-/// libFuzzer's mutators can write any choice, also a choice that no scheduler draws.
+/// libFuzzer's mutators can produce any choice, even one that no scheduler draws.
 #[test]
 fn random_bytes_cause_no_failure() {
     let directory = Directory::new();
@@ -105,7 +105,7 @@ fn merge_reports_a_schedule_that_fails() {
 }
 
 #[test]
-fn the_merges_of_libfuzzer_keep_nearly_all_features() {
+fn libfuzzer_merges_keep_nearly_all_features() {
     let directory = Directory::new();
     directory.create("corpus");
     features(&directory, "-runs=100 -seed=1 corpus");
@@ -135,13 +135,13 @@ fn forked_processes_add_features_to_the_corpus() {
 }
 
 #[test]
-fn a_seed_repeats_a_run_although_libfuzzer_reads_files_again() {
+fn a_seed_reproduces_a_run_despite_corpus_reloading() {
     let run = |flags: &str| {
         let directory = Directory::new();
         directory.create("corpus");
 
-        // libFuzzer runs a file again if the file is recent and had no new feature. These files
-        // differ only in their last byte, which is no complete choice.
+        // libFuzzer reruns recent files that added no features. These files differ only in a
+        // trailing byte, which is not a complete choice.
         for last in 0..5 {
             let name = format!("corpus/{last}");
             directory.write(&name, [0, 0, 0, 0, 0, 0, 0, 0, last]);

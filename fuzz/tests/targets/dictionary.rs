@@ -29,7 +29,7 @@ fn an_entry_leads_to_a_bug_that_the_same_run_misses() {
 }
 
 #[test]
-fn a_wrong_entry_is_an_error() {
+fn an_invalid_entry_is_an_error() {
     let directory = Directory::new();
     directory.write("words", "# Words\n\"timeout\"\n");
 
@@ -39,7 +39,7 @@ fn a_wrong_entry_is_an_error() {
 
 #[cfg(feature = "raft_rs")]
 #[test]
-fn the_comments_of_the_built_in_entries_are_true() {
+fn built_in_entries_match_their_comments() {
     let path = repository("dictionaries/raft_rs.dict");
     let entries = modelfuzz_runner::dictionary::read(&path).unwrap();
 

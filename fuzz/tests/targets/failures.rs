@@ -1,5 +1,4 @@
-//! All kinds of failure. Fuzzing finds each failure, reports it and keeps the input; `minimize`
-//! works on the input.
+//! Every kind of failure must be found, reported and saved, and `minimize` must accept its input.
 
 use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, FAILURE, SUCCESS, TIMEOUT, bytes};
 
@@ -156,7 +155,7 @@ fn check_minimize(bug: &str, signature: &str) {
 fn check_directory(bug: &str, signature: &str) {
     let (directory, options) = failing_schedule(bug);
 
-    // The command must continue after the input that ends the process.
+    // The command must continue past the input that kills the process.
     directory.write("found/a", []);
     directory.write("found/z", []);
     std::fs::copy(

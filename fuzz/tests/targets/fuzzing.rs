@@ -1,4 +1,4 @@
-//! Fuzz runs: coverage, the flags of libFuzzer and corpora.
+//! Fuzz runs: coverage, libFuzzer flags and corpora.
 
 use crate::runner::{CRASH, Directory, FAILURE, Output, RANDOM, SUCCESS, USAGE};
 
@@ -51,7 +51,7 @@ fn modelfuzz_run_prints_no_line_for_new_inputs() {
 }
 
 #[test]
-fn the_printed_seed_repeats_a_run() {
+fn the_printed_seed_reproduces_a_run() {
     let (first, second) = (Directory::new(), Directory::new());
     let output = first.canary("--project=. -runs=20", SUCCESS);
     let seed = output
@@ -86,7 +86,7 @@ fn symmetry_merges_states() {
 }
 
 #[test]
-fn the_printed_command_repeats_a_failure_of_random_schedules() {
+fn the_printed_command_reproduces_a_random_failure() {
     let directory = Directory::new();
     let options = "--inject=stale_append --no-model --oracles=agreement,quorum";
     let output = directory.micro_raft(&format!("{RANDOM} -runs=9000 {options}"), CRASH);

@@ -1,5 +1,5 @@
-//! Fuzz runs that end in an unusual way: killed processes, signals, full disks, read-only directories
-//! and limits. No run may lose or damage a file of the corpus.
+//! Fuzz runs that end abnormally: killed processes, signals, full disks, read-only directories and
+//! resource limits. None may lose or corrupt a corpus file.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,8 +17,8 @@ use crate::runner::{
     CRASH, Directory, INTERNAL, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary,
 };
 
-/// Arguments of all runs: the corpus, a directory for failures, and a seed. The canary has few
-/// features, but many states.
+/// Common arguments: the corpus, an artifact directory and a seed. The canary has few features but
+/// many states.
 const BASE: &str = "corpus -artifact_prefix=found/ -seed=1 --coverage=view";
 
 /// A directory with a corpus, and the files that were in the corpus at the start.
@@ -51,8 +51,8 @@ impl Corpus {
             .collect()
     }
 
-    /// Checks that the first files have not changed and that all new files are complete. Returns
-    /// the number of new files.
+    /// Checks that the original files are unchanged and all new ones are complete. Returns the
+    /// number of new files.
     #[track_caller]
     fn check(&self) -> usize {
         let mut files = self.files();
@@ -71,8 +71,8 @@ impl Corpus {
         files.len()
     }
 
-    /// Checks the corpus, and that the directory `found` contains one schedule for each prefix and no
-    /// recorded input.
+    /// Checks the corpus, and that the `found` directory contains one schedule for each prefix and
+    /// no recorded input.
     #[track_caller]
     fn check_found(&self, prefixes: &[&str]) {
         let found = self.directory.schedules("found");
@@ -84,8 +84,8 @@ impl Corpus {
         self.check();
     }
 
-    /// Checks the directory `found` after libFuzzer has ended a process. The next run removes the
-    /// recorded input, and writes no second copy.
+    /// Checks the `found` directory after libFuzzer has terminated a process. The next run must
+    /// remove the recorded input without saving a second copy.
     #[track_caller]
     fn check_found_after_crash(&self, prefix: &str) {
         let output = self.run("-runs=1", SUCCESS);
@@ -130,7 +130,7 @@ impl Corpus {
     fn start_and_hang(&self) -> (Process, Vec<u8>) {
         let child = self.start("--inject=hang -timeout=1000");
 
-        // The process hangs if its input stays the same for ten checks.
+        // Assume that the process is hung once its input is unchanged for ten checks.
         let mut last = None;
         let mut equal = 0;
         wait_until(|| {
@@ -172,8 +172,8 @@ impl Corpus {
         )
     }
 
-    /// Runs a shell script that has a file system of 256 KiB in the directory `mounted`. Returns
-    /// `None` if the user may not mount file systems, for example in a container.
+    /// Runs a shell script with a 256 KiB file system at `mounted`. Returns `None` if mounting is
+    /// not permitted, for example in a container.
     fn shell_with_file_system(&self, script: &str) -> Option<Output> {
         let mount = "mkdir -p mounted && mount -t tmpfs -o size=256k tmpfs mounted";
         for option in ["-m", "-rm"] {
@@ -192,7 +192,7 @@ impl Corpus {
 struct Process(Child);
 
 impl Process {
-    /// Waits for the end of the process, for at most a minute.
+    /// Waits up to a minute for the process to exit.
     #[track_caller]
     fn wait(&mut self) -> ExitStatus {
         let mut status = None;
@@ -206,7 +206,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // The process may have ended already.
+        // The process may already have exited.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -235,7 +235,7 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
     let corpus = Corpus::new();
     let (mut child, input) = corpus.start_and_hang();
 
-    // A run does not touch the input of a living process.
+    // A run leaves a live process's input alone.
     let output = corpus.run("-runs=100", SUCCESS);
     assert!(!output.stderr.contains("process was killed"), "{output:#?}");
     assert_eq!(corpus.recorder_files().len(), 1);
@@ -316,7 +316,7 @@ fn check_stopped(corpus: &Corpus) {
 
 #[test]
 fn signals_end_a_run_after_the_current_execution() {
-    // libFuzzer does not handle SIGHUP, so the signal ends the process.
+    // libFuzzer does not handle SIGHUP, so the signal terminates the process.
     for (signal, expected) in [
         ("INT", Ok(INTERRUPTED)),
         ("TERM", Ok(INTERRUPTED)),
@@ -353,13 +353,13 @@ fn an_interrupted_run_lists_the_failures_after_which_it_kept_going() {
             printed.contains("the run found 1 failure signature"),
             "{printed}"
         );
-        assert!(!printed.contains("this list lacks"), "{printed}");
+        assert!(!printed.contains("this list omits"), "{printed}");
         assert!(corpus.recorder_files().is_empty());
     }
 }
 
 #[test]
-fn the_list_of_causes_says_that_it_lacks_a_crash() {
+fn the_summary_warns_that_it_omits_a_crash() {
     for jobs in [1, 2] {
         let corpus = Corpus::new();
         let printed = || corpus.directory.text("printed");
@@ -379,7 +379,7 @@ fn the_list_of_causes_says_that_it_lacks_a_crash() {
         }
 
         assert_eq!(child.wait().code(), Some(CRASH), "{}", printed());
-        assert!(printed().contains("this list lacks"), "{}", printed());
+        assert!(printed().contains("this list omits"), "{}", printed());
     }
 }
 
@@ -438,7 +438,7 @@ fn a_job_does_not_start_without_its_parent_process() {
     );
     output
         .with_code(INTERNAL)
-        .reports("the parent process has ended");
+        .reports("the parent process has exited");
 }
 
 #[test]
@@ -450,9 +450,9 @@ fn an_execution_that_takes_too_long() {
     corpus.check_found_after_crash("timeout-");
 }
 
-/// The timer of libFuzzer can interrupt a node, which has a simulated clock.
+/// libFuzzer's timer can interrupt a node, which has a simulated clock.
 #[test]
-fn the_timer_of_libfuzzer_reports_no_timeout_for_short_executions() {
+fn short_executions_do_not_trigger_a_libfuzzer_timeout() {
     let corpus = Corpus::new();
 
     // The nodes of this target run on the thread that receives the signal.
@@ -537,7 +537,7 @@ fn two_runs_share_a_corpus() {
 fn a_disk_that_becomes_full() {
     let corpus = Corpus::new();
 
-    // With the file `filling`, the disk is full before the log needs its second block.
+    // The `filling` file makes the disk fill up before the log needs its second block.
     let script = r#"
         cp -r corpus found mounted; cd mounted; head -c 100000 /dev/zero > filling
         "$0" corpus -artifact_prefix=found/ -seed=1 -runs=1000 --coverage=view --log=log
@@ -598,7 +598,7 @@ fn a_disk_that_is_full_at_the_start() {
 }
 
 #[test]
-fn a_log_that_reaches_the_limit_for_files() {
+fn a_log_that_reaches_the_file_size_limit() {
     let corpus = Corpus::new();
     let script = format!("ulimit -f 4; exec \"$0\" {BASE} -runs=100 --log=log");
     let output = corpus.shell("sh", &["-c"], &script).with_code(SUCCESS);
@@ -644,7 +644,7 @@ fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
 }
 
 #[test]
-fn a_file_in_place_of_the_directory_for_failures() {
+fn a_file_in_place_of_the_artifact_directory() {
     let corpus = Corpus::new();
     corpus.directory.write("file", "text");
     let output = corpus

@@ -35,8 +35,8 @@ fn listed_signatures(output: &Output) -> Vec<FailureGroup> {
     signatures
 }
 
-/// Checks that a run has printed each signature once, and that each listed schedule has its signature. The
-/// first schedule of a signature must be minimised.
+/// Checks that every signature was printed once, that its listed schedules reproduce it, and that
+/// the first of them is minimised.
 #[track_caller]
 fn check_signatures(directory: &Directory, output: &Output, count: usize) {
     let printed = output.stderr.matches("failure: ").count();
@@ -51,7 +51,7 @@ fn check_signatures(directory: &Directory, output: &Output, count: usize) {
             assert_eq!(replayed.failure(), signature.text);
         }
 
-        // With two bugs, many smaller schedules have the other signature. So the size varies.
+        // With two bugs, many smaller schedules have the other signature, so the size varies.
         let (file, _) = signature.replays[0].split_once(' ').unwrap();
         let (original, _) = file.split_once('.').unwrap();
         assert!(directory.size(file) < directory.size(original), "{file}");
@@ -90,7 +90,7 @@ fn a_run_counts_failures_and_keeps_schedules_with_other_faults() {
             directory.write(&format!("corpus/{name}"), bytes(&schedule));
         }
 
-        // A file with another content stops the minimiser, so the schedules keep their faults.
+        // A conflicting file stops the minimiser, so the schedules keep their faults.
         for name in directory.files("corpus") {
             let input = std::fs::read(directory.path().join("corpus").join(name)).unwrap();
             directory.write(&format!("crash-{}.min", input_name(&input)), "notes");
@@ -156,7 +156,7 @@ fn a_run_continues_after_all_kinds_of_panics() {
 }
 
 #[test]
-fn a_time_limit_ends_the_run_with_the_code_of_a_failure() {
+fn a_timed_run_exits_with_the_failure_code() {
     let directory = Directory::new();
     directory.create("corpus");
     directory.write("corpus/input", bytes(FAILING_SCHEDULE));
@@ -185,7 +185,7 @@ fn a_crash_ends_the_run_with_an_explanation() {
             &format!("{BASE} --inject=segfault --jobs={jobs} corpus"),
             CRASH,
         );
-        output.reports("--keep-going cannot continue after a failure that ends the process");
+        output.reports("--keep-going cannot continue after a failure that terminates the process");
         output.reports(&directory.schedule(".", "crash-"));
     }
 }

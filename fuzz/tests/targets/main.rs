@@ -1,6 +1,6 @@
-//! Tests that run the binaries of targets as users do.
+//! Tests that run target binaries as users do.
 //!
-//! All files are one program, so that cargo links it once and runs the tests in parallel.
+//! These files form a single test binary, so that cargo links once and runs the tests in parallel.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,4 +1,4 @@
-//! Runs the binaries of targets in temporary directories.
+//! Runs target binaries in temporary directories.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use modelfuzz_core::schedule::codec::CHOICE_BYTES;
 use modelfuzz_core::schedule::{Rng, Schedule};
 use tempfile::TempDir;
 
-/// Exit codes of commands.
+/// Subcommand exit codes.
 pub const SUCCESS: i32 = 0;
 pub const FAILURE: i32 = 1;
 pub const USAGE: i32 = 2;
@@ -18,13 +18,13 @@ pub const INTERNAL: i32 = 4;
 pub const UNKNOWN: i32 = 5;
 pub const OUTPUT_CLOSED: i32 = 141;
 
-/// Exit codes of libFuzzer.
+/// libFuzzer's exit codes.
 pub const TIMEOUT: i32 = 70;
 pub const OUT_OF_MEMORY: i32 = 71;
 pub const INTERRUPTED: i32 = 72;
 pub const CRASH: i32 = 77;
 
-/// The arguments of a repeatable run that only draws random schedules.
+/// Arguments for a reproducible run that draws only random schedules.
 pub const RANDOM: &str = "--coverage=none -seed=1 -verbosity=0";
 
 /// A schedule that triggers the fatal bugs of `canary`: the first node has five timeouts while the
@@ -64,7 +64,7 @@ impl Directory {
         self.path().join(name).exists()
     }
 
-    /// Creates a command that runs a target in this directory. Spaces separate the arguments.
+    /// Creates a command that runs a target in this directory. Arguments are split on spaces.
     pub fn command(&self, target: &str, arguments: &str) -> Command {
         let mut command = Command::new(binary(target));
         command
@@ -81,13 +81,13 @@ impl Directory {
         Output::of(&mut self.command(target, arguments)).with_code(code)
     }
 
-    /// Runs the target `canary` and checks its exit code.
+    /// Runs the `canary` target and checks its exit code.
     #[track_caller]
     pub fn canary(&self, arguments: &str, code: i32) -> Output {
         self.run("canary", arguments, code)
     }
 
-    /// Runs the target `micro_raft` and checks its exit code.
+    /// Runs the `micro_raft` target and checks its exit code.
     #[track_caller]
     pub fn micro_raft(&self, arguments: &str, code: i32) -> Output {
         self.run("micro_raft", arguments, code)
@@ -97,7 +97,8 @@ impl Directory {
     /// with the input.
     #[track_caller]
     pub fn find(&self, bug: &str) -> (Output, String) {
-        // A loaded machine may stop a process for a second, so only the hang gets a short timeout.
+        // A busy machine can stall a process for a second, so use a short timeout only for the
+        // hang.
         let (prefix, code, timeout) = if bug == "hang" {
             ("timeout-", TIMEOUT, 1)
         } else {
@@ -111,7 +112,7 @@ impl Directory {
         (output, self.schedule(".", prefix))
     }
 
-    /// Creates a directory in this directory.
+    /// Creates a subdirectory.
     pub fn create(&self, name: &str) {
         fs::create_dir(self.path().join(name)).unwrap();
     }
@@ -128,7 +129,6 @@ impl Directory {
         }
     }
 
-    /// Writes a file.
     pub fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
         fs::write(self.path().join(name), bytes).unwrap();
     }
@@ -153,7 +153,7 @@ impl Directory {
         names
     }
 
-    /// Returns the names of the files in a directory without the text files of schedules.
+    /// Lists a directory's files, excluding the schedules' text files.
     pub fn schedules(&self, directory: &str) -> Vec<String> {
         self.files(directory)
             .into_iter()
@@ -197,7 +197,7 @@ impl Drop for Directory {
 }
 
 impl Output {
-    /// Runs a command to its end.
+    /// Runs a command to completion.
     pub fn of(command: &mut Command) -> Output {
         let output = command.output().unwrap();
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
@@ -215,7 +215,7 @@ impl Output {
         self
     }
 
-    /// Checks that standard output contains a text.
+    /// Asserts that standard output contains `text`.
     #[track_caller]
     pub fn prints(&self, text: &str) {
         assert!(
@@ -224,7 +224,7 @@ impl Output {
         );
     }
 
-    /// Checks that standard error contains a text.
+    /// Asserts that standard error contains `text`.
     #[track_caller]
     pub fn reports(&self, text: &str) {
         assert!(
@@ -268,7 +268,7 @@ impl Output {
     }
 }
 
-/// The numbers that a fuzz run prints at its end.
+/// A fuzz run's final statistics.
 #[derive(Debug)]
 pub struct Statistics {
     pub executions: usize,

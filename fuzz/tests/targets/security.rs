@@ -1,4 +1,4 @@
-//! The promises of SECURITY.md about schedules, corpora and the files of the user.
+//! Tests the guarantees in SECURITY.md about schedules, corpora and the user's files.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -14,7 +14,7 @@ use crate::runner::{
 #[cfg(any(feature = "server", feature = "shared_library"))]
 const REFUSAL: &str = "only the command line may set";
 
-/// Returns the text of a schedule with one more line in its head.
+/// Returns a text schedule with an extra header line.
 fn report(head: &str) -> String {
     format!("# modelfuzz schedule, format 1\n# {head}\n{FAILING_SCHEDULE}")
 }
@@ -61,7 +61,7 @@ fn a_schedule_cannot_start_a_program() {
 
     check_options_are_not_used(&directory, "server", "--cluster=evil.toml");
 
-    // The command line replaces the option, and may name the same file.
+    // The command line overrides the option, and may name the same file.
     directory
         .run("server", "replay reports/text --cluster=mine.toml", USAGE)
         .reports("mine.toml: No such file");
@@ -95,14 +95,14 @@ fn a_schedule_cannot_load_a_library() {
 
 #[cfg(all(feature = "server", target_arch = "x86_64"))]
 #[test]
-fn a_schedule_cannot_set_an_option_of_servers() {
+fn a_schedule_cannot_set_server_options() {
     use modelfuzz_core::Target;
 
     let directory = Directory::new();
     let options = modelfuzz_server::Server.defaults().extra;
     assert!(!options.is_empty());
 
-    // `replay` skips `--known-failure`, because it shows each failure.
+    // `replay` has no use for `--known-failure`, because it shows every failure.
     for name in options.keys().filter(|name| *name != "known-failure") {
         directory.write("report", report(&format!("options --{name}=on")));
         directory
@@ -135,7 +135,7 @@ fn links_do_not_turn_other_files_into_the_spec_of_a_target() {
 }
 
 #[test]
-fn a_schedule_sets_only_options_of_executions() {
+fn a_schedule_sets_only_execution_options() {
     let directory = Directory::new();
 
     directory.write("report", report("options --nodes=3 --inject=panic"));
@@ -173,7 +173,7 @@ fn a_recovered_input_adds_no_options_to_printed_commands() {
     assert!(!output.stderr.contains("evil.toml"), "{output:#?}");
 }
 
-/// Runs a shell script in which `modelfuzz` only prints its arguments, one in each line.
+/// Runs a shell script in which `modelfuzz` just prints its arguments, one per line.
 fn shell(directory: &Directory, script: &str) -> Output {
     let script = format!("modelfuzz() {{ printf '%s\\n' \"$@\"; }}\n{script}");
     Output::of(
@@ -233,7 +233,7 @@ fn the_name_of_a_corpus_cannot_inject_code_into_child_processes() {
 }
 
 #[test]
-fn a_schedule_cannot_inject_code_into_pages() {
+fn a_schedule_cannot_inject_code_into_html_reports() {
     let directory = Directory::new();
     directory.write(
         "report",
@@ -262,7 +262,7 @@ fn a_schedule_cannot_send_escape_sequences_to_the_terminal() {
     }
 }
 
-/// Cuts a file, changes a byte, or inserts a text that parsers may not expect.
+/// Truncates a file, changes a byte or inserts text that parsers may not expect.
 fn damage(file: &[u8], rng: &mut Rng) -> Vec<u8> {
     const INSERTIONS: [&str; 8] = [
         "99999999999999999999",
@@ -288,7 +288,7 @@ fn damage(file: &[u8], rng: &mut Rng) -> Vec<u8> {
 }
 
 #[test]
-fn damaged_schedules_and_corpora_cause_no_panic() {
+fn corrupt_schedules_and_corpora_cause_no_panic() {
     let directory = Directory::new();
     directory.create("corpus");
     let original = report(
@@ -328,7 +328,7 @@ fn damaged_schedules_and_corpora_cause_no_panic() {
 }
 
 #[test]
-fn damaged_logs_of_runs_cause_no_panic() {
+fn corrupt_run_logs_cause_no_panic() {
     let directory = Directory::new();
     let sample = |executions: u64, features: u64| {
         serde_json::json!({"sample": {
@@ -352,14 +352,15 @@ fn damaged_logs_of_runs_cause_no_panic() {
 }
 
 #[test]
-fn files_of_the_user_are_not_overwritten() {
+fn user_files_are_not_overwritten() {
     let directory = Directory::new();
     directory.write("input", bytes(FAILING_SCHEDULE));
     for name in ["jobs", "jobs/run-1", "trace", RECORDER_DIRECTORY] {
         directory.create(name);
     }
 
-    // The notes describe the same schedule as `input`, so they look like a file of modelfuzz.
+    // The notes describe the same schedule as `input`, so they look like a file that modelfuzz
+    // wrote.
     let notes = report("my notes");
     let names = [
         "notes",

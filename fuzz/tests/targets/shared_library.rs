@@ -229,10 +229,10 @@ fn commands_report_that_the_system_ended_the_process() {
     for command in ["coverage --runs=20", "check-target --runs=20"] {
         run("EXIT", command, FAILURE)
             .1
-            .reports("the system ended the process");
+            .reports("the system terminated the process");
         let (_, output) = run("ABORT", command, FAILURE);
         output.reports("SIGABRT");
-        output.reports("the system ended the process");
+        output.reports("the system terminated the process");
     }
 }
 
@@ -266,5 +266,5 @@ fn check_target_reports_failures_and_changed_digests() {
 
     run("DIGEST", "check-target --runs=5", DIFFERS)
         .1
-        .prints("hash of the system 1\n");
+        .prints("system hash 1\n");
 }

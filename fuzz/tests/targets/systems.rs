@@ -1,7 +1,7 @@
-//! The systems of this repository: random schedules and fuzz runs find no unknown bug, and find the
-//! bugs that are known or injected.
+//! Tests the systems in this repository. Random schedules and fuzz runs must find the known and
+//! injected bugs, and no others.
 //!
-//! Each test needs the feature of its system. The slow tests run in `.ci/nightly`.
+//! Each test requires its system's Cargo feature. The slow tests run in `.ci/nightly`.
 
 #![cfg_attr(
     not(feature = "all"),
@@ -24,7 +24,7 @@ fn check(target: &str, options: &str) {
     check_with_choices(target, options, 240);
 }
 
-/// Checks a target like [`check`]. The searches with three nodes have this number of choices.
+/// Like [`check`], but sets the schedule length for the three-node searches.
 fn check_with_choices(target: &str, options: &str, choices: usize) {
     check_corpus(target, options);
     let directory = Directory::new();
@@ -53,13 +53,14 @@ fn check_with_choices(target: &str, options: &str, choices: usize) {
     assert!(statistics.features > 200, "{statistics:?}");
 }
 
-/// Checks that the corpus of a target passes, and has more features than as many new schedules.
+/// Checks that a target's corpus passes and reaches more features than the same number of new
+/// schedules.
 fn check_corpus(target: &str, options: &str) {
     let directory = Directory::new();
     let corpus = repository(&format!("corpus/{target}"));
     std::os::unix::fs::symlink(corpus, directory.path().join("corpus")).unwrap();
 
-    // New schedules may show the harm of an ignored bug, and only their features matter here.
+    // New schedules may show symptoms of a known bug, but only their features matter here.
     let words = options.split(' ');
     let others = Vec::from_iter(words.filter(|word| !word.starts_with("--oracles=")));
     let unchecked = format!("{} --oracles=none", others.join(" "));
@@ -248,7 +249,7 @@ fn omnipaxos() {
         "last_entry_not_persisted",
         &format!("-runs=3000 {WITHOUT_SPEC}"),
     );
-    // An assertion of the crate or of the adapter can detect the lost entry first.
+    // An assertion in the crate or the adapter may detect the lost entry first.
     let oracles = ["agreement", "durability", "quorum", "crash", "assertion"];
     assert!(oracles.contains(&oracle.as_str()), "{oracle}");
 }
@@ -408,8 +409,8 @@ fn c_raft() {
     let ignored =
         "--allow-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
 
-    // In longer executions, `old_term_committed` soon loses a committed entry: see the last case
-    // below. So there is no stable phase.
+    // Disable the stable phase, because in longer executions `old_term_committed` soon loses a
+    // committed entry (see the last case below).
     let options = format!("{patched} {ignored} --oracles=conformance");
     check_with_choices("c_raft", &options, 60);
 
@@ -423,7 +424,7 @@ fn c_raft() {
             "invariant: LeaderCompleteness",
         ),
     ] {
-        // The harm of another known bug can end a run first, so the test tries several seeds.
+        // A symptom of another known bug may stop the run first, so try several seeds.
         let is_found = (1..=8).any(|seed| {
             let arguments = format!("-runs=50000 -seed={seed} -reload=0 {options}");
             let output = Directory::new().run("c_raft", &arguments, CRASH);

@@ -1,4 +1,4 @@
-//! Runs that find no failure but must not pass, and the assertions of libraries in C.
+//! Runs that find no failure but must not pass, and assertions in C libraries.
 
 use crate::runner::{CRASH, Directory, FAILURE, INTERRUPTED, Output, SUCCESS, UNKNOWN};
 use crate::shared_library::{CONFIG, SPEC, library};
@@ -68,7 +68,7 @@ fn a_run_ends_with_the_actions_that_never_happened() {
 }
 
 #[test]
-fn a_library_in_c_has_assertions() {
+fn c_libraries_support_assertions() {
     let directory = library("ASSERTS");
 
     let output = run(&directory, "-runs=300 -seed=1 --keep-going", CRASH);

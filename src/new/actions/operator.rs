@@ -1,5 +1,5 @@
-//! The operator of an event. It allows exactly the steps of an action that the next-state relation
-//! allows.
+//! Builds an event's operator, which allows exactly the same steps of an action as the next-state
+//! relation.
 
 use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Ident, Pattern, Quantifier};
 use modelfuzz_tla::value::Value;
@@ -9,10 +9,10 @@ use super::{Domain, Parameter, bound_names, bound_set, element, parameter_list};
 use crate::new::names::words;
 use crate::new::outline::Nodes;
 
-/// An operator for the events of an action.
+/// An operator for an action's events.
 pub struct Operator<'a> {
     pub action: &'a NextAction,
-    /// The parameters that get their values from the event. The spec finds the other values.
+    /// The parameters supplied by the event. The spec infers the rest.
     pub fields: Vec<&'a Parameter>,
     pub spec: &'a Spec,
     pub nodes: &'a Nodes,
@@ -35,7 +35,7 @@ impl Operator<'_> {
 
         let mut text = String::new();
         for alternative in alternatives {
-            // In one line, a quantifier would extend over the next alternative.
+            // On a single line, a quantifier would extend over the next alternative.
             text += &format!(r"{separator}\/ ({alternative})");
         }
         text
@@ -68,7 +68,7 @@ impl Operator<'_> {
         }
         conjuncts.push(occurrence.step.clone());
 
-        // The alternative grows from the step outwards.
+        // Build the alternative from the step outwards.
         for context in occurrence.context.iter().rev() {
             conjuncts = match context {
                 Context::Conjuncts { before, after } => {
@@ -87,7 +87,7 @@ impl Operator<'_> {
         conjuncts
     }
 
-    /// Puts a quantifier around conjuncts. `value` is the set of the bound if it is constant.
+    /// Wraps conjuncts in a quantifier. `value` is the set it ranges over, if that is constant.
     fn quantified(
         &self,
         bound: &Bound,
@@ -106,7 +106,7 @@ impl Operator<'_> {
             return body;
         }
 
-        // The element does not matter, as `j` in `\E i, j \in Node : Timeout(i)`.
+        // The element is unused, like `j` in `\E i, j \in Node : Timeout(i)`.
         let text = pretty::expression(&conjunction(body.clone()));
         if !words(&text).any(|word| names.contains(&word)) {
             if !value.is_some_and(has_elements) {
@@ -116,7 +116,7 @@ impl Operator<'_> {
             return body;
         }
 
-        // A tuple may have both fields and other names. A quantifier cannot bind a field again.
+        // A tuple may mix fields with other names, but a quantifier cannot rebind a field.
         let mut bound = bound.clone();
         if let Pattern::Tuple(components) = &mut bound.pattern {
             for component in components {
@@ -137,8 +137,8 @@ impl Operator<'_> {
         vec![exists.into()]
     }
 
-    /// Returns whether each value of a field's type is in the set of a bound. For example, a node
-    /// of the cluster is always in the set of all nodes.
+    /// Returns whether a field's type already guarantees membership in the bound's set. For
+    /// example, a cluster node is always in the set of all nodes.
     fn type_implies(&self, bound: &Bound, value: Option<&Value>) -> bool {
         let (Pattern::Names(names), Some(value)) = (&bound.pattern, value) else {
             return false;

@@ -89,7 +89,7 @@ fn values(domain: Domain) -> Vec<Value> {
     }
 }
 
-/// Returns the successors of a state by all events of an action.
+/// Returns a state's successors under all of an action's events.
 fn event_steps(spec: &mut Spec, action: &Action, state: &State) -> Vec<State> {
     let mut calls = vec![Vec::new()];
     for parameter in &action.parameters {
@@ -278,7 +278,7 @@ fn steps_without_a_name_belong_to_the_definition_around_them() {
         ]
     );
 
-    // `Step` is only a part of the step.
+    // `Step` is only part of the step.
     assert_eq!(
         operators(r"Take([to |-> 7]) \/ (log' = 4 /\ Step(1))")[1],
         r"NextEvent == log' = 4 /\ Step(1)"

@@ -9,13 +9,13 @@ use modelfuzz_tla::{Evaluator, LoadError, Spec, State};
 use super::SpecFile;
 use crate::new::constants::config_text;
 
-/// The file name of the configuration for fuzzing.
+/// The file name of the fuzzing configuration.
 const CONFIG: &str = "Fuzz.cfg";
 
 /// A spec with a configuration that may still change.
 #[derive(Clone)]
 pub struct Draft<'a> {
-    /// The name of the root module.
+    /// The root module's name.
     pub module: &'a str,
     pub files: &'a [SpecFile],
     pub config: Config,
@@ -26,7 +26,7 @@ pub struct Draft<'a> {
 pub struct Obstacle {
     /// The number of checks that have passed.
     pub progress: usize,
-    /// The text of the assumption that does not hold, if there is one.
+    /// The text of the assumption that does not hold, if any.
     pub assumption: Option<String>,
     /// The error for the user.
     pub message: String,
@@ -40,8 +40,8 @@ impl Draft<'_> {
         SpecFiles::new(files.chain([(&*root, mapping)]), &root, (CONFIG, config))
     }
 
-    /// Loads the spec below an empty mapping module. The result sees only the names that a mapping
-    /// module can use, so it does not see `LOCAL` definitions.
+    /// Loads the spec through an empty mapping module, so that only names available to a mapping
+    /// module are visible. This excludes `LOCAL` definitions.
     pub fn load(&self) -> Result<Spec, LoadError> {
         let module = self.module;
         let mapping = format!("---- MODULE {module}Events ----\nEXTENDS {module}\n====\n");

@@ -9,7 +9,7 @@ use super::nodes::{DEFAULT_NODES, common_name, node_constant, node_name};
 use crate::new::constants::{assignment, constant, model_value, set_of};
 use crate::new::names::{is_word_char, words};
 
-/// The maximum number of configurations that are tried to overcome one obstacle.
+/// The maximum number of configurations to try per obstacle.
 const MAX_ATTEMPTS: usize = 300;
 
 /// Selects `Init` and `Next`, or else `Spec`. Returns `None` if the spec does not define them.
@@ -71,14 +71,14 @@ pub fn constants(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<S
     Ok(guessed)
 }
 
-/// Returns a configuration that passes more checks. It changes one or two guesses.
+/// Changes one or two guesses to find a configuration that passes more checks.
 fn overcome(
     draft: &Draft,
     obstacle: &Obstacle,
     guessed: &[String],
     has_nodes: bool,
 ) -> Option<Config> {
-    // Other values do not repair a spec that does not load.
+    // Different values cannot fix a spec that does not load.
     if obstacle.progress == 0 {
         return None;
     }
@@ -127,7 +127,7 @@ fn overcome(
     None
 }
 
-/// Returns the values that are tried for a constant.
+/// Returns the candidate values for a constant.
 fn candidates(name: &str, has_nodes: bool) -> Vec<Constant> {
     let mut values = Vec::new();
     if has_nodes {
@@ -150,7 +150,7 @@ fn number(value: i64) -> Constant {
     constant(ConstantKind::Number(value))
 }
 
-/// The probable type of a constant, by the operators next to its name in the spec.
+/// A constant's likely type, judging by the operators next to it in the spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Usage {
     /// A number, as in `x < C`.
@@ -167,12 +167,11 @@ const BEFORE_SETS: [&str; 6] = ["\\in", "\\notin", "SUBSET", "->", "\\cup", "\\X
 const AFTER_SETS: [&str; 5] = ["->", "\\cup", "\\X", "\\", ":"];
 
 impl Usage {
-    /// Finds out how the text of a spec uses a constant. The result can be wrong, because comments
-    /// count, too.
+    /// Infers how the spec uses a constant. This is a textual heuristic that also matches comments.
     fn find<'a>(name: &str, texts: impl IntoIterator<Item = &'a str>) -> Usage {
         let mut usage = Usage::Other;
         for (before, after) in texts.into_iter().flat_map(|text| neighbours(name, text)) {
-            // One use as a set decides, even if other uses look like numbers.
+            // A single use as a set is decisive, even if other uses look numeric.
             if BEFORE_SETS.contains(&before) || AFTER_SETS.contains(&after) {
                 return Usage::Set;
             }
@@ -204,7 +203,7 @@ fn is_symbol(c: char) -> bool {
     "<>=.+-*:\\".contains(c)
 }
 
-/// Returns the operator or the word at the end of a text.
+/// Returns the operator or word at the end of `text`.
 fn last_of(text: &str) -> &str {
     let text = text.trim_end();
     let before = if text.ends_with(is_symbol) {
@@ -217,7 +216,7 @@ fn last_of(text: &str) -> &str {
     &text[before.len()..]
 }
 
-/// Returns the operator at the start of a text.
+/// Returns the operator at the start of `text`.
 fn first_of(text: &str) -> &str {
     let text = text.trim_start();
     let mut rest = text.trim_start_matches(is_symbol);

@@ -1,4 +1,4 @@
-//! Finds the nodes of a spec, and connects them to the nodes `n1`, `n2`, ... of events.
+//! Finds a spec's nodes and maps them to the names `n1`, `n2`, ... that events use.
 //!
 //! The configuration renames nodes that are model values. Numbers and strings stay as they are,
 //! because the spec may contain them. For these nodes, the mapping module defines `n1 == 1`.
@@ -13,8 +13,8 @@ use modelfuzz_tla::{Declarations, Spec};
 use super::draft::Draft;
 use crate::new::constants::{model_value, model_values, rename, set_of};
 
-/// Common names for the set of nodes, in lower case. If a spec has several of them, the first one
-/// in this list counts. The translation of PlusCal defines `ProcSet`.
+/// Common names for the node set, in lower case and in order of preference. The PlusCal translator
+/// defines `ProcSet`.
 const NODE_SETS: [&str; 19] = [
     "server",
     "servers",
@@ -37,10 +37,10 @@ const NODE_SETS: [&str; 19] = [
     "procset",
 ];
 
-/// The maximum number of nodes in a cluster.
+/// The maximum number of nodes in a library target.
 const MAX_NODES: usize = 16;
 
-/// The number of nodes that a small set of nodes gets, if the spec allows this.
+/// Smaller node sets are grown to this size if the spec allows it.
 ///
 /// Configurations for model checking often have only two nodes, because each node multiplies the
 /// number of states. Some bugs need three nodes, and fuzzing with three is hardly slower.
@@ -49,13 +49,13 @@ pub const DEFAULT_NODES: usize = 3;
 /// The nodes of a spec.
 #[derive(Clone, Debug, Default)]
 pub struct Nodes {
-    /// The constant or the definition that is a set of nodes, if there is one.
+    /// The constant or the definition that is a set of nodes, if any.
     pub name: Option<String>,
-    /// The value of each node in the configuration for fuzzing.
+    /// The value of each node in the fuzzing configuration.
     pub values: Vec<Value>,
-    /// Whether `name` has all nodes. It may have fewer, as in `Server = n1 Client = {n2, n3}`.
+    /// Whether `name` contains every node, which is not so in `Server = n1 Client = {n2, n3}`.
     has_all: bool,
-    /// Whether `name` is a constant that the option `--nodes` can change.
+    /// Whether `name` is a constant that the `--nodes` option can change.
     pub is_resizable: bool,
     /// A note for the user if the spec has other names for the nodes.
     pub note: Option<String>,
@@ -67,8 +67,7 @@ impl Nodes {
         let (name, members) = node_set(spec, declarations).unzip();
         let members = members.unwrap_or_default();
 
-        // If the configuration uses the names of events, its author has decided which node is
-        // which.
+        // If the configuration already uses `n1`, `n2` and so on, keep its author's assignment.
         let numbered = numbered_nodes(&draft.config);
         let is_numbered = !numbered.is_empty() && members.iter().all(|one| numbered.contains(one));
 
@@ -129,7 +128,7 @@ impl Nodes {
         elements.is_ok_and(|elements| elements.iter().all(|one| self.values.contains(one)))
     }
 
-    /// Returns whether a constant set has all nodes, for each number of nodes that is allowed.
+    /// Returns whether a constant set contains every node, at every permitted cluster size.
     pub fn are_all_in(&self, set: &str, value: &Value) -> bool {
         if self.is_resizable {
             return self.name.as_deref() == Some(set);
@@ -139,12 +138,12 @@ impl Nodes {
         !self.values.is_empty() && nodes.all(|node| value.contains(node) == Ok(true))
     }
 
-    /// Returns whether an expression is the set of all sets of nodes.
+    /// Returns whether an expression is the power set of the nodes.
     pub fn is_powerset(&self, set: &str) -> bool {
         self.has_all && self.name.is_some() && set.strip_prefix("SUBSET ") == self.name.as_deref()
     }
 
-    /// Returns the part of the mapping module that gives values to the nodes of events.
+    /// Returns the mapping module's definitions of the node names that events use.
     pub fn definitions(&self, spec: &Spec) -> String {
         let mut unnamed = Vec::new();
         for (index, value) in self.values.iter().enumerate() {
@@ -157,7 +156,8 @@ impl Nodes {
         }
 
         let mut text = String::from(
-            "\n\\* Events call the nodes n1, n2 and so on. These are their values in the spec.\n",
+            "\n\\* Events refer to the nodes as n1, n2 and so on. These are their values in the \
+             spec.\n",
         );
 
         let is_taken = unnamed.iter().any(|(name, _)| spec.has_name(name));
@@ -175,7 +175,7 @@ impl Nodes {
     }
 }
 
-/// Selects the name that most likely is the set of nodes, among those that `accepts` accepts.
+/// Selects the likeliest name for the node set among those that satisfy `accepts`.
 pub fn common_name(names: &[Rc<str>], accepts: impl Fn(&str) -> bool) -> Option<&str> {
     for common in NODE_SETS {
         for name in names {
@@ -237,7 +237,7 @@ fn rename_nodes(config: &mut Config, nodes: &[Value]) -> Vec<Value> {
         }
     }
 
-    // Another model value must not become equal to a node.
+    // Renaming must not make a node collide with another model value.
     let existing = model_values(&config.assignments);
     for index in 0..MAX_NODES {
         let mut other = node_name(index).to_string();
@@ -264,7 +264,7 @@ fn note(set: &str, nodes: &[Value]) -> String {
     )
 }
 
-/// Returns the name of a node in events. The first node has the index 0.
+/// Returns the name that events use for the node with this zero-based index.
 pub fn node_name(index: usize) -> Rc<str> {
     format!("n{}", index + 1).into()
 }

@@ -114,7 +114,7 @@ fn a_specification_may_refer_to_another_specification() {
 }
 
 #[test]
-fn each_label_of_pluscal_is_an_event() {
+fn each_pluscal_label_is_an_event() {
     let outline = case("Labels");
     assert_eq!(shown(&outline), ["ask(self)", "n1(self)"]);
     assert_eq!(outline.actions[1].parameters[0].domain, Domain::Node);

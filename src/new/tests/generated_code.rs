@@ -14,7 +14,7 @@ const EVENTS: [(&str, &str); 3] = [
     ("go", "fuzz/votes/go/report.go"),
 ];
 
-/// Creates a target from a spec that is outside of the project. Returns the output, too.
+/// Creates a target from a spec outside the project, and also returns the output.
 fn create(spec: &str, name: &str, system: &str) -> (Project, String) {
     let module = spec.split_whitespace().nth(2).unwrap();
     let file = format!("{module}.tla");
@@ -27,7 +27,7 @@ fn create(spec: &str, name: &str, system: &str) -> (Project, String) {
     (project, output)
 }
 
-/// Returns a file of the target `votes`.
+/// Returns a file of the `votes` target.
 fn generated(spec: &str, system: &str, path: &str) -> String {
     create(spec, "votes", system).0.read(path)
 }
@@ -137,14 +137,14 @@ fn a_spec_outside_of_the_project_is_copied() {
 
 #[test]
 fn a_bound_for_tlc_gets_a_note() {
-    let note = "is not in the set from the spec: v \\in Value, n \\in 1..3\n";
+    let note = "are outside these bounds: v \\in Value, n \\in 1..3\n";
     assert!(create(VOTES, "votes", "rust").1.contains(note));
 
     let unbounded = VOTES.replace("1..3", "Nat").replace("in Value", "in Nat");
     assert!(
         !create(&unbounded, "votes", "rust")
             .1
-            .contains("not in the set")
+            .contains("outside these bounds")
     );
 }
 
@@ -173,7 +173,7 @@ fn a_spec_without_crashes_turns_crashes_off() {
 /// Cargo runs the build script again if one of these files changes.
 #[test]
 #[ignore = "slow"]
-fn the_build_script_of_go_names_the_files_of_other_modules() {
+fn the_go_build_script_watches_other_modules() {
     if Command::new("go").arg("version").output().is_err() {
         return modelfuzz_testkit::skip_optional("Go is not installed");
     }

@@ -1,4 +1,4 @@
-//! Tests of the command. The tutorial and `.ci/installed` also compile and run its projects.
+//! Tests of `new`. The tutorial and `.ci/installed` also compile and run the generated projects.
 
 mod dependencies;
 mod generated_code;
@@ -29,7 +29,7 @@ struct TestCli {
     args: NewArgs,
 }
 
-/// A temporary directory with the files of a user.
+/// A temporary user project.
 struct Project(TempDir);
 
 impl Project {
@@ -55,7 +55,7 @@ impl Project {
     }
 
     /// Runs `modelfuzz new` in a directory of the project, and returns the output or the error. `@`
-    /// stands for the directory of the project.
+    /// stands for the project directory.
     fn new_in(&self, directory: &str, line: &str) -> Result<String, String> {
         let root = self.0.path().to_str().unwrap();
         let words = line.split(' ').map(|word| word.replace('@', root));
@@ -76,12 +76,12 @@ impl Project {
         }
     }
 
-    /// Runs `modelfuzz new` without the archive of the library.
+    /// Runs `modelfuzz new` without the library archive.
     fn run(&self, line: &str) -> Result<String, String> {
         self.new_in("", &format!("{line} --modelfuzz=0.1"))
     }
 
-    /// Returns the paths and the texts of all files.
+    /// Returns the path and contents of every file.
     fn files(&self) -> Vec<(PathBuf, String)> {
         let mut files = Vec::new();
         let mut directories = vec![self.0.path().to_owned()];

@@ -7,8 +7,8 @@ use toml_edit::DocumentMut;
 use super::{LOCK, PACKAGE, Project};
 use crate::project::read_packages;
 
-/// Returns the names of the packages in the workspace of a manifest. Cargo rejects a workspace
-/// whose packages do not fit together.
+/// Returns the package names in a manifest's workspace. Cargo fails if the workspace is
+/// inconsistent.
 fn members(project: &Project, manifest: &str) -> Vec<String> {
     let mut names: Vec<String> = Vec::new();
     for package in read_packages(&project.path(manifest)).unwrap() {
@@ -84,7 +84,7 @@ fn the_archive_of_the_library_stays_out_of_the_workspace() {
         assert!(project.path("third_party/modelfuzz").is_dir());
         assert_eq!(members(&project, "Cargo.toml"), ["shop"]);
 
-        // Cargo ignores the profiles of a member.
+        // Cargo ignores profiles in workspace members.
         assert!(
             project
                 .read("Cargo.toml")
@@ -160,7 +160,7 @@ fn a_spec_can_be_added_and_changed_later() {
 
     let output = project.run("lock --spec=@/Lock.tla").unwrap();
     assert!(
-        output.contains("a crash of a node is a failure"),
+        output.contains("any node crash is reported as a failure"),
         "{output}"
     );
     let module = project.read("tests/lock/spec/mod.rs");
@@ -235,7 +235,7 @@ fn a_changed_spec_updates_the_events_of_c_and_go() {
 fn an_error_changes_no_file() {
     let binary = "[package]\nname = 'x'\n[[bin]]\nname = 'lock'\n";
     for (path, text, expected) in [
-        ("Cargo.toml", "[package]\nname = 'x'", "the edition 2015"),
+        ("Cargo.toml", "[package]\nname = 'x'", "the 2015 edition"),
         ("tests/lock.rs", "", "tests/lock.rs already exists"),
         ("tests/lock/notes", "", "tests/lock already exists"),
         ("fuzz/Cargo.toml", binary, "already has the target `lock`"),
@@ -272,7 +272,7 @@ fn invalid_arguments_are_errors() {
         ),
         ("Lock", "invalid value 'Lock' for '<NAME>': expected lower"),
         ("lock --system=java", "[possible values: rust, c, go]"),
-        ("lock --system=c", "a target in C or Go needs a spec"),
+        ("lock --system=c", "a C or Go target needs a spec"),
         ("lock --spec=nowhere.tla", "could not read nowhere.tla: "),
         (
             "lock --spec=@/Lock.tla --config=no.cfg",

@@ -1,4 +1,4 @@
-//! Options for executions, which most commands about a target accept.
+//! Execution options shared by most target subcommands.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,7 +8,7 @@ use clap::Args;
 /// The largest number of choices that a schedule may have.
 pub const MAX_CHOICES: usize = 1 << 20;
 
-/// Options for executions. Options without a value use the default of the target.
+/// Execution options. Unset options take the target's defaults.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 #[command(next_help_heading = "Execution")]
 pub struct ExecutionArgs {
@@ -40,7 +40,7 @@ pub struct ExecutionArgs {
     #[arg(long, value_name = "N", hide_short_help = true, value_parser = number(1, 1 << 20))]
     pub max_matching_states: Option<usize>,
 
-    /// Options that only this target knows, by name.
+    /// Target-specific options, by name.
     #[arg(skip)]
     pub extra: BTreeMap<String, String>,
 }
@@ -54,7 +54,7 @@ impl ExecutionArgs {
         }
     }
 
-    /// Adds the options of a recorded schedule. Options that are already set win.
+    /// Fills in unset options from a recorded schedule.
     #[must_use]
     pub fn or(self, recorded: ExecutionArgs) -> ExecutionArgs {
         let mut extra = recorded.extra;
@@ -95,7 +95,7 @@ pub struct SearchArgs {
 }
 
 impl SearchArgs {
-    /// Adds the options of a recorded schedule. Options that are already set win.
+    /// Fills in unset options from a recorded schedule.
     #[must_use]
     pub fn or(self, recorded: SearchArgs) -> SearchArgs {
         SearchArgs {
@@ -107,12 +107,12 @@ impl SearchArgs {
     }
 }
 
-/// An error for the value of an option that takes a number.
+/// An invalid value for a numeric option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InvalidNumber {
-    /// The value is not between this minimum and this maximum.
+    /// The value is outside the given minimum and maximum.
     OutOfRange(usize, usize),
-    /// The value is not a number above 0.
+    /// The value is not a positive integer.
     NotPositive,
 }
 
@@ -135,11 +135,11 @@ fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, InvalidNumbe
     }
 }
 
-/// Parses a number above 0.
+/// Parses a positive integer.
 ///
 /// # Errors
 ///
-/// Fails for all other texts.
+/// Fails on any other input.
 pub fn positive(text: &str) -> Result<u64, InvalidNumber> {
     match text.parse() {
         Ok(number) if number > 0 => Ok(number),

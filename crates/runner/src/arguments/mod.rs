@@ -1,4 +1,4 @@
-//! The commands that the binary of every target provides.
+//! The subcommands that every target binary provides.
 
 mod execution;
 
@@ -8,7 +8,7 @@ use clap::{Args, Subcommand, ValueEnum};
 
 pub use execution::{ExecutionArgs, InvalidNumber, MAX_CHOICES, SearchArgs, positive};
 
-/// A command about a target.
+/// A subcommand that operates on a target.
 #[derive(Subcommand, Clone, Debug)]
 pub enum TargetCommand {
     /// Replay a schedule and show what happens
@@ -220,7 +220,7 @@ pub struct CheckTargetArgs {
     pub execution: ExecutionArgs,
 }
 
-/// Arguments of the hidden command `verdict`.
+/// Arguments of the hidden `verdict` command.
 #[derive(Args, Clone, Debug)]
 pub struct VerdictArgs {
     #[expect(missing_docs, reason = "only a parent process uses the command")]
@@ -229,7 +229,7 @@ pub struct VerdictArgs {
 }
 
 impl TargetCommand {
-    /// Returns the options for executions.
+    /// Returns the execution options.
     pub fn execution_mut(&mut self) -> &mut ExecutionArgs {
         match self {
             TargetCommand::Replay(args) => &mut args.execution,

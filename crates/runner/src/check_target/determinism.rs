@@ -1,4 +1,4 @@
-//! Checks that equal schedules give equal executions.
+//! Checks that the same schedule always produces the same execution.
 
 use std::process::{Command, Stdio};
 
@@ -21,13 +21,13 @@ const KINDS: [&str; 5] = [
     "event",
     "spec state",
     "failure",
-    "hash of the system",
+    "system hash",
 ];
 
-/// Everything that can be observed of an execution, as text.
+/// Everything observable about an execution, as text.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Observations {
-    /// Pairs of a kind and a text of one line.
+    /// Each observation's kind and one-line description.
     lines: Vec<(&'static str, String)>,
 }
 
@@ -80,8 +80,7 @@ impl Observations {
             .collect()
     }
 
-    /// Adds a line of [`Observations::text`]. Ignores other lines, because the system may print,
-    /// too.
+    /// Parses a line of [`Observations::text`], ignoring anything printed by the system itself.
     fn parse_line(&mut self, line: &str) {
         if let Some((name, text)) = line.split_once(": ")
             && let Some(kind) = KINDS.into_iter().find(|kind| *kind == name)
@@ -186,8 +185,8 @@ pub(super) fn check_repetition(
     ))
 }
 
-/// Shows the calls and the known failures, if there are any. A warning of a run is only a note
-/// here, because a few random schedules may not reach the states in which an operation succeeds.
+/// Shows the calls and any known failures. What `run` would warn about is only a note here, because
+/// a few random schedules may never reach a state in which an operation succeeds.
 fn check_totals(totals: &Totals) -> Option<CheckResult> {
     let mut result = CheckResult::new(
         "totals",
@@ -230,12 +229,12 @@ fn check_failures(
     if failures.len() == count {
         result
             .problems
-            .push("fix this first: the other checks see nothing after a failure".to_owned());
+            .push("fix this first: the other checks stop at the point of failure".to_owned());
     }
     result
 }
 
-/// The start of the line before the observations of a schedule.
+/// The prefix of the line that introduces a schedule's observations.
 const HEADER: &str = "modelfuzz check-target run ";
 
 /// Prints the observations of all schedules, for the parent process.
@@ -253,8 +252,7 @@ pub(super) fn print_observations(
     Ok(Exit::Success)
 }
 
-/// Runs all schedules again in another process, where addresses and the seeds of hash maps are
-/// different.
+/// Reruns all schedules in another process, where addresses and hash seeds differ.
 pub(super) fn check_other_process(
     target: &dyn Target,
     settings: &Settings,

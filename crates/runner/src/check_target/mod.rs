@@ -1,7 +1,7 @@
-//! `check-target`: checks that a target is deterministic and fits its spec.
+//! `check-target`: checks that a target is deterministic and matches its spec.
 //!
-//! The exit code is 3 if equal executions differ, 1 if there are other problems or failures, and
-//! otherwise 0. Notes report what may be intended, and do not change the exit code.
+//! Exits with 3 on nondeterminism, 1 on other problems or failures, and 0 otherwise. Notes flag
+//! behaviour that may be intentional and do not affect the exit code.
 
 mod determinism;
 mod restarts;
@@ -29,13 +29,13 @@ struct CheckResult {
     problem: &'static str,
     /// A description of what was checked.
     checked: String,
-    /// Lines with measured numbers.
+    /// A table of measurements.
     table: String,
     /// Problems, in one or more lines each.
     problems: Vec<String>,
-    /// Remarks on what may be intended.
+    /// Remarks on behaviour that may be intentional.
     notes: Vec<String>,
-    /// Whether executions differ that should be equal.
+    /// Whether the check found nondeterminism.
     differs: bool,
 }
 
@@ -133,9 +133,9 @@ pub(super) fn run(
     })
 }
 
-/// Lets the system measure itself. Only unmodified servers do this.
+/// Asks the system to suggest settings by experiment. Only servers support this.
 fn propose_settings(runner: &mut Runner<'_>) -> Option<CheckResult> {
-    let mut result = CheckResult::new("settings", "proposals from experiments".to_owned());
+    let mut result = CheckResult::new("settings", "settings suggested by experiments".to_owned());
 
     for proposal in runner
         .execution_mut()

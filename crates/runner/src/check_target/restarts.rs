@@ -8,14 +8,13 @@ use modelfuzz_engine::failure::{Failure, KnownFailures, LIVENESS};
 use super::{CheckResult, run_logged};
 use crate::{Activity, CommandError, ExecutionLog, LoggedStep, Runner, Settings};
 
-/// The events that end calls. Only the first restart can end the calls that began before it.
+/// Events that complete calls. Only the first restart can complete calls that were already pending.
 const OUTCOMES: [&str; 3] = ["observe Returned", "observe Failed", "observe Unknown"];
 
 /// The number of choices that [`with_restarts`] adds.
 const ADDED_CHOICES: usize = 5;
 
-/// Lets one node crash and restart twice in the middle of every schedule, and compares the
-/// restarts.
+/// Crashes and restarts one node twice in the middle of every schedule, and compares the restarts.
 pub(super) fn check_restarts(
     target: &dyn Target,
     settings: &Settings,
@@ -28,7 +27,7 @@ pub(super) fn check_restarts(
     let known = KnownFailures::of(&profile);
     let mut restarted = 0;
 
-    // Each restart of a server gets other random numbers, so all of its events may differ.
+    // A server sees different random numbers after every restart, so any of its events may differ.
     let is_server = target.description().runtime.ticks_deliver_messages();
     let is_compared = |name: &str| !is_server && !profile.ignored_events.contains(&name);
 
@@ -74,7 +73,7 @@ fn with_restarts(schedule: &Schedule, max_choices: usize, node: NodeId) -> (Sche
     let mut choices = schedule.0.clone();
     choices.truncate((choices.len() / 2).min(max_choices.saturating_sub(ADDED_CHOICES)));
 
-    // The faults of the target could last into the restarts, and make them differ.
+    // Target-specific faults could persist into the restarts and make them differ.
     choices.retain(|choice| !matches!(choice, Choice::Fault(_)));
 
     // The first half may have left the node down.
@@ -104,14 +103,14 @@ fn compare_restarts(
     is_compared: &dyn Fn(&str) -> bool,
 ) -> Option<Result<(), String>> {
     if let Some(failure) = failure {
-        // Only a failure in the two crashes and the two restarts concerns this check.
-        // A failure of the stable phase names the last choice, too.
+        // Only failures during the two crashes and restarts matter here. A stable-phase failure is
+        // also attributed to the last choice, so exclude it explicitly.
         let is_after_schedule = failure.is_in_stable_phase || failure.signature.oracle == LIVENESS;
         if !(first..first + 4).contains(&failure.choice?) || is_after_schedule {
             return None;
         }
         return Some(Err(format!(
-            "{node} crashes, keeps its writes and restarts, and then:\n{failure}"
+            "{node} failed after a crash and restart that lost no writes:\n{failure}"
         )));
     }
 
@@ -152,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_in_the_stable_phase_is_no_problem_of_the_restart() {
+    fn a_stable_phase_failure_is_not_blamed_on_the_restart() {
         let mut failure = modelfuzz_engine::failure::wrong("lost");
         failure.choice = Some(3);
 

@@ -1,4 +1,4 @@
-//! Checks that a system fits the description of its target, and its spec.
+//! Checks that a system matches its target description and its spec.
 
 use modelfuzz_bridge::node_value;
 use modelfuzz_core::schedule::ChoiceKind;
@@ -13,11 +13,10 @@ use super::CheckResult;
 use crate::coverage::Counts;
 use crate::{Runner, Settings};
 
-/// The number of choices without an effect that shows that a system does not support their kind.
+/// After this many ineffective choices of one kind, the kind is assumed to be unsupported.
 const MIN_SKIPPED: u64 = 10;
 
-/// Checks that the choices, events and nodes of the system fit the target's own description and the
-/// spec.
+/// Checks the system's choices, events and nodes against the target description and the spec.
 pub(super) fn check_spec(
     target: &dyn Target,
     settings: &Settings,
@@ -34,13 +33,13 @@ pub(super) fn check_spec(
     let disabled = &profile.disabled;
     if !disabled.is_empty() {
         choices.notes.push(format!(
-            "left out, so bugs that need them are not found: {disabled}"
+            "disabled, so bugs that need them cannot be found: {disabled}"
         ));
     }
 
     let mut results = vec![choices];
 
-    // The user has not written this spec, and cannot change it.
+    // The user did not write this spec and cannot change it.
     if profile.has_generic_spec {
         return results;
     }
@@ -50,8 +49,8 @@ pub(super) fn check_spec(
         results.push(check_events(&profile, model, counts));
         results.push(check_actions(reached));
 
-        // A system that sets its own number of nodes may have several roles. For example, the spec
-        // of Sentinel describes the sentinels, but not the servers that they watch.
+        // A system that sets its own node count may have several roles. For example, the Sentinel
+        // spec describes the sentinels but not the servers they monitor.
         let may_lack_nodes = nodes != options.nodes;
         results.push(check_constants(model.spec(), nodes, may_lack_nodes));
     }
@@ -61,7 +60,7 @@ pub(super) fn check_spec(
 fn check_events(profile: &Profile, model: &mut Model, counts: &Counts) -> CheckResult {
     let mut events = CheckResult::new(
         "events",
-        format!("{} kinds of events happened", counts.events.len()),
+        format!("{} event types occurred", counts.events.len()),
     );
 
     for event in counts.examples() {
@@ -79,7 +78,7 @@ fn check_events(profile: &Profile, model: &mut Model, counts: &Counts) -> CheckR
         .collect();
     if !unseen.is_empty() {
         events.notes.push(format!(
-            "ignored by the model, but never happened: {}",
+            "ignored by the model, but never occurred: {}",
             unseen.join(", ")
         ));
     }
@@ -88,11 +87,11 @@ fn check_events(profile: &Profile, model: &mut Model, counts: &Counts) -> CheckR
 }
 
 fn check_actions(reached: &Reached) -> CheckResult {
-    let mut actions = CheckResult::new("actions", "every action of the spec occurred".to_owned());
+    let mut actions = CheckResult::new("actions", "every spec action occurred".to_owned());
 
     let never = reached.missing_actions();
     if !never.is_empty() {
-        actions.checked = "some actions of the spec never occurred".to_owned();
+        actions.checked = "some spec actions never occurred".to_owned();
         actions
             .notes
             .push(format!("never taken: {}", never.join(", ")));
@@ -101,11 +100,11 @@ fn check_actions(reached: &Reached) -> CheckResult {
     actions
 }
 
-/// Describes the conditions of the next-state relation that the actions of events lack, such as `m
-/// \in msgs`.
+/// Describes conditions such as `m \in msgs` that the next-state relation imposes but an event's
+/// action does not check.
 ///
-/// The events of the simulated cluster are left out, because the cluster only reports messages and
-/// nodes that exist.
+/// The simulated cluster's own events are skipped, because they only refer to messages and nodes
+/// that exist.
 fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
     let mut problems = Vec::new();
     for unchecked in spec.unchecked_parameters() {
@@ -121,7 +120,7 @@ fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
             .split_whitespace()
             .collect();
         let set = words.join(" ");
-        // An action of another module may have no name in the root module.
+        // An action from another module may not be visible in the root module.
         let params = match spec.definition(action) {
             Some(definition) => definition.params.join(", "),
             None => "...".to_owned(),
@@ -137,7 +136,7 @@ fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
     problems
 }
 
-/// Compares the unused kinds of a target with the choices that had an effect.
+/// Compares the choice kinds that a target declares unused with those that took effect.
 fn check_choices(
     faults: FaultTable,
     unused: &[ChoiceKind],
@@ -158,9 +157,9 @@ fn check_choices(
         if unused.contains(&kind) {
             if done > 0 {
                 result.problems.push(format!(
-                    "{word}: had an effect {done} times (such as a sync of the disk before it), \
-                     but `Simulation::unused` names it; to skip choices that have an effect, \
-                     use `Simulation::disable`"
+                    "{word}: had an effect {done} times (for example, by triggering a disk \
+                     sync), but is listed in `Simulation::unused`; to skip choices that have an \
+                     effect, use `Simulation::disable`"
                 ));
             }
         } else if done == 0 && (1..MIN_SKIPPED).contains(&skipped) {
@@ -170,7 +169,7 @@ fn check_choices(
         } else if done == 0 && skipped > 0 {
             let fact = format!("{word}: had no effect in any of {skipped} cases");
 
-            // The user of a cluster file has no adapter to change.
+            // With a cluster file, there is no adapter to change.
             match advice_for_no_effect(kind).filter(|_| !is_server) {
                 Some(advice) => result.problems.push(format!("{fact}; {advice}")),
                 None => result.notes.push(fact),
@@ -184,12 +183,12 @@ fn check_choices(
     result
 }
 
-/// Returns the remedy for a kind of choice that never has an effect, or `None` if this is usual.
+/// Returns advice for a choice kind that never takes effect, or `None` if that is normal.
 fn advice_for_no_effect(kind: ChoiceKind) -> Option<&'static str> {
     match kind {
         // Nodes have clocks and timeouts only if their adapter asks for them.
         ChoiceKind::Tick | ChoiceKind::Timeout => None,
-        // TCP duplicates nothing, and an async node may use no other transport.
+        // TCP never duplicates data, and it may be an async node's only transport.
         ChoiceKind::Duplicate => None,
         ChoiceKind::Call => Some(
             "declare a client operation that needs no earlier result, and let a node accept it; \
@@ -197,15 +196,15 @@ fn advice_for_no_effect(kind: ChoiceKind) -> Option<&'static str> {
         ),
         _ => Some(
             "if the system does not support it, add it to `Simulation::unused`, or to the \
-             option --unused if the target has one",
+             --unused option if the target has one",
         ),
     }
 }
 
-/// Compares the nodes in the configuration with the nodes of the cluster.
+/// Compares the nodes in the configuration with the cluster's nodes.
 ///
-/// Nothing is compared if the spec has other names for its nodes, such as numbers. If an event uses
-/// a node that the spec does not define, the check of the events reports it.
+/// Skipped if the spec identifies nodes differently, for example by number. The event check still
+/// reports any node that the spec does not define.
 fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult {
     let numbers = 1..=u16::from(*NODES.end()).max(u16::from(nodes));
     let defined: Vec<bool> = numbers
@@ -213,12 +212,12 @@ fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult 
         .collect();
     if !defined.contains(&true) {
         let checked =
-            "the spec does not call its nodes n1, n2, ..., so their number is not checked";
+            "the spec does not name its nodes n1, n2, ..., so the node count is not checked";
         return CheckResult::new("constants", checked.to_owned());
     }
 
     let checked = format!(
-        "the nodes of the configuration are compared with the {nodes} nodes of the cluster"
+        "compared the spec configuration with the cluster's {nodes} nodes"
     );
     let mut result = CheckResult::new("constants", checked);
 
@@ -235,8 +234,8 @@ fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult 
             ));
         } else if in_spec && !in_cluster {
             result.problems.push(format!(
-                "the configuration has n{number}, but the cluster has {nodes} nodes: the spec \
-                 would count other quorums"
+                "the configuration has n{number}, but the cluster has {nodes} nodes, so the \
+                 spec would use different quorums"
             ));
         }
     }
@@ -282,7 +281,7 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
     }
 
     #[test]
-    fn a_choice_without_an_effect_is_a_problem_only_for_an_adapter_and_many_cases() {
+    fn only_many_ineffective_choices_in_an_adapter_are_a_problem() {
         for (cases, is_server, problems) in [(10, false, 1), (9, false, 0), (10, true, 0)] {
             let mut counts = Counts::default();
             for _ in 0..cases {
@@ -302,7 +301,7 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
             numbered.problems.is_empty()
                 && numbered
                     .checked
-                    .starts_with("the spec does not call its nodes n1")
+                    .starts_with("the spec does not name its nodes n1")
         );
         assert!(check("n1 == 1\nn2 == 2\nn3 == 3").problems.is_empty());
         assert_eq!(check("n1 == 1\nn2 == 2").problems.len(), 1);

@@ -48,7 +48,7 @@ struct Inputs {
     settings: Settings,
     profile: Profile,
     count: u64,
-    /// The files of the corpus, or none for random schedules.
+    /// The corpus files. Empty when using random schedules.
     files: Vec<String>,
     random: RandomSchedules,
 }
@@ -60,7 +60,7 @@ impl Inputs {
 
         if !target.defaults().model && profile.api.is_none() {
             return Err(CommandError::usage(format!(
-                "coverage is about specs, but the target {} has no spec\n\
+                "coverage requires a spec, but the target {} has no spec\n\
                  help: `modelfuzz run {}` counts the calls of each operation",
                 target.name(),
                 target.name()
@@ -68,7 +68,7 @@ impl Inputs {
         }
         if target.defaults().model && !settings.options.model {
             return Err(CommandError::usage(
-                "the argument '--no-model' cannot be used here: coverage is about the spec",
+                "the argument '--no-model' cannot be used here: coverage requires the spec",
             ));
         }
 
@@ -84,7 +84,7 @@ impl Inputs {
             let schedules = files::files_in(path)?;
             if schedules.is_empty() {
                 return Err(CommandError::usage(format!(
-                    "the directory {path} has no schedules"
+                    "the directory {path} contains no schedules"
                 )));
             }
             files.extend(schedules);
@@ -166,12 +166,12 @@ fn measure(
     );
     drop(activity);
 
-    // The report must not count the evaluations of invariants in this second pass.
+    // Invariant evaluations in this second pass must not be counted.
     count_features(&mut runner, &inputs.settings, &schedules, &mut report)?;
     Ok(report)
 }
 
-/// Runs the schedules as a fuzz run loads its corpus, and adds their features to the report.
+/// Runs the schedules the way a fuzz run loads its corpus, and adds their features to the report.
 fn count_features(
     runner: &mut Runner<'_>,
     settings: &Settings,
@@ -198,12 +198,11 @@ fn count_features(
     Ok(())
 }
 
-/// The conditions of the actions that some event took. Conditions that no sample reaches are left
-/// out.
+/// The conditions of all actions that were taken, omitting those that no sample reaches.
 #[derive(Default)]
 struct Conditions {
     count: usize,
-    /// Conditions that were never false: the action, the position in the spec, the text.
+    /// Conditions that were never false, as `[action, location, source text]`.
     never_false: Vec<[String; 3]>,
 }
 
@@ -227,7 +226,7 @@ impl Conditions {
             if !counts.actions.contains_key(&action) {
                 continue;
             }
-            // The sample may have no event of a rare action.
+            // The sample may contain no events for a rare action.
             let Some(was_false) = evaluated.get(&action) else {
                 continue;
             };

@@ -1,17 +1,17 @@
-//! Curves as SVG, for [`Document`](modelfuzz_report::Document).
+//! SVG line charts for a [`Document`](modelfuzz_report::Document).
 
 use modelfuzz_report::escape;
 
 const WIDTH: f64 = 620.0;
 const HEIGHT: f64 = 300.0;
 
-/// The space for numbers and names at the left, right, top and bottom.
+/// The left, right, top and bottom margins, which hold the labels.
 const MARGINS: [f64; 4] = [64.0, 16.0, 12.0, 44.0];
 
-/// The number of styles for curves in `document.css`.
+/// The number of line styles in `document.css`.
 const STYLES: usize = 4;
 
-/// A curve.
+/// A data series.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Curve {
     /// The name in the legend.
@@ -20,12 +20,12 @@ pub struct Curve {
     pub points: Vec<(f64, f64)>,
 }
 
-/// Curves in one figure. The x axis is logarithmic.
+/// A line chart with a logarithmic x axis.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plot {
-    /// The name of the x axis.
+    /// The x-axis title.
     pub x: String,
-    /// The name of the y axis.
+    /// The y-axis title.
     pub y: String,
     /// The curves.
     pub curves: Vec<Curve>,
@@ -72,7 +72,7 @@ impl Plot {
         )
     }
 
-    /// Draws the grid with its numbers and the names of the axes.
+    /// Draws the grid, tick labels and axis titles.
     fn frame(&self, x: Axis, y: Axis) -> String {
         let [left, right, top, bottom] = MARGINS;
         let floor = HEIGHT - bottom;
@@ -135,8 +135,7 @@ struct Axis {
 }
 
 impl Axis {
-    /// Creates an axis for all finite numbers. A logarithmic axis ignores numbers that are not
-    /// positive.
+    /// Creates an axis spanning all finite values. A logarithmic axis ignores non-positive ones.
     fn new(is_logarithmic: bool, numbers: impl Iterator<Item = f64>, pixels: (f64, f64)) -> Axis {
         let mut from = f64::INFINITY;
         let mut to = f64::NEG_INFINITY;
@@ -178,7 +177,7 @@ impl Axis {
         self.pixels.0 + share.clamp(0.0, 1.0) * (self.pixels.1 - self.pixels.0)
     }
 
-    /// Returns the numbers that get a grid line and a label.
+    /// Returns the values at which to draw grid lines and labels.
     fn ticks(self) -> Vec<f64> {
         let mut ticks = if self.is_logarithmic {
             self.logarithmic_ticks()
@@ -196,7 +195,7 @@ impl Axis {
         let first = self.from.log10().floor() as i32;
         let last = self.to.log10().ceil() as i32;
 
-        // A short axis has few powers of ten, so numbers between them get labels, too.
+        // A short axis spans few powers of ten, so label intermediate values as well.
         let factors: &[f64] = if last - first > 3 {
             &[1.0]
         } else {
@@ -230,7 +229,7 @@ impl Axis {
     }
 }
 
-/// Formats a number briefly, such as `2.5k`.
+/// Formats a number compactly, as in `2.5k`.
 fn label(number: f64) -> String {
     let (value, unit) = match number {
         _ if number >= 1e9 => (number / 1e9, "G"),

@@ -1,4 +1,4 @@
-//! The contents of a coverage report, and the document that shows them.
+//! The coverage report and its rendering.
 
 use std::collections::BTreeMap;
 
@@ -14,31 +14,31 @@ use super::statistics::{Counts, Estimate, SpecCoverage, Variable};
 use super::{Conditions, Inputs};
 use crate::log::Sample;
 
-/// A coverage report. Its JSON form has the names of these fields.
+/// A coverage report. The field names are also the JSON keys.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
-    /// The name of the target.
+    /// The target's name.
     pub target: String,
     /// The options that differ from the defaults.
     pub options: Vec<String>,
-    /// Whether the schedules are random instead of a corpus.
+    /// Whether the schedules were random rather than read from a corpus.
     pub random: bool,
     /// The number of executions.
     pub executions: u64,
-    /// The number of failures of each signature.
+    /// Failure counts by signature.
     pub failures: BTreeMap<String, u64>,
     /// Everything that was not reached.
     pub gaps: Gaps,
-    /// The number of steps of each action.
+    /// Step counts by action.
     pub actions: BTreeMap<String, u64>,
-    /// The number of events with each name.
+    /// Event counts by name.
     pub events: BTreeMap<String, u64>,
-    /// The parts of the spec that are evaluated slowly: the position in the spec, and the text.
+    /// Expressions that are slow to evaluate, as `[location, source text]`.
     pub slow_parts: Vec<[String; 2]>,
-    /// The number of evaluations of each invariant. An invariant is only evaluated if a step
-    /// changes its variables.
+    /// Evaluation counts by invariant. An invariant is evaluated only when a step changes its
+    /// variables.
     pub invariants: BTreeMap<String, u64>,
-    /// The numbers of choices of each kind with and without an effect.
+    /// For each choice kind, how many choices did and did not take effect.
     pub choices: BTreeMap<String, (u64, u64)>,
     /// The number of conditions that were evaluated, in the actions that were taken.
     pub conditions: usize,
@@ -50,9 +50,9 @@ pub(crate) struct Report {
     pub api_states: Estimate,
     /// The number of distinct features.
     pub features: u64,
-    /// The values of the variables of the spec.
+    /// The values that each spec variable took.
     pub variables: Vec<Variable>,
-    /// After some executions: the numbers of executions and features.
+    /// Coverage growth, as `[executions, features]` samples.
     pub growth: Vec<[u64; 2]>,
     /// The log of a fuzz run.
     pub log: Vec<Sample>,
@@ -61,9 +61,10 @@ pub(crate) struct Report {
 /// Everything that executions did not reach.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Gaps {
-    /// Actions without steps, each with its conditions. No state made all conditions true.
+    /// Actions that were never taken, with their conditions. No state satisfied all of them at
+    /// once.
     pub actions_never_taken: BTreeMap<String, Vec<String>>,
-    /// Assertions `sometimes` that never held.
+    /// `sometimes` assertions that never held.
     pub assertions_never_held: Vec<String>,
     /// Events that the target hides from the model, and that never happened.
     pub events_never_seen: Vec<String>,
@@ -71,7 +72,7 @@ pub(crate) struct Gaps {
     pub invariants_never_evaluated: Vec<String>,
     /// Kinds of choices that never had an effect.
     pub choices_without_effect: Vec<String>,
-    /// Conditions that were never false: the action, the position in the spec, the text.
+    /// Conditions that were never false, as `[action, location, source text]`.
     pub conditions_never_false: Vec<[String; 3]>,
 }
 
@@ -131,7 +132,7 @@ impl Report {
         let schedules = if self.random {
             "random schedules"
         } else {
-            "schedules of the corpus"
+            "corpus schedules"
         };
         let options = self
             .options
@@ -161,11 +162,11 @@ impl Report {
         self.add_growth(&mut document);
 
         if !self.actions.is_empty() {
-            document.heading("Steps of each action");
+            document.heading("Steps per action");
             add_counts(["action", "steps"], &self.actions, &mut document);
         }
 
-        document.heading("Events of each kind");
+        document.heading("Events by type");
         add_counts(["event", "times"], &self.events, &mut document);
 
         if !self.invariants.is_empty() {
@@ -180,7 +181,7 @@ impl Report {
         if !self.slow_parts.is_empty() {
             document.heading("Slow parts of the spec");
             document
-                .line("Steps that need these expressions take several times as long as others.");
+                .line("Steps that evaluate these expressions take several times as long as others.");
             let parts = self
                 .slow_parts
                 .iter()
@@ -202,7 +203,8 @@ impl Report {
     fn add_reached(&self, document: &mut Document) {
         document.heading("Reached");
         document.line(format!(
-            "The schedules reach {} features. A feature is a kind of situation.",
+            "The schedules reach {} features. Each feature represents a distinct kind of \
+             situation.",
             self.features
         ));
 
@@ -210,9 +212,9 @@ impl Report {
             "",
             "seen",
             "in only one execution",
-            "new in the next one",
+            "expected new per execution",
             "chance of a new one",
-            "exist at least",
+            "estimated minimum total",
         ];
         let mut rows = Vec::new();
         if !self.variables.is_empty() {
@@ -220,7 +222,7 @@ impl Report {
             rows.push(estimate_row("steps", &self.transitions));
         }
         if self.api_states.distinct > 0 {
-            rows.push(estimate_row("states of the API spec", &self.api_states));
+            rows.push(estimate_row("API spec states", &self.api_states));
         }
         document.table(&head, rows);
 
@@ -230,8 +232,8 @@ impl Report {
         );
         if !self.random {
             document.line(
-                "A fuzz run adds schedules to a corpus only if they show something new. So its \
-                 next schedule shows less than these estimates say.",
+                "A corpus contains only schedules that reached something new, so these \
+                 estimates overstate what a fuzz run's next schedule would find.",
             );
         }
 
@@ -249,7 +251,7 @@ impl Report {
             ]);
         }
         document.table(
-            &["variable", "number of values", "values, if there are few"],
+            &["variable", "distinct values", "values (if few)"],
             rows,
         );
     }
@@ -342,7 +344,7 @@ impl Gaps {
         let mut lines = vec![
             format!("actions never taken: {}", list(&actions)),
             format!(
-                "ignored events that never happened: {}",
+                "ignored events that never occurred: {}",
                 list(&self.events_never_seen)
             ),
             format!(
@@ -350,7 +352,7 @@ impl Gaps {
                 list(&self.invariants_never_evaluated)
             ),
             format!(
-                "choices without any effect: {}",
+                "choices that never took effect: {}",
                 list(&self.choices_without_effect)
             ),
             format!(
@@ -399,8 +401,7 @@ fn add_counts(head: [&str; 2], counts: &BTreeMap<String, u64>, document: &mut Do
     document.table(&head, rows.collect());
 }
 
-/// Returns the number of executions in about the last tenth of a run, and the number of features
-/// that were new in them.
+/// Returns the number of executions and new features in roughly the last tenth of a run.
 fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
     let last = log.last()?;
     let before = log
@@ -408,12 +409,12 @@ fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
         .rev()
         .find(|sample| sample.executions <= last.executions / 10 * 9)?;
 
-    // A damaged log may contain any numbers.
+    // A corrupt log may contain any numbers.
     let new_features = last.features.saturating_sub(before.features);
     Some((last.executions - before.executions, new_features))
 }
 
-/// Adds a figure. Each point has the numbers of executions and features.
+/// Adds a chart of `[executions, features]` points.
 fn add_plot(caption: &str, points: &[[u64; 2]], document: &mut Document) {
     let curves = vec![Curve {
         name: "features".to_owned(),

@@ -14,16 +14,16 @@ use serde::Serialize;
 #[derive(Debug, Default)]
 pub(crate) struct Counts {
     choices: BTreeMap<ChoiceKind, (u64, u64)>,
-    /// The number of events with each name.
+    /// Event counts by name.
     pub events: BTreeMap<String, u64>,
     /// One event for each name and list of fields.
     examples: BTreeMap<(String, Vec<String>), Event>,
-    /// The number of steps of each action. Actions without steps are absent.
+    /// Step counts by action, omitting actions that were never taken.
     pub actions: BTreeMap<String, u64>,
 }
 
 impl Counts {
-    /// Returns the numbers of choices of a kind with and without an effect.
+    /// Returns how many choices of this kind did and did not take effect.
     pub(crate) fn choices(&self, kind: ChoiceKind) -> (u64, u64) {
         self.choices.get(&kind).copied().unwrap_or_default()
     }
@@ -57,22 +57,20 @@ impl Observer for Counts {
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        // An initial state is no step of an action.
+        // An initial state is not produced by an action.
         if visit.before.is_some() {
             *self.actions.entry(visit.action.to_owned()).or_default() += 1;
         }
     }
 }
 
-/// The number of sampled states, and of sampled events.
+/// The sample size for both states and events.
 const MAX_SAMPLES: usize = 300;
 
 /// Random samples of the spec states and events of all executions.
 #[derive(Debug)]
 pub(crate) struct Samples {
-    /// Spec states.
     pub states: Sample<State>,
-    /// Events.
     pub events: Sample<Event>,
 }
 
@@ -95,8 +93,7 @@ impl Observer for Samples {
     }
 }
 
-/// A sample without duplicates. All items have the same chance, and the same items give the same
-/// sample (reservoir sampling, Vitter, 1985).
+/// A deterministic, uniform sample without duplicates (reservoir sampling; Vitter, 1985).
 #[derive(Debug)]
 pub(crate) struct Sample<T> {
     items: Vec<T>,
@@ -114,18 +111,18 @@ impl<T: PartialEq> Sample<T> {
         }
     }
 
-    /// Offers an item to the sample. The item is created only if it gets a place.
+    /// Offers an item to the sample, constructing it only if it is selected.
     fn add(&mut self, item: impl FnOnce() -> T) {
         self.count += 1;
 
-        // A hash of the count replaces a random number.
+        // A hash of the count stands in for a random number.
         let place = if self.items.len() < self.capacity {
             self.items.len()
         } else {
             (stable64(&self.count.to_le_bytes()) % self.count) as usize
         };
 
-        // Once the sample is full, an item gets a place with the probability `capacity / count`.
+        // Once the sample is full, an item is selected with probability `capacity / count`.
         if place >= self.capacity {
             return;
         }
@@ -146,7 +143,7 @@ impl<T: PartialEq> Sample<T> {
     }
 }
 
-/// The number of values of a variable that are listed.
+/// The maximum number of values to list per variable.
 const MAX_LISTED_VALUES: usize = 8;
 
 /// The states and steps of a spec that executions reach.
@@ -158,18 +155,18 @@ pub(crate) struct SpecCoverage {
     pub transitions: Seen,
     /// States of the API spec.
     pub api_states: Seen,
-    /// The variables of the spec.
+    /// The spec's variables.
     pub variables: Vec<Variable>,
-    /// The number of failures of each signature.
+    /// Failure counts by signature.
     pub failures: BTreeMap<String, u64>,
 }
 
 /// The values of a variable.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Variable {
-    /// The name of the variable.
+    /// The variable's name.
     pub name: String,
-    /// The number of different values.
+    /// The number of distinct values.
     pub distinct: usize,
     /// The values, if there are few.
     pub values: BTreeSet<String>,
@@ -208,7 +205,7 @@ impl SpecCoverage {
         }
     }
 
-    /// Ends an execution. `failure` is the signature of its failure.
+    /// Finishes an execution, given its failure signature if it failed.
     pub(crate) fn end_execution(&mut self, failure: Option<String>) {
         for seen in [
             &mut self.states,
@@ -229,7 +226,7 @@ impl Observer for SpecCoverage {
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        // Only states with a new view count for the values of the variables.
+        // Record variable values only for states with a new view.
         if self.states.add(visit.to) {
             let state = visit.after.to_state();
             for (variable, value) in self.variables.iter_mut().zip(state.values()) {
@@ -249,17 +246,17 @@ impl Observer for SpecCoverage {
     }
 }
 
-/// Items, such as spec states, and the number of executions that show each of them.
+/// Counts how many executions reach each item, such as a spec state.
 #[derive(Debug, Default)]
 pub(crate) struct Seen {
     executions: Map<u64, u32>,
     current: Set<u64>,
-    /// For each execution the items that no execution before showed.
+    /// For each execution, the items it was the first to reach.
     new_items: Vec<Vec<u64>>,
 }
 
 impl Seen {
-    /// Adds an item to the current execution. Returns whether no execution before showed the item.
+    /// Adds an item to the current execution, and returns whether it is new.
     fn add(&mut self, item: u64) -> bool {
         self.current.insert(item) && !self.executions.contains_key(&item)
     }
@@ -308,24 +305,24 @@ impl Seen {
     }
 }
 
-/// The number of items that executions showed, and what the next execution would add.
+/// How many items have been seen, with estimates of how many remain.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub(crate) struct Estimate {
-    /// The number of different items.
+    /// The number of distinct items.
     pub distinct: u64,
-    /// The number of items that only one execution showed.
+    /// The number of items seen in exactly one execution.
     pub once: u64,
     /// The expected number of new items in the next execution (Good, 1953).
     pub expected_new: Option<f64>,
-    /// The probability that the next execution shows a new item.
+    /// The probability that the next execution reaches a new item.
     pub chance_of_new: Option<f64>,
-    /// A lower bound for the number of all items (Chao, 1987: Chao2 with bias correction).
+    /// A lower bound on the total number of items (bias-corrected Chao2; Chao, 1987).
     pub at_least: Option<f64>,
 }
 
 impl Estimate {
-    /// Estimates from the number of executions, of items, of items in one and in two executions,
-    /// and of executions with an item that no other execution showed.
+    /// Computes the estimates from five counts: executions, distinct items, items seen once, items
+    /// seen twice, and executions that contain a unique item.
     fn new(executions: u64, distinct: u64, once: u64, twice: u64, unique: u64) -> Estimate {
         if executions == 0 {
             return Estimate {
@@ -340,7 +337,7 @@ impl Estimate {
         let total = executions as f64;
         let single = once as f64;
         let double = twice as f64;
-        // This is the formula of Chao2: many items that were seen once suggest many unseen items.
+        // Chao2: the more items were seen only once, the more are likely to be unseen.
         let unseen =
             (total - 1.0) / total * single * (single - 1.0).max(0.0) / (2.0 * (double + 1.0));
 
@@ -389,7 +386,7 @@ mod tests {
         assert!(!seen.add(2) && seen.add(4) && !seen.add(4));
     }
 
-    /// Compares with a computation of Chao2 by hand: 8 + 0.9 * 3 * 2 / 6.
+    /// Chao2, computed by hand: 8 + 0.9 * 3 * 2 / 6.
     #[test]
     fn estimates_are_as_computed_by_hand() {
         let estimate = Estimate::new(10, 8, 3, 2, 2);

@@ -12,13 +12,13 @@ use crate::{CommandError, print_message, writable};
 pub struct Artifacts {
     prefix: String,
     exact: Option<String>,
-    /// The files that libFuzzer runs if the command line names only files. It writes no artifacts
-    /// then.
+    /// The input files, if the command line lists only files. libFuzzer writes no artifacts in that
+    /// mode.
     files: Vec<PathBuf>,
 }
 
 impl Artifacts {
-    /// Reads the location from libFuzzer's arguments, which do not include the name of the program.
+    /// Reads the location from libFuzzer's arguments, excluding the program name.
     pub fn from_arguments(arguments: &[OsString]) -> Artifacts {
         let mut files: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
         if !files.iter().all(|input| input.is_file()) {
@@ -34,7 +34,7 @@ impl Artifacts {
         }
     }
 
-    /// Returns the start of the paths of all artifacts.
+    /// Returns the path prefix shared by all artifacts.
     pub fn prefix(&self) -> &str {
         &self.prefix
     }
@@ -44,7 +44,7 @@ impl Artifacts {
         &self.files
     }
 
-    /// Returns the directory for artifacts.
+    /// Returns the artifact directory.
     pub fn directory(&self) -> PathBuf {
         // A prefix may end with `/` or with the start of a file name. `Path::parent` would remove
         // the last directory in the first case.
@@ -56,13 +56,13 @@ impl Artifacts {
         }
     }
 
-    /// Returns the path for all artifacts that the user named, if there is one.
+    /// Returns the value of `-exact_artifact_path`, if given.
     pub fn exact(&self) -> Option<&str> {
         self.exact.as_deref()
     }
 
-    /// Writes a failing input to the file to which libFuzzer would write it, and returns the path.
-    /// Writes nothing if the input comes from a file on the command line, and there is no exact path.
+    /// Saves a failing input where libFuzzer would, and returns the path. Writes nothing if the
+    /// input was a file on the command line and no exact path is set.
     ///
     /// # Errors
     ///
@@ -70,8 +70,8 @@ impl Artifacts {
     pub fn store(&self, input: &[u8]) -> Result<String, CommandError> {
         let path = self.path(input);
 
-        // cargo-fuzz shows only files that have changed, so an equal file is written again. When
-        // libFuzzer minimises, the exact path can also be the last input.
+        // cargo-fuzz only shows files that have changed, so rewrite the file even if it is
+        // identical. While libFuzzer minimises, the exact path can also be the previous input.
         let is_input = self.files.iter().any(|file| file == Path::new(&path));
         if self.exact.is_some() || !is_input {
             std::fs::write(&path, input)
@@ -87,7 +87,7 @@ impl Artifacts {
         }
 
         for file in &self.files {
-            // libFuzzer cuts a file after `-max_len` bytes.
+            // libFuzzer truncates inputs to `-max_len` bytes.
             if std::fs::read(file).is_ok_and(|bytes| bytes.starts_with(input)) {
                 return file.to_string_lossy().into_owned();
             }
@@ -95,7 +95,7 @@ impl Artifacts {
         self.free_path(input)
     }
 
-    /// Returns a path for a failing input. No file with other contents has this path.
+    /// Returns a path for a failing input that does not clash with a different file.
     pub fn free_path(&self, input: &[u8]) -> String {
         let mut path = relative(&format!("{}crash-{}", self.prefix, input_name(input)));
         while std::fs::read(&path).is_ok_and(|bytes| bytes != input) {
@@ -105,7 +105,7 @@ impl Artifacts {
     }
 }
 
-/// Shortens a path below the current directory. cargo-fuzz passes absolute paths.
+/// Makes a path relative if it is under the current directory. cargo-fuzz passes absolute paths.
 fn relative(path: &str) -> String {
     if let Ok(directory) = std::env::current_dir()
         && let Ok(relative) = Path::new(path).strip_prefix(directory)
@@ -115,7 +115,7 @@ fn relative(path: &str) -> String {
     path.to_owned()
 }
 
-/// Flags with which libFuzzer does not fuzz, unless their value is 0.
+/// Flags that, when non-zero, select a libFuzzer mode other than fuzzing.
 const OTHER_MODES: [&str; 8] = [
     "merge",
     "set_cover_merge",
@@ -132,7 +132,7 @@ const OTHER_MODES: [&str; 8] = [
 pub fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
     let mut required: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
 
-    // With this flag, libFuzzer creates the first corpus and the directory for artifacts.
+    // With this flag, libFuzzer creates the first corpus and the artifact directory.
     if !is_flag_on(arguments, "create_missing_dirs") {
         required.push(artifacts.directory());
     } else if !required.is_empty() {
@@ -153,14 +153,14 @@ fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
 /// The directories that a fuzz run writes to. libFuzzer prints no error if it cannot write a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Directories {
-    /// The directory for new inputs, if there is one.
+    /// The directory for new inputs, if any.
     corpus: Option<PathBuf>,
     artifacts: PathBuf,
 }
 
 impl Directories {
-    /// Reads the directories from libFuzzer's arguments, which do not include the name of the program.
-    /// Returns `None` if nothing will be fuzzed.
+    /// Reads the directories from libFuzzer's arguments, excluding the program name. Returns `None`
+    /// if nothing will be fuzzed.
     pub fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Directories> {
         let has_other_mode = OTHER_MODES.iter().any(|mode| is_flag_on(arguments, mode));
         let only_replays =
@@ -176,11 +176,11 @@ impl Directories {
         })
     }
 
-    /// Checks that files can be written to the directories.
+    /// Checks that the directories are writable.
     ///
     /// # Errors
     ///
-    /// Returns an error that names the directory and what to do.
+    /// Returns an error that names the directory and suggests a remedy.
     pub fn check(&self) -> Result<(), CommandError> {
         let check = |directory: &Path, help: &str| match writable(directory) {
             // libFuzzer creates missing directories.
@@ -194,13 +194,13 @@ impl Directories {
         if let Some(corpus) = &self.corpus {
             check(
                 corpus,
-                "name a directory for new inputs before it, or use --runs=0 to run only the existing \
-                 inputs",
+                "pass a writable directory for new inputs before it, or use --runs=0 to run \
+                 only the existing inputs",
             )?;
         }
         check(
             &self.artifacts,
-            "name another directory for failing inputs with -artifact_prefix=DIRECTORY/",
+            "choose another directory for failing inputs with -artifact_prefix=DIRECTORY/",
         )
     }
 

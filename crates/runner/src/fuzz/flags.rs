@@ -1,4 +1,4 @@
-//! The command line of a fuzz run: options of modelfuzz, flags of libFuzzer, and corpora.
+//! A fuzz run's command line: modelfuzz options, libFuzzer flags and corpora.
 
 use std::ffi::{CString, OsStr, OsString};
 use std::fs;
@@ -18,28 +18,27 @@ use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
 use crate::schedule_files::{has_text_name, read_bytes};
 use crate::{CommandError, FuzzArgs, SearchArgs, Settings, add_own_options, help, parse_options};
 
-/// The environment variable that passes options to child processes. libFuzzer starts them for
-/// `-jobs`, `-fork`, `-merge` and `-minimize_crash`, with its own flags alone. Options on the
-/// command line win.
+/// The environment variable that passes options to child processes. libFuzzer forwards only its own
+/// flags when it spawns them for `-jobs`, `-fork`, `-merge` and `-minimize_crash`. Command-line
+/// options take precedence.
 pub const OPTIONS_VARIABLE: &str = "MODELFUZZ_OPTIONS";
 
-/// The seconds that one execution may take. Most take less than a millisecond, but a loaded machine
-/// may stop a process for ten seconds. libFuzzer's default is 1,200.
+/// The timeout for one execution. Most take less than a millisecond, but a busy machine can stall a
+/// process for ten seconds. libFuzzer's default is 1,200.
 const TIMEOUT_SECONDS: u32 = 60;
 
 /// The same limit for a target that detects hangs itself.
 const LONG_TIMEOUT_SECONDS: u32 = 1200;
 
-/// The highest value of `-runs` that only tests whether a target starts. OSS-Fuzz does this after
-/// each build.
+/// `-runs` values up to this are treated as a smoke test, which OSS-Fuzz runs after every build.
 const START_TEST_RUNS: u64 = 4;
 
 /// A parsed command line.
 #[derive(Debug)]
 pub struct CommandLine {
-    /// Settings of executions.
+    /// Execution settings.
     pub settings: Settings,
-    /// The file to which the growth of coverage is logged.
+    /// The coverage log file.
     pub log: Option<PathBuf>,
     /// The number of processes.
     pub jobs: u16,
@@ -48,21 +47,21 @@ pub struct CommandLine {
     /// Whether failures are minimised and get an HTML report. Only a search started by
     /// `modelfuzz run` does this: other drivers, such as cargo-fuzz, expect an immediate exit.
     pub follows_up: bool,
-    /// The directory of the parent process, if this process is one of several jobs.
+    /// The parent process's directory, if this process is one of several jobs.
     pub job_directory: Option<PathBuf>,
     /// Whether libFuzzer runs the inputs in child processes.
     pub has_children: bool,
     /// Whether the verdict is "unknown" if the run has checked too little.
     pub needs_verdict: bool,
-    /// The arguments for libFuzzer. The first one is the name of the program.
+    /// libFuzzer's arguments, starting with the program name.
     pub arguments: Vec<CString>,
-    /// The place where libFuzzer writes failing inputs.
+    /// Where libFuzzer saves failing inputs.
     pub artifacts: Artifacts,
     /// The directories that the run writes to, or `None` if nothing is fuzzed.
     pub directories: Option<Directories>,
-    /// The dictionary of the mutator.
+    /// The mutator's dictionary.
     pub dictionary: Option<PathBuf>,
-    /// The text file whose options the run uses, if the run repeats one input.
+    /// The text file that supplied the options, when rerunning a single input.
     pub options_file: Option<OptionsFile>,
     /// A path that does not exist.
     pub missing: Option<PathBuf>,
@@ -71,25 +70,24 @@ pub struct CommandLine {
 /// The result of parsing a command line.
 #[derive(Debug)]
 pub enum Parsed {
-    /// A run of libFuzzer.
+    /// A libFuzzer run.
     Run(Box<CommandLine>),
-    /// A help text that the user asked for.
+    /// The requested help text.
     Help(StyledStr),
 }
 
 impl CommandLine {
-    /// Parses a command line. `inherited` has the options that a parent process passed on.
+    /// Parses a command line. `inherited` holds the options passed down by a parent process.
     ///
     /// # Errors
     ///
-    /// Returns an error if an option does not exist or its value is not allowed.
+    /// Returns an error if an option is unknown or has an invalid value.
     pub fn parse(
         target: &dyn Target,
         arguments: &[OsString],
         inherited: &str,
     ) -> Result<Parsed, CommandError> {
-        // clap would read `-runs=5` as several short options, so the flags of libFuzzer bypass
-        // clap.
+        // clap would read `-runs=5` as several short options, so libFuzzer flags bypass clap.
         let (mut flags, options): (Vec<OsString>, Vec<OsString>) = arguments
             .iter()
             .skip(1)
@@ -110,7 +108,7 @@ impl CommandLine {
         add_own_options(target, &matches, &mut args.search.execution);
 
         let inherited = split_options(inherited).ok_or_else(|| {
-            CommandError::usage(format!("a quote in {OPTIONS_VARIABLE} is not closed"))
+            CommandError::usage(format!("unclosed quote in {OPTIONS_VARIABLE}"))
         })?;
         let mut search = args.search.or(parse_options(target, &inherited)?);
         let options_file = add_options_of_input(target, &args.corpus, &mut search)?;
@@ -119,13 +117,13 @@ impl CommandLine {
 
         let mut corpora = args.corpus;
         if let Some(root) = &args.project {
-            // The last value of a flag wins, so the user can still set other values.
+            // The last occurrence of a flag wins, so the user can still override these.
             flags.insert(0, "-verbosity=0".into());
             flags.insert(0, project_files(root, target.name(), &mut corpora)?);
             flags.splice(..0, project_dictionary(root, target.name()));
         }
-        // libFuzzer reads recent files again after a second, and counts them as runs. So the end of
-        // the run would depend on the clock. Jobs need these files to share their results.
+        // libFuzzer reloads recent files after a second and counts them as runs, which would make
+        // the stopping point depend on timing. Jobs still need reloading to share their results.
         if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") && args.job_directory.is_none()
         {
             flags.insert(0, "-reload=0".into());
@@ -164,7 +162,7 @@ impl CommandLine {
         })))
     }
 
-    /// Returns the number in a flag of libFuzzer. The last value wins.
+    /// Returns the numeric value of a libFuzzer flag's last occurrence.
     pub fn number<T: FromStr>(&self, name: &str) -> Option<T> {
         let prefix = format!("-{name}=");
         let mut arguments = self.arguments.iter().rev();
@@ -177,7 +175,7 @@ impl CommandLine {
         self.number("error_exitcode").unwrap_or(77)
     }
 
-    /// Returns whether libFuzzer prints no line for new inputs.
+    /// Returns whether libFuzzer's per-input output is suppressed.
     pub fn is_quiet(&self) -> bool {
         self.number("verbosity") == Some(0)
     }
@@ -223,7 +221,7 @@ fn check_binary_files(artifacts: &Artifacts) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Rejects options about the view that would have no effect.
+/// Rejects view options that would have no effect.
 fn check_view(args: &SearchArgs, settings: &Settings) -> Result<(), CommandError> {
     let has_model = settings.options.model;
     if settings.coverage == CoverageSource::View && !has_model {
@@ -243,20 +241,20 @@ fn check_view(args: &SearchArgs, settings: &Settings) -> Result<(), CommandError
     ] {
         if is_set && !uses_view {
             return Err(CommandError::usage(format!(
-                "'{option}' has no effect on this run, because the spec gives no coverage; remove \
-                 the option"
+                "'{option}' has no effect on this run, because it does not use coverage from \
+                 the spec; remove the option"
             )));
         }
     }
     Ok(())
 }
 
-/// Rejects the flags with which libFuzzer would change the schedules of the search.
+/// Rejects flags that would make libFuzzer alter the search's schedules.
 fn check_input_flags(flags: &[OsString]) -> Result<(), CommandError> {
     for name in ["only_ascii", "data_flow_trace", "collect_data_flow"] {
         if is_flag_on(flags, name) {
             return Err(CommandError::usage(format!(
-                "'-{name}' would change the schedules of the search; remove the flag"
+                "'-{name}' would alter the schedules that the search generates; remove the flag"
             )));
         }
     }
@@ -271,7 +269,7 @@ fn check_input_flags(flags: &[OsString]) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Rejects the flags of libFuzzer that do not work with `--keep-going`.
+/// Rejects libFuzzer flags that do not work with `--keep-going`.
 fn check_keep_going(flags: &[OsString]) -> Result<(), CommandError> {
     if let Some(mode) = child_mode(flags) {
         return Err(CommandError::usage(format!(
@@ -286,13 +284,13 @@ fn check_keep_going(flags: &[OsString]) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Returns whether an argument is like `-runs=5`, and unlike `-h` and `--nodes=5`.
+/// Returns whether an argument looks like `-runs=5` rather than `-h` or `--nodes=5`.
 fn is_libfuzzer_flag(argument: &OsStr) -> bool {
     let bytes = argument.as_bytes();
     bytes.len() > 2 && bytes[0] == b'-' && bytes[1] != b'-'
 }
 
-/// Returns the value of a flag of libFuzzer. The last value wins.
+/// Returns the value of a libFuzzer flag's last occurrence.
 pub fn flag_value<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> {
     let prefix = format!("-{name}=");
     arguments
@@ -301,24 +299,24 @@ pub fn flag_value<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> 
         .find_map(|argument| argument.to_str()?.strip_prefix(&prefix))
 }
 
-/// Returns whether a flag of libFuzzer has another value than 0.
+/// Returns whether a libFuzzer flag is set to a non-zero value.
 pub fn is_flag_on(arguments: &[OsString], name: &str) -> bool {
     flag_value(arguments, name).is_some_and(|value| value != "0")
 }
 
-/// Returns whether a run that fuzzes is meant to say something about the system.
+/// Returns whether a fuzz run is expected to reach a verdict on the system.
 fn needs_verdict(flags: &[OsString]) -> bool {
     let runs = flag_value(flags, "runs").and_then(|runs| runs.parse::<u64>().ok());
     let is_start_test = runs.is_some_and(|runs| runs <= START_TEST_RUNS);
 
-    // Each child of `-fork` gets both flags. The child runs for a short time, and libFuzzer would
-    // take the exit code for a crash.
+    // `-fork` passes both flags to its children. They run only briefly, and libFuzzer would mistake
+    // the exit code for a crash.
     let is_fork_child = is_flag_on(flags, "stop_file") && is_flag_on(flags, "features_dir");
 
     !is_start_test && !is_fork_child
 }
 
-/// Returns the flag that lets libFuzzer start child processes, if there is one.
+/// Returns the flag that makes libFuzzer spawn child processes, if any.
 fn child_mode(arguments: &[OsString]) -> Option<&'static str> {
     let modes = [
         "merge",
@@ -333,8 +331,8 @@ fn child_mode(arguments: &[OsString]) -> Option<&'static str> {
 
 /// Rejects arguments that a shell would run as commands.
 ///
-/// libFuzzer starts its child processes with a shell, and does not quote their arguments. A
-/// stranger may have chosen the name of a corpus or of an input.
+/// libFuzzer spawns children through a shell without quoting their arguments, and corpus and input
+/// names may be untrusted.
 fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
     let Some(mode) = child_mode(arguments) else {
         return Ok(());
@@ -359,12 +357,11 @@ fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Adds the corpora of a project to those that the user named, and returns the flag for its
-/// artifacts.
+/// Adds the project's corpora to the user's, and returns its artifact prefix flag.
 ///
-/// libFuzzer adds new inputs to the first directory, so a directory that the user names replaces
-/// `fuzz/corpus/NAME`. The seeds in `corpus/NAME` are read unless the user names a file, which
-/// libFuzzer runs alone.
+/// libFuzzer adds new inputs to the first directory, so a user-supplied directory replaces
+/// `fuzz/corpus/NAME`. The seeds in `corpus/NAME` are loaded unless the user passes a file, which
+/// libFuzzer runs on its own.
 fn project_files(
     root: &Path,
     target: &str,
@@ -387,7 +384,7 @@ fn project_files(
     Ok(flag)
 }
 
-/// Returns the flag for the dictionary of a target, if the project has this file.
+/// Returns the `-dict` flag if the project has a dictionary for this target.
 fn project_dictionary(root: &Path, target: &str) -> Option<OsString> {
     let path = root.join("dictionaries").join(format!("{target}.dict"));
 
@@ -406,20 +403,20 @@ fn create_directory(directory: PathBuf) -> Result<PathBuf, CommandError> {
     }
 }
 
-/// Returns libFuzzer flags that suit coverage of a model. They come before the flags of the user,
-/// which win.
+/// Returns default libFuzzer flags suited to model coverage. The user's flags follow and override
+/// them.
 ///
 /// - `-len_control=0`: with constant novelty libFuzzer would keep inputs at a few bytes.
 /// - `-entropic=0`: the entropic schedule takes time in proportion to the corpus, and found fewer
 ///   failures.
 /// - `-mutate_depth=1`: otherwise the mutator would mostly get the last schedule, and not an input
 ///   that libFuzzer has selected.
-/// - `-use_cmp=0`: mutations would copy bytes that the process has compared. These bytes include
-///   addresses, so a seed would not repeat a run.
+/// - `-use_cmp=0`: mutations would copy comparison operands, which include addresses, so a seed
+///   would not reproduce a run.
 /// - `-detect_leaks=0`: with AddressSanitizer, libFuzzer would search for leaks after each
 ///   execution that stored spec states. Leaks are still reported at the end.
-/// - `-report_slow_units`: an ordinary execution of servers can take more than libFuzzer's ten
-///   seconds. Its input must not appear among the failures.
+/// - `-report_slow_units`: a normal server execution can exceed libFuzzer's ten seconds, and its
+///   input must not be saved among the failures.
 /// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and
 ///   accepts no other.
 fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
@@ -442,7 +439,7 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
     flags
 }
 
-/// Returns the real time that one execution may take, in seconds.
+/// Returns the wall-clock timeout for one execution, in seconds.
 pub fn timeout_seconds(target: &dyn Target) -> u32 {
     if target.description().runtime.detects_hangs() {
         LONG_TIMEOUT_SECONDS
@@ -454,7 +451,7 @@ pub fn timeout_seconds(target: &dyn Target) -> u32 {
 fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {
     let convert = |argument: &OsString| CString::new(argument.as_bytes());
     let converted = arguments.iter().map(convert).collect::<Result<_, _>>();
-    converted.map_err(|_| CommandError::usage("an argument contains a zero byte"))
+    converted.map_err(|_| CommandError::usage("an argument contains a NUL byte"))
 }
 
 #[cfg(test)]
@@ -532,7 +529,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeatable_run_reads_no_file_again_unless_it_is_a_job() {
+    fn reproducible_runs_disable_reloading_except_in_jobs() {
         let reload = |line| parse(line, "").unwrap().number::<u8>("reload");
 
         assert_eq!(reload("canary -seed=1 -runs=9"), Some(0));

@@ -1,6 +1,6 @@
-//! Reads the warnings of jobs from their output, so that the parent process can show them.
+//! Extracts warnings from job output so that the parent process can show them.
 //!
-//! A warning can say that a job has checked nothing. The user must see this without opening a file.
+//! A warning may reveal that a job checked nothing, so it must not stay buried in a file.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -9,13 +9,13 @@ use std::path::Path;
 
 use crate::fuzz::status::COUNTERS_WARNING;
 
-/// The start of a warning of modelfuzz, and of libFuzzer's warning about a mistyped flag.
+/// The prefixes of modelfuzz's warnings and of libFuzzer's unrecognised-flag warning.
 const STARTS: [&str; 2] = ["modelfuzz: warning: ", "WARNING: unrecognized flag"];
 
 /// The output of a job that may still be running.
 pub(crate) struct Output {
     reader: BufReader<File>,
-    /// The start of a line that the job has not finished yet.
+    /// A partially written line.
     line: Vec<u8>,
 }
 
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_warning_may_follow_an_unfinished_line_of_the_system() {
+    fn a_warning_may_follow_unterminated_system_output() {
         let mut file = tempfile::NamedTempFile::new().unwrap();
         writeln!(file, "starting...modelfuzz: warning: no calls").unwrap();
         writeln!(file, "starting...WARNING: unrecognized flag '-sed=1'").unwrap();

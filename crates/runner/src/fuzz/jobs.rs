@@ -1,9 +1,8 @@
-//! `--jobs=N`: several processes that share one corpus, with a common display of their progress.
+//! `--jobs=N`: parallel processes with a shared corpus and a combined progress display.
 //!
-//! libFuzzer reads the files that other processes add to a corpus every second, so each job builds
-//! on the results of the others. libFuzzer's own `-jobs` gives no common view, and its `-fork`
-//! spends most of the time on starting and merging: in 20 seconds on two cores it did a third of
-//! the executions that two jobs did.
+//! libFuzzer reloads the corpus every second, so each job builds on the others' results. Its own
+//! `-jobs` offers no combined view, and `-fork` spends most of its time starting and merging: in 20
+//! seconds on two cores, it managed a third as many executions as two jobs.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
@@ -29,10 +28,10 @@ use crate::{CommandError, Console, Exit, log};
 /// The environment variable with the ID of the process that a job must not outlive.
 pub const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
 
-/// The time between two checks of the jobs.
+/// How often to poll the jobs.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Lines of the output of a job that are shown when the job has found a failure.
+/// The output lines to show when a job finds a failure.
 const SHOWN: [&str; 8] = [
     "failure:",
     "  report:",
@@ -49,8 +48,7 @@ const SHOWN: [&str; 8] = [
 pub struct Jobs<'a> {
     /// The number of processes.
     pub count: u16,
-    /// The start of the names of artifacts. The output and the log of each job go to a new directory
-    /// beside them.
+    /// The artifact prefix. Job output and logs go to a new directory next to the artifacts.
     pub prefix: &'a str,
     /// Whether the verdict is "unknown" if all jobs together have checked too little.
     pub needs_verdict: bool,
@@ -58,8 +56,8 @@ pub struct Jobs<'a> {
     pub is_verbose: bool,
 }
 
-/// Runs several processes of a binary until all have ended. Returns the exit code of the first job,
-/// by number, that reports a failure.
+/// Runs the jobs until all have exited. Returns the exit code of the lowest-numbered job that
+/// reports a failure.
 ///
 /// With `--keep-going`, `groups` receives the failures of all jobs. `current`
 /// describes the run, for the text files of killed jobs.
@@ -121,12 +119,12 @@ pub fn run(
     }
     match status.code() {
         Some(code) => Ok(ExitCode::from(code as u8)),
-        // A signal has killed the job, so there is no verdict.
+        // The job was killed by a signal, so there is no verdict.
         None => Ok(Exit::Internal.into()),
     }
 }
 
-/// Returns the exit code of jobs that have all ended without a failure.
+/// Returns the exit code when no job found a failure.
 fn conclude(reached: Option<Reached>, console: &mut Console<'_>) -> Result<Exit, CommandError> {
     let reason = match reached {
         Some(reached) => reached.unknown(),
@@ -140,8 +138,7 @@ fn conclude(reached: Option<Reached>, console: &mut Console<'_>) -> Result<Exit,
     Ok(Exit::Unknown)
 }
 
-/// Creates the first free directory of `jobs/run-1`, `jobs/run-2` and so on, so that no file is
-/// overwritten.
+/// Creates the first unused directory among `jobs/run-1`, `jobs/run-2` and so on.
 fn create_run_directory(prefix: &str) -> Result<PathBuf, CommandError> {
     let artifacts = prefix
         .rsplit_once('/')
@@ -160,7 +157,7 @@ fn create_run_directory(prefix: &str) -> Result<PathBuf, CommandError> {
     }
 }
 
-/// Prints failures and progress until all jobs have ended.
+/// Prints failures and progress until all jobs have exited.
 fn watch(
     jobs: &mut [Job],
     directory: &Path,
@@ -218,12 +215,12 @@ fn watch(
     Ok(())
 }
 
-/// Returns the file for the totals of the job that has this log.
+/// Returns the path of a job's totals file, given its log.
 pub fn totals_path(log: &Path) -> PathBuf {
     log.with_extension("totals")
 }
 
-/// A process that fuzzes.
+/// A fuzzing process.
 struct Job {
     number: u16,
     child: Child,
@@ -231,7 +228,7 @@ struct Job {
     output: PathBuf,
     unread_output: Output,
     ended: Option<ExitStatus>,
-    /// Whether the job was asked to end.
+    /// Whether the job has been asked to stop.
     is_stopped: bool,
 }
 
@@ -258,7 +255,7 @@ impl Job {
         }
         command.arg("--jobs=1").arg("--log").arg(&log);
         command.arg("--job-directory").arg(directory);
-        // No job outlives this process, however this process ends.
+        // Jobs must not outlive this process, however it terminates.
         command.env(PARENT_VARIABLE, std::process::id().to_string());
         // This process searches the output for labels, even if colour is forced.
         command.env("NO_COLOR", "1");
@@ -278,14 +275,14 @@ impl Job {
         })
     }
 
-    /// Asks a running job to end. Only the first call has an effect.
+    /// Asks a running job to stop. Only the first call has an effect.
     fn stop(&mut self) {
         if !std::mem::replace(&mut self.is_stopped, true) {
             shutdown::stop_job(self.child.id());
         }
     }
 
-    /// Checks whether the job has ended.
+    /// Checks whether the job has exited.
     fn poll(&mut self) -> Result<(), CommandError> {
         self.ended = self.child.try_wait().map_err(|error| {
             CommandError::Internal(format!("could not wait for job {}: {error}", self.number))
@@ -293,13 +290,13 @@ impl Job {
         Ok(())
     }
 
-    /// Returns the new warnings of the job that no job has shown yet.
+    /// Returns this job's warnings that have not already been shown for any job.
     fn new_warnings(&mut self, shown: &mut BTreeSet<String>) -> Result<Vec<String>, CommandError> {
         let warnings = self.unread_output.new_warnings(shown);
         warnings.map_err(|error| CommandError::unreadable(&self.output, error))
     }
 
-    /// Returns the status of a job that has ended without success, unless the job was stopped.
+    /// Returns the exit status if the job failed without being asked to stop.
     fn failure(&self) -> Option<ExitStatus> {
         let status = self.ended?;
         let is_interrupted = status.code() == Some(shutdown::EXIT_CODE)
@@ -311,8 +308,8 @@ impl Job {
         Some(status)
     }
 
-    /// Prints the important lines of the job's output. A bug of modelfuzz is an error, which ends
-    /// all jobs.
+    /// Prints the important lines of the job's output. A bug in modelfuzz is returned as an error,
+    /// which stops all jobs.
     fn print_failure(
         &self,
         status: ExitStatus,
@@ -320,7 +317,7 @@ impl Job {
     ) -> Result<(), CommandError> {
         writeln!(
             console.err,
-            "job {} ended with {status}; see {}",
+            "job {} exited with {status}; see {}",
             self.number,
             self.output.display()
         )?;
@@ -331,7 +328,7 @@ impl Job {
         };
 
         if let Some(notice) = output.find(BUG_NOTICE) {
-            // The message of the panic comes before the notice.
+            // The panic message precedes the notice.
             let panic = output[..notice].rfind("panicked at").unwrap_or(notice);
             return Err(CommandError::Internal(format!(
                 "job {} {}",
@@ -349,7 +346,7 @@ impl Job {
     }
 }
 
-/// Writes the inputs of jobs that were killed, and prints where they are.
+/// Recovers the inputs of killed jobs and prints their paths.
 fn print_recovered(
     prefix: &str,
     current: &ReproFile,
@@ -363,12 +360,12 @@ fn print_recovered(
     Ok(())
 }
 
-/// Gives each job a seed of its own if the user sets one.
+/// Derives a distinct seed for each job from the user's seed.
 fn with_own_seed(argument: &OsStr, number: u16) -> OsString {
     if let Some(seed) = argument.to_string_lossy().strip_prefix("-seed=")
         && let Ok(seed) = seed.parse::<u32>()
     {
-        // Jobs are numbered from 1, and the first job keeps the seed of the user.
+        // Jobs are numbered from 1, and the first job keeps the user's seed.
         return format!("-seed={}", seed.wrapping_add(u32::from(number) - 1)).into();
     }
     argument.to_owned()
@@ -410,7 +407,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let script =
             r#"case "$2" in *-seed=2) echo "failure: something"; echo "other"; exit 77;; esac"#;
-        // The input that a job of an earlier run executed when it was killed.
+        // The input that a job was executing when it was killed in an earlier run.
         let prefix = format!("{}/found-", directory.path().display());
         drop(crate::fuzz::recorded_input::tests::execute(&prefix, [1; 8]));
 
@@ -437,7 +434,7 @@ mod tests {
         .unwrap();
         let err = String::from_utf8(err).unwrap();
         assert_eq!(code, ExitCode::from(77), "{err}");
-        assert!(err.contains("job 2 ended with exit status: 77"), "{err}");
+        assert!(err.contains("job 2 exited with exit status: 77"), "{err}");
         assert!(err.contains("an earlier process was killed"), "{err}");
         assert!(
             err.contains("  failure: something\n") && !err.contains("other"),

@@ -1,5 +1,5 @@
-//! The parts of a fuzz run that do not link libFuzzer: its command line, its files, its status line,
-//! `--jobs` and `--keep-going`. The crate `modelfuzz-libfuzzer` connects them to libFuzzer.
+//! The parts of a fuzz run that do not link libFuzzer: its command line, its files, its status
+//! line, `--jobs` and `--keep-going`. The `modelfuzz-libfuzzer` crate connects them to libFuzzer.
 
 pub mod artifacts;
 pub mod flags;

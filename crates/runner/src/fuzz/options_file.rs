@@ -37,7 +37,7 @@ impl fmt::Display for OptionsFile {
     }
 }
 
-/// Adds the options with which an input has failed, if the run has only this input.
+/// When running a single input, adds the options under which it failed.
 pub(super) fn add_options_of_input(
     target: &dyn Target,
     inputs: &[PathBuf],
@@ -55,7 +55,7 @@ pub(super) fn add_options_of_input(
 
     let in_file = |error| {
         let path = path.display();
-        CommandError::usage(format!("in the line '# options' of {path}: {error}"))
+        CommandError::usage(format!("in the '# options' line of {path}: {error}"))
     };
     let mut recorded =
         add_recorded_options(target, &search.execution, &options).map_err(in_file)?;
@@ -67,8 +67,8 @@ pub(super) fn add_options_of_input(
     Ok(Some(OptionsFile { path, overruled }))
 }
 
-/// Makes `merged` check at least as much of an input with `length` choices as the command line
-/// alone. Returns the names of the options that had to change.
+/// Ensures that `merged` checks an input of `length` choices at least as thoroughly as the command
+/// line alone would. Returns the names of the overridden options.
 fn restore_checks(
     target: &dyn Target,
     command_line: &SearchArgs,
@@ -141,7 +141,8 @@ mod tests {
         }
     }
 
-    /// Returns the options that apply to `input`, which has ten choices, or to the directory `corpus`.
+    /// Returns the options that apply to `input`, which has ten choices, or to the `corpus`
+    /// directory.
     fn options(name: &str, command_line: &str, in_file: &str) -> String {
         let directory = tempfile::tempdir().unwrap();
         let path = |name: &str| directory.path().join(name);

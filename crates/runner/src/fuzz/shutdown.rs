@@ -1,8 +1,8 @@
-//! Ends a fuzz run after Ctrl-C, `kill`, a closed terminal or the death of the parent process.
+//! Graceful shutdown after Ctrl-C, `kill`, a closed terminal or the parent's death.
 //!
-//! libFuzzer would end the process in the middle of an execution. This module lets the execution
-//! end first, so that its input is kept and the final statistics are printed. libFuzzer's own
-//! handler runs after that, or after a second signal, or after a timeout.
+//! libFuzzer would exit mid-execution. This module lets the execution finish first, so that its
+//! input is kept and the final statistics are printed. libFuzzer's own handler runs afterwards, or
+//! sooner on a second signal or a timeout.
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -15,15 +15,15 @@ use modelfuzz_core::Runtime;
 use crate::fuzz::keep_going;
 use crate::fuzz::signals::{check, current_action, write};
 
-/// The exit code of libFuzzer after an interruption.
+/// libFuzzer's exit code after an interruption.
 pub const EXIT_CODE: libc::c_int = 72;
 
 const SIGNALS: [libc::c_int; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 
-/// The number of seconds that the current execution may take.
+/// The grace period for the current execution.
 static TIMEOUT_SECONDS: AtomicU32 = AtomicU32::new(1);
 
-/// The same number for unmodified servers, whose restarts can take many seconds.
+/// The grace period for servers, which can take many seconds to restart.
 const SERVER_TIMEOUT_SECONDS: u32 = 60;
 
 /// The actions that this module replaced, for each of [`SIGNALS`].
@@ -36,15 +36,15 @@ static RECEIVED: AtomicI32 = AtomicI32::new(0);
 const MESSAGE: &str =
     "\nmodelfuzz: stopping after this execution; press Ctrl-C again to stop now\n";
 
-/// Gives the last execution as much time as this kind of system needs.
+/// Sets a grace period that suits this kind of system.
 pub fn set_timeout_for(runtime: Runtime) {
     if runtime == Runtime::Processes {
         TIMEOUT_SECONDS.store(SERVER_TIMEOUT_SECONDS, Ordering::Relaxed);
     }
 }
 
-/// Ends the process if a signal was received. Call this before each execution: libFuzzer has then
-/// installed its handlers and kept the previous input. `finish` runs before the process ends.
+/// Calls `finish` and exits if a signal has arrived. Call this before every execution, by which
+/// time libFuzzer has installed its handlers and saved the previous input.
 pub fn poll(finish: extern "C" fn()) {
     REPLACED.get_or_init(|| {
         SIGNALS.map(|signal| replace(signal).expect("these signals can be handled"))
@@ -57,13 +57,12 @@ pub fn poll(finish: extern "C" fn()) {
     }
 }
 
-/// Returns whether a signal has asked the process to end.
+/// Returns whether a signal has requested shutdown.
 pub fn is_requested() -> bool {
     RECEIVED.load(Ordering::Relaxed) != 0
 }
 
-/// Lets the parent process of jobs survive signals, so that it can stop the jobs and report their
-/// results.
+/// Defers signals in the parent process, so that it can stop the jobs and report their results.
 pub fn defer() {
     extern "C" fn remember(signal: libc::c_int) {
         RECEIVED.store(signal, Ordering::Relaxed);
@@ -75,10 +74,10 @@ pub fn defer() {
     }
 }
 
-/// Asks a job to end after its current execution.
+/// Asks a job to stop after its current execution.
 pub fn stop_job(process: u32) {
-    // The job may have received the same signal as this process. A repeated signal would end the
-    // job at once.
+    // The job may have received the same signal as this process, and a repeat would kill it
+    // immediately.
     let signal = match RECEIVED.load(Ordering::Relaxed) {
         libc::SIGTERM => libc::SIGINT,
         _ => libc::SIGTERM,
@@ -92,7 +91,7 @@ pub fn stop_job(process: u32) {
 fn replace(signal: libc::c_int) -> io::Result<Option<libc::sigaction>> {
     let old = current_action(signal)?;
 
-    // libFuzzer never handles SIGHUP, so its default action is not the user's wish.
+    // libFuzzer never handles SIGHUP, so a default action does not mean that the user opted out.
     let is_switched_off = old.sa_sigaction == libc::SIG_DFL && signal != libc::SIGHUP;
     if old.sa_sigaction == libc::SIG_IGN || is_switched_off {
         return Ok(None);
@@ -103,21 +102,21 @@ fn replace(signal: libc::c_int) -> io::Result<Option<libc::sigaction>> {
 }
 
 fn set(signal: libc::c_int, handler: libc::sighandler_t) -> io::Result<()> {
-    // SAFETY: all zeros are the default action without flags.
+    // SAFETY: an all-zero `sigaction` is the default action with no flags.
     let mut action: libc::sigaction = unsafe { MaybeUninit::zeroed().assume_init() };
     action.sa_sigaction = handler;
     action.sa_flags = libc::SA_ONSTACK | libc::SA_RESTART;
 
-    // SAFETY: the handlers are functions of this module that take the number of the signal.
+    // SAFETY: the handlers are functions of this module that take the signal number.
     check(unsafe { libc::sigaction(signal, &raw const action, ptr::null_mut()) })
 }
 
-/// Handles one of [`SIGNALS`]. The first signal starts the timer, and the same signal again ends
-/// the process at once.
+/// Handles one of [`SIGNALS`]. The first signal starts the timer, and a repeat terminates the
+/// process immediately.
 extern "C" fn receive(signal: libc::c_int) {
     match RECEIVED.swap(signal, Ordering::Relaxed) {
         0 => {
-            // If this call fails, a second signal still ends the process.
+            // If this call fails, a second signal still terminates the process.
             let _ = set(libc::SIGALRM, give_up as *const () as libc::sighandler_t);
             write(MESSAGE.as_bytes());
             // SAFETY: signal handlers may call the function.
@@ -129,13 +128,13 @@ extern "C" fn receive(signal: libc::c_int) {
     }
 }
 
-/// Runs if the execution did not end in time.
+/// Runs when the grace period expires.
 extern "C" fn give_up(_: libc::c_int) {
     pass_on(RECEIVED.load(Ordering::Relaxed));
 }
 
-/// Restores the old action of a signal, and sends the signal again. A run that has kept going after
-/// failures ends with their list instead.
+/// Restores a signal's previous action and re-raises it. A `--keep-going` run that found failures
+/// prints its summary and exits instead.
 fn pass_on(signal: libc::c_int) {
     if let Some(code) = keep_going::print_summary(false) {
         // SAFETY: the function has no preconditions, and signal handlers may call it.
@@ -160,13 +159,13 @@ fn pass_on(signal: libc::c_int) {
     }
 }
 
-/// Lets the operating system send SIGTERM to this process when its parent ends. Returns whether the
-/// parent is still running.
+/// Asks the kernel to send SIGTERM when the parent exits. Returns whether the parent is still
+/// running.
 pub fn follow_parent(parent: u32) -> bool {
     // SAFETY: these calls have no preconditions.
     unsafe {
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM);
-        // The parent may have ended before the call above. Then no signal will come.
+        // If the parent exited before the call above, no signal will arrive.
         u32::try_from(libc::getppid()).is_ok_and(|current| current == parent)
     }
 }

@@ -1,4 +1,4 @@
-//! Calls of the C library that several signal handlers need.
+//! libc wrappers shared by the signal handlers.
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -11,17 +11,17 @@ use std::ptr;
 /// Returns an error if the signal does not exist.
 pub fn current_action(signal: libc::c_int) -> io::Result<libc::sigaction> {
     let mut action = MaybeUninit::<libc::sigaction>::uninit();
-    // SAFETY: the pointer is to memory for an action.
+    // SAFETY: the pointer is valid for writing a `sigaction`.
     check(unsafe { libc::sigaction(signal, ptr::null(), action.as_mut_ptr()) })?;
     // SAFETY: the call succeeded, so it has initialised the action.
     Ok(unsafe { action.assume_init() })
 }
 
-/// Returns an error if a function of the C library returned another value than 0.
+/// Converts a libc return value to a `Result`.
 ///
 /// # Errors
 ///
-/// Returns the last error of the operating system.
+/// Returns the last OS error if `result` is non-zero.
 pub fn check(result: libc::c_int) -> io::Result<()> {
     if result == 0 {
         Ok(())
@@ -30,7 +30,7 @@ pub fn check(result: libc::c_int) -> io::Result<()> {
     }
 }
 
-/// Writes to standard error. Signal handlers may call this function.
+/// Writes to standard error. Safe to call from a signal handler.
 pub fn write(text: &[u8]) {
     // SAFETY: the pointer and the length belong to one slice, and signal handlers may call `write`.
     unsafe { libc::write(libc::STDERR_FILENO, text.as_ptr().cast(), text.len()) };

@@ -1,5 +1,4 @@
-//! The status of a fuzz run: one line that updates itself in a terminal, and an occasional line
-//! elsewhere.
+//! A fuzz run's status line, redrawn in place on a terminal and printed occasionally elsewhere.
 
 use std::time::{Duration, Instant};
 
@@ -8,10 +7,10 @@ use modelfuzz_engine::search::Statistics;
 
 use crate::{Progress, print_message};
 
-/// The time between two updates in a terminal.
+/// The update interval on a terminal.
 const TERMINAL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The time before the first line in other output. The interval then grows with the run.
+/// The delay before the first line when not on a terminal. Later intervals grow with the run.
 const MIN_INTERVAL: Duration = Duration::from_secs(10);
 const MAX_INTERVAL: Duration = Duration::from_secs(300);
 
@@ -19,12 +18,12 @@ const MAX_INTERVAL: Duration = Duration::from_secs(300);
 pub const COUNTERS_WARNING: &str = "\
 modelfuzz: warning: 90 % of libFuzzer's counters are in use, so the corpus may miss new features
 help: use fewer --nodes, or fuzz the optional parts of the system in separate runs
-help: with --coverage=view, remove values that grow without end from the view
+help: with --coverage=view, remove values that grow without bound from the view
 ";
 
-/// The status of a run. All times count from `start`.
+/// A run's status. All times are relative to `start`.
 pub struct Status {
-    /// The line of the terminal, or `None` if each update is a new line.
+    /// The terminal's status line, or `None` if every update prints a new line.
     terminal: Option<Progress>,
     start: Instant,
     next_update: Duration,
@@ -131,7 +130,7 @@ impl Status {
         };
         self.next_update = now + interval;
 
-        // A terminal cuts off a line that is too wide, so the text is short.
+        // Keep this short, because the terminal truncates long lines.
         Some(format!(
             "{} executions ({:.0}/s), {} features (last {} s ago), {failures} failure{}",
             statistics.executions,

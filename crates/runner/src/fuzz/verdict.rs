@@ -1,7 +1,7 @@
-//! The end of a fuzz run: the things that never happened, and the verdict "unknown".
+//! Reports what a fuzz run never reached, and decides whether its verdict is "unknown".
 //!
-//! A job has no verdict of its own. It writes the things that happened to a file, and its parent
-//! process combines the files of all jobs.
+//! Jobs do not reach a verdict themselves. Each writes what it reached to a file, and the parent
+//! combines them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -12,11 +12,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::CommandError;
 
-/// The file of a job.
+/// The contents of a job's file.
 #[derive(Serialize, Deserialize)]
 struct JobFile(#[serde(with = "Fields")] Reached);
 
-/// The fields of [`Reached`]. The engine does not depend on serde, so that tests compile sooner.
+/// Mirrors [`Reached`]. The engine avoids depending on serde so that tests compile faster.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Reached")]
 struct Fields {
@@ -31,13 +31,13 @@ struct Fields {
     required: Vec<String>,
 }
 
-/// Returns the lines with the actions that never happened and the assertions that never held.
+/// Lists the actions that never occurred and the assertions that never held.
 pub fn missing_text(reached: &Reached) -> String {
     let lines = reached.missing_lines().into_iter();
     lines.map(|line| format!("modelfuzz: {line}\n")).collect()
 }
 
-/// Writes the things that happened in the job that has this log.
+/// Writes what a job reached to a file next to its log.
 ///
 /// # Errors
 ///
@@ -48,8 +48,7 @@ pub fn send(log: &Path, reached: &Reached) -> Result<(), CommandError> {
     fs::write(&path, text).map_err(|error| CommandError::unwritable(&path, error))
 }
 
-/// Combines the things that happened in the jobs that have these logs. Returns `None` if no job has
-/// reported them.
+/// Combines what the jobs with these logs reached. Returns `None` if none of them reported.
 pub(super) fn receive<'a>(logs: impl Iterator<Item = &'a Path>) -> Option<Reached> {
     let mut all: Option<Reached> = None;
     for log in logs {

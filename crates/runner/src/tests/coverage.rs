@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_seed_repeats_the_random_schedules() {
+fn a_seed_reproduces_the_random_schedules() {
     let report = |seed: u64| {
         run_line(&format!(
             "coverage --runs=20 --max-choices=60 --seed={seed}"
@@ -23,7 +23,7 @@ fn coverage_of_a_corpus_shows_what_is_missing() {
     assert_eq!((out.as_str(), exit), ("", Exit::Usage));
     assert_eq!(
         err,
-        format!("error: the directory {path} has no schedules\n")
+        format!("error: the directory {path} contains no schedules\n")
     );
 
     directory.file("one", &writes(2));
@@ -31,7 +31,7 @@ fn coverage_of_a_corpus_shows_what_is_missing() {
     let (out, err, exit) = run_line(&format!("coverage {path}"));
     assert_eq!((err.as_str(), exit), ("", Exit::Success));
     assert!(
-        out.starts_with("# toy: coverage of 2 schedules of the corpus\n\n## Not reached\n"),
+        out.starts_with("# toy: coverage of 2 corpus schedules\n\n## Not reached\n"),
         "{out}"
     );
     assert!(
@@ -53,7 +53,7 @@ fn check_target_finds_the_problems_of_the_toy() {
     let (out, err, exit) = run_line("check-target --runs=30");
     assert!(err.is_empty() && exit != Exit::Success, "{out}");
 
-    // The spec of the toy has one node more than the cluster, and the toy supports only writes.
+    // The toy spec has one more node than the cluster, and the toy supports only writes.
     assert!(
         out.contains("PROBLEM constants: ")
             && out.contains("the configuration has n4, but the cluster has 3 nodes"),
@@ -84,7 +84,7 @@ fn check_target_finds_the_problems_of_the_toy() {
 
     let (out, _, _) = run_line("check-target --runs=30 --inject=bad --nodes=4");
     assert!(
-        out.contains("PROBLEM events: 2 kinds of events happened\n        Bad(node = n"),
+        out.contains("PROBLEM events: 2 event types occurred\n        Bad(node = n"),
         "{out}"
     );
     assert!(

@@ -1,4 +1,4 @@
-//! The command `minimize`.
+//! The `minimize` command.
 
 use super::*;
 
@@ -119,7 +119,7 @@ fn the_results_for_a_directory_overwrite_no_file() {
 
     let (_, err, exit) = run_line(&format!("{command} --out="));
     assert!(
-        exit == Exit::Usage && err.contains("the name of the directory is empty"),
+        exit == Exit::Usage && err.contains("the directory name is empty"),
         "{err}"
     );
 }

@@ -1,4 +1,4 @@
-//! The command `replay`.
+//! The `replay` command.
 
 use super::*;
 
@@ -47,7 +47,7 @@ fn replay_shows_the_steps_and_the_failure() {
 }
 
 #[test]
-fn a_panic_of_the_system_is_a_failure_of_its_choice() {
+fn a_system_panic_is_attributed_to_its_choice() {
     let directory = Directory::new();
     let file = directory.file("file", &writes(5));
     let (out, _, exit) = run_line(&format!("replay {file} --inject=panic"));
@@ -99,14 +99,14 @@ fn every_file_is_a_schedule_with_notes_on_ignored_parts() {
 
     let (lines, err) = note("odd", &[writes(2), vec![7]].concat());
     assert!(
-        lines == 2 && err.contains("odd: the last bytes are ignored"),
+        lines == 2 && err.contains("odd: ignoring trailing bytes"),
         "{err}"
     );
 
     let (lines, err) = note("long", &writes(20));
     assert!(
         lines == 8
-            && err.ends_with("long: only the first 8 choices are run; --max-choices=20 runs all\n"),
+            && err.ends_with("long: only the first 8 choices are run; --max-choices=20 runs them all\n"),
         "{err}"
     );
 }
@@ -181,7 +181,7 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
         "replay {}",
         directory.file("old.txt", text.as_bytes())
     ));
-    // Without the model, the failure does not show.
+    // Without the model, the failure goes undetected.
     assert_eq!(exit, Exit::Success, "{out}");
     assert!(
         err.ends_with("  recorded: conformance: Bad has no action\n  now:      no failure\n"),
@@ -197,7 +197,7 @@ fn a_recorded_failure_that_does_not_happen_gets_a_note() {
 }
 
 #[test]
-fn pages_are_written_to_new_files_only() {
+fn html_reports_never_overwrite_files() {
     let directory = Directory::new();
     let file = directory.file("file", &writes(4));
     let line = format!("replay {file} --inject=bad --format=html --out={file}.html");
@@ -217,14 +217,14 @@ fn pages_are_written_to_new_files_only() {
     let (out, err, exit) = run_line(&line);
     assert_eq!((out.as_str(), exit), ("", Exit::Usage));
     assert!(
-        err.contains("file.html already exists; name another one with --out"),
+        err.contains("file.html already exists; choose another path with --out"),
         "{err}"
     );
     assert_eq!(fs::read_to_string(format!("{file}.html")).unwrap(), page);
 }
 
 #[test]
-fn a_page_has_a_row_for_the_choice_that_panics() {
+fn the_html_report_shows_the_choice_that_panics() {
     let directory = Directory::new();
     let file = directory.file("file", &writes(4));
     let (out, _, exit) = run_line(&format!(

@@ -140,7 +140,7 @@ fn replay(schedule: &str, options: &str) -> (String, String, Exit) {
 const SCHEDULE: &str = "crash-at n6 1 keep\ncall n1 0\nupgrade n6\nheal";
 
 #[test]
-fn the_page_shows_the_nodes_of_the_system() {
+fn the_html_report_shows_all_nodes() {
     let (page, _, _) = replay(SCHEDULE, "--format=html");
     assert!(page.contains(">n6</span>"), "{page}");
 }
@@ -165,7 +165,7 @@ fn symmetry_is_limited_by_the_nodes_of_the_system() {
 }
 
 #[test]
-fn the_page_shows_a_crash_during_another_choice() {
+fn the_html_report_shows_a_crash_during_another_choice() {
     let (page, _, _) = replay(SCHEDULE, "--format=html");
 
     // The band begins at the write, whose row has three lines, and ends at the upgrade.
@@ -211,14 +211,14 @@ fn a_target_without_processes_has_no_dump() {
 
     let (_, err, exit) = run_line_on(&Toy, &format!("replay {file} --format=dump --out={dump}"));
     assert!(
-        exit == Exit::Usage && err.contains("no directories or core files"),
+        exit == Exit::Usage && err.contains("no data directories or core dumps"),
         "{err}"
     );
     assert!(fs::metadata(dump).is_err());
 }
 
 #[test]
-fn the_page_has_the_escaped_output() {
+fn the_html_report_escapes_server_output() {
     let (page, _, _) = replay(SCHEDULE, "--format=html");
     let expected = "<summary>1 line of output</summary><pre>n6 | \u{fffd}[2J&lt;b&gt;    bye";
     assert!(page.contains(expected), "{page}");

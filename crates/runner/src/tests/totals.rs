@@ -1,4 +1,4 @@
-//! Commands with a target that has operations, leaves out choices and ignores failures.
+//! Commands on a target with operations, disabled choices and known failures.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::observation::declared;
@@ -14,7 +14,7 @@ use modelfuzz_engine::features::CoverageSource;
 
 use super::*;
 
-/// A store in which only `get` succeeds. A loss of power is a failure, and so is a `drop`.
+/// A store in which only `get` succeeds. Both a power failure and a `drop` make it fail.
 #[derive(Clone, Default)]
 struct Store {
     disabled: Vec<ChoiceKind>,
@@ -75,7 +75,7 @@ impl System for Running {
     }
 }
 
-/// Returns many additions without an outcome, and a read of a sum that no subset of them has.
+/// Returns many indeterminate additions, followed by a read of a total that no subset adds up to.
 fn hard_history() -> Trace {
     let called = |call: u64, operation| {
         let event = Event::new("observe Called").with("call", call);
@@ -205,7 +205,7 @@ fn operations_that_do_not_succeed_get_warnings() {
 }
 
 #[test]
-fn the_search_counts_no_call_of_a_shared_prefix() {
+fn calls_in_a_shared_prefix_are_not_counted_again() {
     let store = safe_store();
     let mut runner = Runner::new(&store, &store.defaults()).unwrap();
     let mut search = runner.new_search(CoverageSource::Events);

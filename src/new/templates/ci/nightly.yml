@@ -1,5 +1,6 @@
-# Fuzzes all targets every night with ClusterFuzzLite. Each machine starts with the corpus in the branch `fuzz-corpus`,
-# and adds its new schedules to the branch. A failure becomes an artifact of the run: `modelfuzz replay TARGET FILE`.
+# Fuzzes all targets every night with ClusterFuzzLite. Each machine starts from the corpus on the
+# `fuzz-corpus` branch and pushes its new schedules there. Failures are uploaded as artifacts;
+# reproduce one with `modelfuzz replay TARGET FILE`.
 name: Nightly fuzzing
 on:
   schedule:
@@ -11,7 +12,7 @@ permissions:
 # Pruning replaces the corpus, so two runs must not overlap.
 concurrency: modelfuzz-nightly
 env:
-  # To keep the corpus out of your clones, name another repository and a token that may write to it.
+  # To keep the corpus out of your clones, use a separate repository and a token with write access.
   CORPUS_REPOSITORY: https://x-access-token:${{ secrets.GITHUB_TOKEN }}@github.com/${{ github.repository }}.git
   CORPUS_BRANCH: fuzz-corpus
 jobs:
@@ -41,7 +42,7 @@ jobs:
         with:
           language: rust
           github-token: ${{ secrets.GITHUB_TOKEN }}
-          # By default, a few targets that do not start would be accepted.
+          # By default, the build passes even if a few targets fail to start.
           allowed-broken-targets-percentage: 0
       - uses: google/clusterfuzzlite/actions/run_fuzzers@v1
         with:

@@ -19,7 +19,7 @@ jobs:
       - name: Test the fuzz package
         run: cargo test
         working-directory: "@directory@/fuzz"
-      # A test stores its failure in a new file. To repeat the failure, unpack the archive in your checkout.
+      # A test stores its failure in a new file. To reproduce it, unpack the archive in your checkout.
       - name: Collect the failures
         if: failure()
         run: git ls-files -z --others --exclude-standard | tar --null --files-from=- -czf "$RUNNER_TEMP/failures.tar.gz"

@@ -1,6 +1,6 @@
-# Fuzzes the servers of each cluster file every night. The corpus stays in the cache of GitHub. A failure becomes an
-# artifact of the run: `modelfuzz replay server --cluster=CLUSTER FILE`.
-name: Nightly fuzzing of servers
+# Fuzzes every cluster file nightly, keeping the corpus in the GitHub Actions cache. Failures are uploaded
+# as artifacts; reproduce one with `modelfuzz replay server --cluster=CLUSTER FILE`.
+name: Nightly server fuzzing
 on:
   schedule:
     - cron: "41 2 * * *"
@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - name: Install the servers
-        run: echo "Replace this command by the commands that build or install your servers."
+        run: echo "Replace this with the commands that build or install your servers."
       - name: Install modelfuzz
         run: cargo install --locked @source@ modelfuzz-cli
       - uses: actions/cache/restore@v4

@@ -1,8 +1,8 @@
-//! The failures of one signature, and the schedules that a run keeps for them.
+//! Failures that share a signature, and the schedules kept for them.
 //!
-//! Several bugs can have one signature. A schedule may show another bug if it lacks a fault or an
-//! operation of each kept schedule. This test works best after these schedules were minimised, so
-//! such a schedule waits in memory until then.
+//! Several bugs can share a signature. A schedule may reveal a different bug if every kept schedule
+//! uses some fault or operation that it does not. That test works best on minimised schedules, so
+//! candidates wait in memory until the kept ones have been minimised.
 
 use std::collections::BTreeSet;
 
@@ -22,14 +22,14 @@ const MAX_STORED: usize = 20;
 /// A schedule that fails.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Failing {
-    /// The bytes of the schedule.
+    /// The schedule's bytes.
     pub bytes: Vec<u8>,
     /// The faults and operations before the failure.
     pub faults_and_operations: BTreeSet<String>,
 }
 
 impl Failing {
-    /// Describes a schedule, of which the choices `executed` ran.
+    /// Describes a schedule, given the choices that actually ran.
     pub(super) fn new(schedule: &Schedule, executed: &[Choice], format: &TextFormat) -> Failing {
         Failing {
             bytes: schedule.to_bytes(),
@@ -41,19 +41,19 @@ impl Failing {
         Schedule::from_bytes(&self.bytes, usize::MAX)
     }
 
-    /// Returns whether this schedule has all faults and operations of another schedule.
+    /// Returns whether this schedule uses every fault and operation that `other` does.
     fn includes(&self, other: &Failing) -> bool {
         self.faults_and_operations
             .is_superset(&other.faults_and_operations)
     }
 }
 
-/// A failing schedule that is in a file.
+/// A failing schedule that has been saved to a file.
 #[derive(Debug)]
 pub(super) struct Stored {
-    /// The file with the schedule that the search has found.
+    /// The path of the schedule as originally found.
     original: String,
-    /// The file with the smallest schedule so far.
+    /// The path of the smallest schedule so far.
     pub path: String,
     /// The smallest schedule so far.
     pub failing: Failing,
@@ -84,7 +84,8 @@ impl Stored {
 
     /// Returns whether another schedule probably fails in the same way.
     fn covers(&self, other: &Failing) -> bool {
-        // The stable phase has added calls to a duplicate, so its own choices prove less.
+        // A duplicate relies on calls added by the stable phase, so its own choices are weaker
+        // evidence.
         if self.is_duplicate {
             other.faults_and_operations == self.failing.faults_and_operations
         } else {
@@ -99,8 +100,8 @@ impl Stored {
         self.is_known = known_bugs.explain(signature, names);
     }
 
-    /// Returns the path for the result of the next turn. The user may already work with the result
-    /// of an earlier turn, so each turn writes a new file.
+    /// Returns the output path for the next turn. Every turn writes a new file, because the user
+    /// may already be working with an earlier result.
     pub(super) fn next_path(&self) -> String {
         match self.progress.turns {
             0 => format!("{}.min", self.original),
@@ -135,7 +136,7 @@ pub(super) struct FailureGroup {
     /// The report of the first failure, until it is printed.
     pub report: Option<String>,
     pub stored: Vec<Stored>,
-    /// The further schedules. None of them includes another one.
+    /// Additional schedules, none of which includes another.
     waiting: Vec<Failing>,
 }
 
@@ -147,7 +148,7 @@ impl FailureGroup {
         }
     }
 
-    /// Returns the stored schedules that are no duplicates.
+    /// Returns the stored schedules, excluding duplicates.
     pub(super) fn listed(&self) -> impl Iterator<Item = &Stored> {
         self.stored.iter().filter(|stored| !stored.is_duplicate)
     }
@@ -156,10 +157,10 @@ impl FailureGroup {
         self.listed().count() >= MAX_LISTED || self.stored.len() >= MAX_STORED
     }
 
-    /// Replaces a stored schedule by its minimised form, unless this form is a duplicate.
+    /// Replaces a stored schedule with its minimised form, unless that is a duplicate.
     ///
-    /// A schedule can lack an operation only because the stable phase calls it. The minimiser adds
-    /// such calls to the schedule.
+    /// A schedule may lack an operation merely because the stable phase calls it instead. The
+    /// minimiser adds such calls to the schedule.
     pub(super) fn set_minimized(&mut self, index: usize, path: String, minimized: Failing) {
         let mut earlier = self.stored[..index].iter();
         let is_duplicate =
@@ -189,7 +190,7 @@ impl FailureGroup {
 
     /// Returns whether the minimiser has had a turn for each stored schedule.
     pub(super) fn is_ready_for_more(&self) -> bool {
-        // The first schedule of a job can arrive after the further schedules of another job.
+        // One job's first schedule can arrive after another job's additional schedules.
         let has_had_turn = |stored: &Stored| stored.progress.turns > 0;
         !self.stored.is_empty() && self.stored.iter().all(has_had_turn)
     }
@@ -229,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_further_schedule_lacks_something_of_each_minimised_schedule() {
+    fn an_additional_schedule_must_differ_from_every_minimised_one() {
         let mut group = FailureGroup::new("lost");
         group.stored = vec![stored("call n1 write; call n1 read; crash n1 lose")];
 

@@ -1,8 +1,8 @@
-//! Minimises stored schedules in turns, so that most executions of a run belong to the search.
+//! Minimises stored schedules in turns, leaving most of a run's executions for the search.
 //!
-//! A turn runs the command `minimize` in a child process, because a smaller schedule may crash or
-//! hang. The next turn starts with the result, and has twice as many executions. So it gets beyond
-//! the candidates that the earlier turn has tried in vain.
+//! Each turn runs `minimize` in a child process, because a smaller schedule may crash or hang. The
+//! next turn resumes from the result with twice the budget, so that it gets past the candidates
+//! already rejected.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -11,16 +11,16 @@ use crate::fuzz::{shutdown, subcommand};
 use crate::minimize::printed_executions;
 use crate::{Activity, Exit, print_message};
 
-/// The number of executions of the search that allow one execution of the minimiser.
+/// The number of search executions that earn the minimiser one execution.
 const SEARCH_EXECUTIONS: u64 = 4;
 
-/// The default limit of `minimize`, divided by the executions of a first turn.
+/// The first turn's budget is the default `minimize` limit divided by this.
 const FIRST_TURNS_IN_LIMIT: u64 = 5;
 
 /// The time by which a turn may exceed `-max_total_time`.
 const EXTRA_TIME: Duration = Duration::from_secs(5);
 
-/// The work of the minimiser on one schedule.
+/// The minimiser's progress on one schedule.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Progress {
     /// The number of turns so far.
@@ -29,23 +29,23 @@ pub(super) struct Progress {
     pub last: Option<TurnResult>,
 }
 
-/// The way in which a turn has ended.
+/// How a turn ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TurnResult {
-    /// The minimiser has written its final result.
+    /// The minimiser wrote its final result.
     Complete,
-    /// The minimiser has used all executions of the turn, and has written its result so far.
+    /// The minimiser exhausted its budget and wrote its best result so far.
     Incomplete,
-    /// The minimiser has written no result. The run has ended, or the failure did not repeat.
+    /// The minimiser wrote nothing, because the run ended or the failure did not reproduce.
     Stopped,
     /// The minimiser had an internal error.
     InternalError,
 }
 
-/// The executions that the minimiser has used, and its limits.
+/// Tracks the minimiser's execution budget.
 #[derive(Debug)]
 pub(super) struct Minimizer {
-    /// The number of executions in the first turn of a schedule.
+    /// The execution budget for a schedule's first turn.
     first_turn: u64,
     used: u64,
     /// The time at which the user wants the run to end.
@@ -63,7 +63,7 @@ impl Minimizer {
         }
     }
 
-    /// Returns whether a schedule may get a turn after `searched` executions of the search.
+    /// Returns whether a schedule may take a turn after `searched` search executions.
     pub(super) fn allows(
         &self,
         progress: Progress,
@@ -74,7 +74,7 @@ impl Minimizer {
             return false;
         }
 
-        // A short run should have a minimised schedule, too. The other schedules leave a turn for
+        // Even a short run should produce a minimised schedule, so one turn is held in reserve for
         // the next new signature.
         let is_new_signature = is_first_of_signature && progress.turns == 0;
         let free_turns = if is_new_signature { 2 } else { 1 };
@@ -83,7 +83,7 @@ impl Minimizer {
         self.used + self.executions(progress) <= allowed
     }
 
-    /// Returns the limit of executions for the next turn of a schedule.
+    /// Returns the execution budget for a schedule's next turn.
     fn executions(&self, progress: Progress) -> u64 {
         self.first_turn << progress.turns
     }

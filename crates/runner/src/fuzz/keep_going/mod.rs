@@ -1,7 +1,7 @@
-//! `--keep-going`: counts the failures of each signature, and stores, prints and minimises some of them.
+//! `--keep-going`: counts failures by signature, and saves, prints and minimises a selection.
 //!
-//! The first schedule of a signature is stored at once, so an interrupted run loses no signature. With
-//! `--jobs`, the jobs only store these schedules, and their parent process does the rest.
+//! The first schedule for each signature is saved immediately, so an interrupted run loses none of
+//! them. With `--jobs`, the jobs save these schedules and the parent does everything else.
 
 mod group;
 mod minimizer;
@@ -27,15 +27,16 @@ use minimizer::{Minimizer, Progress, TurnResult};
 use shared::Message;
 
 const CRASH_MESSAGE: &str = "\
-modelfuzz: --keep-going cannot continue after a failure that ends the process
+modelfuzz: --keep-going cannot continue after a failure that terminates the process
 help: `modelfuzz minimize` accepts the file that libFuzzer writes
 ";
 
 /// The line that follows the list of signatures if a process has ended early.
 pub const INCOMPLETE_LIST: &str =
-    "modelfuzz: this list lacks the failure that ended a process; see its own report\n";
+    "modelfuzz: this list omits the failure that terminated a process, which is reported \
+     separately\n";
 
-/// The end of the run. It is prepared in advance, because a signal handler may end the process.
+/// The final summary, prepared in advance because a signal handler may have to print it.
 static ENDING: Mutex<Option<Ending>> = Mutex::new(None);
 
 struct Ending {
@@ -45,15 +46,15 @@ struct Ending {
     failure_code: i32,
 }
 
-/// The signatures of all failures of a run.
+/// A run's failures, grouped by signature.
 pub struct FailureGroups {
     target: &'static str,
     options: Vec<String>,
     artifacts: Artifacts,
-    /// The text file of a failure, without choices.
+    /// The template for a failure's text file, with no choices filled in.
     file: ReproFile,
     known_bugs: KnownBugs,
-    /// The directory of the parent process, if this process is a job.
+    /// The parent process's directory, if this process is a job.
     job_directory: Option<PathBuf>,
     /// The number of messages that this job has sent.
     sent: u64,
@@ -96,13 +97,13 @@ impl FailureGroups {
         self.groups.len()
     }
 
-    /// Returns whether a failure of this signature was added.
+    /// Returns whether this signature has been seen.
     pub fn contains(&self, signature: &Signature) -> bool {
         let text = signature.to_string();
         self.groups.iter().any(|group| group.signature == text)
     }
 
-    /// Adds the first failure of a signature, and stores its schedule.
+    /// Records the first failure with a signature and saves its schedule.
     ///
     /// # Errors
     ///
@@ -123,7 +124,7 @@ impl FailureGroups {
         };
 
         if self.job_directory.is_some() {
-            // The job must know the signature, so that it counts the further failures.
+            // Remember the signature so that this job counts later failures.
             self.position(&message.signature);
             return self.send(&message);
         }
@@ -131,7 +132,8 @@ impl FailureGroups {
         Ok(())
     }
 
-    /// Counts a further failure of a signature. Keeps its schedule if it differs from the others.
+    /// Counts another failure with a known signature, keeping its schedule if it differs from the
+    /// others.
     ///
     /// # Errors
     ///
@@ -168,8 +170,8 @@ impl FailureGroups {
         Ok(())
     }
 
-    /// Prints the new signatures, and lets the minimiser take the turns that `searched` executions of
-    /// the search allow. `before_output` runs before anything is printed.
+    /// Prints new signatures and runs the minimiser turns earned by `searched` search executions.
+    /// Calls `before_output` before printing anything.
     ///
     /// Call this between two executions, when libFuzzer's timeout does not apply.
     ///
@@ -209,7 +211,7 @@ impl FailureGroups {
         }
     }
 
-    /// Stores the schedules that still wait. A job sends its last counts instead.
+    /// Saves any waiting schedules. A job sends its final counts instead.
     ///
     /// # Errors
     ///
@@ -225,7 +227,7 @@ impl FailureGroups {
         Ok(())
     }
 
-    /// Returns the position of a signature. Adds the signature if it is new.
+    /// Returns a signature's index, adding it if it is new.
     fn position(&mut self, text: &str) -> usize {
         let known = self.groups.iter().position(|group| group.signature == text);
         known.unwrap_or_else(|| {
@@ -293,7 +295,7 @@ impl FailureGroups {
         Ok(path)
     }
 
-    /// Stores the next further schedule of a signature. Returns whether there was one.
+    /// Saves a signature's next waiting schedule, and returns whether there was one.
     fn store_waiting(&mut self, position: usize) -> Result<bool, CommandError> {
         let Some(failing) = self.groups[position].take_waiting() else {
             return Ok(false);
@@ -315,7 +317,7 @@ impl FailureGroups {
         group.stored.push(stored);
     }
 
-    /// Returns the position of the signature and the index of the schedule that the minimiser gets now.
+    /// Returns the signature index and schedule index to minimise next.
     fn next_turn(&self, searched: u64) -> Option<(usize, usize)> {
         let mut due = Vec::new();
         for (position, group) in self.groups.iter().enumerate() {
@@ -332,7 +334,7 @@ impl FailureGroups {
         (!self.minimizer.must_stop()).then_some((position, index))
     }
 
-    /// Gives a schedule one turn of the minimiser, and prints the result.
+    /// Minimises a schedule for one turn and prints the result.
     fn minimize(&mut self, position: usize, index: usize) -> Result<(), CommandError> {
         let stored = &self.groups[position].stored[index];
         let (progress, out) = (stored.progress, stored.next_path());
@@ -355,7 +357,7 @@ impl FailureGroups {
             TurnResult::Stopped => None,
             TurnResult::InternalError => {
                 return Err(CommandError::Internal(format!(
-                    "`{command}` ended with an internal error"
+                    "`{command}` failed with an internal error"
                 )));
             }
         };
@@ -396,7 +398,7 @@ impl FailureGroups {
         shell_command(&[name, self.target, path], &self.options)
     }
 
-    /// Returns the lines about a stored schedule.
+    /// Describes a stored schedule for the summary.
     fn describe(&self, stored: &Stored, indent: &str) -> String {
         let mut text = format!("{indent}{}\n", stored.title());
         for note in &stored.notes {
@@ -442,11 +444,11 @@ impl FailureGroups {
     }
 }
 
-/// Prints the list of signatures before the process ends. Returns the exit code of a failure if the
-/// list is not empty. Signal handlers may call this function.
+/// Prints the list of signatures before exiting, and returns the failure exit code if there are
+/// any. May be called from a signal handler.
 pub fn print_summary(has_crashed: bool) -> Option<i32> {
     let ending = ENDING.try_lock().ok()?;
-    // A process that the system forked has the same memory.
+    // Processes forked by the system inherit this value.
     let ending = ending
         .as_ref()
         .filter(|ending| ending.process == std::process::id())?;

@@ -1,7 +1,7 @@
 //! Passes failures from jobs to their parent process, as files in a directory.
 //!
-//! The first job that finds a signature creates the empty file `HASH.claim`. Only this job stores a
-//! schedule for the signature. The parent process stores the further schedules.
+//! The first job to find a signature claims it by creating an empty `HASH.claim` file, and is the
+//! only job to save a schedule for it. The parent saves any additional schedules.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -21,13 +21,13 @@ const EXTENSION: &str = "failures";
 pub(super) struct Message {
     pub signature: String,
     pub failures: u64,
-    /// A schedule that differs from the earlier schedules of the job.
+    /// A schedule that differs from the job's earlier ones.
     pub failing: Option<Failing>,
     /// The report and the file of this schedule, if the job has claimed the signature.
     pub first: Option<(String, String)>,
 }
 
-/// Returns whether this job is the first with a failure of this signature.
+/// Returns whether this job is the first to find this signature.
 pub(super) fn claim(directory: &Path, signature: &str) -> Result<bool, CommandError> {
     let file = directory.join(format!("{}.claim", input_name(signature.as_bytes())));
     match File::create_new(file) {
@@ -37,9 +37,9 @@ pub(super) fn claim(directory: &Path, signature: &str) -> Result<bool, CommandEr
     }
 }
 
-/// Writes a message. Each message of a job needs its own `number`.
+/// Writes a message. `number` must be unique within the job.
 pub(super) fn send(directory: &Path, number: u64, message: &Message) -> Result<(), CommandError> {
-    let text = serde_json::to_string(message).expect("a message has only texts and numbers");
+    let text = serde_json::to_string(message).expect("a message contains only strings and numbers");
 
     // The parent process must not read an incomplete file.
     let draft = directory.join(format!("{}-{number}.draft", std::process::id()));

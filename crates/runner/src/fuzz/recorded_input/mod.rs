@@ -11,17 +11,17 @@ use std::path::{Path, PathBuf};
 
 pub use self::recovery::{input_name, is_kept, recover};
 
-/// The hidden directory for the files of all processes. libFuzzer does not read hidden directories.
+/// The directory for all recorder files. It is hidden so that libFuzzer skips it.
 pub const DIRECTORY: &str = ".modelfuzz";
 
 /// The first bytes of every file.
 const MAGIC: &[u8; 16] = b"modelfuzz input\n";
 
-/// The length of the head. It contains the magic bytes, whether an execution is running, the length
-/// of the input, and the capacity for inputs (32 bits each). The input and the description follow.
+/// The header length. The header holds the magic bytes and three 32-bit words: the running flag,
+/// the input length and the input capacity. The input and the description follow.
 pub const HEAD: usize = 28;
 
-/// The number of names that are tried for a new file.
+/// How many names to try when creating a file.
 const MAX_NAMES: u32 = 100;
 
 /// The contents of a file.
@@ -34,9 +34,9 @@ pub struct RecorderFile {
 }
 
 impl RecorderFile {
-    /// The offset of the number that says whether an execution is running.
+    /// The offset of the flag that is set during an execution.
     pub const RUNNING: usize = 16;
-    /// The offset of the length of the input.
+    /// The offset of the input length.
     pub const LENGTH: usize = 20;
     const CAPACITY: usize = 24;
 
@@ -76,7 +76,7 @@ impl RecorderFile {
     }
 }
 
-/// Returns the directory of the files for a prefix of artifacts, and the start of their names.
+/// Returns the recorder directory and file name prefix for an artifact prefix.
 fn location(prefix: &str) -> (PathBuf, String) {
     let (directory, start) = match prefix.rsplit_once('/') {
         Some(("", start)) => ("/", start),
@@ -89,8 +89,8 @@ fn location(prefix: &str) -> (PathBuf, String) {
     )
 }
 
-/// Creates and locks the file of this process. The file has its full size, so that a full disk does
-/// no harm later.
+/// Creates and locks this process's file. It is written at full size up front, in case the disk
+/// fills up later.
 pub fn create_file(prefix: &str, capacity: u32, description: &str) -> io::Result<(File, PathBuf)> {
     let (directory, start) = location(prefix);
     let bytes = RecorderFile::new_bytes(capacity, description);
@@ -143,7 +143,7 @@ fn is_at(file: &File, path: &Path) -> bool {
 
 /// Removes a file, and its directory if the directory is empty.
 pub fn remove(path: &Path) {
-    // The next run removes a file that stays. The directory stays while other processes use it.
+    // The next run cleans up any leftover file. The directory remains while other processes use it.
     let _ = fs::remove_file(path);
     let _ = fs::remove_dir(path.parent().expect("the file is in a directory"));
 }

@@ -21,7 +21,7 @@ pub fn input_name(input: &[u8]) -> String {
 
 /// Returns whether libFuzzer has written an input to a file.
 pub fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
-    // The recorder cuts inputs at its capacity, so the file may be longer.
+    // The recorder truncates inputs to its capacity, so the file may be longer.
     let contains = |path: &str| fs::read(path).is_ok_and(|bytes| bytes.starts_with(input));
     if exact.is_some_and(contains) {
         return true;
@@ -33,11 +33,11 @@ pub fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
         .any(|kind| contains(&format!("{prefix}{kind}-{name}")))
 }
 
-/// Writes the inputs of dead processes to files, and returns a message for each. The files of
-/// processes that still run are left alone.
+/// Saves the inputs of dead processes and returns a message for each. Files belonging to live
+/// processes are left alone.
 ///
-/// `current` describes this run. It provides the names of operations for processes that had the
-/// same target and options.
+/// `current` describes this run, and supplies operation names for processes that used the same
+/// target and options.
 ///
 /// # Errors
 ///
@@ -64,14 +64,15 @@ pub fn recover(prefix: &str, current: &ReproFile) -> Result<Vec<String>, Command
     Ok(messages)
 }
 
-/// Recovers the input in one file and removes the file. Returns a message if the input was in no
-/// other file.
+/// Recovers the input from one file and removes the file. Returns a message unless the input had
+/// already been saved.
 fn recover_file(
     prefix: &str,
     path: &Path,
     current: &ReproFile,
 ) -> Result<Option<String>, CommandError> {
-    // Another run may be recovering the same file. A living process holds the lock.
+    // Another run may be recovering the same file, or its owner may still be alive and hold the
+    // lock.
     let Ok(mut file) = File::open(path) else {
         return Ok(None);
     };
@@ -79,7 +80,7 @@ fn recover_file(
         return Ok(None);
     }
 
-    // An empty file belongs to a process that has not written the head.
+    // An empty file belongs to a process that has not written the header yet.
     let mut bytes = Vec::new();
     let is_ours =
         file.read_to_end(&mut bytes).is_ok() && (bytes.is_empty() || bytes.starts_with(MAGIC));
@@ -99,7 +100,7 @@ fn recover_file(
     Ok(message)
 }
 
-/// Writes an input with its text file. Returns a message with the next commands.
+/// Saves an input and its text file, and returns a message suggesting what to run next.
 fn write_input(
     prefix: &str,
     input: &[u8],
@@ -113,7 +114,7 @@ fn write_input(
         && error.kind() != ErrorKind::AlreadyExists
     {
         return Err(CommandError::usage(format!(
-            "could not write {path}: {error}; the input of a killed process stays in {} until it \
+            "could not write {path}: {error}; the killed process's input remains in {} until it \
              can be written",
             location(prefix).0.display()
         )));
@@ -131,8 +132,8 @@ fn write_input(
         recorded.text_format = current.text_format.clone();
     }
 
-    // The directory may come from a stranger, so the commands must not repeat the recorded options.
-    // They name the text file instead, whose options `replay` checks.
+    // The directory may be untrusted, so the suggested commands must not include the recorded
+    // options. They refer to the text file instead, whose options `replay` checks.
     let target = recorded.target.as_deref().unwrap_or("TARGET");
     match write_text_beside(Path::new(&path), &recorded) {
         Ok(text) => Ok(message + &next_commands(target, &text.to_string_lossy(), &[])),

@@ -84,7 +84,7 @@ fn each_process_has_its_own_file() {
 }
 
 #[test]
-fn names_are_those_of_libfuzzer() {
+fn input_names_match_libfuzzer() {
     assert_eq!(
         input_name(b"abc"),
         "a9993e364706816aba3e25717850c26c9cd0d89d"
@@ -156,7 +156,7 @@ fn inputs_that_cannot_be_written_stay() {
     let message = recover(&long, &ReproFile::default())
         .unwrap_err()
         .to_string();
-    assert!(message.contains("stays in"), "{message}");
+    assert!(message.contains("remains in"), "{message}");
     assert_eq!(
         fs::read_dir(directory.path().join(DIRECTORY))
             .unwrap()
