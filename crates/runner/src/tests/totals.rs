@@ -292,8 +292,8 @@ fn no_scheduler_draws_a_choice_that_is_disabled() {
 fn a_schedule_with_a_choice_that_is_disabled_does_not_pass() {
     let schedule = "heal; crash n1 keep; crash n1 lose; drop n1->n2";
     let (_, err, exit) = run_on_file(&safe_store(), "replay", schedule);
-    let expected = "choice 3 (`crash n1 lose`) and 1 more do not run, because the target leaves \
-                    out drop, crash lose";
+    let expected = "choice 3 (`crash n1 lose`) and 1 more do not run, because the target disables \
+                    drop, crash lose";
     assert!(exit == Exit::Usage && err.contains(expected), "{err}");
 
     // A failure that happens without the choice is still a failure.
