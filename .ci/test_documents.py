@@ -1,4 +1,4 @@
-"""Checks that .ci/documents rejects wrong code blocks."""
+"""Checks that .ci/documents rejects invalid code blocks."""
 
 import runpy
 from pathlib import Path

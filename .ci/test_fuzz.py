@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-# `run` prints the variable OUTPUT and adds two schedules. `merge` keeps the first one.
+# `run` prints $OUTPUT and adds two schedules. `merge` keeps the first one.
 FAKE = """#!/bin/bash
 echo "$PWD $*" >>"$(dirname "$0")/calls"
 case $1 in

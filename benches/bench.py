@@ -1,19 +1,19 @@
 #!/usr/bin/env python3
-"""Measures modelfuzz. docs/reference/benchmarks.md has the results.
+"""Benchmarks modelfuzz. See docs/reference/benchmarks.md for the results.
 
-The exit code is 0 after a complete measurement, 1 if a check fails, and 2 after an error.
+Exits with 0 if the measurement completes, 1 if a check fails, and 2 on an error.
 """
 
 import argparse
 import sys
 
-from benchmark import build_time, causes, determinism, experiment, find, mutants, replay
+from benchmark import build_time, determinism, experiment, find, mutants, replay, signatures
 from benchmark.project import Error
 
 COMMANDS = {
     "find": find,
     "replay": replay,
-    "causes": causes,
+    "signatures": signatures,
     "experiment": experiment,
     "mutants": mutants,
     "build-time": build_time,

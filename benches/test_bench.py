@@ -1,11 +1,11 @@
-"""Runs the benchmark with shell scripts in place of the binaries of targets."""
+"""Runs the benchmark with shell scripts in place of the target binaries."""
 
 import sys
 from pathlib import Path
 
 import pytest
 from bench import main
-from benchmark import bugs, build_time, causes, project
+from benchmark import bugs, build_time, project, signatures
 from benchmark.binaries import Program, adapters
 from benchmark.bugs import Bug
 from benchmark.project import ROOT, Error
@@ -34,7 +34,7 @@ def trial(tmp_path):
 @pytest.mark.parametrize("name", bugs.LISTS)
 def test_the_lists_name_existing_files(name):
     for bug in bugs.read(name):
-        assert bug.causes, bug.name
+        assert bug.signatures, bug.name
         assert bug.target in adapters() or (ROOT / f"fuzz/fuzz_targets/{bug.target}.rs").is_file()
 
         for path in filter(None, [bug.schedule, bug.cluster]):
@@ -117,7 +117,7 @@ def test_find_counts_the_limit_for_a_trial_without_a_find(tmp_path, capsys):
     ("script", "affected", "fixed"),
     [
         ("echo failure: HandleAcceptSync needs x; exit 1", 0, 1),
-        ("echo failure: another cause; exit 1", 1, 0),
+        ("echo failure: another signature; exit 1", 1, 0),
         ("exit 0", 1, 0),
         ("exit 2", 2, 2),
     ],
@@ -157,7 +157,7 @@ def test_the_time_of_a_build_needs_a_clean_clone_and_the_right_exit_code(monkeyp
 
 
 def trials(*seconds: float) -> list[Result]:
-    """Returns trials with a limit of 60 seconds. A trial of this length has no find."""
+    """Returns trials with a 60-second limit. Those that reach it count as misses."""
     return [Result(time < 60, time) for time in seconds]
 
 
@@ -172,12 +172,12 @@ def test_a_bug_without_any_find_is_a_tie():
 
 
 def test_the_list_of_findings_has_each_stored_failure():
-    for target, entries in project.read_toml(causes.LIST).items():
+    for target, entries in project.read_toml(signatures.LIST).items():
         files = (project.ROOT / "targets/servers" / target / "findings").glob("*.txt")
         assert {file.stem for file in files} == set(entries)
         assert {entry.get("bug", name) for name, entry in entries.items()} <= set(entries)
 
 
-def test_shared_causes_and_several_causes_are_counted():
+def test_shared_signatures_and_several_signatures_are_counted():
     failures = [("a", "lost"), ("a", "lost"), ("b", "lost"), ("c", "stale"), ("c", "crash")]
-    assert causes.count([*failures, ("d", "hang")]) == [6, 4, 4, 2, 1]
+    assert signatures.count([*failures, ("d", "hang")]) == [6, 4, 4, 2, 1]

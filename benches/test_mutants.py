@@ -112,7 +112,9 @@ SLOW = "echo INFO: started >&2; while :; do :; done"
 
 
 def files_in(directory: Path) -> dict[Path, bytes]:
-    paths = [path for path in directory.rglob("*") if "target" not in path.relative_to(directory).parts]
+    paths = [
+        path for path in directory.rglob("*") if "target" not in path.relative_to(directory).parts
+    ]
     return {path: path.read_bytes() for path in paths if path.is_file()}
 
 

@@ -406,7 +406,7 @@ fn a_command_becomes_a_cluster_file() {
     let home = Home::new();
     assert_contains(&home.run("new mine -- false", 2), "exited with code 1");
 
-    assert_contains(&home.run("new mine -- sleep 1d", 0), "no TCP port");
+    assert_contains(&home.run("new mine -- sleep 1d", 0), "not listen on a TCP port");
     home.run("run server --cluster=mine.toml -runs=2", 0);
 
     let example = Home::with_example("redis");

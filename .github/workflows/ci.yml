@@ -26,7 +26,7 @@ jobs:
           - name: other-builds
             command: .ci/setup systems && .ci/nightly go-runtime automerge tracing
     runs-on: ubuntu-latest
-    # The stored failures of servers need the versions of Debian 12. Some tests create namespaces.
+    # The stored server failures need Debian 12's package versions. Some tests create namespaces.
     container:
       image: rust:1-bookworm
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined

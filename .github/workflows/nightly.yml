@@ -1,5 +1,5 @@
-# Fuzzes the targets of .ci/fuzz-targets.toml every night. The corpus is pruned and cached. The
-# coverage report and the failures are artifacts. The containers have the servers of Debian 12.
+# Fuzzes the targets in .ci/fuzz-targets.toml every night. The corpus is pruned and cached. The
+# coverage report and the failures are artifacts. The containers use Debian 12's server packages.
 name: Nightly fuzzing
 on:
   schedule:

@@ -1,4 +1,4 @@
-# Fuzzes the targets that a pull request affects for a short time.
+# Briefly fuzzes the targets that a pull request affects.
 name: Fuzz the pull request
 on: pull_request
 permissions:

@@ -1,4 +1,4 @@
-# Builds and tests the archive of the program. For a tag such as v0.1.0, it also creates a draft of the release.
+# Builds and tests the release archive. For a tag such as v0.1.0, also creates a draft release.
 name: Release
 on:
   push:
@@ -15,7 +15,7 @@ jobs:
       - run: .ci/package --build
   # The tests have run only on x86_64 Linux, so no other platform gets an archive.
   archive:
-    # The program needs at least the glibc of the machine that built it.
+    # The binary requires a glibc at least as new as the build machine's.
     runs-on: ubuntu-22.04
     timeout-minutes: 60
     steps:

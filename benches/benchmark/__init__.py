@@ -1,1 +1,1 @@
-"""The commands of `bench.py`, and the code that they share."""
+"""The `bench.py` subcommands and their shared code."""

@@ -1,4 +1,4 @@
-"""Builds the binary of a target, and installs the version of a server."""
+"""Builds target binaries and installs server versions."""
 
 import functools
 import json
@@ -11,7 +11,7 @@ from .bugs import LISTS, Bug
 from .project import ROOT, Error, read_toml, run
 from .versions import write_workspace
 
-# The next build of a target can replace its binary, so this directory gets copies.
+# Binaries are copied here, because the next build may overwrite the originals.
 DIRECTORY = ROOT / "target/bench"
 
 SEARCH_OPTIONS = ("--coverage=", "--view=", "--symmetry", "--known-failure=")
@@ -19,7 +19,7 @@ SEARCH_OPTIONS = ("--coverage=", "--view=", "--symmetry", "--known-failure=")
 
 @dataclass
 class Program:
-    """The binary of a target, with the options for one bug."""
+    """A target binary, with the options for one bug."""
 
     binary: Path
     options: list[str]
@@ -28,13 +28,13 @@ class Program:
         return [str(word) for word in (self.binary, *arguments, *self.options)]
 
     def repeat(self, name: str, *arguments: str | Path) -> list[str]:
-        """Returns `replay` or `minimize`, without the options that only a search has."""
+        """Returns a `replay` or `minimize` command, without the search-only options."""
         words = self.command(name, *arguments)
         return [word for word in words if not word.startswith(SEARCH_OPTIONS)]
 
 
 def prepare(bug: Bug, binaries: Path | None) -> Program:
-    """Returns the program that tests the version of a bug. Builds it unless a directory is given."""
+    """Returns the program for the version a bug affects, building it unless given a directory."""
     options = bug.options
     if bug.cluster:
         options = [f"--cluster={bug.cluster}", *install(bug.cluster, bug.version), *options]
@@ -92,7 +92,7 @@ def build(target: str, version: str | None) -> Path:
 
 @functools.cache
 def install(cluster: str, version: str) -> list[str]:
-    """Runs a script beside a cluster file. Returns the options that select the version."""
+    """Runs a cluster's install script, and returns the options that select that version."""
     directory = (ROOT / cluster).parent
     if version != "debian":
         return [f"--set={run([directory / 'install', version])}"]

@@ -1,4 +1,4 @@
-"""Reads the lists of bugs, and selects bugs by the arguments of a command."""
+"""Reads the bug lists, and selects the bugs named on the command line."""
 
 import argparse
 import re
@@ -17,20 +17,20 @@ LISTS = {
 
 @dataclass
 class Bug:
-    """An entry of a list. Paths start at the root of the repository."""
+    """An entry in a bug list. Paths are relative to the repository root."""
 
     name: str
     # A fuzz target, or an adapter of known_bugs/bugs.toml.
     target: str
-    # A failure is this bug only if its cause contains one of these texts.
-    causes: list[str]
+    # A failure counts as this bug only if its signature contains one of these strings.
+    signatures: list[str]
     # The minimised schedule of the failure must also match all of these regular expressions.
     choices: list[str] = field(default_factory=list)
     options: list[str] = field(default_factory=list)
-    # A schedule that shows the bug.
+    # A schedule that reproduces the bug.
     schedule: str | None = None
 
-    # The cluster file of a server. The script `install` beside this file installs a version.
+    # A server's cluster file. The `install` script next to it installs a given version.
     cluster: str | None = None
     # The version with the bug. For a server, `debian` is the default of its cluster file.
     version: str | None = None
@@ -46,11 +46,11 @@ class Bug:
     summary: str | None = None
     reference: str | None = None
 
-    def has_cause(self, cause: str) -> bool:
-        return any(part in cause for part in self.causes)
+    def has_signature(self, signature: str) -> bool:
+        return any(part in signature for part in self.signatures)
 
     def has_choices(self, schedule: Path) -> bool:
-        """Returns whether a minimised schedule has the choices of this bug."""
+        """Returns whether a minimised schedule contains the choices that identify this bug."""
         if not self.choices:
             return True
 
@@ -68,7 +68,7 @@ class Bug:
 
 
 def read(name: str) -> list[Bug]:
-    """Returns all bugs of a list. Its table `defaults` applies to each bug."""
+    """Returns the bugs in a list, with its `defaults` table applied."""
     table = read_toml(LISTS[name])
     return [Bug(**(table.get("defaults", {}) | entry)) for entry in table["bugs"]]
 
@@ -78,7 +78,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("list", choices=LISTS, help="the list of bugs")
     add("names", nargs="*", metavar="NAME", help="bugs, groups, targets or versions [default: all]")
     add("--fixed", action="store_true", help="use the versions that have a fix")
-    add("--binaries", type=Path, metavar="DIRECTORY", help="use these binaries, and build nothing")
+    add("--binaries", type=Path, metavar="DIRECTORY", help="use prebuilt binaries")
 
 
 def select(args: argparse.Namespace) -> list[Bug]:

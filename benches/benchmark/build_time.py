@@ -1,4 +1,4 @@
-"""Measures the first command of the README and `cargo test`, each in a clean clone.
+"""Times the README's first command and `cargo test`, each in a fresh clone.
 
 bench.py build-time
 bench.py build-time first-run --commit=main~10
@@ -16,14 +16,14 @@ from .project import ROOT, Error, print_table
 # libFuzzer exits with this code when it finds a failure.
 FOUND_FAILURE = 77
 
-# CI and developers use variables with these prefixes to change the build and the tests.
+# Environment variables with these prefixes would affect the build or the tests.
 SETTINGS = re.compile(r"CI$|CARGO_(BUILD|INCREMENTAL|PROFILE|TARGET)|RUSTFLAGS|RUSTC_WRAPPER|TLA")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("only", nargs="?", choices=["first-run", "tests"], help="one command [default: both]")
-    add("--commit", default="HEAD", help="the commit of the clones [default: HEAD]")
+    add("--commit", default="HEAD", help="the commit to clone [default: HEAD]")
 
 
 def run(args: argparse.Namespace) -> bool:
@@ -43,12 +43,12 @@ def first_command(commit: str) -> str:
     readme = project.run(["git", "show", f"{commit}:README.md"])
     block = re.search(r"^```sh main\n(.*)", readme, re.MULTILINE)
     if not block:
-        raise Error(f"the README of commit {commit} has no block `sh main`")
+        raise Error(f"the README of commit {commit} has no `sh main` block")
     return block[1]
 
 
 def measure(commit: str, command: str, code: int) -> list[str]:
-    """Runs a shell command in a new clone, and returns the row of the table."""
+    """Runs a shell command in a fresh clone, and returns its table row."""
     with tempfile.TemporaryDirectory() as directory:
         clone = Path(directory, "modelfuzz")
         project.run(["git", "clone", "--quiet", "--shared", "--no-checkout", ROOT, clone])

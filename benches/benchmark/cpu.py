@@ -18,8 +18,8 @@ PR_SET_CHILD_SUBREAPER = 36
 # The shortest time between two measurements, in seconds.
 POLL_SECONDS = 0.1
 
-# A process has this number of seconds to print its statistics before it is killed. The last
-# execution of servers may take a minute.
+# Seconds allowed for a process to print its statistics before it is killed. A final server
+# execution may take a minute.
 GRACE_SECONDS = 70
 
 
@@ -48,10 +48,10 @@ def seconds_of_running_descendants() -> float:
 
 @contextmanager
 def counting_orphans():
-    """Adopts the processes that outlive their parents, and waits for them at the end.
+    """Adopts orphaned processes, and reaps them on exit.
 
-    Linux counts the CPU time of a process only for the process that waits for it. Without this
-    function, the copies of unmodified servers would cost nothing.
+    Linux credits a process's CPU time only to the process that reaps it, so forked servers would
+    otherwise appear to cost nothing.
     """
     prctl = ctypes.CDLL(None).prctl
     if prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:

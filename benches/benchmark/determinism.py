@@ -1,10 +1,10 @@
-"""Checks that executions of servers do not depend on the user, the directory or the load.
+"""Checks that server executions do not depend on the user, the directory or the load.
 
   sudo benches/bench.py determinism targets/servers/etcd/cluster.toml --runs=1000
 
-The command runs the same random schedules twice. The second run is by the user `nobody`, in another
-directory, with another environment, and beside a busy process. Both runs must have the same events,
-results and hashes of all system calls.
+Runs the same random schedules twice, the second time as `nobody`, in a different directory and
+environment, and alongside a busy process. Both runs must produce the same events, results and
+system call hashes.
 """
 
 import argparse
@@ -28,7 +28,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("cluster", type=Path, help="the cluster file")
     add("--runs", type=int, default=100, metavar="N", help="schedules [default: 100]")
-    add("--binaries", type=Path, metavar="DIRECTORY", help="use its binary `server`; build nothing")
+    add("--binaries", type=Path, metavar="DIRECTORY", help="use a prebuilt `server` binary")
 
 
 def run(args: argparse.Namespace) -> bool:
@@ -56,7 +56,7 @@ def run(args: argparse.Namespace) -> bool:
 
 
 def copy_cluster(cluster: Path, directory: Path) -> Path:
-    """Copies the directory of a cluster file, and returns the new file."""
+    """Copies the directory that contains a cluster file, and returns the file's new path."""
     shutil.copytree(cluster.parent, directory)
     return directory / cluster.name
 
@@ -87,6 +87,6 @@ def observe_as_stranger(program: str, cluster: Path, runs: int) -> list[str]:
 
 
 def count(pattern: str, executions: list[str]) -> str:
-    """Describes how often each text occurs that a pattern selects."""
+    """Summarises how often each match of a pattern occurs."""
     texts = Counter(re.findall(pattern, "".join(executions), re.MULTILINE))
     return ", ".join(f"{number} {text}" for text, number in texts.most_common()) or "none"

@@ -1,11 +1,11 @@
-"""Repeats the experiment of ModelFuzz: compares six ways to search.
+"""Replicates the experiment from the ModelFuzz paper, comparing six search strategies.
 
   bench.py experiment --plot=docs/images/experiment.svg
   bench.py experiment --trials=2 --scale=0.1
 
-The tables show the states of the spec, the code coverage, the time to bugs, and the effect of each
-mutation. If REDIS_RAFT_DIR is set, RedisRaft is a third target. The statistics and the plot need
-the tools of `.ci/setup experiment`.
+The tables show spec states, code coverage, time to find each bug, and the effect of each mutation.
+Setting REDIS_RAFT_DIR adds RedisRaft as a third target. The statistics and the plot require
+`.ci/setup experiment`.
 """
 
 import argparse
@@ -22,7 +22,7 @@ from pathlib import Path
 from . import project
 from .project import ROOT, Error, print_table
 
-# The build has other flags than all other builds, so it needs a directory of its own.
+# This build uses different flags, so it needs its own directory.
 DIRECTORY = ROOT / "target/experiment"
 
 CONTENDERS = ["random", "pct", "code", "traces", "states", "default"]
@@ -31,7 +31,7 @@ MUTATIONS = ["paper", "all", "swap", "insert", "delete", "change", "crossover", 
 # The other contenders are compared with this one, as in the paper.
 BASELINE = "random"
 
-# The stable phase is left out, because it would reach the same states for all contenders.
+# The stable phase is disabled because it would reach the same states for all contenders.
 COMMON_OPTIONS = "--oracles=conformance"
 
 
@@ -43,8 +43,8 @@ class Subject:
     target: str
     seconds: float
     options: str = ""
-    # A part of the cause of the bug. The empty text matches each failure.
-    cause: str | None = None
+    # A substring of the bug's signature. The empty string matches every failure.
+    signature: str | None = None
 
 
 MICRO = Subject("micro_raft", "micro_raft", 5)
@@ -56,9 +56,11 @@ REDIS = Subject(
 # These are all bugs of micro_raft in the group `held-out` of hard_bugs/bugs.toml.
 BUGS = {"reads_kept": "", "quorum_cached": "--nodes=5", "earlier_reply": ""}
 
-# With `--harm-only`, the spec still gives coverage, but it rejects only the harm of a bug.
+# With `--harm-only`, the spec still provides coverage but rejects only a bug's symptoms.
 INJECTED = [
-    Subject(f"{bug}{symptoms_only}", "micro_raft", 5, f"--inject={bug} {options}{symptoms_only}", "")
+    Subject(
+        f"{bug}{symptoms_only}", "micro_raft", 5, f"--inject={bug} {options}{symptoms_only}", ""
+    )
     for bug, options in BUGS.items()
     for symptoms_only in ("", " --harm-only")
 ]
@@ -69,9 +71,9 @@ class Trial:
     """The output of one process."""
 
     limit: float
-    # Each sample has the seconds, the executions, the states and the edges.
+    # Each sample is [seconds, executions, states, edges].
     samples: list[list[float]] = field(default_factory=list)
-    # The seconds until the bug, or None.
+    # The seconds taken to find the bug, or None.
     found: float | None = None
 
     def last(self, column: str) -> float:
@@ -80,8 +82,8 @@ class Trial:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("--trials", type=int, default=8, metavar="N", help="trials for each row [default: 8]")
-    add("--scale", type=float, default=1, help="factor for the time of each trial [default: 1]")
+    add("--trials", type=int, default=8, metavar="N", help="trials per row [default: 8]")
+    add("--scale", type=float, default=1, help="multiplier for trial durations [default: 1]")
     add("--plot", type=Path, metavar="FILE", help="draw the states over time as SVG")
     add("--results", type=Path, metavar="FILE", help="store the trials, and reuse stored trials")
 
@@ -100,7 +102,7 @@ def run(args: argparse.Namespace) -> bool:
     print_coverage({subject: results[subject] for subject in targets})
     print()
     print_bugs(
-        {subject: trials for subject, trials in results.items() if subject.cause is not None}
+        {subject: trials for subject, trials in results.items() if subject.signature is not None}
     )
     print()
     print_mutations(mutations)
@@ -122,11 +124,11 @@ def check_packages() -> None:
 
 @functools.cache
 def build(has_redis: bool) -> Path:
-    """Builds the program of the trials, with code coverage in the systems alone."""
+    """Builds the trial binary, instrumenting only the systems under test."""
     environment = {
         **os.environ,
         "RUSTC_WRAPPER": str(ROOT / "benches/experiment/instrument"),
-        # With this variable, the build script of etcd_raft adds code coverage.
+        # Makes etcd_raft's build script instrument for coverage.
         "CARGO_CFG_FUZZING": "",
         # This version has a stale read.
         "ETCD_RAFT_VERSION": "3.6.0",
@@ -141,7 +143,7 @@ def build(has_redis: bool) -> Path:
 
 
 class Series:
-    """Runs trials. The rows of a table take turns, so a change of the load affects them alike."""
+    """Runs the trials, interleaving the rows so that load changes affect them equally."""
 
     def __init__(self, args: argparse.Namespace):
         self.args = args
@@ -192,16 +194,16 @@ def parse(output: str, subject: Subject, limit: float) -> Trial:
         if kind == "sample":
             trial.samples.append([float(word) for word in rest.split()])
         elif kind == "failure":
-            seconds, _, cause = rest.partition(" ")
-            if subject.cause is None or subject.cause not in cause:
-                print(f"  another failure: {cause}", file=sys.stderr)
+            seconds, _, signature = rest.partition(" ")
+            if subject.signature is None or subject.signature not in signature:
+                print(f"  another failure: {signature}", file=sys.stderr)
             elif trial.found is None and float(seconds) <= limit:
                 trial.found = float(seconds)
     return trial
 
 
 def compare(values: list[float], baseline: list[float]) -> list[str]:
-    """Returns A12, the chance that a value is larger than one of the baseline, and its p-value."""
+    """Returns A12 (the probability that a value exceeds a baseline value) and its p-value."""
     from scipy.stats import mannwhitneyu
 
     if values is baseline or len({*values, *baseline}) == 1:
@@ -236,10 +238,10 @@ def print_coverage(results: dict[Subject, dict[str, list[Trial]]]) -> None:
 
 
 def print_bugs(results: dict[Subject, dict[str, list[Trial]]]) -> None:
-    """Prints the time to each bug. A trial without the bug ranks behind all other trials."""
+    """Prints the time taken to find each bug. Trials that miss the bug rank last."""
     table = []
     for subject, rows in results.items():
-        # Negative times let a large A12 mean "better", as in the other tables.
+        # Negating the times makes a large A12 mean "better", as in the other tables.
         times = {
             name: [-(trial.found or float("inf")) for trial in trials]
             for name, trials in rows.items()
@@ -262,7 +264,7 @@ def print_mutations(rows: dict[str, list[Trial]]) -> None:
 
 
 def plot(results: dict[Subject, dict[str, list[Trial]]], path: Path) -> None:
-    """Draws the median of the states and of the edges over time, for each target."""
+    """Plots the median state and edge counts over time for each target."""
     from matplotlib import pyplot
 
     pyplot.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "modelfuzz"})

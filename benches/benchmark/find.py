@@ -4,8 +4,8 @@
   bench.py find hard micro_raft --binaries=target/release --trials=3 --limit=20
   bench.py find servers etcd-14370 --trials=5 --compare=--coverage=none
 
-Each trial starts with an empty corpus. The trials have the seeds 1, 2, 3 and so on.
-The schedules of their failures stay in target/bench/failures.
+Each trial starts from an empty corpus, with seeds 1, 2, 3 and so on. Failing schedules are kept in
+target/bench/failures.
 """
 
 import argparse
@@ -29,14 +29,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     bugs.add_arguments(parser)
 
     add = parser.add_argument
-    add("--trials", type=int, metavar="N", help="trials for each bug [default: as in the list]")
-    add("--limit", type=float, help="CPU-seconds of a trial [default: as in the list]")
+    add("--trials", type=int, metavar="N", help="trials per bug [default: as in the list]")
+    add("--limit", type=float, help="CPU-seconds per trial [default: as in the list]")
     add(
         "--compare",
         action="append",
         default=[],
         metavar="OPTION",
-        help="also run each trial with this option of the target; can be repeated",
+        help="also run each trial with this target option (repeatable)",
     )
 
 
@@ -45,7 +45,7 @@ def run(args: argparse.Namespace) -> bool:
         if (value := getattr(args, name)) is not None and value <= 0:
             raise Error(f"invalid value {value} for --{name}: expected a positive number")
 
-    # A build that fails should not do so after hours of trials.
+    # Build everything first, so that a build error does not surface hours later.
     selected = bugs.select(args)
     programs = [prepare(bug, args.binaries) for bug in selected]
 
@@ -62,14 +62,14 @@ def run(args: argparse.Namespace) -> bool:
 
 
 def measure(bug: Bug, program: Program, args: argparse.Namespace) -> dict[str, list[Result]]:
-    """Returns the trials of the default search, and those with each option of `--compare`."""
+    """Returns the trials for the default search and for each `--compare` option."""
     fill_caches(program)
 
     searches = {DEFAULT: program}
     for option in args.compare:
         searches[option] = replace(program, options=[*program.options, option])
 
-    # The searches take turns, so a change of the load affects them alike.
+    # Interleave the searches so that load changes affect them equally.
     results = {name: [] for name in searches}
     for seed in range(1, (args.trials or bug.trials) + 1):
         for name, search in searches.items():
@@ -80,7 +80,7 @@ def measure(bug: Bug, program: Program, args: argparse.Namespace) -> dict[str, l
 
 
 def fill_caches(program: Program) -> None:
-    """Starts a target once, so that no trial pays for the compilation of a Go program."""
+    """Starts a target once, so that no trial pays for compiling a Go program."""
     with tempfile.TemporaryDirectory() as directory:
         command = program.command("-runs=0", f"-artifact_prefix={directory}/", directory)
 
@@ -93,8 +93,8 @@ def print_trial(name: str, result: Result) -> None:
     work = f"{result.cpu_seconds:.1f} CPU-seconds and {result.executions} executions"
     print(f"{name}: {outcome} in {work}", file=sys.stderr)
 
-    for cause, count in result.others.items():
-        print(f"  {count} times another failure: {cause}", file=sys.stderr)
+    for signature, count in result.others.items():
+        print(f"  {count} times another failure: {signature}", file=sys.stderr)
 
 
 def print_results(results: dict[str, dict[str, list[Result]]]) -> None:

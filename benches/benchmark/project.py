@@ -1,4 +1,4 @@
-"""The root of the repository, and the helpers that all commands use."""
+"""The repository root, and helpers shared by all subcommands."""
 
 import shlex
 import subprocess
@@ -13,7 +13,7 @@ class Error(Exception):
 
 
 def run(command: list, codes=(0,), cwd: Path = ROOT, **settings) -> str:
-    """Runs a command that must end with one of the exit codes. Returns its standard output."""
+    """Runs a command, checks its exit code, and returns its standard output."""
     words = [str(word) for word in command]
     done = subprocess.run(
         words,
@@ -37,6 +37,6 @@ def read_toml(path: str | Path) -> dict:
 
 
 def print_table(columns: list[str], rows: list[list]) -> None:
-    """Prints a table in Markdown."""
+    """Prints a Markdown table."""
     for row in [columns, ["---"] * len(columns), *rows]:
         print(f"| {' | '.join(map(str, row))} |")

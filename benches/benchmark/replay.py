@@ -1,10 +1,10 @@
-"""Checks that the stored schedules still show their bugs.
+"""Checks that the stored schedules still reproduce their bugs.
 
   bench.py replay hard
   bench.py replay servers debian
   bench.py replay known --fixed
 
-With --fixed, no schedule may show its bug.
+With --fixed, checks that none of them does.
 """
 
 import argparse
@@ -15,8 +15,8 @@ from .binaries import prepare
 from .project import ROOT, Error
 from .trial import FAILURE
 
-# The exit codes of a complete replay: no failure, a failure, and events that differ from the file.
-# After another code, a version must not count as a version without the bug.
+# Exit codes of a completed replay: no failure, a failure, or events that differ from the file. Any
+# other code is not evidence that a version is free of the bug.
 COMPLETE = (0, 1, 3)
 
 
@@ -33,11 +33,11 @@ def run(args: argparse.Namespace) -> bool:
 
         command = prepare(bug, args.binaries).repeat("replay", bug.schedule)
         lines = project.run(command, COMPLETE).splitlines()
-        cause = next((failure[1] for failure in map(FAILURE.match, lines) if failure), "")
+        signature = next((failure[1] for failure in map(FAILURE.match, lines) if failure), "")
 
-        shows_bug = bug.has_cause(cause) and bug.has_choices(ROOT / bug.schedule)
+        shows_bug = bug.has_signature(signature) and bug.has_choices(ROOT / bug.schedule)
         verdicts.append(shows_bug != args.fixed)
-        print(f"{bug.name}: {'passed' if verdicts[-1] else 'FAILED'}: {cause or 'no failure'}")
+        print(f"{bug.name}: {'passed' if verdicts[-1] else 'FAILED'}: {signature or 'no failure'}")
 
     if not verdicts:
         raise Error("none of these bugs has a schedule: use `find` to search for them")

@@ -1,4 +1,4 @@
-"""Computes how many times sooner one search finds bugs than another search.
+"""Computes how much faster one search finds bugs than another.
 
 The time per find is the time of all trials, divided by the number of finds. A search that never
 finds a bug is credited with one find. A bug that neither search finds counts as a tie.
@@ -32,9 +32,9 @@ def speedup(pairs: list[Pair]) -> float:
 
 
 def interval(pairs: list[Pair]) -> tuple[float, float]:
-    """Returns the 95 % interval of the speedup, from a bootstrap.
+    """Returns a 95 % bootstrap confidence interval for the speedup.
 
-    The bootstrap draws trials, not bugs. So the interval describes only these bugs.
+    Trials are resampled but bugs are not, so the interval applies only to these bugs.
     """
     generator = random.Random(1)
 

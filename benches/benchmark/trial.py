@@ -17,7 +17,9 @@ from .project import ROOT, Error
 
 # The target prints a failure's signature. If the process dies, only libFuzzer reports it.
 FAILURE = re.compile(r"failure: (.*)")
-CRASH = re.compile(r"SUMMARY: (.*)|error: (the system terminated the process|an execution timed out)")
+CRASH = re.compile(
+    r"SUMMARY: (.*)|error: (the system terminated the process|an execution timed out)"
+)
 EXECUTIONS = re.compile(r"stat::number_of_executed_units: *(\d+)")
 
 # The exit code after a bug in modelfuzz itself.
@@ -40,7 +42,7 @@ class Result:
     is_found: bool = False
     cpu_seconds: float = 0.0
     executions: int = 0
-    # The causes of all other failures.
+    # The signatures of all other failures.
     others: Counter = field(default_factory=Counter)
 
 
@@ -66,20 +68,20 @@ def run_trial(bug: Bug, program: Program, seed: int, limit: float, kept: Path) -
             command = program.command(*flags, f"-artifact_prefix={failures}/", corpus)
 
             before = cpu.seconds_of_children()
-            cause, executions = fuzz(command, limit - result.cpu_seconds)
+            signature, executions = fuzz(command, limit - result.cpu_seconds)
             result.cpu_seconds += cpu.seconds_of_children() - before
 
             # libFuzzer counts the schedules of the corpus as executions.
             result.executions += max(0, executions - loaded)
-            if cause is None or result.cpu_seconds > limit:
+            if signature is None or result.cpu_seconds > limit:
                 break
 
-            result.is_found = bug.has_cause(cause) and has_choices(bug, program, failures)
+            result.is_found = bug.has_signature(signature) and has_choices(bug, program, failures)
             shutil.copytree(failures, kept, dirs_exist_ok=True)
             if result.is_found:
                 break
 
-            result.others[cause] += 1
+            result.others[signature] += 1
             seed += SEED_STEP
 
     result.cpu_seconds = min(result.cpu_seconds, limit)
@@ -94,7 +96,7 @@ def keep_newest(corpus: Path) -> None:
 
 def fuzz(command: list[str], limit: float) -> tuple[str | None, int]:
     """Runs one process, and returns its failure signature and execution count."""
-    cause, executions = None, 0
+    signature, executions = None, 0
     last_lines = deque(maxlen=20)
 
     with cpu.counting_orphans():
@@ -112,18 +114,18 @@ def fuzz(command: list[str], limit: float) -> tuple[str | None, int]:
         with cpu.limit(process, limit) as stopped, process:
             for line in process.stderr:
                 last_lines.append(line)
-                cause = cause or cause_in(line)
+                signature = signature or signature_in(line)
                 if count := EXECUTIONS.match(line):
                     executions = int(count[1])
 
     # An error must count neither as a bug nor as a trial without a bug.
     code = process.returncode
-    if code == INTERNAL_ERROR or not (cause or stopped.is_set()):
+    if code == INTERNAL_ERROR or not (signature or stopped.is_set()):
         raise Error(f"`{shlex.join(command)}` ended with exit code {code}\n{''.join(last_lines)}")
-    return cause, executions
+    return signature, executions
 
 
-def cause_in(line: str) -> str | None:
+def signature_in(line: str) -> str | None:
     if failure := FAILURE.match(line):
         return failure[1]
     if crash := CRASH.match(line):
@@ -132,13 +134,13 @@ def cause_in(line: str) -> str | None:
 
 
 def has_choices(bug: Bug, program: Program, failures: Path) -> bool:
-    """Minimises the failure in a directory, if the cause alone does not identify the bug."""
+    """Minimises the failure in a directory, if the signature alone does not identify the bug."""
     if not bug.choices:
         return True
 
     schedules = [path for path in failures.glob("crash-*") if not path.suffix]
     if not schedules:
-        raise Error(f"a trial for {bug.name} has failed, but it has stored no schedule")
+        raise Error(f"a trial for {bug.name} failed without storing a schedule")
 
     options = [f"--out={failures}/minimised", f"--runs={MINIMISE_RUNS}"]
     project.run(program.repeat("minimize", schedules[0], *options))

@@ -1,7 +1,7 @@
 """Writes a workspace that tests another version of a crate.
 
-One lock file cannot have two compatible versions of a crate. So each version gets a workspace of
-its own, which is derived from the manifests of the project.
+A lock file cannot contain two semver-compatible versions of a crate, so each version needs its own
+workspace, derived from the project's manifests.
 """
 
 import json
@@ -19,7 +19,7 @@ def write_workspace(name: str, adapter: dict, version: str) -> Path:
     write(directory / "Cargo.toml", to_toml(workspace))
     write(directory / "adapter/Cargo.toml", to_toml(manifest))
 
-    # All other crates keep the versions of the project.
+    # All other crates stay at the project's locked versions.
     shutil.copy(ROOT / "Cargo.lock", directory / "Cargo.lock")
     return directory
 
@@ -45,7 +45,7 @@ def manifests(name: str, adapter: dict, version: str) -> tuple[dict, dict]:
         elif dependency and "version" in dependency:
             dependency["version"] = f"={version}"
 
-    # A version that the adapter must distinguish is also a feature of the adapter.
+    # The adapter has a Cargo feature for each version that needs special handling.
     features = [version] if version in manifest.get("features", {}) else []
     workspace = {
         "workspace": {

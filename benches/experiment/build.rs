@@ -1,4 +1,4 @@
-//! Lets the program receive the code coverage of the systems, so that libFuzzer does not see it.
+//! Redirects the systems' coverage counters to this binary, hiding them from libFuzzer.
 
 fn main() {
     for function in ["8bit_counters_init", "pcs_init"] {

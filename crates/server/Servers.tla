@@ -4,7 +4,7 @@
    answered the status requests. *)
 EXTENDS Naturals, Sequences, TLC
 
-(* A status request has the result Nil if its selector finds nothing. *)
+(* A status request has the result Nil if its filter finds nothing.   *)
 CONSTANTS Node, Nil
 
 VARIABLES up, received, status

@@ -203,7 +203,7 @@ fn check_target_finds_the_timeouts_of_a_server() {
         "n1 after 1, n2 after 1",
         "n1 printed: {\"event\": \"Suspect\"}",
         "unusual: n1 700 ms, n2 700 ms",
-        "crash of a node: n1 3000 ms, n2 3000 ms",
+        "a node crashes: n1 3000 ms, n2 3000 ms",
         "time.per_tick = \"1000ms\" (now 500ms)",
     ];
     Cluster::new("faults.disable = ['crash lose']").run("check-target --runs=1", SUCCESS, &parts);

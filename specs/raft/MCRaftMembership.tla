@@ -1,6 +1,6 @@
 -------------------------- MODULE MCRaftMembership --------------------------
 (***************************************************************************)
-(* A small model for checking Raft with changes of members.                *)
+(* A small model for checking Raft with membership changes.                *)
 (***************************************************************************)
 EXTENDS MCRaft, RaftMembership
 

@@ -17,8 +17,8 @@
 EXTENDS RaftReplication, RaftSafety
 
 CONSTANTS
-  Value,  \* The values of clients in model checking: integers above 0.
-  Read    \* The reads of clients in model checking: integers above 0.
+  Value,  \* Client values in model checking: integers above 0.
+  Read    \* Client reads in model checking: integers above 0.
 
 \* The initial log of every server, which is committed. Other implementations may start with entries.
 InitialLog == <<>>
@@ -85,7 +85,7 @@ MatchIsDurable ==
     state[i] = "Leader" /\ n > 0 /\ currentTerm[j] = currentTerm[i]
     => Len(durable[j].log) >= n /\ durable[j].log[n] = log[i][n]
 
-\* A leader never sends entries again that the other server is known to have.
+\* A leader never resends entries that the other server is known to have.
 NextIndexAboveMatch ==
   \A i, j \in Server : i # j /\ state[i] = "Leader" => nextIndex[i][j] > matchIndex[i][j]
 

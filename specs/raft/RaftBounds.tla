@@ -1,6 +1,6 @@
 ----------------------------- MODULE RaftBounds -----------------------------
 (***************************************************************************)
-(* Limits for checking a spec of Raft with TLC or `modelfuzz check`.       *)
+(* Limits for checking a Raft spec with TLC or `modelfuzz check`.          *)
 (***************************************************************************)
 EXTENDS RaftServers
 

@@ -40,7 +40,7 @@ Answer(i, reply, held, term, vote, l) ==
      ELSE /\ messages' = messages \cup {reply}
           /\ UNCHANGED outbox
 
-\* The disk of server i is synced, and the messages that waited for it are sent.
+\* Server i's disk is synced, and the messages that waited for it are sent.
 Sync(i) ==
   /\ state[i] # "Down"
   /\ durable' = [durable EXCEPT ![i] = OnDisk(i)]

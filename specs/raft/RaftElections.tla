@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* Terms and elections. Votes contain the commit index, as in etcd.        *)
 (*                                                                         *)
-(* A message with an earlier term than its receiver's has no effect, so    *)
+(* A message from a term earlier than the receiver's has no effect, so     *)
 (* there is no action for it.                                              *)
 (***************************************************************************)
 EXTENDS RaftDisks
@@ -16,7 +16,7 @@ QuorumOf(i, servers) == IsQuorum(servers, Server)
 \* Whether candidate i can still win if only these servers may vote for it.
 CanStillWin(i, servers) == QuorumOf(i, servers)
 
-\* The entry of a new leader, which has no client's value.
+\* A new leader's no-op entry.
 NoOp(term) == [term |-> term, value |-> 0]
 
 \* The entries that a new leader appends immediately.
@@ -71,7 +71,7 @@ Follow(i, term, l) ==
      THEN UNCHANGED <<state, candidateVars, leaderVars>>
      ELSE state' = [state EXCEPT ![i] = "Follower"] /\ ForgetRole(i)
 
-\* A message of leader l arrived. Server i follows this leader.
+\* A message from leader l arrived. Server i follows this leader.
 FollowLeader(i, term, l) ==
   IF leader[i] = l /\ currentTerm[i] = term
   THEN UNCHANGED <<termVars, roleVars, candidateVars, leaderVars>>
@@ -138,7 +138,7 @@ HandleVoteRequest(m, reply, held) ==
         /\ WriteVote(i, m.mterm, cast)
         /\ UNCHANGED <<log, committed>>
 
-\* The first answer of a server counts. A vote also counts after a refusal.
+\* A server's first answer counts. A vote also counts after a refusal.
 HandleVoteResponse(m) ==
   /\ Arrives(m, "VoteResponse")
   /\ LET i == m.mdest
@@ -152,8 +152,8 @@ HandleVoteResponse(m) ==
              /\ commitIndex' = IF state[i] = "Candidate" THEN CommitByVote(i, m) ELSE commitIndex
              /\ UNCHANGED <<termVars, roleVars, leaderVars, log, committed, networkVars, durable>>
 
-\* A quorum voted for candidate i. The new leader appends an entry of its own term, because it can commit no others
-\* directly. An implementation that appends none must wait for a client's entry.
+\* A quorum voted for candidate i. The new leader appends an entry from its own term, because it can
+\* commit no others directly. An implementation that appends none must wait for a client's entry.
 BecomeLeader(i) ==
   /\ state[i] = "Candidate"
   /\ QuorumOf(i, votesGranted[i])

@@ -1,7 +1,7 @@
 ----------------------------- MODULE RaftEvents -----------------------------
 (***************************************************************************)
-(* The mapping from the events of Raft targets to Raft.tla. All other      *)
-(* events are actions of Raft.tla with the same name.                      *)
+(* Maps the events of Raft targets to Raft.tla. Every other event          *)
+(* corresponds to the action of the same name.                             *)
 (***************************************************************************)
 EXTENDS RaftLiveness
 
@@ -35,8 +35,8 @@ Apply(i, first, entries) ==
   /\ UNCHANGED vars
 
 -----------------------------------------------------------------------------
-\* The view for coverage: the state of each server. Terms are relative to the latest term, and indices have an upper
-\* limit, so that the number of views is finite.
+\* The coverage view: each server's state. Terms are relative to the latest term, and indices have
+\* an upper limit, so that the number of views is finite.
 
 View ==
   LET term == LatestTerm IN

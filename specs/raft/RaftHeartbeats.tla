@@ -1,8 +1,8 @@
 --------------------------- MODULE RaftHeartbeats ---------------------------
 (***************************************************************************)
 (* Heartbeats and reads (Ongaro's thesis, 6.4). A leader answers a read    *)
-(* with everything that was committed when the read arrived. Before, a     *)
-(* quorum must confirm that it was still the leader at that time.          *)
+(* with everything that was committed when the read arrived. A quorum must *)
+(* first confirm that it was still the leader at that time.                *)
 (***************************************************************************)
 EXTENDS RaftElections
 
@@ -68,7 +68,7 @@ HandleHeartbeatResponse(m) ==
                          ELSE reads
              /\ UNCHANGED <<termVars, roleVars, candidateVars, nextIndex, matchIndex, logVars, networkVars, durable>>
 
-\* A quorum confirmed leader i after its read k arrived. Answers for later reads count, too.
+\* A quorum confirmed leader i after its read k arrived. Answers for later reads also count.
 Confirmed(i, k) == QuorumOf(i, UNION {reads[i][n].acks : n \in k..Len(reads[i])})
 
 \* The oldest read is complete.

@@ -1,13 +1,13 @@
 ---------------------------- MODULE RaftLiveness ----------------------------
 (***************************************************************************)
-(* What must happen when the faults have ended. The spec keeps each        *)
-(* message for ever, even if the network has lost the message. So only the *)
-(* steps that need no message are fair.                                    *)
+(* What must happen once faults stop. The spec keeps every message         *)
+(* forever, even if the network lost it, so only steps that need no        *)
+(* message are fair.                                                       *)
 (***************************************************************************)
 EXTENDS Raft
 
-\* Whether server i is a member, and whether the members have never changed. Configurations with changes of members
-\* replace both operators.
+\* Whether server i is a member, and whether the members have never changed. Configurations with
+\* membership changes replace both operators.
 IsMember(i) == TRUE
 KeepsMembers == TRUE
 
@@ -30,14 +30,14 @@ HasCaughtUp(i) ==
 
 MembersCatchUp == \A i \in Server : []<>(IsMember(i) => HasCaughtUp(i))
 
-\* Heartbeats prevent new elections. A removed server gets no heartbeats, so it can disturb the others for ever
-\* (Ongaro's thesis, 4.2.3).
+\* Heartbeats prevent new elections. A removed server gets no heartbeats, so it can disturb the
+\* others forever (Ongaro's thesis, 4.2.3).
 LeaderStays == \A i \in Server : <>[](KeepsMembers => leader[i] # Nil)
 
 -----------------------------------------------------------------------------
-\* The stable phase of modelfuzz reads these definitions.
+\* modelfuzz's stable phase reads these definitions.
 
-\* A quorum works without up to two other servers. During a change of members, a server may need an earlier quorum.
+\* A quorum works without up to two other servers. During a membership change, a server may need an earlier quorum.
 Tolerated ==
   IF KeepsMembers
   THEN {away \in {{}} \cup {{i, j} : i, j \in Server} : IsQuorum(Server \ away, Server)}

@@ -1,8 +1,8 @@
 ------------------------------ MODULE RaftLogs ------------------------------
 (***************************************************************************)
 (* Operators for logs and for functions from servers to values, which all  *)
-(* specs of Raft share. A log is a sequence of entries, and each entry has *)
-(* a term.                                                                 *)
+(* Raft specs share. A log is a sequence of entries, and each entry has a  *)
+(* term.                                                                   *)
 (***************************************************************************)
 EXTENDS Naturals, FiniteSets, Sequences
 

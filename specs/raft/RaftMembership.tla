@@ -1,18 +1,18 @@
 --------------------------- MODULE RaftMembership ---------------------------
 (***************************************************************************)
-(* Changes of single members (Ongaro's thesis, 4), as in raft-rs and       *)
-(* etcd's raft. A server uses the new members after it has applied the     *)
-(* change, not when the change is in its log. A leader accepts the next    *)
-(* change after the previous one is committed.                             *)
+(* Single-server changes (Ongaro's thesis, 4), as in raft-rs and etcd's    *)
+(* raft. A server uses the new members after it has applied the change,    *)
+(* not when the change is in its log. A leader accepts the next change     *)
+(* after the previous one is committed.                                    *)
 (*                                                                         *)
-(* An entry that changes the members has two more fields: the server, and  *)
-(* whether it is added or removed. Initially, all servers are members.     *)
+(* A membership change entry has two more fields: the server, and whether  *)
+(* it is added or removed. Initially, all servers are members.             *)
 (***************************************************************************)
 EXTENDS RaftSnapshots, RaftPreVote
 
 IsChange(entry) == "node" \in DOMAIN entry
 
-\* The index of the latest change of members in the first n entries of a log, or 0.
+\* The index of the latest membership change in the first n entries of a log, or 0.
 LastChange(l, n) ==
   IF \A k \in 1..n : ~IsChange(l[k])
   THEN 0
@@ -45,7 +45,7 @@ VoteRequestsToMembers(i, term) ==
 \* Leader i accepts no change before the previous one is committed.
 ChangesAreCommitted(i) == LastChange(log[i], Len(log[i])) <= commitIndex[i]
 
-\* Whether leader i may accept a change of one member.
+\* Whether leader i may accept a single-server change.
 MayChange(i) == ChangesAreCommitted(i)
 
 \* A client asks leader i to add or remove server j.
@@ -87,7 +87,7 @@ LeaderLeaves(i) ==
   /\ Follow(i, currentTerm[i], Nil)
   /\ UNCHANGED <<votedFor, logVars, networkVars, durable>>
 
-\* A candidate that learns about a change of members becomes a follower, because it may need votes of other servers.
+\* A candidate that learns about a membership change becomes a follower, because it may need votes of other servers.
 StepDownForChange(i) ==
   /\ state[i] \in {"Candidate", "PreCandidate"}
   /\ LastChange(log[i], commitIndex[i]) > 0

@@ -3,7 +3,7 @@
 (* Operators for libraries that follow the Raft paper (Figure 2). Messages *)
 (* contain only the fields of the paper, requests of earlier terms are     *)
 (* refused, and only entries wait for the disk. Configurations replace     *)
-(* operators of Raft.tla by these.                                         *)
+(* Raft.tla's operators with these.                                        *)
 (***************************************************************************)
 EXTENDS RaftEvents
 

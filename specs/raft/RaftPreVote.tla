@@ -13,12 +13,12 @@ StandsFromNowhere == {}
 
 PreVoteRequests(i) == {[m EXCEPT !.mtype = "PreVoteRequest"] : m \in VoteRequests(i, currentTerm[i] + 1)}
 
-\* An agreement has the term of the request. A refusal has the term of the server.
+\* A grant has the term of the request. A refusal has the term of the server.
 PreVoteResponse(m, granted) ==
   [VoteResponse(m, granted) EXCEPT !.mtype = "PreVoteResponse",
                                    !.mterm = IF granted THEN m.mterm ELSE currentTerm[m.mdest]]
 
-\* The answer to a request of an earlier term.
+\* The answer to a request from an earlier term.
 EarlierPreVoteResponse(m) ==
   [VoteResponse(m, TRUE) EXCEPT !.mtype = "PreVoteResponse", !.mterm = currentTerm[m.mdest], !.mgranted = FALSE]
 
@@ -45,7 +45,7 @@ HandlePreVoteRequest(m, reply, held) ==
         /\ Answer(i, reply, held, currentTerm[i], votedFor[i], log[i])
         /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, log, committed, durable>>
 
-\* The first answer of a server counts. An agreement also counts after a refusal.
+\* A server's first answer counts. A grant also counts after a refusal.
 HandlePreVoteResponse(m) ==
   /\ Arrives(m, "PreVoteResponse")
   /\ LET i == m.mdest

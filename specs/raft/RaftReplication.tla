@@ -16,7 +16,7 @@ Extend(i, entry) ==
 \* A client sends a value to leader i.
 ClientRequest(i, v) == Extend(i, [term |-> currentTerm[i], value |-> v])
 
-\* An AppendRequest with the entries after `prev` up to `last` of the log of leader i.
+\* An AppendRequest with the entries after `prev` up to `last` of leader i's log.
 AppendRequest(i, j, prev, last) ==
   [mtype         |-> "AppendRequest",
    mterm         |-> currentTerm[i],
@@ -43,8 +43,8 @@ AppendResponse(m, success, index, hint, hintTerm, commit) ==
 \* Whether leader i may send this commit index in an AppendRequest.
 TellsCommit(i, commit) == commit = commitIndex[i]
 
-\* Whether leader i may send this AppendRequest. It contains any number of entries from its log, or none, starting at
-\* the next index or later. So a leader does not have to wait for answers.
+\* Whether leader i may send this AppendRequest. It contains any number of entries from its log, or
+\* none, starting at the next index or later, so a leader does not have to wait for answers.
 IsAppend(i, m) ==
   /\ m.mtype = "AppendRequest"
   /\ m.mterm = currentTerm[i]

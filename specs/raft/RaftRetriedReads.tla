@@ -1,14 +1,14 @@
 -------------------------- MODULE RaftRetriedReads --------------------------
 (***************************************************************************)
-(* Clients that repeat a read with the same name, in systems that identify *)
+(* Clients that retry a read with the same name, in systems that identify  *)
 (* a read by its name (raft-rs, and etcd's raft before 3.7). Heartbeats    *)
 (* and their answers do not distinguish the attempts, so an answer for an  *)
 (* earlier attempt can confirm a later read.                               *)
 (***************************************************************************)
 EXTENDS RaftEvents
 
-\* A client repeats a read. If the leader still has the read, it only sends another heartbeat. The second answer may be
-\* old, because the client uses the first one.
+\* A client retries a read. If the leader still has the read, it only sends another heartbeat. The
+\* second answer may be old, because the client uses the first one.
 RetryRead(i, r) ==
   /\ state[i] = "Leader"
   /\ HasCommitted(i)
@@ -17,7 +17,7 @@ RetryRead(i, r) ==
               ELSE [reads EXCEPT ![i] = Append(@, [id |-> r, index |-> commitIndex[i], floor |-> 0, acks |-> {i}])]
   /\ UNCHANGED <<termVars, roleVars, candidateVars, nextIndex, matchIndex, logVars, networkVars, durable>>
 
-\* Replaces IsHeartbeat: a heartbeat contains the latest waiting read or the repeated read.
+\* Replaces IsHeartbeat: a heartbeat contains the latest waiting read or the retried read.
 IsHeartbeatOfAnyRead(i, m) ==
   /\ m.mtype = "HeartbeatRequest"
   /\ m.mterm = currentTerm[i]

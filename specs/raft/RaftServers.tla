@@ -52,7 +52,7 @@ LatestTerm ==
 -----------------------------------------------------------------------------
 \* Elections.
 
-\* The vote of server i after it learned about a term.
+\* Server i's vote after it learned about a term.
 VoteIn(i, term) == IF term > currentTerm[i] THEN Nil ELSE votedFor[i]
 
 \* The vote request from candidate i to server j and its answer, as in the paper (Figure 2).
@@ -93,7 +93,7 @@ LeaveOffice(i) ==
 -----------------------------------------------------------------------------
 \* Replication.
 
-\* Whether an AppendRequest contains entries of the log of server i and the correct entry before them.
+\* Whether an AppendRequest contains entries of server i's log and the correct entry before them.
 HasPartOfLog(i, m) ==
   LET prev == m.mprevLogIndex
       last == prev + Len(m.mentries)
@@ -114,7 +114,7 @@ CommitUpTo(i, c) ==
   /\ commitIndex' = [commitIndex EXCEPT ![i] = c]
   /\ committed' = IF c > Len(committed) THEN SubSeq(log[i], 1, c) ELSE committed
 
-\* Whether leader i has committed an entry of its term. Before, it does not know which entries are committed.
+\* Whether leader i has committed an entry from its term. Until then, it does not know which entries are committed.
 HasCommitted(i) == TermAt(log[i], commitIndex[i]) = currentTerm[i]
 
 \* The latest waiting read of leader i, or 0.

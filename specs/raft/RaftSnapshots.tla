@@ -5,21 +5,21 @@
 (* that need these entries.                                                *)
 (*                                                                         *)
 (* Logs contain all entries in this spec. A snapshot changes which         *)
-(* messages a server can send, but not which messages it may send. So the  *)
+(* messages a server can send, but not which messages it may send, so the  *)
 (* spec compares each message with the complete log.                       *)
 (***************************************************************************)
 EXTENDS RaftEvents
 
-\* Whether an entry is a client's write and not a change of members.
+\* Whether an entry is a client's write and not a membership change.
 IsWrite(entry) == entry.value # 0 /\ "node" \notin DOMAIN entry /\ "joins" \notin DOMAIN entry
 
-\* The members after the first n entries of a log. Configurations with changes of members replace this operator.
+\* The members after the first n entries of a log. Configurations with membership changes replace this operator.
 MembersAfter(l, n) == Server
 
-\* The state machine after the first n entries of a log: the writes of clients in order.
+\* The state machine after the first n entries of a log: client writes in order.
 Machine(l, n) == LET writes == SelectSeq(SubSeq(l, 1, n), IsWrite) IN [k \in 1..Len(writes) |-> writes[k].value]
 
-\* A snapshot of the first `last` entries of the log of leader i.
+\* A snapshot of the first `last` entries of leader i's log.
 PlainSnapshot(i, j, last) ==
   [mtype      |-> "SnapshotRequest",
    mterm      |-> currentTerm[i],
@@ -39,7 +39,7 @@ KnowsReceiver(m) == m.mdest \in m.mmembers
 \* The entries that server i may have applied: they are committed and on its disk.
 MayHaveApplied(i, last) == last \in 1..Min(commitIndex[i], Len(durable[i].log))
 
-\* Server i replaces the entries up to `last` by a snapshot.
+\* Server i replaces the entries up to `last` with a snapshot.
 Compact(i, last, lastTerm) ==
   /\ state[i] # "Down"
   /\ MayHaveApplied(i, last)

@@ -8,7 +8,7 @@ EXTENDS RaftEvents
 
 TransferMessage(type, i, j) == [mtype |-> type, mterm |-> currentTerm[i], msource |-> i, mdest |-> j]
 
-\* A client asks leader i to transfer the leadership to server j. The request is stored as a message.
+\* A client asks leader i to transfer leadership to server j. The request is stored as a message.
 TransferLeader(i, j) ==
   /\ state[i] = "Leader"
   /\ j # i
@@ -24,7 +24,7 @@ SendTimeoutNow(i, j) ==
   /\ messages' = messages \cup {TransferMessage("TimeoutNow", i, j)}
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
-\* Whether server i may refuse. Configurations with changes of members replace this operator.
+\* Whether server i may refuse. Configurations with membership changes replace this operator.
 MayDecline(i) == FALSE
 
 \* A follower starts an election immediately, without pre-votes. A candidate continues its election. The follower knows

@@ -1,6 +1,6 @@
-"""A file system that can lose power, for the scripts that repeat bugs without modelfuzz.
+"""A file system that can lose power, for the scripts that reproduce bugs without modelfuzz.
 
-The file system lies in a file, and uses its default options. Mounting it needs root.
+The file system is backed by a file and uses default options. Mounting it requires root.
 """
 
 import contextlib
@@ -44,7 +44,7 @@ class Disk:
 
     @contextlib.contextmanager
     def without_power(self):
-        """Discards all that Linux has not written yet. The `with` statement must end the servers."""
+        """Discards everything Linux has not written back. The `with` body must kill the servers."""
         root = os.open(self.path, os.O_RDONLY)
         fcntl.ioctl(root, SHUT_DOWN, struct.pack("I", WITHOUT_FLUSH))
         os.close(root)

@@ -1,16 +1,16 @@
-"""Makes small changes to a Rust library, and counts the changes that a target notices.
+"""Mutates a Rust library, and counts the mutants that a target detects.
 
   bench.py mutants raft_rs --runs=90 --results=raft.jsonl
   bench.py mutants raft_rs --runs=4000 --results=raft.jsonl --sample=60
   bench.py mutants raft_rs --only=100,540-550 --list
 
-Run the command in the directory of a project. It builds the target once, with all mutants, and changes
-no file of the project. Then it fuzzes the unmutated system, and each mutant that would change a
-value in that run. All runs have the same seed, and start with an empty corpus.
+Run this command in a project directory. It builds the target once with all mutants compiled in,
+without modifying the project. It then fuzzes the unmutated system, followed by every mutant that
+would have changed a value in that run. All runs use the same seed and an empty corpus.
 
-With the same --results, the command continues an interrupted series. With higher limits, it runs
-only the mutants that are not killed yet. The exit code is 1 if the run of a mutant had an error.
-docs/internals/mutation-testing.md explains the outcomes.
+Pass the same --results to resume an interrupted series. If you raise the limits, only mutants that
+have not been killed run again. Exits with 1 if any mutant's run ends in an error. See
+docs/internals/mutation-testing.md for the possible outcomes.
 """
 
 import argparse
@@ -32,22 +32,22 @@ SUITES = "benches/mutants.toml"
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("target", help="the name of a target in Rust")
+    add("target", help="the name of a Rust target")
     add("--crate", metavar="NAME", help="the library to mutate [default: the project's package]")
     add("--files", nargs="+", metavar="FILE", help="paths from its lib.rs [default: all]")
     add(
         "--option",
         action="append",
         default=[],
-        help="an option of the target, as in --option=--nodes=5; can be repeated",
+        help="a target option, as in --option=--nodes=5 (repeatable)",
     )
 
     add("--runs", type=positive, default=1000, metavar="N", help="executions [default: 1000]")
-    add("--limit", type=positive, default=20, help="CPU-seconds of a mutant [default: 20]")
+    add("--limit", type=positive, default=20, help="CPU-seconds per mutant [default: 20]")
     add("--seed", type=positive, default=1, help="the seed of all runs [default: 1]")
     add("--jobs", type=positive, default=1, metavar="N", help="parallel runs [default: 1]")
     add("--only", type=numbers, metavar="NUMBERS", help="select mutants, as in 7,20-29")
-    add("--results", type=Path, metavar="FILE", help="continue this file [default: a new file]")
+    add("--results", type=Path, metavar="FILE", help="resume this file [default: a new file]")
 
     add("--list", action="store_true", help="list the mutants that were not killed, by function")
     add("--sample", type=positive, metavar="N", help="show the code of N random survivors")

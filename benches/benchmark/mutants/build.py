@@ -1,4 +1,4 @@
-"""Builds a target with all mutants of one library, and changes no file of the project.
+"""Builds a target with all mutants of one library, without modifying the project.
 
 Cargo builds the project as usual, but `rustc-wrapper` gives rustc a rewritten copy of the library.
 This works for a library from any source, and reuses the builds of all crates that do not depend on
@@ -22,11 +22,10 @@ from .rewrite import Mutant, rewrite
 
 WRAPPER = Path(__file__).with_name("rustc-wrapper")
 
-# Cargo does not know that the wrapper changes the library. But it keeps a separate build for each
-# profile. With this unusual setting, no ordinary build uses the mutated library.
+# Cargo is unaware that the wrapper changes the library, but it keeps a separate build per profile.
+# This unusual setting keeps the mutated library out of ordinary builds.
 UNUSUAL_SETTING = "codegen-units=251"
 
-# The exit code of cargo after an error.
 CARGO_ERROR = 101
 
 # Only these mutants can change types or borrows.
@@ -60,7 +59,7 @@ def build(
 
 
 def below(copy: Path, original: Path) -> Path:
-    """Returns the place of an absolute path in a copy."""
+    """Maps an absolute path to its location in a copy."""
     return copy / original.relative_to("/")
 
 
@@ -68,7 +67,7 @@ def below(copy: Path, original: Path) -> Path:
 def copy_of(sources: dict[Path, bytes], directory: Path) -> Iterator[Path]:
     """Provides a directory that looks like `/`, except that it has the rewritten sources.
 
-    All other files are links. So the library can still include a file such as ../../README.md.
+    All other files are links, so the library can still include a file such as ../../README.md.
     """
     directory.mkdir(parents=True, exist_ok=True)
     copy, stamp = directory / "sources", directory / "hash"
@@ -77,7 +76,7 @@ def copy_of(sources: dict[Path, bytes], directory: Path) -> Iterator[Path]:
         fcntl.flock(lock, fcntl.LOCK_EX)
         shutil.rmtree(copy, ignore_errors=True)
 
-        # Cargo compiles a file again if its time changes. So equal sources get the same time.
+        # Cargo rebuilds when an mtime changes, so give identical sources the same mtime.
         write(stamp, hashlib.sha256(repr(sources).encode()).hexdigest())
         time = stamp.stat().st_mtime_ns
 
@@ -117,7 +116,7 @@ def compile_target(project: Project, crate: Crate, root: Path, binary: Path) -> 
 
     built = [message["executable"] for message in messages if message.get("executable")]
     if built:
-        # Nobody must mistake this file for the ordinary binary. The next build restores that one.
+        # This file must not be mistaken for the ordinary binary, which the next build restores.
         shutil.copy(built[-1], binary)
         os.remove(built[-1])
         return None
@@ -127,10 +126,10 @@ def compile_target(project: Project, crate: Crate, root: Path, binary: Path) -> 
 
 
 def suspects_of(error: dict, mutants: list[Mutant], directory: Path) -> set[int]:
-    """Returns the mutants in the lines of a compiler error, or else those in its functions."""
+    """Returns the mutants on a compiler error's lines or, failing that, in its functions."""
     in_lines, in_functions = set(), set()
     for span in error["spans"]:
-        # An error in a macro belongs to the call of the macro.
+        # Attribute an error inside a macro to the call site.
         while span["expansion"]:
             span = span["expansion"]["span"]
 

@@ -1,4 +1,4 @@
-"""Asks cargo for the fuzz package of a project, and for the libraries that it uses."""
+"""Queries cargo for a project's fuzz package and the libraries it uses."""
 
 import json
 import tomllib
@@ -17,7 +17,7 @@ class Crate:
     """A library, from a registry or from a directory."""
 
     name: str
-    # The first source file, usually src/lib.rs.
+    # The crate root, usually src/lib.rs.
     root: Path
 
     @property
@@ -31,7 +31,7 @@ class Project:
 
     root: Path
     target: str
-    # The options with which cargo selects the package and the features of the target.
+    # The cargo options that select the target's package and features.
     options: list[str]
     metadata: dict
 
@@ -40,7 +40,7 @@ class Project:
         """Finds the project in a directory or in its nearest parent, as `modelfuzz run` does."""
         roots = [root for root in (directory, *directory.parents) if (root / MANIFEST).is_file()]
         if not roots:
-            raise Error(f"there is no {MANIFEST} in {directory}: use the directory of a project")
+            raise Error(f"there is no {MANIFEST} in {directory}: run this in a project directory")
         root = roots[0]
 
         manifest = tomllib.loads((root / MANIFEST).read_text(encoding="utf-8"))
@@ -48,7 +48,7 @@ class Project:
         if target not in binaries:
             raise Error(f"unknown target '{target}': expected one of {', '.join(binaries)}")
 
-        # Without `--locked`, cargo could change the lock file of the project.
+        # Without `--locked`, cargo could change the project's lock file.
         options = [f"--manifest-path={root / MANIFEST}", "--locked"]
         if features := binaries[target].get("required-features"):
             options += ["--no-default-features", f"--features={','.join(features)}"]
@@ -67,7 +67,7 @@ class Project:
         return Path(self.metadata["target_directory"])
 
     def library(self, name: str | None) -> Crate:
-        """Returns the library with a name, or else the library in the directory of the project."""
+        """Returns the named library, or by default the one in the project directory."""
         crates = []
         for package in self.metadata["packages"]:
             is_own = Path(package["manifest_path"]).parent == self.root

@@ -1,4 +1,4 @@
-"""Prints the results of mutants."""
+"""Prints mutation testing results."""
 
 import random
 import sys
@@ -14,14 +14,14 @@ USUAL = (Outcome.NOT_REACHED, Outcome.UNCHANGED, Outcome.SURVIVED, Outcome.UNKNO
 
 
 def print_totals(results: dict[int, Result], unmutated: Result) -> None:
-    """Prints the number of mutants with each outcome, and with each kind of cause."""
+    """Prints mutant counts by outcome and by kind of failure."""
     rows = []
     for outcome in Outcome:
         causes = [result.cause for result in results.values() if result.outcome == outcome]
         if causes or outcome in USUAL:
             rows.append([outcome, len(causes)])
 
-        # A cause starts with the name of its check, as in `invariant: Durable`.
+        # A signature starts with the name of its check, as in `invariant: Durable`.
         kinds = Counter(cause.partition(":")[0] for cause in causes if cause)
         for kind, count in kinds.most_common():
             if outcome == Outcome.KILLED:
@@ -39,7 +39,7 @@ def print_totals(results: dict[int, Result], unmutated: Result) -> None:
 
 
 def print_errors(results: dict[int, Result]) -> int:
-    """Prints the runs that have no verdict because of an error. Returns their number."""
+    """Prints the runs that ended in an error, and returns how many there were."""
     errors = [number for number, result in results.items() if result.outcome == Outcome.ERROR]
     for number in errors:
         print(f"error: the run of mutant {number}: {results[number].cause}", file=sys.stderr)
@@ -47,7 +47,7 @@ def print_errors(results: dict[int, Result]) -> int:
 
 
 def print_lists(mutants: list[Mutant], results: dict[int, Result]) -> None:
-    """Prints a list for each outcome except kills. A line has the mutants of one function."""
+    """Lists the mutants that were not killed, by outcome, with one line per function."""
     for outcome in Outcome:
         functions = defaultdict(list)
         for mutant in mutants:

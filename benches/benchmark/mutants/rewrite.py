@@ -1,4 +1,4 @@
-"""Calls the program in benches/rewriter, which puts all mutants into the source files."""
+"""Runs benches/rewriter, which inserts all mutants into the source files."""
 
 import tempfile
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ OTHER_CODE = {"bin", "main.rs", "test.rs", "tests.rs", "tests"}
 
 @dataclass
 class Mutant:
-    """A row of the rewriter. Lines start at 1, and columns start at 0."""
+    """A row of the rewriter's output. Lines count from 1 and columns from 0."""
 
     number: int
     file: str
@@ -40,7 +40,7 @@ def default_files(directory: Path) -> list[str]:
 def rewrite(
     crate: Crate, files: list[str], left_out: set[int]
 ) -> tuple[list[Mutant], dict[Path, bytes]]:
-    """Returns all mutants, and the new contents of source files. Changes no file of the crate."""
+    """Returns all mutants and the rewritten sources, without modifying the crate."""
     for file in files:
         # Other paths could lead the rewriter out of its temporary directory.
         if Path(file).is_absolute() or ".." in Path(file).parts:

@@ -1,6 +1,6 @@
-"""Runs the mutants, and keeps their results in a file with one JSON object in each line.
+"""Runs the mutants, and stores their results as JSON Lines.
 
-The first line identifies the binary, the options and the seed. Each further line has one run.
+The first line identifies the binary, the options and the seed. Every other line records one run.
 """
 
 import hashlib
@@ -13,7 +13,7 @@ from pathlib import Path
 from ..project import Error
 from .fuzz import UNMUTATED, Fuzzer, Limits, Outcome, Result
 
-# The progress is printed after this number of runs.
+# The number of runs between progress reports.
 PROGRESS_STEP = 25
 
 
@@ -49,7 +49,7 @@ class Series:
                 "use another file"
             )
 
-        # An interruption may have cut the last line.
+        # An interruption may have truncated the last line.
         if not lines[-1].endswith(b"\n"):
             lines.pop()
             with self.path.open("ab") as file:
@@ -77,12 +77,12 @@ class Series:
         self.append({"mutant": mutant, "limits": asdict(self.limits), **asdict(result)})
 
     def complete(self, mutants: list[int], left_out: set[int], jobs: int) -> dict[int, Result]:
-        """Returns the results of the mutants. Runs those that have no result yet."""
+        """Returns every mutant's result, running those that do not have one yet."""
         if UNMUTATED not in self.results:
             self.add(UNMUTATED, self.run_unmutated())
         reached, changed = set(self.unmutated.reached), set(self.unmutated.changed)
 
-        # Runs are deterministic. So a mutant that changes no value would repeat the unmutated run.
+        # Runs are deterministic, so a mutant that changes no value would repeat the unmutated run.
         for mutant in mutants:
             if mutant in left_out:
                 self.results[mutant] = Result(Outcome.NOT_COMPILED)
@@ -95,7 +95,7 @@ class Series:
         return {mutant: self.results[mutant] for mutant in mutants}
 
     def run_unmutated(self) -> Result:
-        """Runs the system without mutants. If it does not pass, no kill would mean anything."""
+        """Runs the unmutated system. Kills are meaningless unless it passes."""
         result = self.fuzzer.run(UNMUTATED, self.limits)
 
         if result.outcome == Outcome.KILLED:

@@ -1,4 +1,4 @@
-//! The code coverage of the system. The compilers of Rust and Go count edges, not lines.
+//! Code coverage of the system under test. The Rust and Go compilers count edges, not lines.
 
 use std::ops::Range;
 use std::sync::Mutex;
@@ -6,7 +6,7 @@ use std::sync::Mutex;
 /// The addresses of the counters of each instrumented module.
 static MODULES: Mutex<Vec<Range<usize>>> = Mutex::new(Vec::new());
 
-/// Receives the counters of a module. `build.rs` lets the linker call this function.
+/// Registers a module's counters. `build.rs` has the linker redirect calls here.
 #[unsafe(no_mangle)]
 extern "C" fn __wrap___sanitizer_cov_8bit_counters_init(start: *mut u8, end: *mut u8) {
     let counters = start.expose_provenance()..end.expose_provenance();
@@ -28,7 +28,7 @@ pub fn take_edges() -> Vec<u64> {
     for (number, address) in (0..).zip(modules.iter().cloned().flatten()) {
         let counter = std::ptr::with_exposed_provenance_mut::<u8>(address);
 
-        // SAFETY: the counters are static bytes, and the system does not run now.
+        // SAFETY: the counters are static bytes, and the system is not running.
         if unsafe { counter.replace(0) } > 0 {
             edges.push(number);
         }

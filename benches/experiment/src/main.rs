@@ -4,11 +4,12 @@
 //! TRIAL='micro_raft states all 5 --inject=reads_kept' experiment -seed=1
 //! ```
 //!
-//! The words are the target, the contender, the mutation, the CPU-seconds, and options of the target.
-//! The program prints `sample SECONDS EXECUTIONS STATES EDGES` at intervals, and
-//! `failure SECONDS CAUSE` for each failure. The first failure ends a trial with an injected bug.
+//! The words are the target, the contender, the mutation, the CPU-seconds, and target options. The
+//! program prints `sample SECONDS EXECUTIONS STATES EDGES` at intervals, and
+//! `failure SECONDS SIGNATURE` for each failure. The first failure ends a trial with an injected
+//! bug.
 //!
-//! The default search makes its choices while the system runs. So each schedule already runs in the
+//! The default search makes its choices while the system runs, so each schedule already runs in the
 //! mutator, and the fuzz target only sets the counters.
 
 #![no_main]
@@ -59,7 +60,7 @@ fuzz_mutator!(
     }
 );
 
-// After the result 0, libFuzzer calls the mutator.
+// Returning 0 makes libFuzzer fall back to the mutator.
 fuzz_crossover!(
     |_first: &[u8], second: &[u8], _out: &mut [u8], _seed: u32| {
         let second = Schedule::from_bytes(second, usize::MAX);
@@ -81,7 +82,7 @@ fn step(input: Schedule, seed: u32) -> Schedule {
     if trial.measure.is_done() || (*stops_at_failure && failure.is_some()) {
         #[expect(
             clippy::disallowed_methods,
-            reason = "libFuzzer has no end for a trial"
+            reason = "libFuzzer cannot be told to end a trial"
         )]
         std::process::exit(0);
     }

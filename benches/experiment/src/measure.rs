@@ -1,4 +1,4 @@
-//! Counts the things that a trial reaches, and prints them at intervals.
+//! Measures a trial's coverage, and prints it periodically.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use modelfuzz_tla::hash::{Set, stable64};
 
 use crate::code;
 
-/// The number of samples of a trial.
+/// The number of samples per trial.
 const SAMPLES: u32 = 20;
 
-/// The things that one execution has reached.
+/// The coverage of one execution.
 #[derive(Default)]
 pub struct Reached {
     /// The hashes of the views.

@@ -7,7 +7,7 @@ use modelfuzz_core::schedule::{Choice, ChoiceKind, Configuration, LinkRef, Rng};
 use modelfuzz_core::system::{PendingLinks, System};
 use modelfuzz_core::trace::Trace;
 
-/// The number of ordering constraints that a bug may need. Priorities change one time fewer.
+/// The bug depth, in ordering constraints. Priorities change `DEPTH - 1` times.
 const DEPTH: usize = 3;
 
 /// Runs a random schedule without checks, and replaces the link of each delivery.

@@ -1,4 +1,4 @@
-//! The contenders. Each contender makes the next schedule, and decides what libFuzzer keeps.
+//! The competing strategies. Each generates schedules and decides what libFuzzer keeps.
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ pub enum Mutations {
 pub enum Contender {
     /// Random schedules without feedback.
     Random,
-    /// Random schedules whose deliveries follow the priorities of PCT.
+    /// Random schedules whose deliveries follow PCT priorities.
     Pct,
     /// Mutations of the inputs that have reached new code.
     Code,
@@ -92,7 +92,7 @@ impl Trial {
         self.search.mutator_mut()
     }
 
-    /// Makes and runs a schedule. `input` is libFuzzer's selection.
+    /// Generates and runs a schedule. `input` is libFuzzer's selection.
     pub fn step(
         &mut self,
         input: Schedule,
@@ -163,7 +163,7 @@ impl Trial {
         }
 
         if self.contender == Contender::Pct {
-            // After a panic, the checked execution has the same panic.
+            // If this panics, the checked execution will panic in the same way.
             self.runner.run_with(|execution| {
                 pct::choose_links(execution.system_mut(), &mut schedule.0, rng);
                 Ok(())
@@ -185,7 +185,7 @@ impl Trial {
     }
 }
 
-/// Lets the model hash the view of each state, as it does for the baselines.
+/// Makes the model hash the view of each state, as it does for the baselines.
 fn compute_views(execution: &mut Execution) {
     let model = execution.model_mut().expect("each target has a spec");
     model.compute_views();

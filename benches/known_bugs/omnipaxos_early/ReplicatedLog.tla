@@ -104,7 +104,7 @@ Next == \E i \in Server : Act(i)
 
 -----------------------------------------------------------------------------
 
-\* The view for coverage compares each server with the others. Its numbers have upper limits.
+\* The coverage view compares each server with the others. All its numbers are bounded.
 View ==
   LET newest == CHOOSE n \in {ballot[i] : i \in Server} : \A j \in Server : ballot[j] <= n
       Newer(i) == Cardinality({j \in Server : ballot[j] > ballot[i]})

@@ -1,12 +1,11 @@
-//! Puts all mutants of some source files into these files, so that one build has all mutants.
+//! Inserts every mutant into the source files, so that a single build contains them all.
 //!
 //! ```text
 //! modelfuzz-rewriter SOURCE_DIRECTORY OUTPUT_DIRECTORY LEFT_OUT FILE...
 //! ```
 //!
-//! The program prints a row for each mutant. The numbers start at 1, and follow the order of the
-//! files. `LEFT_OUT` has numbers with commas between them, and may be empty. These mutants keep
-//! their numbers and their rows, but the output does not contain them.
+//! Prints one row per mutant, numbered from 1 in file order. `LEFT_OUT` is a comma-separated,
+//! possibly empty list of mutants that keep their numbers and rows but are not inserted.
 //!
 //! The output needs `runtime.rs` as the module `crate::modelfuzz_mutants`.
 

@@ -4,18 +4,18 @@ use std::ops::Range;
 
 use proc_macro2::Span;
 
-/// A small change of the source code.
+/// A small change to the source code.
 #[derive(Debug)]
 pub struct Mutant {
     pub number: usize,
     pub function: Function,
-    /// The name of the kind of change.
+    /// The name of the mutation operator.
     pub operator: &'static str,
     /// The code that the mutant changes.
     pub span: Span,
 }
 
-/// A function that gets mutants.
+/// A function to mutate.
 #[derive(Clone, Debug)]
 pub struct Function {
     pub name: String,
@@ -23,8 +23,8 @@ pub struct Function {
     pub last_line: usize,
 }
 
-/// A replacement of bytes in a source file. The new text has no line break, so the messages of
-/// panics and of the compiler keep their line numbers.
+/// A replacement of bytes in a source file. The new text has no line break, so panic and compiler
+/// messages keep their line numbers.
 #[derive(Debug)]
 pub struct Edit {
     pub mutant: usize,
@@ -33,8 +33,7 @@ pub struct Edit {
 }
 
 impl Mutant {
-    /// Returns the fields of the class `Mutant` in `benchmark/mutants/rewrite.py`, with tabs
-    /// between them.
+    /// Returns the tab-separated fields of `Mutant` in `benchmark/mutants/rewrite.py`.
     pub fn row(&self, file: &str) -> String {
         let (start, end) = (self.span.start(), self.span.end());
         let fields = [
@@ -53,7 +52,7 @@ impl Mutant {
     }
 }
 
-/// Returns the text with the edits of all mutants that are not left out.
+/// Applies the edits of every mutant that is not excluded.
 pub fn apply(text: &str, mut edits: Vec<Edit>, disabled: &[usize]) -> String {
     edits.retain(|edit| !disabled.contains(&edit.mutant));
 

@@ -9,10 +9,9 @@
 //! | `skip_assign` | `=`, `+=` or `-=` does not change a field |
 //! | `skip_call` | a statement does not call its function |
 //!
-//! Tests, constants, macros, `fmt`, and an `if` that only logs or panics get no mutants.
+//! Tests, constants, macros, `fmt`, and an `if` that only logs or panics are not mutated.
 //!
-//! Published results refer to mutants by number. A change of the operators or of their order
-//! changes these numbers.
+//! Published results refer to mutants by number. Changing or reordering operators renumbers them.
 
 use std::mem;
 use std::ops::Range;
@@ -38,7 +37,7 @@ const QUIET_MACROS: [&str; 7] = ["trace", "debug", "info", "warn", "error", "fat
 pub fn find(text: &str, first_number: usize) -> syn::Result<(Vec<Mutant>, Vec<Edit>)> {
     let file = syn::parse_file(text)?;
 
-    // syn does not count the bytes of a byte order mark or of a line with `#!`.
+    // syn's offsets exclude a byte order mark or shebang line.
     let mark = text.len() - text.trim_start_matches('\u{feff}').len();
     let mut finder = Finder {
         first_number,
@@ -58,7 +57,7 @@ pub fn find(text: &str, first_number: usize) -> syn::Result<(Vec<Mutant>, Vec<Ed
 struct Finder {
     first_number: usize,
     skipped_bytes: usize,
-    /// The current function, or `None` if the compiler evaluates the current code.
+    /// The current function, or `None` in a const context.
     function: Option<Function>,
     mutants: Vec<Mutant>,
     edits: Vec<Edit>,
@@ -242,7 +241,7 @@ impl Visit<'_> for Finder {
         }
     }
 
-    // The compiler evaluates the expressions in the next four places.
+    // The next four are const contexts.
     fn visit_type(&mut self, _: &syn::Type) {}
 
     fn visit_generic_argument(&mut self, _: &syn::GenericArgument) {}
@@ -308,7 +307,7 @@ impl Visit<'_> for Finder {
     }
 }
 
-/// Returns the value of an operand of `&&` or `||` that has no effect.
+/// Returns the identity element of `&&` or `||`.
 fn neutral_of(binary: &ExprBinary) -> Option<bool> {
     match binary.op {
         BinOp::And(_) => Some(true),

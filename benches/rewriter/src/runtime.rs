@@ -1,7 +1,7 @@
-//! The module that a mutated crate gets. It activates one mutant, and logs what mutants would do.
+//! The module added to a mutated crate. It activates one mutant, and logs what mutants would do.
 //!
-//! - `MODELFUZZ_MUTANT` has the number of the active mutant. Without it, the crate is unmutated.
-//! - `MODELFUZZ_MUTANT_LOG` names a file. The file gets the line `reached NUMBER` when a mutant is
+//! - `MODELFUZZ_MUTANT` selects the active mutant. Without it, the crate is unmutated.
+//! - `MODELFUZZ_MUTANT_LOG` names a file that receives the line `reached NUMBER` when a mutant is
 //!   first reached, and `changed NUMBER` when the mutant would first change a value.
 //!
 //! The module must compile with Rust 2018 and later, and in a crate with `#![no_std]`.
@@ -25,8 +25,8 @@ const CHANGED: u8 = 2;
 /// The highest state that each mutant has had. Unused entries need no memory.
 static STATES: [AtomicU8; 1 << 20] = [const { AtomicU8::new(0) }; 1 << 20];
 
-/// Returns whether a mutant changes the behaviour here. `differs` says whether the mutant would
-/// change a value.
+/// Returns whether a mutant changes the behaviour here. `differs` indicates whether the mutant
+/// would change a value.
 #[inline]
 pub fn applies(mutant: usize, differs: bool) -> bool {
     let state = if differs { CHANGED } else { REACHED };
@@ -52,7 +52,7 @@ fn active() -> Option<usize> {
     })
 }
 
-/// Writes a new state at once, because a mutant may end the process in any way.
+/// Logs a new state immediately, because a mutant may kill the process at any time.
 #[cold]
 fn log(mutant: usize, state: u8) {
     STATES[mutant].fetch_max(state, Ordering::Relaxed);

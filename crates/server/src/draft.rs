@@ -1,4 +1,4 @@
-//! Runs a command once, and proposes the first cluster file for it.
+//! Runs a command once, and drafts a cluster file for it.
 
 use std::fmt;
 use std::path::Path;
@@ -18,21 +18,21 @@ use crate::system::start::start;
 /// The node whose ports are examined.
 const FIRST: NodeId = NodeId(0);
 
-/// The maximum time until a server listens.
+/// How long to wait for a server to start listening.
 const TIMEOUT: i64 = 60 * SECOND;
 
-/// The time in which a server that listens can open further ports and elect a leader.
+/// The time allowed after that for opening more ports and electing a leader.
 const SETTLE: i64 = 3 * SECOND;
 
-/// A request to which the servers of all built-in protocols for text reply, at least with an error.
+/// A request that draws a reply, if only an error, in every built-in text protocol.
 const REQUEST: &[u8] = b"GET / HTTP/1.0\r\n\r\n";
 
-/// The first cluster file for a command.
+/// A starter cluster file for a command.
 #[derive(Debug)]
 pub struct Draft {
     /// The content of the file.
     pub text: String,
-    /// A sentence about the ports of the server and the time of its start.
+    /// A sentence describing the server's ports and startup time.
     pub summary: String,
     /// The change that the user should make first.
     pub next_step: String,
@@ -56,26 +56,28 @@ impl fmt::Display for DraftError {
 
 impl std::error::Error for DraftError {}
 
-/// The behaviour of a server at its start.
+/// How a server behaved at startup.
 struct Observation {
     /// The time until the first listener, in milliseconds. It is 0 without a listener.
     start_time: i64,
-    /// The most likely port for clients comes first.
+    /// Ordered with the most likely client port first.
     listeners: Vec<Listener>,
 }
 
 struct Listener {
     port: u16,
-    /// The value for the key `protocol`, if the reply was recognised.
+    /// The value for `client.protocol`, if the reply was recognised.
     protocol: Option<&'static str>,
 }
 
 impl Draft {
-    /// Runs a command under the loader. The file will have this name in this absolute directory.
+    /// Runs a command under the loader, and drafts a cluster file with the given name and
+    /// directory. The directory must be absolute.
     ///
     /// # Errors
     ///
-    /// Fails if the command has an invalid placeholder, or the server does not start or reaches a limit.
+    /// Fails if the command has an invalid placeholder, or the server does not start or makes an
+    /// unsupported call.
     pub fn new(command: &[String], directory: &Path, name: &str) -> Result<Draft, DraftError> {
         let mut command = command.to_vec();
         for argument in command.iter_mut().skip(1) {
@@ -153,7 +155,7 @@ impl Observation {
         if self.listeners.is_empty() {
             let seconds = TIMEOUT / SECOND;
             return format!(
-                "The server runs, but listens on no TCP port within {seconds} seconds."
+                "The server started, but did not listen on a TCP port within {seconds} seconds."
             );
         }
 
@@ -219,7 +221,7 @@ fn protocol_of(reply: &[u8]) -> Option<&'static str> {
 
 /// Puts `{here}` before the relative path of an existing file, as in `--config=server.conf`.
 ///
-/// A directory keeps its path, because the server may want to write to the directory.
+/// Directories are left alone, because the server may want to write to them.
 fn with_directory(argument: &str, directory: &Path) -> String {
     let (option, path) = argument.split_at(argument.find('=').map_or(0, |index| index + 1));
     if path.starts_with('/') || !directory.join(path).is_file() {
@@ -240,7 +242,7 @@ fn node_count(command: &[String]) -> u8 {
     }
 }
 
-/// Replaces a port in the arguments by `{port}`, unless they already have this placeholder.
+/// Replaces a port in the arguments with `{port}`, unless they already use this placeholder.
 fn use_port_placeholder(command: &mut [String], port: u16) {
     if has_port_placeholder(command) {
         return;
@@ -264,9 +266,10 @@ fn next_steps(
 ) -> Vec<String> {
     let mut steps = Vec::new();
     match listener {
-        None => steps.push("If the server has clients, let it listen on `{port}`.".to_owned()),
+        None => steps.push("If the server has clients, make it listen on `{port}`.".to_owned()),
         Some(Listener { port, .. }) if !has_port_placeholder(command) => steps.push(format!(
-            "Add an option to `command`, so that the server listens on `{{port}}` instead of {port}."
+            "Add an option to `command` so that the server listens on `{{port}}` instead of \
+             {port}."
         )),
         Some(_) => {}
     }
@@ -287,7 +290,7 @@ fn next_steps(
     steps
 }
 
-/// Returns the keys for clients, with examples of operations as comments.
+/// Returns the client tables, with commented-out example operations.
 fn workload(protocol: Option<&str>) -> String {
     let [set, get] = match protocol {
         Some("http") => [r#""PUT /{key} {value}""#, r#""GET /{key}""#],
@@ -308,7 +311,7 @@ fn workload(protocol: Option<&str>) -> String {
 }
 
 fn to_toml(command: &[String]) -> String {
-    // A string of JSON is also a string of TOML.
+    // A JSON string is also a valid TOML string.
     let words = command
         .iter()
         .map(|word| serde_json::json!(word).to_string());

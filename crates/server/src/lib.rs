@@ -1,8 +1,8 @@
 //! Unmodified servers as a modelfuzz target. A cluster file names their programs.
 //!
-//! Each server runs under the loader of `modelfuzz-loader`, which simulates its clock, threads,
-//! network and disk. Only one process runs at a time, so a schedule decides everything that
-//! happens. The cluster is formed once, and each execution starts from copies of its processes.
+//! Each server runs under `modelfuzz-loader`, which simulates its clock, threads, network and disk.
+//! Only one process runs at a time, so a schedule decides everything that happens. The cluster is
+//! bootstrapped once, and each execution starts from copies of its processes.
 //!
 //! This example sends a write to a cluster of Redis servers:
 //!
@@ -26,7 +26,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! `docs/guides/servers.md` describes cluster files and the sandbox.
+//! `docs/guides/servers.md` introduces cluster files, and `docs/reference/server-environment.md`
+//! describes the sandbox.
 //!
 //! | module | content |
 //! | --- | --- |
@@ -38,7 +39,7 @@
 //! | `draft` | runs a command once, and proposes a cluster file |
 //! | `debug` | explains why a server has crashed, and writes its stacks and files |
 //!
-//! The crate needs x86_64 Linux with glibc. It is empty on all other systems and processors.
+//! This crate requires x86_64 Linux with glibc, and is empty on other platforms.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
@@ -66,14 +67,14 @@ use config::{ClusterFile, disabled};
 pub use draft::{Draft, DraftError};
 use system::Servers;
 
-/// The target `server`.
+/// The `server` target.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Server;
 
 /// The option that names the cluster file.
 const CLUSTER: &str = "cluster";
 
-/// The spec of a cluster without a spec of its own. Its states are only coverage.
+/// The default spec for clusters that have none. It only provides coverage.
 const SPEC: &str = include_str!("../Servers.tla");
 
 impl Target for Server {
@@ -185,7 +186,7 @@ fn cluster_file(options: &Options) -> Result<ClusterFile, String> {
     }
 }
 
-/// Returns the reader for the output of the servers, if the cluster has a spec.
+/// Returns the event reader for server output, if the cluster has a spec.
 fn event_reader(file: &ClusterFile) -> Result<Option<EventReader>, String> {
     let Some(spec) = file.spec()? else {
         return Ok(None);

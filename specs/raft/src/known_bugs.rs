@@ -1,5 +1,5 @@
-//! The option `allow-bug`: it makes the spec accept known bugs of an implementation, so that
-//! fuzzing continues past them.
+//! The `allow-bug` option, which makes the spec accept an implementation's known bugs so that
+//! fuzzing can continue past them.
 
 use modelfuzz::{Options, TargetError, TargetOption};
 
@@ -16,8 +16,8 @@ pub const OPTION: TargetOption = TargetOption::new(
 .weakening_checks()
 .allow_in_schedules();
 
-/// Adds the allowed bugs to the constant `KnownBugs` of a configuration. `known` contains the name
-/// of each bug for users and its name in the spec.
+/// Adds the allowed bugs to the `KnownBugs` constant of a configuration. `known` pairs each bug's
+/// user-facing name with its name in the spec.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! The spec that the Raft targets share, and the translation of its events into observations.
+//! The shared Raft spec, and the translation of its events into observations.
 //!
 //! The targets report the events in `RaftEvents.tla`. If a system differs from the spec, its
 //! configuration or a module that extends the spec says how.
@@ -29,8 +29,8 @@ pub use parts::{
     COMPACT_EVERY, Part, Parts, Transition, changed_member, retried, transferee, wanted_members,
 };
 
-/// Returns the API of a target whose reads return all written values. The spec of Raft already
-/// rejects stale reads, so the API is checked only on request.
+/// Returns the API of a target whose reads return all written values. The Raft spec already rejects
+/// stale reads, so the API is checked only on request.
 pub fn api() -> Api {
     Api::on_request(ApiSpec::built_in("Log"))
 }

@@ -1,4 +1,4 @@
-//! The modules of the spec.
+//! The spec modules.
 
 /// Expands to the name and the text of a file in the directory of this crate.
 macro_rules! module {
@@ -32,16 +32,16 @@ pub const RAFT: [(&str, &str); 9] = [
     module!("RaftLiveness"),
 ];
 
-/// The module `RaftEvents`, which maps events to actions and defines the view.
+/// The `RaftEvents` module, which maps events to actions and defines the view.
 pub const EVENTS: (&str, &str) = module!("RaftEvents");
 
-/// The module `RaftPaper`, for libraries that follow the Raft paper. `Raft` follows etcd.
+/// The `RaftPaper` module, for libraries that follow the Raft paper. `Raft` follows etcd.
 pub const PAPER: (&str, &str) = module!("RaftPaper");
 
-/// The module `RaftPreVote`, which adds only pre-votes.
+/// The `RaftPreVote` module, which adds only pre-votes.
 pub const PRE_VOTE: (&str, &str) = module!("RaftPreVote");
 
-/// The modules of the optional parts, and the module `RaftParts`, which adds them to `RaftEvents`.
+/// The modules of the optional parts, and the `RaftParts` module, which adds them to `RaftEvents`.
 pub const PARTS: [(&str, &str); 7] = [
     module!("RaftParts"),
     module!("RaftRetriedReads"),
@@ -52,6 +52,6 @@ pub const PARTS: [(&str, &str); 7] = [
     module!("RaftTransfer"),
 ];
 
-/// An addition to the configuration for clients that repeat reads, in systems that identify a read
-/// by its context.
+/// Extra configuration for clients that retry reads, in systems that identify a read by its
+/// context.
 pub const RETRIED_READS: &str = include_str!("../RetriedReads.cfg");

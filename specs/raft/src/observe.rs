@@ -1,4 +1,4 @@
-//! Translates events into observations for the oracles that need no spec.
+//! Translates events into observations for the oracles.
 
 use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, NodeId, Value};
@@ -13,7 +13,7 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
             let term = fields.number("term");
             let index = fields.number("last");
 
-            // Some systems append no entry when a leader is elected. The index is 0 then.
+            // Some systems append no entry when a leader is elected, in which case the index is 0.
             if index > 0 {
                 seen.push(Observation::Stored {
                     node,
@@ -98,7 +98,7 @@ fn advanced_commit(fields: &Fields<'_>, node: NodeId, seen: &mut Vec<Observation
     seen.push(Observation::Committed { node, index });
 }
 
-/// Observes the log of a node, starting at the first entry that is not compacted.
+/// Observes a node's log, starting at the first entry that is not compacted.
 fn stored_log(fields: &Fields<'_>, node: NodeId, seen: &mut Vec<Observation>) {
     // The event has no field `first` if nothing is compacted.
     let first = fields.number("first").max(1);
@@ -141,7 +141,8 @@ fn received_entries(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     });
 }
 
-/// Observes a snapshot request. The field `restored` says whether the snapshot replaced the log.
+/// Observes a snapshot request. The `restored` field indicates whether the snapshot replaced the
+/// log.
 fn received_snapshot(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     let message = fields.record("m");
     let node = message.node("mdest");

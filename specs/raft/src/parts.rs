@@ -1,15 +1,15 @@
-//! Optional parts of Raft. Each part is an option of a target and a module of the spec.
+//! Optional parts of Raft. Each part is a target option backed by a spec module.
 
 use modelfuzz::{FIRST_READ, NodeId, Options, TargetError, TargetOption};
 
 /// An optional part of Raft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// Clients repeat reads with the same context.
+    /// Clients retry reads with the same context.
     RetryReads,
     /// Servers ask for pre-votes before an election.
     PreVote,
-    /// Some client requests transfer the leadership to another server.
+    /// Some client requests transfer leadership to another server.
     Transfer,
     /// Servers compact their logs, and leaders send snapshots.
     Snapshots,
@@ -43,22 +43,22 @@ pub struct Parts(Vec<Part>);
 impl Parts {
     /// The options that enable the parts.
     pub const OPTIONS: [TargetOption; 5] = [
-        TargetOption::switch("retry-reads", "let clients repeat reads: on or off"),
+        TargetOption::switch("retry-reads", "let clients retry reads: on or off"),
         TargetOption::varying(
             "pre-vote",
             &[OFF, "on"],
-            "let nodes ask for pre-votes before an election",
+            "enable the pre-vote phase",
         ),
         TargetOption::varying(
             "transfer",
             &[OFF, "on"],
-            "let clients ask for a transfer of the leadership",
+            "enable leadership transfer requests",
         ),
         TargetOption::varying("snapshots", &[OFF, "on"], "compact logs and send snapshots"),
         TargetOption::varying(
             "membership",
             &[OFF, "on", "joint"],
-            "change the members one by one (on) or by joint consensus (joint)",
+            "enable membership changes: one server at a time (on) or by joint consensus (joint)",
         ),
     ];
 
@@ -71,8 +71,8 @@ impl Parts {
     pub fn from_options(options: &Options) -> Result<Parts, TargetError> {
         let mut parts = Vec::new();
         for (name, enabling_value, part) in ALL {
-            // Without the part for pre-votes, the spec allows both kinds of elections. The spec of
-            // joint consensus also allows changes of single members.
+            // Without the pre-vote part, the spec allows both kinds of elections. The joint
+            // consensus spec also allows single-server changes.
             if options.is_any(name) {
                 parts.extend((part == Part::Joint).then_some(part));
                 continue;
@@ -143,7 +143,7 @@ fn valid_values(option: &str) -> Vec<&'static str> {
     values
 }
 
-/// Decides whether a read repeats an earlier read. Clients repeat each read after one other read.
+/// Decides whether a read repeats an earlier read. Clients retry each read after one other read.
 /// Returns the number of the first attempt, and whether this is the second attempt.
 pub fn retried(call: u64) -> (u64, bool) {
     // The third read repeats the first. Then the fifth repeats the second, the seventh repeats the
@@ -159,11 +159,11 @@ pub fn retried(call: u64) -> (u64, bool) {
 /// The number of entries that a server applies before it compacts its log.
 pub const COMPACT_EVERY: u64 = 4;
 
-/// One of this many client requests changes a single member.
+/// One in this many client requests changes a single member.
 const CHANGE_EVERY: u64 = 4;
 
-/// Returns the node that a client request adds or removes. Each node gets its turn. The result is
-/// `None` if the request is a write.
+/// Returns the node that a client request adds or removes. Each node is chosen in turn. The result
+/// is `None` if the request is a write.
 pub fn changed_member(value: u64, nodes: u8) -> Option<NodeId> {
     if !value.is_multiple_of(CHANGE_EVERY) {
         return None;
@@ -173,7 +173,7 @@ pub fn changed_member(value: u64, nodes: u8) -> Option<NodeId> {
     Some(NodeId((turn % u64::from(nodes)) as u8))
 }
 
-/// One of this many client requests changes the members by joint consensus.
+/// One in this many client requests changes the members by joint consensus.
 const JOINT_EVERY: u64 = 2;
 
 /// The method for changing several members.
@@ -189,7 +189,7 @@ pub enum Transition {
 }
 
 /// Returns the members that a client request asks for, and how they change. Each set of two or more
-/// nodes gets its turn. The result is `None` if the request is a write.
+/// nodes is chosen in turn. The result is `None` if the request is a write.
 pub fn wanted_members(value: u64, nodes: u8) -> Option<(Vec<NodeId>, Transition)> {
     if !value.is_multiple_of(JOINT_EVERY) {
         return None;
@@ -214,11 +214,11 @@ pub fn wanted_members(value: u64, nodes: u8) -> Option<(Vec<NodeId>, Transition)
     Some((wanted, transition))
 }
 
-/// One of this many client requests transfers the leadership.
+/// One in this many client requests transfers leadership.
 const TRANSFER_EVERY: u64 = 3;
 
-/// Returns the node to which a client request transfers the leadership. Each node except the leader
-/// gets its turn. The result is `None` if the request is a write.
+/// Returns the node to which a client request transfers leadership. Each node except the leader is
+/// chosen in turn. The result is `None` if the request is a write.
 pub fn transferee(value: u64, leader: NodeId, nodes: u8) -> Option<NodeId> {
     if nodes < 2 || !value.is_multiple_of(TRANSFER_EVERY) {
         return None;

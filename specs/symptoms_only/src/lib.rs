@@ -1,14 +1,14 @@
-//! The option `harm-only` of the benchmarks: the spec allows the mistake of the injected bug.
+//! The benchmarks' `harm-only` option, which relaxes the spec to allow the injected bug.
 //!
-//! The correct spec rejects most injected bugs at their first wrong step. With this option, a
-//! search must reach the harm of the bug, as it must for a mistake in the design of a protocol.
+//! The correct spec rejects most injected bugs at their first faulty step. With this option, the
+//! search must reach a visible symptom, as it would for a flaw in the protocol's design.
 
 use modelfuzz::{Options, TargetError, TargetOption};
 
 /// The option.
 pub const OPTION: TargetOption = TargetOption::switch(
     "harm-only",
-    "the spec allows the injected bug, so only its harm is a failure",
+    "relax the spec to allow the injected bug, so that only its symptoms are failures",
 )
 .weakening_checks();
 

@@ -14,7 +14,7 @@ VARIABLES
     up,
     messages,   \* every message that was ever sent: messages can be lost, duplicated and reordered
     outbox,     \* the messages of each node that wait for its disk
-    acks,       \* the nodes that confirmed the current value to the primary
+    acks,       \* the nodes that acknowledged the current value to the primary
     committed   \* whether the primary knows that a majority has the current value
 
 vars == <<stored, safe, up, messages, outbox, acks, committed>>
@@ -54,7 +54,7 @@ Write(v) ==
     /\ committed' = Majority({Primary})
     /\ UNCHANGED <<safe, up, messages>>
 
-\* The primary sends its value again if a majority has not confirmed it. A backup does nothing.
+\* The primary sends its value again if a majority has not acknowledged it. A backup does nothing.
 Timeout(i) ==
     /\ Clean(i)
     /\ messages' = IF i = Primary /\ ~committed THEN messages \union {Message(i, stored[i])} ELSE messages
@@ -75,7 +75,7 @@ HandleStore(i, m) ==
               /\ UNCHANGED <<stored, outbox>>
     /\ UNCHANGED <<safe, up, acks, committed>>
 
-\* The primary receives the confirmation of a backup.
+\* The primary receives a backup's acknowledgement.
 HandleStored(m) ==
     /\ Clean(Primary)
     /\ m \in messages

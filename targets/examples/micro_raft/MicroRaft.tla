@@ -3,9 +3,9 @@
 (* Raft (Ongaro and Ousterhout, "In Search of an Understandable Consensus  *)
 (* Algorithm", 2014) with disks that are synced after each write. It has   *)
 (* reads that a quorum confirms (Ongaro's thesis, 6.4), compacted logs (5) *)
-(* and changes of single members (4.1, with the correction that a leader   *)
-(* first commits an entry of its term). Modules in specs/raft contain the  *)
-(* parts that all Raft targets share.                                      *)
+(* and single-server changes (4.1, with the correction that a leader first *)
+(* commits an entry of its term). Modules in specs/raft contain the parts  *)
+(* that all Raft targets share.                                            *)
 (*                                                                         *)
 (* Each event of the implementation is a step of the action with the same  *)
 (* name. The parameters of an action are decisions that the server does    *)
@@ -13,7 +13,7 @@
 (***************************************************************************)
 EXTENDS MicroRaftReplication, RaftSafety
 
-CONSTANT Request  \* The requests of clients in model checking: integers above 0.
+CONSTANT Request  \* Client requests in model checking: integers above 0.
 
 -----------------------------------------------------------------------------
 \* The state machine and the clients.
@@ -29,12 +29,12 @@ Apply(i, first, entries, effects) ==
   /\ applied' = [applied EXCEPT ![i] = last]
   /\ UNCHANGED <<messages, diskVars, roleVars, commitIndex, committed>>
 
-\* A client receives the confirmation of its write, which is applied.
+\* A client's write is acknowledged after it has been applied.
 Acknowledge(i, v) ==
   /\ \E k \in 1..applied[i] : log[i][k].request = v
   /\ UNCHANGED vars
 
-\* Server i replaces its applied entries by a snapshot.
+\* Server i replaces its applied entries with a snapshot.
 Compact(i, last, lastTerm) ==
   /\ last > base[i]
   /\ last <= applied[i]
@@ -134,7 +134,7 @@ Next ==
 Spec == Init /\ [][Next]_vars
 
 -----------------------------------------------------------------------------
-\* What must happen when the faults have ended. A message may be lost, so only steps without a message are fair.
+\* What must happen once faults stop. A message may be lost, so only steps without a message are fair.
 
 Fairness ==
   \A i \in Server :
@@ -147,8 +147,8 @@ ServingNodes == MembersAt(committed, Len(committed))
 MembersCatchUp == \A i \in Server : []<>(i \in ServingNodes => applied[i] = Len(committed))
 
 -----------------------------------------------------------------------------
-\* The view for coverage: the state of each server. Terms are relative to the latest term, and indices have an upper
-\* limit, so that the number of views is finite.
+\* The coverage view: each server's state. Terms are relative to the latest term, and indices have
+\* an upper limit, so that the number of views is finite.
 
 View ==
   LET term == LatestTerm IN

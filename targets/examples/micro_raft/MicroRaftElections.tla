@@ -70,8 +70,8 @@ HandleVoteResponse(m) ==
 \* The entry that a new leader appends.
 NoOp(term) == [term |-> term, request |-> 0, members |-> {}]
 
-\* A quorum voted for candidate i. The new leader appends an entry of its own term, because it can commit no others
-\* directly.
+\* A quorum voted for candidate i. The new leader appends an entry from its own term, because it can
+\* commit no others directly.
 BecomeLeader(i) ==
   /\ state[i] = "Candidate"
   /\ IsQuorum(votesGranted[i], Members(i))

@@ -1,8 +1,8 @@
 -------------------------- MODULE MicroRaftMembers --------------------------
 (***************************************************************************)
 (* Servers whose disks are synced after each write, with compacted logs    *)
-(* (Raft, 5) and changes of single members (Ongaro's thesis, 4.1). An      *)
-(* entry has a term, a request and, if it changes them, the members.       *)
+(* (Raft, 5) and single-server changes (Ongaro's thesis, 4.1). An entry    *)
+(* has a term, a request and, if it changes them, the members.             *)
 (*                                                                         *)
 (* Logs contain all entries in this spec. `base` is the number of entries  *)
 (* that a server has only as a snapshot. The state machine is the sequence *)
@@ -21,7 +21,7 @@ commitVars == <<commitIndex, applied, committed>>
 vars == <<messages, diskVars, roleVars, commitVars>>
 
 -----------------------------------------------------------------------------
-\* The index of the latest change of members in the first n entries of a log, or 0.
+\* The index of the latest membership change in the first n entries of a log, or 0.
 LastChange(l, n) ==
   IF \A k \in 1..n : l[k].members = {}
   THEN 0
@@ -30,7 +30,7 @@ LastChange(l, n) ==
 \* The members after the first n entries of a log.
 MembersAt(l, n) == LET k == LastChange(l, n) IN IF k = 0 THEN Server ELSE l[k].members
 
-\* A server uses the latest members in its log, even if they are not committed.
+\* A server uses the latest membership in its log, even if it is not committed.
 Members(i) == MembersAt(log[i], Len(log[i]))
 
 \* Whether entry k of a log changes the state machine: it is a write, and the first one with its request.

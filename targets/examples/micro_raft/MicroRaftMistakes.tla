@@ -1,13 +1,13 @@
 ------------------------- MODULE MicroRaftMistakes --------------------------
 (***************************************************************************)
-(* Definitions with the same mistakes as some injected bugs. With the      *)
-(* option --harm-only, they replace the correct definitions. The spec then *)
-(* allows the mistake, and only its harm is a failure, such as a lost      *)
-(* entry. src/mistakes.rs lists the replacements for each bug.             *)
+(* Definitions that make the same mistakes as some injected bugs. With     *)
+(* --harm-only they replace the correct ones, so the spec allows the       *)
+(* mistake and only its symptoms, such as a lost entry, are failures.      *)
+(* src/mistakes.rs lists the replacements for each bug.                    *)
 (***************************************************************************)
 EXTENDS MicroRaft
 
-\* commit_past_log: a follower adopts the commit index of the leader, even beyond the end of its own log.
+\* commit_past_log: a follower adopts the leader's commit index, even beyond the end of its own log.
 UnlimitedCommitAfter(m) == Max(commitIndex[m.mdest], m.mcommitIndex)
 
 SafetyOfStoredEntries ==
@@ -91,8 +91,8 @@ AdvanceCommitWithOldQuorum(i, c) ==
   /\ UNCHANGED <<messages, diskVars, roleVars, applied>>
 
 -----------------------------------------------------------------------------
-\* earlier_reply: a leader accepts replies of earlier terms. If a match index is beyond the end of its log, it sends its
-\* snapshot, which may be empty.
+\* earlier_reply: a leader accepts replies from earlier terms. If a match index is beyond the end of
+\* its log, it sends its snapshot, which may be empty.
 LearnEarlierMatch(m) ==
   LET i == m.mdest
       j == m.msource

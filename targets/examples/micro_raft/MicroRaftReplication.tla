@@ -13,7 +13,7 @@ Extend(i, entry) ==
 
 ClientRequest(i, v) == Extend(i, [term |-> currentTerm[i], request |-> v, members |-> {}])
 
-\* Leader i adds or removes one member. The previous change and an entry of its term must be committed.
+\* Leader i adds or removes one member. The previous change and an entry from its term must be committed.
 ChangeMembers(i, v, members) ==
   /\ HasCommitted(i)
   /\ LastChange(log[i], Len(log[i])) <= commitIndex[i]
@@ -58,14 +58,14 @@ AppendResponse(m, term, success, index, hint, read) ==
    mhint    |-> hint,
    mread    |-> read]
 
-\* Part of the log of leader i. The leader may start at any index.
+\* Part of leader i's log. The leader may start at any index.
 IsAppend(i, m) ==
   /\ m.mtype = "AppendRequest"
   /\ m.mprevLogIndex >= base[i]
   /\ HasPartOfLog(i, m)
   /\ m.mcommitIndex = commitIndex[i]
 
-\* The compacted part of the log of leader i.
+\* The compacted part of leader i's log.
 IsSnapshot(i, m) ==
   /\ m.mtype = "SnapshotRequest"
   /\ base[i] > 0

@@ -7,7 +7,7 @@
 (* later.                                                                  *)
 (*                                                                         *)
 (* After a resource manager has voted to commit, it waits for the outcome. *)
-(* Until then, it holds its locks and refuses all other transactions. So   *)
+(* Until then, it holds its locks and refuses all other transactions, so   *)
 (* all resource managers commit in the same order.                         *)
 (*                                                                         *)
 (* Each event of the implementation is a step of the action with the same  *)
@@ -19,7 +19,7 @@ EXTENDS Naturals, FiniteSets, Sequences
 CONSTANTS
   TM,          \* The transaction manager.
   RM,          \* The set of resource managers.
-  Transaction  \* The transactions of clients in model checking: integers above 0, in ascending order.
+  Transaction  \* Client transactions in model checking: integers above 0, in ascending order.
 
 VARIABLES
   messages,    \* Every message that was ever sent. It may arrive at any time, any number of times, or never.
@@ -74,8 +74,8 @@ Begin(t) ==
   /\ Send(ToAll("Prepare", t))
   /\ UNCHANGED <<up, remembered, logged, acks, rmVars, decided>>
 
-\* The manager's answer about a transaction on which nobody votes now. If the manager does not know the transaction, it
-\* was aborted.
+\* The manager's answer about a transaction that is not being voted on. If the manager does not know
+\* the transaction, it was aborted.
 Outcome(m) == Reply(m, IF m.mtxn \in remembered THEN "Commit" ELSE "Abort")
 
 \* If the vote on a transaction is over, a late vote counts as a question about its outcome.
@@ -134,7 +134,7 @@ Forget(t) ==
   /\ acks' = {ack \in acks : ack[1] # t}
   /\ UNCHANGED <<messages, up, last, preparing, yes, logged, rmVars, decided>>
 
-\* The manager sends messages again that may be lost.
+\* The manager resends messages that may have been lost.
 Resend(sent) ==
   /\ TM \in up
   /\ \A m \in sent :
@@ -336,7 +336,7 @@ Durability == \A r \in RM : LET n == Len(disk[r].committed) IN
 Remembered == \A r \in RM : \A k \in 1..Len(decided) : rm[r].doubt = decided[k] => decided[k] \in logged
 
 -----------------------------------------------------------------------------
-\* What must happen when the faults have ended. A message may be lost, so only steps without a message are fair.
+\* What must happen once faults stop. A message may be lost, so only steps without a message are fair.
 
 Fairness ==
   /\ WF_vars(Commit(preparing, Len(decided) + 1, RM))
@@ -345,8 +345,8 @@ Fairness ==
 Termination == \A r \in RM : rm[r].doubt # 0 ~> rm[r].doubt = 0
 
 -----------------------------------------------------------------------------
-\* The view for coverage: the state of each resource manager relative to the manager, without the numbers of
-\* transactions.
+\* The coverage view: the state of each resource manager relative to the manager, without the
+\* numbers of transactions.
 
 Min(a, b) == IF a < b THEN a ELSE b
 

@@ -33,8 +33,8 @@ CRaftAppendReply(m) ==
                       THEN Len(Merge(l, m.mprevLogIndex, m.mentries)) ELSE Vouched(m), 0, 0, 0)
   ELSE AppendResponse(m, FALSE, m.mprevLogIndex, Len(l), 0, 0)
 
-\* The answer to a request of an earlier term. C-Raft's message counts as a success unless it names an index above 0 as
-\* refused. So the refusal of a request that starts at the first entry looks like a success.
+\* The answer to a request from an earlier term. C-Raft's message counts as a success unless it names an
+\* index above 0 as refused, so the refusal of a request that starts at the first entry looks like a success.
 Refusal(m) ==
   LET last == Len(log[m.mdest]) IN
   InOwnTerm(IF m.mprevLogIndex = 0 /\ "RefusalReadsAsSuccess" \in KnownBugs

@@ -32,20 +32,20 @@ fn main() {
             println!("cargo:rustc-cfg=libraft");
             println!("cargo:rustc-link-lib=raft");
         }
-        Ok(false) => leave_out("there is no C-Raft (Debian: libraft-dev)"),
+        Ok(false) => leave_out("C-Raft is not installed (Debian: libraft-dev)"),
         Err(error) => leave_out(&format!("the C compiler cannot be run: {error}")),
     }
 }
 
-/// Prints the reason for which the system is missing. The missing file makes cargo run this script
-/// again in the next build.
+/// Prints the reason why the system is missing. The missing file makes cargo run this script again
+/// in the next build.
 fn leave_out(why: &str) {
-    println!("cargo:warning=c_raft is left out: {why}");
+    println!("cargo:warning=skipping c_raft: {why}");
     println!("cargo:rerun-if-changed=/usr/include/raft.h");
 }
 
-/// Returns whether the C compiler finds the headers of C-Raft. Other libraries also have a
-/// `raft.h`, but without this type.
+/// Returns whether the C compiler finds C-Raft's headers. Other libraries also have a `raft.h`, but
+/// without this type.
 fn has_library() -> Result<bool, std::io::Error> {
     let compiler = cc::Build::new().get_compiler();
     let out = std::env::var("OUT_DIR").expect("cargo sets OUT_DIR");

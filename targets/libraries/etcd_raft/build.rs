@@ -43,7 +43,7 @@ fn main() {
             println!("cargo:rustc-link-lib=static=etcd_raft");
         }
         Err(why) => {
-            println!("cargo:warning=etcd_raft is left out: {why}");
+            println!("cargo:warning=skipping etcd_raft: {why}");
             println!("cargo:rustc-env=ETCD_RAFT_LEFT_OUT={why}");
         }
     }
@@ -109,7 +109,7 @@ fn build_with(program: &Path, release: Release, out: &Path) -> Result<(), String
         .output()
         .map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
     if !output.status.success() {
-        // A warning of a build script has only one line.
+        // A build script warning must fit on one line.
         let errors = String::from_utf8_lossy(&output.stderr);
         return Err(format!("go build: {}", errors.trim().replace('\n', "; ")));
     }

@@ -48,7 +48,7 @@ Campaign(i) ==
 -----------------------------------------------------------------------------
 \* Votes.
 
-\* Candidate i votes for itself. A server that is no member does not, but it can still be asked to start an election.
+\* Candidate i votes for itself. A server that is not a member does not, but it can still be asked to start an election.
 VoteForItself(i) ==
   /\ state[i] = "Candidate"
   /\ votedFor[i] = Nil
@@ -73,7 +73,7 @@ StoreVote(i, m) ==
   /\ votedFor' = [votedFor EXCEPT ![i] = m.msource]
   /\ UNCHANGED <<currentTerm, roleVars, candidateVars, leaderVars, logVars, networkVars, durable>>
 
-\* The answer of a server contains its own term.
+\* A server's answer contains its own term.
 HashicorpVoteResponse(m, granted) == [PaperVoteResponse(m, granted) EXCEPT !.mterm = currentTerm[m.mdest]]
 
 \* A server may refuse any request. It grants its vote only after it has stored it.
@@ -157,7 +157,7 @@ HashicorpSend(i, sent) ==
   /\ messages' = messages \cup sent
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, logVars, outbox, durable>>
 
-\* Whether the log of server i contains the entry before those of m.
+\* Whether server i's log contains the entry before those of m.
 Fits(i, m) ==
   /\ Arrives(m, "AppendRequest")
   /\ m.mdest = i
@@ -235,8 +235,8 @@ HashicorpHandleAppendResponse(m, next) ==
                       ELSE matchIndex
   /\ UNCHANGED <<termVars, roleVars, candidateVars, nextIndex, reads, logVars, networkVars, durable>>
 
-\* Whether a leader may commit entry c if these servers have it. Configurations with changes of members replace this
-\* operator.
+\* Whether a leader may commit entry c if these servers have it. Configurations with membership
+\* changes replace this operator.
 MayCommit(i, c, servers) == QuorumOf(i, servers)
 
 \* The leader's own entries are durable.
@@ -269,7 +269,7 @@ HashicorpReadDone(i, r, index) ==
   /\ UNCHANGED vars
 
 -----------------------------------------------------------------------------
-\* Changes of members. A server uses the members in the latest entry of its log that has members, committed or not.
+\* Membership changes. A server uses the members in the latest entry of its log that has members, committed or not.
 
 HasMembers(entry) == "members" \in DOMAIN entry
 
@@ -287,7 +287,7 @@ MayCommitWithMembers(i, c, servers) ==
   \/ QuorumOfMembers(i, servers)
   \/ c = LatestMembers(log[i]) /\ log[i][LatestMembers(SubSeq(log[i], 1, c - 1))].members = {i}
 
-\* Leader i adds or removes at most one member. It has committed an entry of its term and the previous change.
+\* Leader i adds or removes at most one member. It has committed an entry from its term and the previous change.
 ChangeMembers(i, members) ==
   LET k == LatestMembers(log[i])
       old == log[i][k].members
@@ -354,7 +354,7 @@ HandleSnapshotRequest(m, reply, last) ==
   /\ UNCHANGED <<termVars, state, candidateVars, leaderVars, logVars, outbox, durable>>
 
 -----------------------------------------------------------------------------
-\* Crashes. A write that is lost in a crash was no step yet.
+\* Crashes. A write that is lost in a crash never became a step.
 
 HashicorpCrash(i, kept) ==
   /\ state[i] # "Down"

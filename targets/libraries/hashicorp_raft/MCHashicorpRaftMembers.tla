@@ -1,6 +1,6 @@
 ----------------------- MODULE MCHashicorpRaftMembers -----------------------
 (***************************************************************************)
-(* A small model for checking HashicorpRaft.tla with changes of members.   *)
+(* A small model for checking HashicorpRaft.tla with membership changes.   *)
 (***************************************************************************)
 EXTENDS MCHashicorpRaft
 

@@ -46,8 +46,8 @@ IsHappy(b, leader) ==
        \/ \E r \in Replies(b) : r.mleader > b.ballot /\ r.mhappy
   ELSE \E r \in Replies(b) : r.mballot = leader /\ r.mhappy
 
-\* A round of heartbeats ends, and the next one starts. A server starts a new ballot if it and a quorum of others accept
-\* no leader. A promise to a later leader prevents this.
+\* A heartbeat round ends, and the next one starts. A server starts a new ballot if it and a quorum
+\* of others accept no leader. A promise to a later leader prevents this.
 NextRound(i) ==
   LET b == ble[i]
       leader == Leader(b)

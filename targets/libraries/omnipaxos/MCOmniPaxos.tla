@@ -6,7 +6,7 @@ EXTENDS OmniPaxos
 
 CONSTANTS
   Unreliable,  \* The servers that may crash.
-  MaxRound,    \* The last round of heartbeats.
+  MaxRound,    \* The last heartbeat round.
   MaxBallot,   \* The last round of ballots.
   MaxLog,      \* The maximum number of entries in a log.
   MaxLink      \* The maximum number of messages on a link.

@@ -10,7 +10,7 @@
 (***************************************************************************)
 EXTENDS OmniPaxosSteps
 
-CONSTANT Value  \* The values of clients in model checking.
+CONSTANT Value  \* Client values in model checking.
 
 Init ==
   /\ net = [i \in Server |-> [j \in Server |-> <<>>]]
@@ -91,7 +91,7 @@ LeaderCompleteness ==
 PromiseKept == \A i \in Server : disk[i].accepted <= disk[i].promise
 
 -----------------------------------------------------------------------------
-\* What must happen when the faults have ended. A server reacts to a message in one step, so no step needs fairness.
+\* What must happen once faults stop. A server reacts to a message in one step, so no step needs fairness.
 
 \* A follower notices a lost message of its session only when the next one arrives: see FINDINGS.md.
 HasLostMessage(i) ==
@@ -115,8 +115,8 @@ ServingNodes == {i \in Server : ~IsLeftOut(i) /\ ~IgnoresPrepare(i)}
 CatchUp == \A i \in Server : []<>(disk[i].decided = Len(chosen) \/ HasLostMessage(i) \/ i \notin ServingNodes)
 
 -----------------------------------------------------------------------------
-\* The view for coverage: the state of each server. Ballots are relative to the latest ballot, and indices have an upper
-\* limit.
+\* The coverage view: each server's state. Ballots are relative to the latest ballot, and indices
+\* have an upper limit.
 
 View ==
   LET newest == CHOOSE i \in Server : \A j \in Server : disk[j].promise <= disk[i].promise

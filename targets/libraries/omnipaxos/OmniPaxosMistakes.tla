@@ -1,8 +1,8 @@
 ------------------------- MODULE OmniPaxosMistakes --------------------------
 (***************************************************************************)
-(* Definitions that allow the mistakes of injected bugs. With the option   *)
-(* --harm-only, they replace the correct definitions, so only the harm of  *)
-(* a bug is a failure. src/mistakes.rs lists the replacements.             *)
+(* Definitions that allow the injected bugs. With --harm-only they replace *)
+(* the correct ones, so only a bug's symptoms are failures.                *)
+(* src/mistakes.rs lists the replacements.                                 *)
 (***************************************************************************)
 EXTENDS OmniPaxos
 

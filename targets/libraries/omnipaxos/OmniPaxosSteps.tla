@@ -80,7 +80,7 @@ HandleHello(m, sent, promise, accepted, decided, length) ==
 -----------------------------------------------------------------------------
 \* Clients and clocks.
 
-\* A client appends a value to the log of server i.
+\* A client appends a value to server i's log.
 ClientAppend(i, v, sent, promise, accepted, decided, length) ==
   LET does == Proposed(i, disk[i], paxos[i], <<v>>) IN
   /\ i \in up
@@ -97,8 +97,8 @@ Apply(i, first, entries) ==
   /\ entries = After(SubSeq(disk[i].log, 1, disk[i].decided), first - 1)
   /\ UNCHANGED vars
 
-\* The clock of server i ticks, and a round of heartbeats ends. The server becomes the leader if its own ballot is the
-\* latest one that it has promised. It may send messages again that can be lost.
+\* Server i's clock ticks, and a heartbeat round ends. The server becomes the leader if its own
+\* ballot is the latest one that it has promised. It may resend messages that may have been lost.
 Tick(i, sent, promise, accepted, decided, length) ==
   LET b == NextRound(i)
       leads == b.leader = b.ballot /\ b.ballot > disk[i].promise

@@ -20,7 +20,7 @@ Fresh(phase) ==
   [phase    |-> phase,                                       \* See below.
    seq      |-> <<0, 0>>,                                    \* For a follower: the session with its leader and the position in it.
    cached   |-> <<>>,                                        \* For a follower that waits for an AcceptSync: its promise.
-   buffered |-> <<>>,                                        \* Values of clients that wait for a leader.
+   buffered |-> <<>>,                                        \* Client values that wait for a leader.
    promises |-> [j \in Server |-> NoPromise],                \* For a leader.
    best     |-> [accepted |-> 0, length |-> 0, sync |-> <<>>],  \* For a leader: the latest log in the promises.
    acks     |-> [j \in Server |-> 0],                        \* For a leader: the number of entries that each server has accepted.
@@ -205,7 +205,7 @@ OnNotAccepted(m) ==
 
 OnHello(m) == Reconnected(m.mdest, m.msource)
 
-\* The messages that a server sends again from time to time.
+\* The messages that a server resends periodically.
 Again(i, does) ==
   LET d == does.disk
       p == does.paxos

@@ -1,10 +1,10 @@
 ------------------------------ MODULE OpenRaft ------------------------------
 (***************************************************************************)
-(* The differences between openraft, with its feature                      *)
-(* `single-term-leader`, and Raft.tla. The configuration replaces          *)
-(* operators of Raft.tla by these.                                         *)
+(* The differences between openraft, with its `single-term-leader`         *)
+(* feature, and Raft.tla. The configuration replaces operators of Raft.tla *)
+(* by these.                                                               *)
 (*                                                                         *)
-(* A vote contains whether its node has won the election. A server that    *)
+(* A vote records whether its node has won the election. A server that     *)
 (* accepts a leader votes for it. A server that restarts with a vote for   *)
 (* itself that has won is the leader again, in the same term. A server     *)
 (* refuses a vote, without looking at the term, if its own log has more    *)
@@ -107,8 +107,8 @@ OpenIsHeartbeat(i, m) == FALSE
 \* A separate task sends to each follower. It may not know the latest commit index.
 OpenTellsCommit(i, commit) == commit <= commitIndex[i]
 
-\* Whether a former leader may still send a message of its old term: a heartbeat, or entries that were and still are in
-\* its log.
+\* Whether a former leader may still send a message from its old term: a heartbeat, or entries that
+\* were and still are in its log.
 IsLateAppend(i, m) ==
   /\ m.mtype = "AppendRequest"
   /\ m.msource = i
@@ -162,7 +162,7 @@ FollowSender(m, accepted) ==
   /\ matchIndex' = Set(matchIndex, i, [Nobody EXCEPT ![i] = accepted])
   /\ UNCHANGED <<votesRefused, reads>>
 
-\* The log of server i without the entry `prev` and all later entries.
+\* Server i's log without the entry `prev` and all later entries.
 Without(i, prev) == IF prev > Len(log[i]) THEN log[i] ELSE SubSeq(log[i], 1, prev - 1)
 
 AcceptAppendRequest(m, reply, held) ==

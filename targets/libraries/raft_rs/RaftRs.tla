@@ -1,8 +1,8 @@
 ------------------------------- MODULE RaftRs -------------------------------
 (***************************************************************************)
 (* The steps of the raft crate that the shared spec does not have: leaders *)
-(* that check their quorum, errors of the transport, merged messages, and  *)
-(* reads of followers.                                                     *)
+(* that check their quorum, transport errors, batched messages, and        *)
+(* follower reads.                                                         *)
 (***************************************************************************)
 EXTENDS RaftParts
 

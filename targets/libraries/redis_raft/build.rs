@@ -33,7 +33,7 @@ fn main() {
 
     match build(&directory) {
         Ok(()) => println!("cargo:rustc-cfg=redis_raft"),
-        Err(why) => println!("cargo:warning=redis_raft is left out: {why}"),
+        Err(why) => println!("cargo:warning=skipping redis_raft: {why}"),
     }
 }
 
@@ -49,7 +49,7 @@ fn build(directory: &Path) -> Result<(), String> {
         }
     }
 
-    // Other libraries are called `raft`, too, so this one gets a different name.
+    // Other libraries are also called `raft`, so this one gets a different name.
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
     let copied = std::fs::copy(&library, out.join("libredis_raft_library.a"));
     copied.map_err(|error| format!("{} cannot be copied: {error}", library.display()))?;

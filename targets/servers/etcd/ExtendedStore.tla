@@ -1,5 +1,5 @@
 ----------------------------- MODULE ExtendedStore -----------------------------
-\* The further operations of extended.toml.
+\* The extra operations in extended.toml.
 EXTENDS Store
 
 Latest == history[Current]
@@ -9,7 +9,7 @@ Max(numbers) == CHOOSE one \in numbers : \A other \in numbers : other <= one
 DeleteKeys(keys) == IF keys = {} THEN UNCHANGED state ELSE Write(keys, Nil)
 
 --------------------------------------------------------------------------------
-\* The short lease. Its entries have the field `expires`, which the next write removes.
+\* The short lease. Its entries have the `expires` field, which the next write removes.
 
 Expiring == {key \in Keys : "expires" \in DOMAIN Latest[key]}
 

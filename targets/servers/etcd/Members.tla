@@ -1,5 +1,5 @@
 -------------------------------- MODULE Members --------------------------------
-\* The members of etcd, as their logs and their replies to status requests show them.
+\* etcd's members, as their logs and their replies to status requests show them.
 EXTENDS Integers, FiniteSets, TLC
 CONSTANT Node
 VARIABLES
@@ -63,7 +63,7 @@ SaveSnapshot(i, index) ==
     /\ snapshot' = [snapshot EXCEPT ![i] = index]
     /\ UNCHANGED <<election, received, data, removed>>
 
-\* A follower replaces its data only by newer data, which the leader of a term has written.
+\* A follower replaces its data only with newer data, which the leader of a term has written.
 ReceiveSnapshot(i, index, t) ==
     /\ role[i] = "follower" /\ t <= term[i]
     /\ index > snapshot[i]
@@ -79,8 +79,8 @@ FitsRevision(result) == result.revision \in DOMAIN stores => result.entries = st
 
 HasLaterEntries(result) == \E r \in DOMAIN stores : r > result.revision /\ stores[r] = result.entries
 
-\* A revision has the same entries on all members, and for ever. A member that has only lost its
-\* revision, but not its entries, gets its own cause.
+\* A revision has the same entries on all members, and forever. A member that has only lost its
+\* revision, but not its entries, gets its own signature.
 Data(i, result) ==
     /\ result.revision >= revision[i]
     /\ HasLaterEntries(result) => FitsRevision(result)
@@ -97,8 +97,8 @@ Learners == {}
 \* The learners that have never led. A promoted learner can win an election.
 Passive == Learners \ {leaders[t] : t \in DOMAIN leaders}
 
-\* The members that must work again. etcd documents a removal from a cluster of two members
-\* as unsafe: the last member may wait for the other member for ever.
+\* The members that must work again. etcd documents a removal from a cluster of two members as
+\* unsafe: the last member may wait for the other member forever.
 Working == IF Cardinality(removed \ Learners) < 2 THEN Node \ (removed \cup Passive) ELSE {}
 
 \* The learners that have joined, and serve their data.

@@ -1,6 +1,6 @@
 --------------------------------- MODULE Store ---------------------------------
-\* The API of etcd, as its page "KV API guarantees" describes it. All operations except
-\* watches are linearizable, and each change gets the next revision.
+\* etcd's API, as its page "KV API guarantees" describes it. All operations except watches are
+\* linearizable, and each change gets the next revision.
 EXTENDS Integers, Sequences, FiniteSets, TLC
 CONSTANT Nil
 VARIABLES
@@ -112,8 +112,8 @@ Advance(call, revision) ==
     /\ watches' = (call :> revision) @@ watches
     /\ UNCHANGED <<history, compacted, hasLease, leased>>
 
-\* The events are ordered, unique, reliable, atomic and resumable. The first conditions follow
-\* from the later ones, and only give different bugs different causes.
+\* The events are ordered, unique, reliable, atomic and resumable. The first conditions follow from
+\* the later ones, and only give different bugs different signatures.
 ReportEvents(call, keys, seen, events) ==
     LET last == events[Len(events)].revision
         reported == {events[k] : k \in DOMAIN events}
@@ -145,7 +145,7 @@ Report(call, keys, seen) ==
 
 Seen(call, otherwise) == IF call \in DOMAIN watches THEN watches[call] ELSE otherwise
 
-\* When the faults have ended, each open watch gets all its events.
+\* Once faults stop, each open watch gets all its events.
 HasReported(keys, seen) == Changes(keys, seen, Current) = {} /\ UNCHANGED state
 
 \* Watches a key. The first reply has the revision after which the watch starts.

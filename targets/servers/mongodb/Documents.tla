@@ -1,5 +1,5 @@
 ------------------------------- MODULE Documents -------------------------------
-\* Documents of MongoDB with one number each. A write that changes nothing has failed.
+\* MongoDB documents with one number each. A write that changes nothing has failed.
 EXTENDS Integers
 CONSTANT Nil
 VARIABLES store, result

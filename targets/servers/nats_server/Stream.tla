@@ -151,7 +151,7 @@ ChangeMembers ==
   /\ isIntact' = FALSE
   /\ UNCHANGED <<messages, deletions, consumer, term, voters, leader>>
 
-\* A damaged server may have forgotten its votes.
+\* A corrupted server may have forgotten its votes.
 Corrupt(i) == ChangeMembers
 
 -----------------------------------------------------------------------------
@@ -162,7 +162,7 @@ Next ==
        \/ \E position \in 1..Cardinality(DOMAIN stream) + 1 : Confirm(m, position) \/ Read(m, position)
   \/ \E i, j \in Server : Campaign(i, term[j] + 1) \/ Vote(i, term[j]) \/ Lead(i)
 
-\* The view for coverage: the numbers of messages, the servers with the highest term, and all leaders so far.
+\* The coverage view: the numbers of messages, the servers with the highest term, and all leaders so far.
 View ==
   <<Cardinality(DOMAIN asked), Cardinality(DOMAIN stream),
     {i \in Server : \A j \in Server : term[j] <= term[i]}, {leader[t] : t \in DOMAIN leader}>>

@@ -1,8 +1,8 @@
 ------------------------------ MODULE QuorumQueue ------------------------------
-\* A quorum queue of RabbitMQ, with a second queue for its rejected messages.
+\* A RabbitMQ quorum queue, with a second queue for its rejected messages.
 \*
-\* A delivery can get lost on its way to a client. So the queue may seem to skip a message,
-\* but it must deliver the message later with the flag `redelivered`.
+\* A delivery can get lost on its way to a client, so the queue may seem to skip a message, but it
+\* must deliver the message later with the `redelivered` flag.
 \*
 \* The state has no sequence, because the search would try each order of overlapping calls.
 \* The client lists the `earlier` messages instead, which were confirmed before it sent a message.
@@ -47,7 +47,7 @@ DequeueUnknown == UNCHANGED state
 Consume == UNCHANGED state
 ConsumeItem(answer) == Deliver(result', answer)
 
-\* Consumes both queues for ever. When the faults have ended, each message must arrive.
+\* Consumes both queues forever. Once faults stop, each message must arrive.
 Drain == UNCHANGED state
 DrainItem == Deliver(result', "ack")
 DrainDone == stored \subseteq settled /\ UNCHANGED state

@@ -1,5 +1,5 @@
 ------------------------------- MODULE Lists -------------------------------
-(* The promise of Redis Cluster about data, from "Write safety" in the cluster specification.
+(* Redis Cluster's data guarantee, from "Write safety" in the cluster specification.
 
    Each key has a list. Replication is asynchronous, so a new master may lack the last writes of the old master. For a
    while, both masters may even accept writes. But a master never loses a write while it keeps its configuration

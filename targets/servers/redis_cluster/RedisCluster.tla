@@ -17,10 +17,10 @@ CONSTANTS
 Slot == FixedSlot \cup MovingSlot
 
 VARIABLES
-  name,         \* name[i] is the ID of server i.
+  name,         \* name[i] is server i's ID.
   view,         \* view[i] is the cluster as server i has last described it.
-  state,        \* state[i] is "ok" if server i serves clients, and else "fail" or "down".
-  digest,       \* digest[i] is a hash of the data of server i.
+  state,        \* state[i] is "ok" if server i serves clients, and otherwise "fail" or "down".
+  digest,       \* digest[i] is a hash of server i's data.
   leavers,      \* leavers[i] has the IDs of masters that have left their shards since server i gave view[i].
   currentEpoch, \* currentEpoch[i] is the highest epoch that server i has shown.
   lastVote,     \* lastVote[i] is the epoch of the last vote of server i.
@@ -90,7 +90,7 @@ Start(i, id) ==
   /\ name' = [name EXCEPT ![i] = id]
   /\ UNCHANGED <<reports, epochs, elections>>
 
-(* A server logs a step before it saves the step. So only a later reply shows that an epoch must be on the disk. *)
+(* A server logs a step before saving it, so only a later reply proves that an epoch is on disk.                 *)
 Crash(i) ==
   /\ state' = [state EXCEPT ![i] = "down"]
   /\ saved' = IF Skips("SavedCurrentEpoch") THEN [saved EXCEPT ![i].currentEpoch = 0] ELSE saved
@@ -119,7 +119,7 @@ Vote(i, id, e) ==
   /\ votes' = votes \cup {[voter |-> i, candidate |-> id, epoch |-> e]}
   /\ UNCHANGED <<name, reports, saved, election, winners, takeovers, promotion>>
 
-(* After a takeover in a partition, the old and the new master of a shard both vote. So two majorities are possible. *)
+(* After a takeover in a partition, the old and the new master of a shard both vote, so two majorities are possible. *)
 HasVoteAfterTakeover(e) == \E vote \in votes : vote.epoch = e /\ vote.voter \in takeovers
 
 (* "Configuration epoch": an election gives its winner an epoch that no other winner has. *)
@@ -158,7 +158,7 @@ SlotEpochsGrow(old, new) ==
   \A s \in FixedSlot :
     old.owner[s] # None /\ new.owner[s] # None => new.epoch[new.owner[s]] >= old.epoch[old.owner[s]]
 
-(* The rules of that section only replace an owner. So a failover leaves no slot without an owner. But if a server
+(* The rules of that section only replace an owner, so a failover leaves no slot without an owner. But if a server
    does not know that the new master belongs to the shard, it may think that the old master has left the shard.
    The old master may also have left and returned between the two views. *)
 FailoverKeepsSlots(i, old, new) ==
@@ -226,6 +226,6 @@ ServingNodes ==
   THEN Node
   ELSE {}
 
-(* These are 80 seconds. A replica waits up to 60 seconds for a master that does not answer. *)
+(* This is 80 seconds. A replica waits up to 60 seconds for a master that does not answer.   *)
 StableRounds == 40
 =============================================================================

@@ -4,7 +4,7 @@
 (* mapped line of the log is a step of the action with the same name in    *)
 (* log.toml. README.md lists what the spec does not cover.                 *)
 (*                                                                         *)
-(* A server logs a step before other servers can know of it. So the spec   *)
+(* A server logs a step before other servers can know of it, so the spec   *)
 (* needs no messages: a server can only learn what other logs already      *)
 (* contain. A server may know a later term than the spec.                  *)
 (*                                                                         *)
@@ -24,8 +24,8 @@ VARIABLES
   deleted,     \* For each server: the entries after its log that may still be on its disk.
   applied,     \* For each server: the number of entries that it has applied since its last start.
   addition,    \* For each server: the server that it wants to make a voter, or None.
-  candidates,  \* All candidates that ever were, with the end of their logs.
-  votes,       \* All votes that were ever given.
+  candidates,  \* Every candidate so far, with the end of their logs.
+  votes,       \* Every vote ever cast.
   leaders,     \* For each term with a leader: its name and its log.
   stored,      \* For each term with a leader and each server: the number of the leader's entries that it stored.
   committed    \* The longest log that was ever applied.
@@ -190,7 +190,7 @@ Apply(i, n, id) ==
   /\ applied' = [applied EXCEPT ![i] = n]
   /\ UNCHANGED <<term, role, log, deleted, addition, candidates, votes, leaders, stored>>
 
-\* Server i replaces its log by a snapshot of the entries before entry n.
+\* Server i replaces its log with a snapshot of the entries before entry n.
 LoadSnapshot(i, n, t) ==
   /\ n - 1 <= Len(committed)
   /\ LastTerm(SubSeq(committed, 1, n - 1)) = t
@@ -240,7 +240,7 @@ Crash(i, kept) ==
   /\ addition' = [addition EXCEPT ![i] = None]
   /\ UNCHANGED <<term, log, deleted, applied, candidates, votes, leaders, stored, committed>>
 
-\* The process of server i starts. It has not read its disk yet.
+\* Server i's process starts. It has not read its disk yet.
 Restart(i) ==
   /\ role[i] = "Down"
   /\ UNCHANGED vars
@@ -339,7 +339,7 @@ CommittedIsStored ==
   n = 0 \/ ~IsQuorum({i \in Node : ~Has(log[i], n, committed)}, Voters(committed))
 
 -----------------------------------------------------------------------------
-\* The view for coverage: the state of each server, relative to the latest term and to the committed entries.
+\* The coverage view: each server's state, relative to the latest term and to the committed entries.
 
 Latest == CHOOSE t \in {term[i] : i \in Node} : \A i \in Node : term[i] <= t
 

@@ -24,7 +24,7 @@ CONSTANTS
 VARIABLES
   epoch,      \* For each sentinel: the newest epoch that it knows. After a restart, it may know a newer one.
   newest,     \* The newest epoch of all sentinels.
-  votes,      \* All votes that were ever given.
+  votes,      \* Every vote ever cast.
   failover,   \* For each sentinel: the failover that it tries or leads.
   leaders,    \* All leaders that were ever elected, with their epochs.
   sdown,      \* The sentinels that consider their master down (subjectively down).
@@ -273,7 +273,7 @@ OneMasterPerEpoch ==
   Unless({"MixedEpochs", "UnsavedVotes"}, \A c, d \in configs : c.epoch = d.epoch => c = d)
 
 -----------------------------------------------------------------------------
-\* The view for coverage: the state of each sentinel, with epochs relative to the newest one and without addresses.
+\* The coverage view: the state of each sentinel, with epochs relative to the newest one and without addresses.
 
 View ==
   [i \in Node |->

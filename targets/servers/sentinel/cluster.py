@@ -115,7 +115,7 @@ class Cluster:
         return len(masters) == 1 and masters.isdisjoint({old_master, None})
 
     def lines(self):
-        """Returns pairs of a sentinel and a line that it logged, in the order of time."""
+        """Returns (sentinel, log line) pairs in chronological order."""
         lines = (self.folder / "output").read_text().splitlines()
         # A line of a sentinel starts with its process id and `:X`.
         return [(self.sentinels[line.split(":")[0]], line) for line in lines if ":X " in line]

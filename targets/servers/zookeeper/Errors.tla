@@ -19,7 +19,7 @@ Crash(i, kept) ==
     /\ exposed' = IF ~kept /\ i \in killed THEN exposed \cup {i} ELSE exposed
     /\ UNCHANGED removed
 
-\* Gives a known bug the same cause as in Zab.tla.
+\* Gives a known bug the same signature as in Zab.tla.
 MayHaveLostCache(i) == i \in exposed
 
 DigestMismatch(i) == ~MayHaveLostCache(i) /\ FALSE /\ UNCHANGED vars

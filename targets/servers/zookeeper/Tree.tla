@@ -1,5 +1,5 @@
 --------------------------------- MODULE Tree ----------------------------------
-\* The further operations of tree.toml and members.toml.
+\* The extra operations in tree.toml and members.toml.
 EXTENDS Znodes
 
 CreateKind(key, value, kind) ==

@@ -1,7 +1,7 @@
 ---------------------------------- MODULE Zab ----------------------------------
-\* The protocol of ZooKeeper, as far as the logs of its servers show it. The
-\* guarantees are those of "Zab: High-performance broadcast for primary-backup
-\* systems" (Junqueira, Reed and Serafini, 2011) and of "ZooKeeper Internals".
+\* ZooKeeper's protocol, as far as the logs of its servers show it. The guarantees are those of
+\* "Zab: High-performance broadcast for primary-backup systems" (Junqueira, Reed and Serafini, 2011)
+\* and of "ZooKeeper Internals".
 \*
 \* A zxid has an epoch in its upper 32 bits, and a counter in the others. The
 \* spec represents a history of transactions by its last zxid.
@@ -15,7 +15,7 @@ VARIABLES
     history,    \* the history of a server at that time
     vote,       \* the candidate for which a server votes, with its epoch and history
     crashed,    \* whether a server has crashed since its last election
-    lostPower,  \* whether one of these crashes was a loss of power
+    lostPower,  \* whether one of these crashes was a power failure
     cached,     \* the history that a killed server has read, perhaps only from the cache
     method,     \* how a follower synchronises: "diff", "snapshot" or "Truncating"
     offered,    \* the history that the leader has announced for this synchronisation
@@ -40,7 +40,7 @@ EpochOf(zxid) == zxid \div 4294967296
 CounterOf(zxid) == zxid % 4294967296
 Established == DOMAIN initial
 
-\* The last transaction of a history. A zxid with the counter 0 is no transaction.
+\* The last transaction of a history. A zxid with counter 0 is not a transaction.
 Last(zxid) ==
     IF CounterOf(zxid) = 0 /\ EpochOf(zxid) \in Established THEN initial[EpochOf(zxid)] ELSE zxid
 
@@ -73,13 +73,13 @@ Look(i) ==
     /\ delivered' = [delivered EXCEPT ![i] = 0]
     /\ UNCHANGED <<epoch, history, crashed, lostPower, cached, synchronization, epochs>>
 
-\* A follower takes over the history of its leader before it acknowledges NEWLEADER.
+\* A follower adopts its leader's history before it acknowledges NEWLEADER.
 HasAccepted(i, zxid) == Contains(zxid, accepted[i])
 
-\* A follower takes over this history and the new epoch in one step.
+\* A follower adopts this history and the new epoch in one step.
 FitsEpoch(i, e, zxid) == e > epoch[i] => Contains(zxid, offered[i])
 
-\* A loss of power can remove the transactions that a server has read after a kill.
+\* A power failure can remove the transactions that a server has read after a kill.
 MayHaveLostCache(i) == lostPower[i] /\ cached[i] # 0
 LostCache(i, zxid) == MayHaveLostCache(i) /\ ~Contains(zxid, cached[i])
 
@@ -87,9 +87,9 @@ LostCache(i, zxid) == MayHaveLostCache(i) /\ ~Contains(zxid, cached[i])
 MayHaveLostSnapshot(i) == crashed[i] /\ received[i] # 0
 LostSnapshot(i, zxid) == MayHaveLostSnapshot(i) /\ ~Contains(zxid, received[i])
 
-\* The first vote of a server is for itself. It shows the disk of the server after
-\* a crash, and otherwise its memory. The same promises hold in all cases, but each
-\* case has its own line, so that different bugs have different causes.
+\* A server's first vote is for itself. It shows the disk of the server after a crash, and otherwise
+\* its memory. The same promises hold in all cases, but each case has its own line, so that
+\* different bugs have different signatures.
 Stand(i, e, zxid) ==
     /\ e >= epoch[i]
     /\ EpochOf(zxid) \in Established
@@ -141,7 +141,7 @@ Synchronize(i, how, zxid) ==
     /\ received' = [received EXCEPT ![i] = IF how = "snapshot" THEN Last(zxid) ELSE @]
     /\ UNCHANGED <<role, phase, election, led, accepted, broadcast, epochs>>
 
-\* A majority has acknowledged NEWLEADER. This commits the history of the leader.
+\* A majority has acknowledged NEWLEADER. This commits the leader's history.
 Establish(i, supporters, zxid) ==
     LET e == EpochOf(zxid)
         start == Last(history[i])
@@ -164,7 +164,7 @@ Propose(i, zxid) ==
     /\ proposed' = [proposed EXCEPT ![i] = zxid]
     /\ UNCHANGED <<role, phase, election, synchronization, delivered, epochs>>
 
-\* A server commits transactions in their order, and leaves none out.
+\* A server commits transactions in order, without gaps.
 Commit(i, zxid) ==
     /\ EpochOf(zxid) \in Established
     /\ role[i] = "leading" => zxid <= proposed[i]
@@ -186,9 +186,9 @@ Crash(i, kept) ==
 \* The snapshot of a former leader has a transaction that TRUNC has removed from its log.
 HasNewerSnapshot(i) == method[i] = "Truncating" /\ led[i] > offered[i]
 
-\* A correct server never logs these errors. Each transaction has a digest of the
-\* leader's data, which a follower compares with its own data. The conditions
-\* before FALSE only give known bugs their own causes.
+\* A correct server never logs these errors. Each transaction has a digest of the leader's data,
+\* which a follower compares with its own data. The conditions before FALSE only give known bugs
+\* their own signatures.
 DigestMismatch(i) ==
     /\ ~MayHaveLostCache(i) /\ ~MayHaveLostSnapshot(i) /\ ~HasNewerSnapshot(i)
     /\ FALSE /\ UNCHANGED vars
@@ -196,7 +196,7 @@ LogHasGap(i) == ~MayHaveLostCache(i) /\ ~MayHaveLostSnapshot(i) /\ FALSE /\ UNCH
 CriticalThreadDies(i) == FALSE /\ UNCHANGED vars
 NullPointer(i) == FALSE /\ UNCHANGED vars
 
-\* Replaces CriticalThreadDies in Disk.cfg. A thread ends on purpose if its disk fails.
+\* Replaces CriticalThreadDies in Disk.cfg. A thread exits deliberately if its disk fails.
 ThreadMayDie(i) == UNCHANGED vars
 
 Next ==

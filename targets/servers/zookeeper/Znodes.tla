@@ -1,6 +1,6 @@
 -------------------------------- MODULE Znodes ---------------------------------
-\* The API of ZooKeeper for four znodes, from its Programmer's Guide. Tree.tla
-\* has further operations on the same state.
+\* ZooKeeper's API for four znodes, from its Programmer's Guide. Tree.tla has further operations on
+\* the same state.
 EXTENDS Integers, Sequences, TLC
 CONSTANT Nil
 VARIABLES state, result

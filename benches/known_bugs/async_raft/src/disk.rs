@@ -1,5 +1,4 @@
-//! The data that a server keeps on its disk. The crate expects that every write is durable when it
-//! returns.
+//! A server's persistent state. The crate expects every write to be durable on return.
 
 use std::cell::RefCell;
 
@@ -9,7 +8,7 @@ use async_raft::{AppData, AppDataResponse};
 use modelfuzz::Durable;
 use serde::{Deserialize, Serialize};
 
-/// The value of a client, greater than 0.
+/// A client's value, always positive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Write(pub u64);
 

@@ -14,7 +14,7 @@ use node::{Server, Settings};
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../../omnipaxos_early/Fuzz.cfg"));
 
-/// Returns the target `async_raft`.
+/// Returns the `async_raft` target.
 pub fn simulation() -> Simulation<Server> {
     Simulation::from_options("async_raft", settings)
         // `disk::members` takes too long for large clusters.
@@ -23,7 +23,7 @@ pub fn simulation() -> Simulation<Server> {
         .operation(Operation::read())
         .api(Api::on_request(ApiSpec::built_in("Log")))
         .spec(spec)
-        // Only the checks without a spec use these events.
+        // Only the oracles use these events.
         .ignore_events(&["Handle", "Pass"])
         .observe(report::observe)
         .unused(&[ChoiceKind::Tick])

@@ -1,5 +1,4 @@
-//! The network of a server. Its calls wait here until the node sends them as messages, and then for
-//! a response.
+//! A server's network. RPCs wait here to be sent by the node, and then for their response.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -27,7 +26,7 @@ pub enum Answer {
     Append(Arc<AppendEntriesResponse>),
 }
 
-/// Copies a request. The types of the crate do not implement `Clone`.
+/// Copies a request. The crate's types do not implement `Clone`.
 pub fn vote_request(original: &VoteRequest) -> VoteRequest {
     VoteRequest::new(
         original.term,
@@ -74,7 +73,7 @@ pub struct Call {
     pub waiting: oneshot::Sender<Answer>,
 }
 
-/// The calls of a server. The server and its node share the list.
+/// Pending RPCs, shared between a server and its node.
 #[derive(Clone, Debug, Default)]
 pub struct Calls(Arc<Mutex<Vec<Call>>>);
 
@@ -87,7 +86,7 @@ impl Calls {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits for the answer until the timeout of the crate.
+    /// Waits for the response until the crate times out.
     async fn call(&self, to: u64, request: Request) -> Result<Answer> {
         let (waiting, answer) = oneshot::channel();
         self.lock().push(Call {
@@ -109,7 +108,7 @@ impl RaftNetwork<Write> for Calls {
     ) -> Result<AppendEntriesResponse> {
         match self.call(to, Request::Append(Arc::new(request))).await? {
             Answer::Append(answer) => Ok(append_response(&answer)),
-            Answer::Vote(_) => unreachable!("an answer has the kind of its request"),
+            Answer::Vote(_) => unreachable!("a response always matches its request's kind"),
         }
     }
 
@@ -124,7 +123,7 @@ impl RaftNetwork<Write> for Calls {
     async fn vote(&self, to: u64, request: VoteRequest) -> Result<VoteResponse> {
         match self.call(to, Request::Vote(Arc::new(request))).await? {
             Answer::Vote(answer) => Ok(vote_response(&answer)),
-            Answer::Append(_) => unreachable!("an answer has the kind of its request"),
+            Answer::Append(_) => unreachable!("a response always matches its request's kind"),
         }
     }
 }

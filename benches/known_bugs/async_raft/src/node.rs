@@ -1,4 +1,4 @@
-//! A server of the crate as a node of the simulated cluster.
+//! Runs one of the crate's servers as a simulated node.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use crate::storage::Storage;
 
 #[derive(Clone, Debug)]
 pub struct Wire {
-    /// The number of the call. A response has the number of its request.
+    /// The RPC number, which a response shares with its request.
     call: u64,
     content: Content,
 }
@@ -31,7 +31,7 @@ enum Content {
 #[derive(Debug)]
 pub struct Settings {
     pub config: Arc<Config>,
-    /// The number of calls of all nodes. Unique numbers keep responses from before a crash apart.
+    /// A cluster-wide RPC counter. Unique numbers distinguish responses from before a crash.
     pub calls: Rc<Cell<u64>>,
 }
 
@@ -169,7 +169,7 @@ impl Server {
         self.process.as_ref().map(act)
     }
 
-    /// Writes to the disk, reports the changes, sends messages and answers clients.
+    /// Writes to disk, reports the changes, sends messages and answers clients.
     fn settle(&mut self, cx: &mut Context<'_, Server>) {
         let now = self.storage.contents().clone();
         if let Some(event) = report::step(self.id, &self.before, &now) {
@@ -211,7 +211,7 @@ impl Server {
     }
 }
 
-/// Returns the completed requests of clients, and drops those that failed.
+/// Returns the completed client requests, and drops those that failed.
 fn done(asked: &mut Vec<(u64, Reply)>) -> Vec<u64> {
     let mut done = Vec::new();
     asked.retain_mut(|(number, reply)| match reply.try_recv() {

@@ -1,4 +1,4 @@
-//! The events of the spec, and the observations for the checks without a spec.
+//! Spec events, and observations for the oracles.
 
 use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, NodeId, Value};
@@ -26,7 +26,7 @@ pub fn restarted(node: NodeId, contents: &Contents) -> Event {
         .with("index", Value::uint(contents.applied))
 }
 
-/// Reports the changes of the disk, if there are any.
+/// Reports any changes to the disk.
 pub fn step(node: NodeId, before: &Contents, now: &Contents) -> Option<Event> {
     if before == now {
         return None;
@@ -46,7 +46,7 @@ pub fn step(node: NodeId, before: &Contents, now: &Contents) -> Option<Event> {
 
 /// Returns the answer to a read: the values of all applied entries.
 pub fn applied_values(contents: &Contents) -> Value {
-    // A bug of the crate can make the log shorter than its applied part.
+    // A bug in the crate can make the log shorter than its applied part.
     let applied = contents.log.iter().take(contents.applied as usize);
     let values = applied.filter_map(|record| record.value()).map(Value::uint);
     Value::Seq(values.collect())

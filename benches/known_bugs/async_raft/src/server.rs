@@ -1,4 +1,4 @@
-//! A running server of the crate.
+//! A running server.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ const HEARTBEAT: u64 = 50;
 /// The election timeout in milliseconds.
 const ELECTION: u64 = 100;
 
-/// After this time, requests of a leader time out and its next heartbeat is due.
+/// After this time, a leader's requests time out and its next heartbeat is due.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(HEARTBEAT + 1);
 
 /// After this time, every server starts an election. A new server waits 30 seconds longer than
@@ -32,11 +32,11 @@ pub struct Process {
     runtime: Runtime,
 }
 
-/// Whether a request of a client succeeded. Empty while the client waits.
+/// Whether a client request succeeded. Empty while the client waits.
 pub type Reply = oneshot::Receiver<bool>;
 
 impl Process {
-    /// Starts a server and runs it until it waits.
+    /// Starts a server and runs it until it blocks.
     ///
     /// # Errors
     ///
@@ -48,12 +48,12 @@ impl Process {
         storage: Storage,
     ) -> Result<Process, String> {
         let runtime = Runtime::new()
-            .map_err(|error| format!("the runtime of node {id} cannot be built: {error}"))?;
+            .map_err(|error| format!("could not create the runtime for node {id}: {error}"))?;
 
         let config = Arc::clone(config);
         let raft =
             runtime.run(async move { Raft::new(id, config, Arc::new(calls), Arc::new(storage)) });
-        let raft = raft.ok_or_else(|| format!("node {id} waits for something while it starts"))?;
+        let raft = raft.ok_or_else(|| format!("node {id} blocked during startup"))?;
 
         let metrics = raft.metrics();
         Ok(Process {
@@ -67,7 +67,7 @@ impl Process {
         self.metrics.borrow().state == State::Leader
     }
 
-    /// Returns whether the main task of the server has ended.
+    /// Returns whether the server's main task has finished.
     pub fn has_stopped(&self) -> bool {
         self.metrics.has_changed().is_err()
     }
@@ -76,8 +76,7 @@ impl Process {
         self.runtime.run(async {});
     }
 
-    /// Passes enough time for the heartbeats of a leader, or for the election timeout of other
-    /// servers.
+    /// Advances time far enough for a leader's heartbeat or another server's election timeout.
     pub fn pass(&self) {
         self.runtime.advance(if self.leads() {
             HEARTBEAT_TIMEOUT
@@ -125,8 +124,7 @@ impl Process {
     }
 }
 
-/// Returns the configuration of the crate. It allows only one election timeout, so the random
-/// source of the crate has no effect.
+/// Returns the crate's configuration. The election timeout is fixed, so randomness has no effect.
 pub fn configuration() -> Arc<Config> {
     let config = Config::build("modelfuzz".to_owned())
         .heartbeat_interval(HEARTBEAT)

@@ -1,4 +1,4 @@
-//! The storage and the state machine of a server.
+//! A server's storage and state machine.
 
 use std::fmt::{self, Display};
 use std::io::Cursor;
@@ -12,7 +12,7 @@ use async_trait::async_trait;
 
 use crate::disk::{Contents, Done, Record, Write, members};
 
-/// A storage that the server and its node share.
+/// Storage shared between a server and its node.
 #[derive(Clone, Debug)]
 pub struct Storage {
     contents: Arc<Mutex<Contents>>,
@@ -43,7 +43,7 @@ impl Storage {
         self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Replaces all entries from the first of these on.
+    /// Overwrites the log, starting at the first of these entries.
     fn place(&self, entries: &[Entry<Write>]) {
         let mut contents = self.contents();
         for entry in entries {

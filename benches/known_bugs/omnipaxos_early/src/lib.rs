@@ -25,18 +25,18 @@ const ALLOW_BUG: TargetOption = TargetOption::new(
 .weakening_checks()
 .allow_in_schedules();
 
-/// Returns the target `omnipaxos_early`.
+/// Returns the `omnipaxos_early` target.
 pub fn simulation() -> Simulation<Server> {
     // A run without the model must reject invalid options too.
     Simulation::from_options("omnipaxos_early", |options| {
         configuration(options).map(drop)
     })
-    // Other numbers are not tested.
+    // Other cluster sizes are not tested.
     .node_range(3..=7)
     .options([ALLOW_BUG])
     .operation(Operation::write())
     .spec(spec)
-    // Only the checks without a spec use these events.
+    // Only the oracles use these events.
     .ignore_events(&["Handle", "Tick", "ClientAppend"])
     .observe(observe::observe)
     .unused(&[ChoiceKind::Tick])

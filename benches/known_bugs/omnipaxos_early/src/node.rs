@@ -1,4 +1,4 @@
-//! A server of the crate as a node of the simulated cluster.
+//! Runs one of the crate's servers as a simulated node.
 
 use modelfuzz::{AdapterError, Boot, Context, Links, Node, NodeId, Request, Text, Value as Term};
 use omnipaxos::messages::Message;
@@ -112,11 +112,11 @@ impl Node for Server {
 }
 
 impl Server {
-    /// Writes to the disk, reports the changes, sends messages and applies decided entries.
+    /// Writes to disk, reports the changes, sends messages and applies decided entries.
     fn settle(&mut self, cx: &mut Context<'_, Server>) {
         let now = self.storage.contents().clone();
 
-        // A new accepted ballot gives no event, but it must survive a crash too.
+        // A newly accepted ballot emits no event, but must still survive a crash.
         if now != self.before {
             cx.disk.write(now.clone());
             cx.disk.sync();
@@ -164,7 +164,7 @@ fn configuration(nodes: u8) -> ClusterConfig {
     }
 }
 
-/// As for the newest version, each tick ends a round of heartbeats.
+/// As for the newest version, each tick ends a heartbeat round.
 fn server_configuration(id: NodeId) -> ServerConfig {
     ServerConfig {
         pid: pid(id),

@@ -1,4 +1,4 @@
-//! Derives the observations for the checks without a spec.
+//! Derives the observations for the oracles.
 
 use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, Value};

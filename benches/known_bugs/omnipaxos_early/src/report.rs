@@ -30,7 +30,7 @@ pub fn restarted(node: NodeId, contents: &Contents) -> Event {
         .with("index", index(contents.decided))
 }
 
-/// Reports the changes of the disk, if there are any.
+/// Reports any changes to the disk.
 pub fn step(node: NodeId, before: &Contents, now: &Contents) -> Option<Event> {
     if before.log == now.log && before.promise == now.promise && before.decided == now.decided {
         return None;

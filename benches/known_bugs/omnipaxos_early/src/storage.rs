@@ -1,4 +1,4 @@
-//! The storage of a server. The crate expects that every write is durable when it returns.
+//! A server's storage. The crate expects every write to be durable on return.
 
 use std::cell::{Ref, RefCell};
 use std::rc::Rc;
@@ -7,7 +7,7 @@ use modelfuzz::Durable;
 use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::storage::{Entry, NoSnapshot, StopSign, Storage, StorageResult};
 
-/// An entry of the log: the value of a client.
+/// A log entry, holding a client's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Value(pub u64);
 
@@ -19,7 +19,7 @@ impl Entry for Value {
 pub struct Contents {
     pub promise: Option<Ballot>,
     pub accepted: Option<Ballot>,
-    /// The length of the decided part of the log.
+    /// The length of the log's decided prefix.
     pub decided: usize,
     pub log: Vec<Value>,
 }
@@ -32,7 +32,7 @@ impl Durable for Contents {
     }
 }
 
-/// A storage that the server and its node share.
+/// Storage shared between a server and its node.
 #[derive(Clone, Debug, Default)]
 pub struct Memory(Rc<RefCell<Contents>>);
 

@@ -1,5 +1,5 @@
-//! Wraps `RawNode` of the crate. Before version 0.6, a node waits until its last `Ready` is
-//! written. Since then, the crate has an asynchronous interface.
+//! Wraps the crate's `RawNode`. Before 0.6, a node blocks until its last `Ready` is written; later
+//! versions have an asynchronous API.
 
 use raft::eraftpb::{Entry, HardState, Message};
 use raft::{Config, Error, RawNode, ReadState};
@@ -69,7 +69,7 @@ impl Core {
         })
     }
 
-    /// Returns the next work, if there is any. A leader may send messages while it writes.
+    /// Returns the next batch, if any. A leader may send messages while it writes.
     pub fn ask(&mut self) -> Option<Batch> {
         if self.asked.is_some() || !self.raw.has_ready() {
             return None;
@@ -119,7 +119,7 @@ impl Core {
         })
     }
 
-    /// Returns the next work, if there is any.
+    /// Returns the next batch, if any.
     pub fn ask(&mut self) -> Option<Batch> {
         if self.asked.is_some() || !self.raw.has_ready() {
             return None;

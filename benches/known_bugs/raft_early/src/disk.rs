@@ -1,9 +1,9 @@
-//! The data that a node keeps on its disk.
+//! A node's persistent state.
 
 use modelfuzz::Durable;
 use raft::eraftpb::Entry;
 
-/// The value of the entry that a leader appends after its election. Values of clients are greater.
+/// The value of the entry that a leader appends after its election. Client values are greater.
 pub const NO_OP: u64 = 0;
 
 /// The index and the term of the first entry, which every log starts with as a snapshot.
@@ -12,7 +12,7 @@ pub const FIRST: u64 = 1;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Record {
     pub term: u64,
-    /// The value of a client, or [`NO_OP`].
+    /// A client's value, or [`NO_OP`].
     pub value: u64,
 }
 
@@ -26,7 +26,7 @@ impl Record {
 
     #[allow(
         clippy::useless_conversion,
-        reason = "version 0.6.0 has another type of bytes"
+        reason = "version 0.6.0 uses a different byte buffer type"
     )]
     pub fn entry(self, index: u64) -> Entry {
         let mut entry = Entry::new();
@@ -57,7 +57,7 @@ pub enum Write {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct State {
     pub term: u64,
-    /// The id of the node that got the vote in this term, or 0.
+    /// The ID of the node voted for in this term, or 0.
     pub vote: u64,
     pub commit: u64,
 }

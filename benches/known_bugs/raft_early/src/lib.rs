@@ -1,5 +1,4 @@
-//! Early versions of the raft crate (raft-rs before 0.7), checked against the spec that all Raft
-//! targets share.
+//! Early versions of the raft crate (raft-rs before 0.7), checked against the shared Raft spec.
 //!
 //! The adapter has no membership changes, snapshots or leadership transfers. Followers may forward
 //! reads to their leader.
@@ -32,10 +31,10 @@ const MODULES: [(&str, &str); 2] = [
     ("EarlyRaft.tla", include_str!("../EarlyRaft.tla")),
 ];
 
-/// Returns the target `raft_early`.
+/// Returns the `raft_early` target.
 pub fn simulation() -> Simulation<RaftNode> {
     Simulation::from_options("raft_early", settings)
-        // Other numbers are not tested.
+        // Other cluster sizes are not tested.
         .node_range(3..=5)
         .options([known_bugs::OPTION])
         .options(SWITCHES)

@@ -1,4 +1,4 @@
-//! Converts messages and entries to the values of the spec.
+//! Converts messages and entries to spec values.
 
 use modelfuzz::{NodeId, Text, Value};
 use raft::eraftpb::{Message, MessageType};
@@ -8,7 +8,7 @@ use crate::disk::{Record, number};
 /// Whether votes and heartbeat responses have a commit index.
 pub const HAS_COMMIT_INDEX: bool = cfg!(feature = "0.6.0");
 
-/// Returns the node with an id of the crate. These ids start with 1.
+/// Converts one of the crate's IDs, which start at 1, to a node.
 pub fn node(raft_id: u64) -> NodeId {
     NodeId(u8::try_from(raft_id.saturating_sub(1)).expect("the number belongs to a node"))
 }

@@ -1,4 +1,4 @@
-//! A node of the crate in the simulated cluster.
+//! Runs one of the crate's nodes in the simulated cluster.
 
 use modelfuzz::{AdapterError, Boot, Context, Node, NodeId, Request, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
@@ -15,7 +15,7 @@ pub struct RaftNode {
     pub(crate) id: NodeId,
     /// `None` if the crate could not start from the disk. The node reports this as an event.
     core: Option<Core>,
-    /// Committed entries that are not on the disk yet.
+    /// Committed entries that are not on disk yet.
     committed: Vec<Entry>,
     /// The reads that the leader received, in order. The crate identifies a read by its number, so
     /// a repeated one is not passed on.
@@ -25,15 +25,14 @@ pub struct RaftNode {
 
 const HEARTBEAT_TICK: usize = 3;
 
-/// Returns the configuration of a node. Ticks start no elections, because their time would be
-/// random.
+/// Returns a node's configuration. Ticks never start elections, whose timing would be random.
 pub fn config(id: NodeId, settings: &Settings) -> Config {
     Config {
         id: message::raft_id(id),
         election_tick: 1 << 20,
         heartbeat_tick: HEARTBEAT_TICK,
         applied: FIRST,
-        // Two entries of clients, or three with a no-op.
+        // Two client entries, or three with a no-op.
         max_size_per_msg: 32,
         max_inflight_msgs: 4,
         pre_vote: settings.pre_vote,
@@ -179,7 +178,7 @@ impl RaftNode {
         Cause::Read(read)
     }
 
-    /// Returns the cause for a message, or `None` for a repeated read.
+    /// Returns the cause for a message, or `None` for a retried read.
     fn cause(&mut self, message: &Message) -> Option<Cause> {
         if message.get_msg_type() != MessageType::MsgReadIndex {
             return Some(Cause::Message(Arrival::of(message)));
@@ -270,7 +269,7 @@ fn process_ready(
     waits
 }
 
-/// Applies the committed entries that are on the disk.
+/// Applies the committed entries that are on disk.
 fn apply(core: &mut Core, committed: &mut Vec<Entry>, outcome: &mut Outcome) {
     if let Some(last) = committed.last() {
         core.applied(last.get_index());

@@ -15,9 +15,9 @@ pub struct Settings {
 }
 
 pub const SWITCHES: [TargetOption; 3] = [
-    TargetOption::switch("pre-vote", "let nodes ask for pre-votes before an election"),
+    TargetOption::switch("pre-vote", "enable the pre-vote phase"),
     TargetOption::switch("forward-reads", "let followers forward reads"),
-    TargetOption::switch("lease-reads", "let leaders answer reads with a lease"),
+    TargetOption::switch("lease-reads", "enable lease-based reads"),
 ];
 
 impl Settings {

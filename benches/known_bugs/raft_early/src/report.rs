@@ -1,4 +1,4 @@
-//! Derives events from the state of a node before and after it acts.
+//! Derives events from a node's state before and after it acts.
 
 use modelfuzz::{Event, NodeId, Text, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
@@ -90,7 +90,7 @@ pub struct Report<'a> {
 }
 
 impl Report<'_> {
-    /// Emits the events in the order of the steps of the spec.
+    /// Emits events in the order the spec expects.
     pub fn emit(&self, cause: Cause, pre_votes: bool, mut emit: impl FnMut(Event)) {
         let caused = self.cause(cause, pre_votes, &mut emit);
         let explained = self.role(&mut emit).or(caused);
@@ -164,7 +164,7 @@ impl Report<'_> {
         None
     }
 
-    /// Emits a request for votes. Returns the type of the requests.
+    /// Emits a vote request. Returns the type of the requests.
     fn asks_for(
         &self,
         name: &'static str,
@@ -177,7 +177,7 @@ impl Report<'_> {
     }
 
     /// Emits the arrival of a message with its reply. Returns the type of the reply. With
-    /// pre-votes, requests of earlier terms also need a reply.
+    /// pre-votes, requests from earlier terms also need a reply.
     fn arrival(
         &self,
         arrival: Arrival,
@@ -253,7 +253,7 @@ impl Report<'_> {
         next
     }
 
-    /// Emits a change of the role. Returns the type of the sent messages that it explains.
+    /// Emits a role change. Returns the type of the sent messages that it explains.
     fn role(&self, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
         let waits = self.raft.term == self.before.term && self.raft.leader_id == 0;
 
@@ -292,7 +292,7 @@ impl Report<'_> {
         }
     }
 
-    /// Emits the completed reads in the order of their arrival, and the answers to forwarded reads.
+    /// Emits the completed reads in arrival order, and the answers to forwarded reads.
     fn read(&self, emit: &mut impl FnMut(Event)) {
         if !self.leads() {
             return;
@@ -311,7 +311,7 @@ impl Report<'_> {
         }
     }
 
-    /// Lists the numbers and indices of the completed reads, in the order of their arrival.
+    /// Lists the numbers and indices of the completed reads, in arrival order.
     fn completed_reads(&self) -> Vec<(u64, u64)> {
         let mut done = Vec::new();
         for read in &self.outcome.reads {
@@ -388,7 +388,7 @@ pub fn ignored(message: &Message) -> Event {
     Event::new("Ignored").with("m", describe(message))
 }
 
-/// Emits that the crate could not start. The spec has no such step, so this is a failure.
+/// Reports that the crate could not start. The spec has no such step, so this is a failure.
 pub fn refusal(id: NodeId, error: &raft::Error) -> Event {
     Event::new("StartRefused")
         .with("i", Value::Node(id))

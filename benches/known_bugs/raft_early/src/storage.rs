@@ -6,7 +6,7 @@ use raft::{Error, RaftState, Result, Storage, StorageError};
 
 use crate::disk::{Contents, FIRST, State, Write, position};
 
-/// All entries that were written, even if they are not on the disk yet.
+/// All entries that were written, even if they are not on disk yet.
 pub struct Log {
     pub state: State,
     pub members: Vec<u64>,

@@ -1,7 +1,7 @@
 //! Tells senders that their bytes have left their send buffers.
 //!
-//! An acknowledgement is no packet, so schedules do not see it. A node gets its acknowledgements
-//! with its next commands. Only a node with a nearly full buffer runs for an acknowledgement alone.
+//! Acknowledgements are not packets, so schedules never see them. They are delivered with a node's
+//! next commands, and wake a node only if its send buffer is nearly full.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use modelfuzz_loader::protocol::{Command, Connection};
 use super::network::End;
 use super::{Cluster, MAX_ANSWERS};
 
-/// The acknowledgements that the process of a node has not received yet.
+/// Acknowledgements not yet delivered to a node's process.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Acknowledgements {
     /// The number of bytes for each connection.
@@ -30,7 +30,7 @@ impl Acknowledgements {
         self.awaited.insert(connection);
     }
 
-    /// Returns whether the process may wait for one of the acknowledgements.
+    /// Returns whether the process may be waiting for one of the acknowledgements.
     pub(super) fn are_awaited(&self) -> bool {
         self.awaited
             .iter()
@@ -46,7 +46,7 @@ impl Acknowledgements {
 }
 
 impl Cluster {
-    /// Keeps the acknowledgement of a receiver for the other end of its connection.
+    /// Queues a receiver's acknowledgement for the other end of the connection.
     pub(super) fn handle_acknowledgement(
         &mut self,
         id: NodeId,
@@ -59,7 +59,7 @@ impl Cluster {
         }
     }
 
-    /// Runs the nodes that have waited for space in a send buffer, and now get some.
+    /// Wakes the nodes whose send buffers have space again.
     pub(super) fn run_senders(&mut self, trace: &mut Trace) {
         for _ in 0..MAX_ANSWERS {
             let mut nodes = (0..).map(NodeId).zip(&self.nodes);

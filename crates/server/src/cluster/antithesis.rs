@@ -1,8 +1,8 @@
-//! Converts the local output of the SDKs of Antithesis to events.
+//! Converts the local output of the Antithesis SDKs to events.
 //!
-//! An SDK writes one JSON object for each assertion that it declares, and for the first time that
-//! the assertion is true or false in a process. It writes to the file that an environment variable
-//! names. This file is a device of the loader, so faults of the disk do not affect it.
+//! An SDK writes one JSON object when it declares an assertion, and one the first time the
+//! assertion is true or false in a process. An environment variable points it at a device that the
+//! loader emulates, so disk faults do not affect the output.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +12,11 @@ use modelfuzz_core::trace::{Event, Trace, Value};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-/// The assertion with which the SDK for Go says that it cannot load the native library of
-/// Antithesis. It is false in each static program, and says nothing about the server.
+/// The assertion that the Go SDK fails when it cannot load the native Antithesis library. It is
+/// false in every statically linked program, and says nothing about the server.
 const NEEDS_CGO: &str = "Go application under test compiled with CGO enabled";
 
-/// An object of the output. Other objects than assertions describe the SDK or guide Antithesis.
+/// One JSON object. Objects other than assertions describe the SDK or guide Antithesis.
 #[derive(Debug, Deserialize)]
 struct Record {
     antithesis_assert: Option<SdkAssertion>,
@@ -26,7 +26,7 @@ struct Record {
 struct SdkAssertion {
     assert_type: AssertType,
     message: String,
-    /// Whether the program has reached the assertion. Otherwise it only declares the assertion.
+    /// Whether the assertion was reached, rather than just declared.
     hit: bool,
     must_hit: bool,
     condition: bool,
@@ -44,10 +44,10 @@ enum AssertType {
     Reachability,
 }
 
-/// The output of the SDKs of all nodes.
+/// The SDK output from all nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SdkOutput {
-    /// The start of the object that a node has not finished yet.
+    /// Each node's partially written object.
     unfinished: BTreeMap<NodeId, Vec<u8>>,
 }
 
@@ -57,7 +57,7 @@ impl SdkOutput {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the bytes do not have the format of the SDKs.
+    /// Fails if the bytes are not in the SDK's format.
     pub(crate) fn add(
         &mut self,
         id: NodeId,
@@ -83,9 +83,8 @@ impl SdkOutput {
                 Some(Err(error)) => {
                     let text = String::from_utf8_lossy(rest.trim_ascii_start());
                     return Err(format!(
-                        "could not read the output of the SDK of Antithesis on {node}: {error}\n  \
-                         {}\n\
-                         help: only an SDK may write to the file ANTITHESIS_SDK_LOCAL_OUTPUT",
+                        "could not read the Antithesis SDK's output on {node}: {error}\n  {}\n\
+                         help: only an SDK may write to ANTITHESIS_SDK_LOCAL_OUTPUT",
                         modelfuzz_tla::shorten(text.lines().next().unwrap_or_default())
                     ));
                 }
@@ -93,7 +92,7 @@ impl SdkOutput {
         }
     }
 
-    /// Forgets the object that a crash has cut.
+    /// Discards an object truncated by a crash.
     pub(crate) fn end_process(&mut self, id: NodeId) {
         self.unfinished.remove(&id);
     }

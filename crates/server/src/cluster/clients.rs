@@ -16,7 +16,7 @@ const READ_TIMEOUT: i64 = 2 * SECOND;
 const MAX_OPERATIONS: usize = 50_000;
 
 impl Cluster {
-    /// Tells the clients where a node listens now.
+    /// Updates the address at which clients reach a node.
     pub(super) fn update_client_address(&mut self, id: NodeId) {
         let mut addresses = self.listeners(id).into_iter();
         let address = addresses.find(|address| address.port() == port(id));
@@ -54,7 +54,7 @@ impl Cluster {
         }
     }
 
-    /// Passes the next command of the clients to its node. Returns whether there was one.
+    /// Delivers the next client command to its node. Returns whether there was one.
     pub(super) fn send_request(&mut self, trace: &mut Trace) -> bool {
         let Some((id, command)) = self.clients.next_command(trace) else {
             return false;
@@ -88,8 +88,8 @@ impl Cluster {
 
         self.setup_errors.add_error(format!(
             "the client program {problem}\n\
-             help: this is no bug of the servers. The client program must always read its \
-             standard input, so let it handle each call in a thread of its own{}",
+             help: this is not a bug in the servers. The client program must keep reading its \
+             standard input, so handle each call in its own thread{}",
             self.output.last_lines(id)
         ));
     }
@@ -104,7 +104,7 @@ impl Cluster {
             let may_ask =
                 self.nodes[id.index()].has_run && self.is_up(id) && !self.network.delays_client(id);
             if may_ask {
-                // Status requests would use up most points of a pause.
+                // Status requests would consume most of the preemption points that a pause counts.
                 self.nodes[id.index()].faults.count_points(false);
                 let has_asked = self.clients.ask_status(id, trace);
                 self.serve_clients(trace);
@@ -115,8 +115,7 @@ impl Cluster {
         }
     }
 
-    /// Delays or breaks the connections of the clients to a server. Returns whether this has an
-    /// effect.
+    /// Delays or breaks a server's client connections. Returns whether this has an effect.
     pub(crate) fn add_client_fault(
         &mut self,
         id: NodeId,
@@ -144,7 +143,7 @@ impl Cluster {
         }
     }
 
-    /// Ends the delays of all clients. Returns whether there was one.
+    /// Removes all client delays, and returns whether there were any.
     pub(crate) fn heal_clients(&mut self) -> bool {
         self.clients.heal() | !std::mem::take(&mut self.network.delayed).is_empty()
     }

@@ -1,4 +1,4 @@
-//! Examines a server that has ended by itself or reported a crash, and dumps the nodes for a debugger.
+//! Diagnoses a server that exited unexpectedly or reported a crash, and writes core dumps.
 
 use std::cell::RefCell;
 use std::fs::DirBuilder;
@@ -16,24 +16,24 @@ use crate::cluster::faults::Crash;
 use crate::debug::{self, Stack};
 use crate::process::Process;
 
-/// The number of times that a server runs to finish the report of a crash. Go sleeps several times
-/// between the message and the stack.
+/// How many times a server is resumed to finish its crash report. Go sleeps several times between
+/// the message and the stack trace.
 const REPORT_RUNS: i64 = 20;
 
 /// The time between these runs.
 const REPORT_INTERVAL: i64 = 5 * MILLISECOND;
 
-/// The first server of an execution that has ended by itself or reported a crash.
+/// The first server in an execution to exit unexpectedly or report a crash.
 #[derive(Clone, Debug)]
 pub(super) struct Failed {
     id: NodeId,
-    /// The ending, unless the process has gone on after its report.
+    /// How the process terminated, or `None` if it kept running after its report.
     ending: Option<Ending>,
     process: Rc<RefCell<Process>>,
 }
 
 impl Cluster {
-    /// Stops a node whose program has ended although no fault explains this.
+    /// Stops a node whose program terminated with no fault to explain it.
     pub(super) fn fail(&mut self, id: NodeId, ending: Ending) {
         // A server is not to blame if the user has replaced its program.
         self.setup_errors.used_files.look_for_changes();
@@ -42,8 +42,8 @@ impl Cluster {
             let message = self.describe_ending("the client program", id, ending);
             self.setup_errors.add_error(format!(
                 "{message}\n\
-                 help: this is no bug of the servers. The client program must handle all errors \
-                 of its library, and wait for the next line of its standard input"
+                 help: this is not a bug in the servers. The client program must handle every \
+                 error from its library, and keep reading its standard input"
             ));
         } else if self.failure.is_none() {
             let advice = self.nodes[id.index()].faults.advise_on_late_exit(ending);
@@ -53,8 +53,8 @@ impl Cluster {
         self.stop(id, Crash::Keep);
     }
 
-    /// Lets the cluster work while a thread is overdue. The thread has a hang only if no message of
-    /// another node ends its loop.
+    /// Keeps the cluster running while a thread is overdue. The thread counts as hung only if no
+    /// message from another node breaks its loop.
     pub(crate) fn await_overdue_thread(&mut self, trace: &mut Trace) {
         if self.has_overdue_thread {
             self.network.heal();
@@ -63,8 +63,8 @@ impl Cluster {
         }
     }
 
-    /// Lets a server that has begun to report a crash run alone for a moment, so that the cause
-    /// does not depend on the schedule. Returns the ending if the process ends.
+    /// Runs a crashing server alone for a moment, so that the signature does not depend on the
+    /// schedule. Returns how the process terminated, if it did.
     pub(super) fn await_end_of_report(&mut self, id: NodeId) -> Option<Ending> {
         let start = self.now;
 
@@ -76,7 +76,7 @@ impl Cluster {
                 Command::Time { now },
             ];
 
-            // The next command to the process reports an error again.
+            // Any error will resurface with the next command.
             let process = self.processes.0[id.index()].as_mut()?;
             for report in process.run(&commands).ok()? {
                 match report {
@@ -89,7 +89,7 @@ impl Cluster {
         None
     }
 
-    /// Stops a server that has reported a crash. Its process may have ended or not.
+    /// Stops a server that has reported a crash. Its process may still be running.
     pub(super) fn fail_with_report(&mut self, id: NodeId, ending: Option<Ending>) {
         self.setup_errors.used_files.look_for_changes();
         self.output.finish_line(id);
@@ -104,7 +104,7 @@ impl Cluster {
         self.keep_failed(id, ending);
     }
 
-    /// Returns the end of a message about a request to a server that has got no reply.
+    /// Returns the help text for an unanswered request.
     pub(crate) fn advise_on_silence(&self, server: NodeId) -> String {
         match self.client_program() {
             Some(program) => format!(
@@ -132,14 +132,14 @@ impl Cluster {
         )
     }
 
-    /// Stops the server of the failure, and keeps its process for a dump.
+    /// Stops the failed server, keeping its process for a core dump.
     fn keep_failed(&mut self, id: NodeId, ending: Option<Ending>) {
         let Some(mut process) = self.stop(id, Crash::Keep) else {
             return;
         };
 
-        // The stacks that Go and the JVM print differ between executions. So they are only output
-        // for the user, and neither events nor a part of the failure.
+        // Go and JVM stack traces differ between executions, so they are shown to the user but are
+        // not part of the events or the failure.
         if let (Some(Ending::Hang), Some(recorded)) = (ending, &mut self.output.recorded) {
             for report in process.run(&[Command::Quit]).unwrap_or_default() {
                 if let Report::Prints { bytes } = report {
@@ -156,8 +156,8 @@ impl Cluster {
         });
     }
 
-    /// Creates a directory with the files of each node and a core file for each process. Returns the
-    /// commands for gdb, or a message for the user.
+    /// Creates a directory with every node's files and a core dump of every process. Returns the
+    /// gdb commands that open them.
     pub(crate) fn dump(&mut self, directory: &Path) -> Result<Vec<Vec<String>>, String> {
         DirBuilder::new()
             .mode(0o700)

@@ -1,11 +1,10 @@
-//! Disks that fail, crashes that wait for an operation of the disk, and threads that are late or
-//! paused.
+//! Disk faults, crashes triggered by disk operations, and delayed or paused threads.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Event, Value};
 use modelfuzz_loader::protocol::{Command, Ending, MILLISECOND, Report, SECOND};
 
-/// The time within which a server may exit on purpose, after an error of its disk or a `kill`.
+/// How long after a disk error or a `kill` a deliberate exit is tolerated.
 const EXIT_TIME: i64 = 2 * SECOND;
 
 /// The part of the unsynced data that survives a crash.
@@ -17,7 +16,7 @@ pub(crate) enum Crash {
     Tear { variant: u8 },
     /// The machine loses power, and nothing survives.
     Lose,
-    /// Like `Lose`, and a name survives only if its directory was synced.
+    /// Like `Lose`, but unsynced directory entries are lost as well.
     LoseNames,
 }
 
@@ -38,7 +37,7 @@ pub(crate) enum DiskFault {
     Full,
 }
 
-/// The faults that a process has met in one run.
+/// The faults that a process encountered in one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NewFaults {
     has_disk_error: bool,
@@ -61,15 +60,15 @@ pub(crate) struct Faults {
     disk_is_full: bool,
     /// Whether a heal repairs the disk: it is full or slow, or the next write may fail.
     disk_needs_repair: bool,
-    /// The time for which the process has gone on since it has last received an error of its disk.
+    /// How long the process has kept running since its last disk error.
     since_disk_error: Option<i64>,
-    /// The total duration of the slow syncs and pauses of the process. They can delay its exit.
+    /// The total time spent in slow syncs and pauses, which can delay an exit.
     held_time: i64,
-    /// The crash that waits for an operation of the disk.
+    /// A pending crash, to be triggered by a disk operation.
     planned_crash: Option<Crash>,
     /// Whether a thread may be paused, now or at a later point.
     has_pause: bool,
-    /// The time for which the node has gone on since the schedule has last killed one of its processes.
+    /// How long the node has kept running since the schedule last killed one of its processes.
     since_kill: Option<i64>,
     /// Whether the schedule has sent SIGTERM.
     pub is_terminating: bool,
@@ -83,7 +82,7 @@ impl Faults {
         std::mem::take(&mut self.commands)
     }
 
-    /// Forgets the faults of a process that has ended. Only a full disk outlasts the process.
+    /// Clears a terminated process's faults. Only a full disk persists.
     pub(crate) fn end_process(&mut self) {
         let old = std::mem::take(self);
         if old.disk_is_full {
@@ -96,7 +95,7 @@ impl Faults {
         fault == DiskFault::Fails || !self.disk_is_full
     }
 
-    /// Lets the disk fail. The process notices this at its next write.
+    /// Injects a disk fault, which the process sees on its next write.
     pub(crate) fn break_disk(&mut self, fault: DiskFault) {
         self.commands.push(match fault {
             DiskFault::Fails => Command::FailDisk,
@@ -106,8 +105,8 @@ impl Faults {
         self.disk_needs_repair = true;
     }
 
-    /// Lets the node crash before the operation of its disk with this number. The numbers of
-    /// several calls in a row add up, because a choice can only count to eight.
+    /// Arranges a crash before the given disk operation. Consecutive calls add up, because a
+    /// choice's count is at most eight.
     pub(crate) fn crash_at(&mut self, count: u8, crash: Crash) {
         match self.commands.last_mut() {
             Some(Command::CrashAt { count: earlier }) => *earlier = earlier.saturating_add(count),
@@ -117,14 +116,14 @@ impl Faults {
         self.disk_needs_repair = true;
     }
 
-    /// Lets the next sync take this many nanoseconds.
+    /// Makes the next sync take this many nanoseconds.
     pub(crate) fn slow_down_sync(&mut self, duration: i64) {
         self.commands.push(Command::SlowSync { duration });
         self.held_time += duration;
         self.disk_needs_repair = true;
     }
 
-    /// Ends all faults of the disk. Returns whether there were any.
+    /// Clears all disk faults, and returns whether there were any.
     pub(crate) fn repair_disk(&mut self) -> bool {
         if !self.disk_needs_repair {
             return false;
@@ -137,26 +136,26 @@ impl Faults {
         true
     }
 
-    /// Lets only one thread run, until the process has waited `count` times.
+    /// Runs only one thread until the process has blocked `count` times.
     pub(crate) fn delay_threads(&mut self, count: u8) {
         self.commands.push(Command::Late { count });
     }
 
-    /// Stops the thread that passes the point with this number, for some nanoseconds.
+    /// Pauses the thread that reaches the given preemption point. The duration is in nanoseconds.
     pub(crate) fn pause_thread(&mut self, point: u16, duration: i64) {
         self.commands.push(Command::PauseThread { point, duration });
         self.held_time += duration;
         self.has_pause = true;
     }
 
-    /// Says whether the next points count for a pause.
+    /// Sets whether upcoming preemption points count towards a pause.
     pub(crate) fn count_points(&mut self, counts: bool) {
         if self.has_pause {
             self.commands.push(Command::CountPoints { counts });
         }
     }
 
-    /// Ends all pauses of threads. Returns whether there may have been one.
+    /// Cancels all thread pauses, and returns whether there may have been any.
     pub(crate) fn end_pauses(&mut self) -> bool {
         if self.has_pause {
             self.commands.push(Command::EndPauses);
@@ -164,8 +163,8 @@ impl Faults {
         std::mem::take(&mut self.has_pause)
     }
 
-    /// Notes that the process has run, and that it has gone on for some nanoseconds since its last
-    /// run. This time has passed before the faults of the run.
+    /// Records a run of the process and the nanoseconds since its previous run. That time counts as
+    /// preceding this run's faults.
     pub(crate) fn note_run(&mut self, duration: i64, new: NewFaults) {
         for (since, is_new) in [
             (&mut self.since_disk_error, new.has_disk_error),
@@ -179,16 +178,16 @@ impl Faults {
         }
     }
 
-    /// Returns the time since the last fault that can explain the ending, and words for this fault.
+    /// Returns the time since the last fault that could explain the exit, and its description.
     fn last_reason(&self, ending: Ending) -> Option<(i64, &'static str)> {
         let mut reasons = Vec::new();
         if let Some(time) = self.since_disk_error
             && may_be_planned(ending)
         {
-            reasons.push((time, "the last error of its disk"));
+            reasons.push((time, "its last disk error"));
         }
 
-        // A start script ends with its server, and a server may give up without its helper.
+        // A start script exits with its server, and a server may give up without its helper.
         if let (Some(time), Ending::Exit { .. }) = (self.since_kill, ending) {
             reasons.push((time, "the last `kill`"));
         }
@@ -197,7 +196,7 @@ impl Faults {
         Some((time - self.held_time, fault))
     }
 
-    /// Returns the crash that the end of a process counts as, if the faults explain the end.
+    /// Returns the kind of crash to treat an exit as, if a fault explains it.
     pub(crate) fn explain(&self, ending: Ending) -> Option<Crash> {
         if ending == Ending::Crash {
             return Some(self.planned_crash.expect("only a planned crash happens"));
@@ -207,23 +206,23 @@ impl Faults {
         (time <= EXIT_TIME).then_some(Crash::Keep)
     }
 
-    /// Returns the end of the message about a failure, if the exit came too late to be planned.
+    /// Returns the help text for an exit that came too long after a fault to be tolerated.
     pub(crate) fn advise_on_late_exit(&self, ending: Ending) -> String {
         let Some((time, fault)) = self.last_reason(ending) else {
             return String::new();
         };
 
         format!(
-            "\nhelp: the server went on for {} ms after {fault}. An exit counts \
-             as planned only within {} ms, or after a line that matches a known failure's `exit_after`",
+            "\nhelp: the server kept running for {} ms after {fault}. An exit is tolerated only \
+             within {} ms, or after a line that matches a known failure's `exit_after`",
             time / MILLISECOND,
             EXIT_TIME / MILLISECOND
         )
     }
 }
 
-/// Returns whether a server may have ended on purpose. Many servers exit or call `abort` when their
-/// disk fails. Other signals are bugs.
+/// Returns whether a server may have stopped deliberately. Many servers exit or call `abort` when
+/// their disk fails. Other signals are bugs.
 pub(super) fn may_be_planned(ending: Ending) -> bool {
     const ABORT: u32 = libc::SIGABRT.cast_unsigned();
     matches!(

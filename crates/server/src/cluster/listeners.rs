@@ -8,7 +8,7 @@ use modelfuzz_loader::protocol::{Command, MILLISECOND, Report};
 
 use super::Cluster;
 
-/// The number of times that a server runs to send a reply, and the time between these runs.
+/// How many times a server is resumed to send a reply, and at what interval.
 const REPLY_RUNS: usize = 20;
 const REPLY_INTERVAL: i64 = 50 * MILLISECOND;
 
@@ -34,8 +34,8 @@ impl Cluster {
         addresses
     }
 
-    /// Sends bytes on a new connection, and returns the first bytes of the reply, if there are any.
-    /// All other messages of the node are lost, so the cluster is of no use for an execution.
+    /// Sends bytes on a new connection, and returns the first bytes of the reply, if any. All other
+    /// messages of the node are lost, so the cluster is of no use for an execution.
     pub(crate) fn first_reply(
         &mut self,
         id: NodeId,

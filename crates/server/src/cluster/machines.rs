@@ -1,4 +1,4 @@
-//! Damaged files, replaced disks, and nodes that start later.
+//! File corruption, disk replacement, and nodes that join later.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::{Event, Trace, Value};
@@ -9,12 +9,12 @@ use super::faults::{Crash, may_be_planned};
 use super::{Cluster, Node};
 use crate::workload::FormStep;
 
-/// The event before the restart of a node with a damaged file or a replaced disk.
+/// The event emitted before a node restarts with a corrupted file or a replaced disk.
 pub(crate) const DAMAGE: &str = "Corrupt";
 
 impl Node {
-    /// Notes the end of the process. Returns the crash that the end counts as, if damage explains
-    /// the end. A server may notice damage long after its start.
+    /// Records an exit, and returns the kind of crash to treat it as if corruption explains it. A
+    /// server may detect corruption long after starting.
     pub(super) fn explain_by_damage(&mut self, ending: Ending) -> Option<Crash> {
         let refuses = self.is_damaged && may_be_planned(ending);
         self.has_refused |= refuses;
@@ -23,12 +23,12 @@ impl Node {
 }
 
 impl Cluster {
-    /// Returns whether a node waits for the choice `join`.
+    /// Returns whether a node has yet to `join`.
     pub(crate) fn is_absent(&self, id: NodeId) -> bool {
         self.new_nodes.contains(&id) && self.nodes[id.index()].restarts == 0
     }
 
-    /// Returns whether a node has run, and waits for a restart.
+    /// Returns whether a node has run before and is waiting to restart.
     pub(crate) fn is_down(&self, id: NodeId) -> bool {
         !self.is_up(id) && !self.is_absent(id)
     }
@@ -40,7 +40,7 @@ impl Cluster {
             .collect()
     }
 
-    /// Lists the servers that get a request of `form` or `start`.
+    /// Lists the recipients of a bootstrap request.
     pub(crate) fn receivers(&self, step: &FormStep) -> Vec<NodeId> {
         step.nodes.clone().unwrap_or_else(|| self.first_nodes())
     }
@@ -51,7 +51,7 @@ impl Cluster {
             .collect()
     }
 
-    /// Lists the damaged nodes that have exited, or that do not accept the calls of clients.
+    /// Lists the corrupted nodes that have exited or are not accepting client calls.
     pub(crate) fn refusing_nodes(&self) -> Vec<NodeId> {
         let has_calls = !self.clients.plans.calls.is_empty();
         let refuses = |id: &NodeId| {
@@ -61,7 +61,8 @@ impl Cluster {
         self.ids().filter(refuses).collect()
     }
 
-    /// Returns whether a node is down, and at most `tolerated` nodes would be damaged with the node.
+    /// Returns whether a node is down and can be corrupted without exceeding `tolerated` corrupted
+    /// nodes.
     ///
     /// A node counts until the end of the execution, because only the servers know when they have
     /// repaired its data.
@@ -70,7 +71,7 @@ impl Cluster {
         self.is_down(id) && (damaged.contains(&id) || damaged.len() < tolerated.into())
     }
 
-    /// Damages a file of a node that is down. Returns `None` if the server has written no file.
+    /// Corrupts a file on a stopped node. Returns `None` if the server has not written any.
     pub(crate) fn damage(
         &mut self,
         id: NodeId,
@@ -83,7 +84,7 @@ impl Cluster {
         Some(())
     }
 
-    /// Gives a node that is down the disk of its first start.
+    /// Resets a stopped node's disk to its initial contents.
     pub(crate) fn replace_disk(&mut self, id: NodeId, first: &Disk, trace: &mut Trace) {
         let node = &mut self.nodes[id.index()];
         if let Some(disk) = &mut node.disk {
@@ -96,14 +97,14 @@ impl Cluster {
     fn note_damage(&mut self, id: NodeId, what: &str, trace: &mut Trace) {
         self.nodes[id.index()].is_damaged = true;
         self.notes
-            .push(format!("the schedule has damaged {id}: {what}"));
+            .push(format!("the schedule corrupted {id}'s data: {what}"));
 
         let event = Event::new(DAMAGE).with("i", Value::Node(id));
         trace.push(event.with("what", Value::from(what.to_owned())));
     }
 }
 
-/// Returns the note about the choice `lose-dirents`, if an ordinary loss of power had another result.
+/// Returns a note on `lose-dirents`, if its result differs from an ordinary power failure.
 pub(super) fn describe_lost_names(id: NodeId, paths: &[String]) -> Option<String> {
     const MAX_PATHS: usize = 8;
     if paths.is_empty() {

@@ -7,8 +7,8 @@ use crate::cluster::network::Packet;
 /// The maximum length of a message in an event, in characters.
 const MAX_LENGTH: usize = 32;
 
-/// Describes a packet by its words. Numbers are left out, so that messages of the same kind look
-/// the same.
+/// Describes a packet by its words. Numbers are omitted so that messages of the same kind look the
+/// same.
 pub(crate) fn describe(packet: &Packet) -> Value {
     match packet {
         Packet::Connect { .. } => Value::str("connect"),
@@ -115,7 +115,7 @@ fn excerpt(bytes: &[u8]) -> String {
 fn words(bytes: &[u8]) -> Option<String> {
     let mut text = String::new();
     for word in bytes.split(|byte| !byte.is_ascii_alphabetic() && !b"_-.".contains(byte)) {
-        // Single letters are left out, too. Binary data contains them by chance.
+        // Skip single letters, which occur by chance in binary data.
         if word.len() < 2 || !word.iter().any(u8::is_ascii_alphabetic) {
             continue;
         }

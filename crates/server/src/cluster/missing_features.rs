@@ -1,10 +1,10 @@
-//! The optional features of Linux that the loader refuses: io_uring, and polling with Linux AIO.
+//! The optional Linux features that the loader refuses: io_uring, and polling with Linux AIO.
 //!
-//! Most servers then use ordinary calls, so a refusal alone is no error.
+//! Most servers fall back to ordinary system calls, so a refusal is not an error in itself.
 
 use std::collections::BTreeSet;
 
-/// The features for which the programs of a cluster have asked.
+/// The unsupported features that the cluster's programs have requested.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MissingFeatures(BTreeSet<String>);
 
@@ -14,14 +14,14 @@ impl MissingFeatures {
         self.0.insert(feature)
     }
 
-    /// Returns the end of the message about an error that a refusal may have caused.
+    /// Returns the help text for an error that a refusal may have caused.
     pub(crate) fn advice(&self) -> String {
         let mut text = String::new();
         for feature in &self.0 {
             text += &format!(
-                "\nhelp: a program has asked for {feature}, which modelfuzz does not provide. If the \
-                 program needs {feature}, this is a limit of modelfuzz, not a bug of the server. \
-                 Then turn {feature} off in the settings of the program"
+                "\nhelp: a program requested {feature}, which modelfuzz does not support. If the \
+                 program depends on {feature}, this is a modelfuzz limitation, not a bug in the \
+                 server. Disable {feature} in the program's configuration"
             );
         }
         text

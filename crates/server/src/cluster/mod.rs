@@ -42,36 +42,36 @@ use crate::process::restart::{GENERATIONS, Restarts};
 use crate::process::{Loader, Process};
 use crate::workload::client::Clients;
 
-/// The maximum number of answers in a row that a process gets to its own calls. Further answers
-/// wait until time passes.
+/// The maximum number of consecutive answers to a process's own calls. Any more are deferred until
+/// time advances.
 const MAX_ANSWERS: usize = 100;
 
-/// The maximum size of the checkpoint of a node, in bytes. A small server on the JVM has 80 MB.
+/// The maximum size of a node's checkpoint, in bytes. A small JVM server needs 80 MB.
 const MAX_SAVED: u64 = 128 << 20;
 
-/// The state of a node outside of its process.
+/// The node state that is kept outside its process.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Node {
     /// The difference between the node's wall clock and the cluster's time.
     wall_offset: i64,
     /// The time at which the process last ran.
     known_time: i64,
-    /// The time until which the process waits.
+    /// When the process's next timer expires.
     next_timer: Option<i64>,
     /// The answers that the process has not received yet.
     answers: Vec<Command>,
-    /// The number of processes that the fault `kill` can select.
+    /// The number of processes that the `kill` fault can select.
     pub children: u16,
     /// Whether the node has accepted clients since its last start.
     has_served: bool,
     acknowledgements: Acknowledgements,
-    /// The time since which the client program has input that it does not read.
+    /// When the client program's input began to go unread.
     unread_since: Option<i64>,
-    /// The disk of a node that is down. A running process has its disk in its memory.
+    /// A stopped node's disk. A running process holds its disk in memory.
     disk: Option<Disk>,
-    /// Whether a file was damaged or the disk was replaced.
+    /// Whether a file was corrupted or the disk was replaced.
     is_damaged: bool,
-    /// Whether the server has exited with its damaged disk.
+    /// Whether the server exited after its disk was corrupted.
     pub has_refused: bool,
     restarts: u32,
     pub is_upgraded: bool,
@@ -103,24 +103,24 @@ pub(crate) struct Cluster {
     max_wall_offset: i64,
     /// The number of servers.
     size: u8,
-    /// The servers that only the choice `join` starts.
+    /// The servers that do not start until a `join` choice.
     pub new_nodes: Vec<NodeId>,
     /// What a failure report says about the faults, such as lost data and clock skew.
     pub notes: Vec<String>,
     pub network: Network,
     pub clients: Clients,
     setup_errors: SetupErrors,
-    /// The description of the first server that ended by itself or reported a crash.
+    /// The description of the first server that exited unexpectedly or reported a crash.
     pub failure: Option<String>,
-    /// The process of this server, which a dump needs.
+    /// That server's process, kept for a core dump.
     failed: Option<Failed>,
-    /// Whether a thread has made no call for a long time, and its verdict is open.
+    /// Whether a thread has gone a long time without a system call and may be hung.
     has_overdue_thread: bool,
-    /// A hash of all system calls of the processes.
+    /// A hash of every system call made so far.
     pub hash: u64,
-    /// The number of times that a process ran. It estimates the cost of an execution.
+    /// How many times a process was resumed, as an estimate of the execution's cost.
     pub runs: usize,
-    /// The recorded movements of messages, if recording is enabled.
+    /// The recorded message movements, if recording is enabled.
     pub movements: Option<Vec<Movement>>,
     pub output: Output,
     sdk_output: SdkOutput,
@@ -158,7 +158,7 @@ impl Cluster {
         }
     }
 
-    /// Starts the servers and then the client program, and lets each run until it waits.
+    /// Starts the servers and then the client program, and runs each until it blocks.
     pub(crate) fn start(
         &mut self,
         loader: &Loader,
@@ -221,7 +221,7 @@ impl Cluster {
         (0..self.size).map(NodeId)
     }
 
-    /// Returns the node of the client program. Schedules do not see this node.
+    /// Returns the client program's node, which is invisible to schedules.
     fn client_program(&self) -> Option<NodeId> {
         (self.nodes.len() > self.size.into()).then_some(NodeId(self.size))
     }
@@ -250,13 +250,13 @@ impl Cluster {
         }
     }
 
-    /// Fails if a server has ended by itself or reported a crash.
+    /// Fails if a server has exited unexpectedly or reported a crash.
     pub(crate) fn check_running(&self) -> Result<(), String> {
         self.failure.clone().map_or(Ok(()), Err)
     }
 
-    /// Lets a node carry out commands and run until it waits. Calls that fail at once are answered
-    /// in the same run. Other nodes run only if their send buffers get space.
+    /// Sends commands to a node and runs it until it blocks. Calls that fail immediately are
+    /// answered in the same run. Other nodes run only if space frees up in their send buffers.
     pub(crate) fn run(
         &mut self,
         id: NodeId,
@@ -310,7 +310,7 @@ impl Cluster {
     }
 
     fn handle(&mut self, id: NodeId, reports: Vec<Report>, trace: &mut Trace) {
-        // The last report has the time of the packets and the faults.
+        // Packets and faults take their time from the last report.
         let start = self.now;
         if let Some(Report::Waits { now, .. } | Report::Ended { now, .. }) = reports.last() {
             self.now = start.max(*now);
@@ -420,12 +420,12 @@ impl Cluster {
                 | Report::HostRefuses { .. }
                 | Report::Broken { .. } => {
                     return self
-                        .lose_control(id, &io::Error::other("its process sends a wrong report"));
+                        .lose_control(id, &io::Error::other("its process sent an unexpected report"));
                 }
             }
         }
 
-        // A helper such as `epmd` can outlive its server. That is no move to the background.
+        // A helper such as `epmd` can outlive its server. That does not mean the server daemonised.
         if has_exited && self.nodes[id.index()].has_served && !self.accepts_clients(id) {
             self.handle_ending(id, Ending::Exit { code: 0 }, trace);
         }
@@ -463,8 +463,8 @@ impl Cluster {
         self.hash = hasher.finish();
     }
 
-    /// Stops a node whose server has ended. This is a failure, unless a fault or a known
-    /// failure explains it. Nothing explains the report of a crash.
+    /// Stops a node whose server has terminated. This is a failure unless a fault or a known
+    /// failure explains it. A crash report is always a failure.
     fn handle_ending(&mut self, id: NodeId, ending: Ending, trace: &mut Trace) {
         self.output.finish_line(id);
         if self.output.has_crash_report(id) {
@@ -479,8 +479,8 @@ impl Cluster {
             .or_else(|| node.explain_by_damage(ending));
 
         if let Some(crash) = by_fault.or(is_allowed.then_some(Crash::Keep)) {
-            // A schedule could not deliver the last packets before this crash, so they survive.
-            // Otherwise no other node would see a confirmation that comes before its sync.
+            // The schedule had no chance to deliver the last packets before this crash, so they
+            // survive. Otherwise, no other node could see an acknowledgement sent before its sync.
             if let Some(process) = self.stop(id, crash) {
                 process.retire();
             }
@@ -502,7 +502,7 @@ impl Cluster {
 
     /// Crashes a running node.
     pub(crate) fn crash(&mut self, id: NodeId, crash: Crash, trace: &mut Trace) {
-        // A loss of power also takes the packets that the node has sent.
+        // A power failure also loses the node's in-flight packets.
         if crash != Crash::Keep {
             self.network.lose_packets(id);
         }
@@ -514,8 +514,8 @@ impl Cluster {
         trace.push(crash.event(id));
     }
 
-    /// Ends the process of a node, keeps its disk and ends its connections. The real process
-    /// lives until the result is dropped.
+    /// Stops a node's process and closes its connections, keeping its disk. The host process lives
+    /// until the result is dropped.
     fn stop(&mut self, id: NodeId, crash: Crash) -> Option<Process> {
         let disk = self.end_connections(id, crash).and_then(|()| self.disk(id));
         let mut disk = match disk {
@@ -554,7 +554,7 @@ impl Cluster {
         process
     }
 
-    /// Starts a crashed node again.
+    /// Restarts a crashed node.
     pub(crate) fn restart(
         &mut self,
         id: NodeId,
@@ -570,7 +570,7 @@ impl Cluster {
         process.send_disk(&disk)?;
         self.processes.0[id.index()] = Some(process);
 
-        // Later restarts use the same paused servers again, but must not repeat their numbers.
+        // Later restarts reuse the same paused servers, but need different random numbers.
         let seed = u64::from(node.restarts / GENERATIONS);
         node.restarts += 1;
 
@@ -580,7 +580,7 @@ impl Cluster {
         node.known_time = self.now;
         self.network.power_on(id);
 
-        // Packets for the connections of earlier processes may still be on their way.
+        // Packets for an earlier process's connections may still be in flight.
         let commands = [
             Command::Resume {
                 now: self.now,

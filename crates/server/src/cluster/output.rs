@@ -1,4 +1,4 @@
-//! The output of servers. Its lines are events, and they explain why a server ended.
+//! Server output, which supplies events and explains why a server terminated.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,22 +14,22 @@ use crate::cluster::setup_errors::Limit;
 use crate::config::known_failures::{Suppressions, Symptom};
 use crate::debug::{Stack, crash_report, exit_signature, warnings};
 
-/// The number of lines that a report shows before the cause.
+/// The number of lines a report shows before the signature line.
 const LINES_BEFORE_CAUSE: usize = 4;
 
-/// The number of lines that a report shows if it has no cause.
+/// The number of lines a report shows if there is no signature line.
 const LAST_LINES: usize = 20;
 
-/// The number of lines that a report shows if each system call is a line.
+/// The number of lines a report shows when tracing system calls.
 const LAST_CALLS: usize = 100;
 
-/// The maximum number of lines around the cause in a report. Go prints two lines for each function.
+/// The maximum number of lines shown around the signature line. Go prints two per stack frame.
 const MAX_SHOWN_LINES: usize = 32;
 
 /// The maximum length of a line in bytes. Longer lines are split.
 const MAX_LINE_LENGTH: usize = 1 << 16;
 
-/// The number of bytes of each node that reports can show.
+/// How many bytes of each node's output are kept for reports.
 const KEPT_BYTES: usize = 1 << 20;
 
 /// The output of all nodes.
@@ -47,13 +47,13 @@ pub(crate) struct Output {
     /// The indices of the known failures that this execution has tolerated.
     pub tolerated: BTreeSet<usize>,
     texts: BTreeMap<NodeId, Text>,
-    /// The complete lines that nobody has taken yet, if they are recorded.
+    /// Complete lines that have not been collected yet, if recording is enabled.
     pub recorded: Option<Vec<(NodeId, Vec<u8>)>>,
-    /// The error for the first line that should be an event of the spec, but is not valid.
+    /// The error from the first line that failed to convert to a spec event.
     pub error: Option<String>,
 }
 
-/// The end of the output of a node.
+/// The tail of a node's output.
 #[derive(Clone, Debug, Default)]
 struct Text {
     bytes: Vec<u8>,
@@ -61,9 +61,9 @@ struct Text {
     line_start: usize,
     /// The start of the output of the current process.
     process_start: usize,
-    /// The cause of the crash that the current process has begun to report.
+    /// The signature of the crash that the current process has begun to report.
     crash: Option<String>,
-    /// The kinds of the lines that the current process has printed in this execution.
+    /// The log templates that the current process has printed in this execution.
     kinds: BTreeSet<u64>,
 }
 
@@ -75,7 +75,7 @@ impl Text {
         self.process_start = self.process_start.saturating_sub(count);
     }
 
-    /// Looks for the report of a crash in the last complete lines, which have `length` bytes.
+    /// Scans the last `length` bytes of complete lines for a crash report.
     fn look_for_crash(&mut self, length: usize, is_expected: &mut dyn FnMut(&str) -> bool) {
         // The report may have begun in earlier lines. Every second line may be empty.
         let earlier = &self.bytes[self.process_start..self.line_start - length];
@@ -154,7 +154,7 @@ impl Output {
         }
     }
 
-    /// Counts the kinds of the lines that the current process of a node has printed.
+    /// Counts the distinct log templates printed by a node's current process.
     pub(crate) fn kinds_of_lines(&self, id: NodeId) -> usize {
         self.texts.get(&id).map_or(0, |text| text.kinds.len())
     }
@@ -174,9 +174,9 @@ impl Output {
         lines
     }
 
-    /// Ends the last line of a process that has ended.
+    /// Flushes the last line of a terminated process.
     pub(crate) fn finish_line(&mut self, id: NodeId) {
-        // A crash may have cut the line, so it is no event.
+        // A crash may have truncated the line, so do not treat it as an event.
         if let Some(text) = self.texts.get_mut(&id)
             && text.line_start < text.bytes.len()
         {
@@ -202,7 +202,7 @@ impl Output {
         for line in String::from_utf8_lossy(lines).lines() {
             match reader.event(line, &node) {
                 Ok(event) => trace.extend(event),
-                // Libraries log errors to the standard error of the client program.
+                // Libraries log errors to the client program's standard error.
                 Err(_) if id.0 >= self.servers && !self.has_log_format => {}
                 Err(error) => {
                     self.error.get_or_insert(format!("{node}: {line}\n{error}"));
@@ -211,7 +211,7 @@ impl Output {
         }
     }
 
-    /// Returns the text of the current process of a node.
+    /// Returns the output of a node's current process.
     pub(super) fn text_of_process(&self, id: NodeId) -> Cow<'_, str> {
         let text = self.texts.get(&id);
         String::from_utf8_lossy(text.map_or(&[], |text| &text.bytes[text.process_start..]))
@@ -225,7 +225,7 @@ impl Output {
         }
     }
 
-    /// Describes a limit that a node has just reached.
+    /// Describes an unsupported call that a node has just made.
     pub(crate) fn describe_limit(&self, id: NodeId, what: String, stack: &[String]) -> Limit {
         Limit {
             node: self.name(id),
@@ -234,7 +234,7 @@ impl Output {
         }
     }
 
-    /// Tells the reader of the output which process the fault `kill` has selected.
+    /// Adds a line to the output that names the process selected by `kill`.
     pub(crate) fn note_kill(&mut self, id: NodeId, pid: u32, title: &[u8]) {
         if let Some(recorded) = &mut self.recorded {
             let title = String::from_utf8_lossy(title).replace('\0', " ");
@@ -260,7 +260,7 @@ impl Output {
         text
     }
 
-    /// Notes that the later output of a node belongs to another process.
+    /// Marks the boundary between the output of a node's old and new process.
     pub(crate) fn end_process(&mut self, id: NodeId) {
         let text = self.texts.entry(id).or_default();
         text.process_start = text.bytes.len();
@@ -309,21 +309,21 @@ impl Output {
         self.quote("output", id, &lines[lines.len().saturating_sub(count)..])
     }
 
-    /// Quotes the last warnings of a node. Returns `None` if the node has printed none.
+    /// Quotes a node's most recent warnings, if any.
     pub(crate) fn last_warnings(&self, id: NodeId) -> Option<String> {
         let text = String::from_utf8_lossy(&self.texts.get(&id)?.bytes);
         let quote = self.quote("last warnings", id, &warnings::last(&text));
         quote.strip_prefix('\n').map(str::to_owned)
     }
 
-    /// Describes the crash that a server has reported. The first line is the same for equal causes,
-    /// whether or not the process has ended.
+    /// Describes a reported crash. The first line is the failure signature, which does not depend
+    /// on whether the process has terminated.
     pub(crate) fn describe_crash_report(&self, id: NodeId, stack: &Stack) -> String {
         let printed = self.text_of_process(id);
         let lines = filled_lines(&printed);
 
-        // The rest of the report makes the cause more exact. But a flood of later lines can have
-        // replaced the report.
+        // The rest of the report refines the signature, unless a flood of later output has evicted
+        // it.
         let (signature, quote) = match self.find_crash_report(&lines) {
             Some(signature) => (
                 signature.text,
@@ -349,7 +349,7 @@ impl Output {
         self.quote("output", id, &lines[..lines.len().min(MAX_SHOWN_LINES)])
     }
 
-    /// Describes a program that ended by itself. The first line is the same for equal causes.
+    /// Describes an unexpected exit. The first line is the failure signature.
     pub(crate) fn describe_ending(
         &self,
         subject: &str,
@@ -368,14 +368,15 @@ impl Output {
             Ending::Crash => "crashed".to_owned(),
         };
 
-        // An earlier process may have ended for another reason.
+        // An earlier process may have exited for another reason.
         let printed = self.text_of_process(id);
         let lines = filled_lines(&printed);
         let signature = self
             .find_crash_report(&lines)
             .or_else(|| exit_signature::find(&lines));
 
-        // The last lines before a hang or a failed instruction rarely have anything to do with it.
+        // The last lines before a hang or a faulting instruction rarely have anything to do with
+        // it.
         let summary = match (&signature, &stack.failed_function) {
             (Some(signature), None) if signature.is_guess && is_hang => String::new(),
             (Some(signature), None) => format!(": {}", signature.text),
@@ -395,7 +396,7 @@ impl Output {
     }
 }
 
-/// Returns the lines of a text that are not empty.
+/// Returns the non-empty lines.
 fn filled_lines(text: &str) -> Vec<&str> {
     text.lines()
         .filter(|line| !line.trim().is_empty())
@@ -422,7 +423,7 @@ fn signal_name(signal: u32) -> &'static str {
 mod tests {
     use super::*;
 
-    /// Returns the first line of the failure of a server that has printed a text.
+    /// Returns the failure signature for the given server output.
     fn first_line(printed: &str, ending: Ending) -> String {
         let mut output = Output::new(1, None);
         output.print(NodeId(0), printed.as_bytes(), &mut Trace::new());
@@ -432,7 +433,7 @@ mod tests {
     }
 
     #[test]
-    fn an_ordinary_last_line_is_the_cause_of_an_exit_but_not_of_a_hang() {
+    fn an_ordinary_last_line_is_the_signature_of_an_exit_but_not_of_a_hang() {
         let exit = Ending::Exit { code: 1 };
         assert!(first_line("no peers\n", exit).ends_with("code 1: no peers"));
 

@@ -7,19 +7,18 @@ use std::rc::Rc;
 use crate::process::host;
 use crate::process::used_files::UsedFiles;
 
-/// Something that a program has tried and that the loader does not simulate.
+/// A call or feature that a program used but the loader does not simulate.
 #[derive(Debug)]
 pub(crate) struct Limit {
     /// The name of the node.
     pub node: String,
-    /// The text for the key `allow_unsupported`.
+    /// The name to list in `allow_unsupported`.
     pub what: String,
-    /// The stack and the last output, as paragraphs for the end of a message.
+    /// The stack trace and recent output, as paragraphs to append to a message.
     pub details: String,
 }
 
-/// The setup errors of a run. All copies of the cluster share one value, so no error is lost with
-/// its copy.
+/// A run's setup errors. All copies of the cluster share them, so dropping a copy loses none.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SetupErrors {
     lists: Rc<RefCell<Lists>>,
@@ -61,7 +60,7 @@ impl SetupErrors {
         self.used_files.check()?;
         let lists = self.lists.borrow();
 
-        // A limit is the likely cause of any other error, so it is reported first.
+        // An unsupported call is the likely cause of any other error, so it is reported first.
         let Some(Limit { node, details, .. }) = lists.limits.first() else {
             return lists.first_error.clone().map_or(Ok(()), Err);
         };
@@ -71,17 +70,17 @@ impl SetupErrors {
         // The server has continued as it would with `allow_unsupported`.
         let advice = match failure.or(lists.first_error.as_deref()) {
             Some(failure) => format!(
-                "Turn off the feature of the server that the stack shows\n\
-                 note: after the limit, {failure}"
+                "Disable the server feature shown in the stack trace\n\
+                 note: after the unsupported call, {failure}"
             ),
             None => format!(
-                "The call has failed, and the server has continued. If the server does not need \
-                 the call, add `allow_unsupported = [{texts}]` to `[server]` in the cluster file"
+                "The call failed, but the server kept running. If the server does not need the \
+                 call, add `allow_unsupported = [{texts}]` to `[server]` in the cluster file"
             ),
         };
         Err(format!(
             "{node} does something that modelfuzz does not control: {texts}{details}\n\
-             help: this is a limit of modelfuzz, not a bug of the server. {advice}"
+             help: this is a modelfuzz limitation, not a bug in the server. {advice}"
         ))
     }
 }

@@ -12,7 +12,7 @@ use crate::debug::exit_signature;
 const GRACE_PERIOD: i64 = 30 * SECOND;
 
 impl Cluster {
-    /// Asks a running node to shut down, and lets the cluster work until the node is down.
+    /// Asks a running node to shut down, and runs the cluster until the node is down.
     pub(crate) fn shut_down(&mut self, id: NodeId, trace: &mut Trace) {
         self.nodes[id.index()].faults.is_terminating = true;
         self.run(id, [Command::Terminate], trace);
@@ -27,7 +27,7 @@ impl Cluster {
         }
     }
 
-    /// Returns whether an ending is a server's answer to SIGTERM, rather than a crash.
+    /// Returns whether an exit is a response to SIGTERM, rather than a crash.
     pub(super) fn completes_shutdown(&self, id: NodeId, ending: Ending) -> bool {
         if !self.nodes[id.index()].faults.is_terminating {
             return false;
@@ -40,7 +40,7 @@ impl Cluster {
                 !exit_signature::is_uncaught_error(&Vec::from_iter(printed.lines()))
             }
             Ending::Exit { .. } => true,
-            // In `server | logger`, the logger may end first.
+            // In `server | logger`, the logger may exit first.
             Ending::Signal { signal } => {
                 matches!(
                     signal.cast_signed(),

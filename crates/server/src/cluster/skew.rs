@@ -1,4 +1,4 @@
-//! Clock skew. Only the choice `clock-jump` causes it, and `heal` removes it.
+//! Clock skew. Only the `clock-jump` choice causes it, and `heal` removes it.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Trace;

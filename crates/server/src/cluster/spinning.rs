@@ -1,11 +1,11 @@
-//! Finds a thread that still spins at the end of the stable phase.
+//! Detects threads that are still busy-waiting at the end of the stable phase.
 //!
 //! ```c
 //! for (;;)
 //!     if (read(client, line, size) > 0) answer(line);
 //! ```
 //!
-//! This thread uses a whole core once its client has gone. The other threads keep serving, so no
+//! Such a thread uses a whole core once its client has gone. The other threads keep serving, so no
 //! check fails. A correct server may also poll, so the result is a warning and not a failure.
 
 use std::io;
@@ -17,15 +17,15 @@ use modelfuzz_loader::protocol::{Command, Report, SECOND};
 use super::Cluster;
 use crate::debug::Stack;
 
-/// The time that a thread gets to leave its loop, in seconds. A stable phase can be very short.
+/// The time allowed for a thread to leave its loop, in seconds. A stable phase can be very short.
 const GRACE_SECONDS: i64 = 5;
 
-/// The search for spinning threads in the executions of a run.
+/// The state of the busy-wait check across a run.
 #[derive(Debug, Default)]
 pub(crate) struct SpinCheck {
-    /// Whether a thread spins even without faults, once an execution has raised the question.
+    /// Whether a thread spins even without faults. Computed on first use.
     polls_by_design: Option<bool>,
-    /// Whether the user knows of a spinning thread. One warning is enough, and the check is slow.
+    /// Whether the user has been warned. One warning is enough, and the check is slow.
     pub has_warned: bool,
 }
 
@@ -51,8 +51,8 @@ impl SpinCheck {
         let process = later.processes.0[id.index()].as_mut();
         let stack = Stack::of_call(process.expect("the node has a thread"));
         Ok(Some(format!(
-            "a thread of {id} still spins {GRACE_SECONDS} seconds after the stable phase, although no \
-             thread spins in an idle cluster. Its stack: {}",
+            "a thread on {id} is still busy-waiting {GRACE_SECONDS} seconds after the stable \
+             phase, although none does in an idle cluster. Stack trace: {}",
             stack.lines.join(" <- ")
         )))
     }
@@ -67,7 +67,7 @@ impl SpinCheck {
 }
 
 impl Cluster {
-    /// Lets the time pass in a copy, so that the check cannot change the result of the execution.
+    /// Advances time in a copy, so that the check cannot change the result of the execution.
     fn copy_after_grace(&mut self) -> io::Result<Cluster> {
         let mut copy = self.copy()?;
         copy.operate(GRACE_SECONDS * SECOND, &mut Trace::new());

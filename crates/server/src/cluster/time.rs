@@ -1,7 +1,7 @@
 //! The timeline that all nodes share.
 //!
-//! Deliveries and timers happen in the order of their times, and a node learns the current time
-//! whenever it runs. No message can therefore arrive before it was sent.
+//! Deliveries and timers happen in chronological order, and a node learns the current time whenever
+//! it runs. A message can therefore never arrive before it was sent.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::trace::Trace;
@@ -14,8 +14,8 @@ use super::{Cluster, Node};
 /// Many servers seed their random numbers with the clock, so no two nodes act at the same instant.
 pub(crate) const STEP: i64 = 1009;
 
-/// The number of deliveries in a row after which each delivery takes a millisecond. Some servers
-/// repeat a request until a timer fires.
+/// The number of consecutive deliveries after which each delivery takes a millisecond. Some servers
+/// retry a request until a timer fires.
 const FAST_DELIVERIES: usize = 500;
 
 /// The same limit for a whole tick, because short sleeps can interrupt such a message storm.
@@ -26,7 +26,7 @@ const FAST_DELIVERIES_PER_TICK: usize = 50_000;
 const TIMER_SLACK: i64 = 2 * MILLISECOND;
 
 impl Node {
-    /// Notes that the process has run from `start` until `now`, and then waited or ended.
+    /// Records that the process ran from `start` until it blocked or exited at `now`.
     pub(super) fn finish_run(&mut self, start: i64, now: i64, new_faults: NewFaults) {
         // The process is not to blame if the schedule has held it beyond its timer.
         let due = self.next_timer.map(|timer| timer.max(self.known_time));
@@ -56,14 +56,14 @@ impl Cluster {
         self.now
     }
 
-    /// Lets the cluster work without new faults for `duration` nanoseconds, or until a server fails.
+    /// Runs the cluster without new faults for `duration` nanoseconds, or until a server fails.
     ///
     /// Messages arrive at once and in the order in which they were sent, and timers fire on time.
     pub(crate) fn operate(&mut self, duration: i64, trace: &mut Trace) {
         self.operate_until(duration, |_| false, trace);
     }
 
-    /// Works like [`Cluster::operate`], but also stops when `is_done` returns true.
+    /// Like [`Cluster::operate`], but also stops when `is_done` returns true.
     pub(crate) fn operate_until(
         &mut self,
         duration: i64,
@@ -73,14 +73,14 @@ impl Cluster {
         self.operate_watching(None, duration, is_done, trace);
     }
 
-    /// Works like [`Cluster::operate`], but also stops when a node prints a new kind of line.
+    /// Like [`Cluster::operate`], but also stops when a node prints a new log template.
     pub(crate) fn await_line(&mut self, id: NodeId, duration: i64, trace: &mut Trace) {
         let known = self.output.kinds_of_lines(id);
         let has_new_line = |now: &Cluster| now.output.kinds_of_lines(id) > known;
         self.operate_watching(Some(id), duration, has_new_line, trace);
     }
 
-    /// Suspends a node while the others work for `duration` nanoseconds. When it wakes up, its
+    /// Suspends a node while the others run for `duration` nanoseconds. When it wakes up, its
     /// overdue timers fire before any waiting packet arrives.
     pub(crate) fn suspend(&mut self, id: NodeId, duration: i64, trace: &mut Trace) {
         self.network.suspended = Some(id);
@@ -90,7 +90,7 @@ impl Cluster {
         self.run(id, [], trace);
     }
 
-    /// Works like [`Cluster::operate_until`], and calls `is_done` after each timer of a watched node.
+    /// Like [`Cluster::operate_until`], and calls `is_done` after each timer of a watched node.
     fn operate_watching(
         &mut self,
         watched: Option<NodeId>,
@@ -166,7 +166,7 @@ impl Cluster {
         true
     }
 
-    /// Lists the nodes that wait for a time, with this time.
+    /// Lists the sleeping nodes and their wake-up times.
     fn wake_ups(&self) -> impl Iterator<Item = (i64, NodeId)> {
         let nodes = (0..).map(NodeId).zip(&self.nodes);
         nodes

@@ -54,7 +54,7 @@ impl Cluster {
         to: SocketAddr,
         bytes: Vec<u8>,
     ) {
-        // Nobody repeats a datagram, so a partition loses it.
+        // Datagrams are never retransmitted, so a partition drops them.
         if let Some(receiver) = self.receiver(id, true, to)
             && !self.network.is_cut(id, receiver)
         {
@@ -93,7 +93,7 @@ impl Cluster {
         }
     }
 
-    /// Handles the end of the bytes of a node, which may have closed the whole connection.
+    /// Handles a node shutting down or closing its side of a connection.
     pub(super) fn handle_end(
         &mut self,
         id: NodeId,
@@ -178,7 +178,7 @@ impl Cluster {
         let (end, sent) = next.expect("the link has a packet");
         self.now += STEP;
 
-        // Without a spec of the user, deliveries are the events that measure coverage.
+        // Without a user-supplied spec, delivery events provide the coverage.
         let is_visible = self.are_servers(from, to);
         if is_visible && !self.output.has_events() {
             let event = Event::new("Deliver")
@@ -260,7 +260,7 @@ impl Cluster {
         );
     }
 
-    /// Loses the next datagram from one node to another, or breaks the connection that would
+    /// Drops the next datagram from one node to another, or breaks the connection that would
     /// deliver next. TCP loses data only with the whole connection.
     pub(crate) fn drop_next(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) {
         let end = self

@@ -1,4 +1,4 @@
-//! Writes an ELF core file, as Linux would for the server without the loader.
+//! Writes an ELF core dump, as Linux would for the server without the loader.
 //!
 //! The file has a header, one program header for the notes and one for each mapping, the notes, and
 //! the memory. `linux/elfcore.h` defines the notes.
@@ -33,17 +33,18 @@ const NT_FILE: u32 = 0x4649_4c45;
 const HEADER_SIZE: u64 = 64;
 const SEGMENT_SIZE: u64 = 56;
 
-/// The size up to which the core file contains read-only mappings of real files, in bytes. The
-/// dynamic linker changes some pages before it makes them read-only.
+/// The largest read-only host file mapping to include in a core dump, in bytes. The dynamic linker
+/// modifies some pages before making them read-only.
 const MAX_READ_ONLY: u64 = 16 << 20;
 
 /// The number of bytes that the loader sends at once.
 const BLOCK_SIZE: u64 = 1 << 20;
 
-/// Writes the core files of a node whose directory was written to `path`. Returns the commands for gdb.
+/// Writes core dumps for a node whose data directory was exported to `path`, and returns the gdb
+/// commands.
 ///
-/// `PATH.core` has the process that has ended the node, or else the oldest process. Each other
-/// process gets the file `PATH.PID.core`.
+/// `PATH.core` holds the process that brought the node down or, failing that, the oldest one. Every
+/// other process is written to `PATH.PID.core`.
 pub(crate) fn write_cores(
     process: &mut Process,
     ending: Option<Ending>,
@@ -65,7 +66,7 @@ pub(crate) fn write_cores(
     Ok(commands)
 }
 
-/// Writes the core file of the selected process. Returns the command for gdb.
+/// Dumps the selected process, and returns the gdb command.
 fn write_core(
     process: &mut Process,
     ending: Option<Ending>,
@@ -101,7 +102,7 @@ fn write_core(
         let fields = [offset, start, 0, end - start, mapping.end - start, PAGE];
         head.extend(segment(libc::PT_LOAD, mapping.protection, fields));
 
-        // Pages with zeros become holes.
+        // All-zero pages become holes.
         for block in (start..end).step_by(BLOCK_SIZE as usize) {
             for (address, page) in process.memory(block..end.min(block + BLOCK_SIZE))? {
                 file.write_all_at(&page, offset + (address - start))?;
@@ -138,7 +139,7 @@ pub(super) fn has_right(mapping: &Mapping, right: libc::c_int) -> bool {
     mapping.protection & right.cast_unsigned() != 0
 }
 
-/// Returns the path at which the user finds a mapped file. `path` is the directory of the node.
+/// Returns the host path of a mapped file. `path` is the exported data directory.
 fn real_path(file: &File, path: &Path) -> Option<PathBuf> {
     match &file.origin {
         Origin::Real { path } => Some(as_path(path).to_owned()),
@@ -147,7 +148,7 @@ fn real_path(file: &File, path: &Path) -> Option<PathBuf> {
 }
 
 fn gdb_command(image: &Image, path: &Path, core: &Path) -> Vec<String> {
-    // The dynamic linker has recorded the paths of the simulation, such as `/here/libraft.so`.
+    // The dynamic linker recorded simulated paths, such as `/here/libraft.so`.
     let mut program = None;
     let mut directories = BTreeSet::new();
     for mapping in &image.mappings {
@@ -208,7 +209,7 @@ fn header(count: u16) -> Vec<u8> {
 /// Returns `Elf64_Phdr`. The fields are the offset, two addresses, the sizes in the file and in
 /// memory, and the alignment.
 fn segment(kind: u32, protection: u32, fields: [u64; 6]) -> Vec<u8> {
-    // ELF has the three rights in the opposite order.
+    // ELF stores the three permission bits in reverse order.
     let flags = protection.reverse_bits() >> 29;
     [
         &kind.to_le_bytes(),
@@ -267,7 +268,7 @@ fn process_info(image: &Image) -> Vec<u8> {
 fn thread_status(thread: &Thread, signal: u32) -> Vec<u8> {
     let get = |name: libc::c_int| thread.registers[name as usize];
 
-    // The signal appears twice. The masks of signals, the other ids and the times stay zero.
+    // The signal appears twice. The signal masks, the other ids and the times stay zero.
     let signal = u64::from(signal);
     let mut words = vec![signal, signal << 32, 0, 0, thread.id.into()];
     words.resize(14, 0);
@@ -290,7 +291,7 @@ fn thread_status(thread: &Thread, signal: u32) -> Vec<u8> {
     ]);
     words.extend([stack_segment, thread.thread_pointer, 0, 0, 0, 0, 0]);
 
-    // The last field says that the note with the registers of x87 and SSE follows.
+    // The last field indicates that an x87 and SSE register note follows.
     words.push(1);
     to_bytes(&words)
 }

@@ -1,18 +1,18 @@
-//! Finds the report of a crash in the output of a server.
+//! Recognises crash reports in server output.
 //!
 //! Runtimes and sanitizers print these reports. No server prints them on purpose, so a report is a
-//! failure, even if the process goes on or its disk has failed.
+//! failure, even if the process keeps running or its disk has failed.
 
 use modelfuzz_core::without_numbers;
 use regex_lite::Regex;
 
 use super::exit_signature::{ExitSignature, without_hashes};
 
-/// The maximum number of lines that [`find`] needs to recognise a report. Later lines only make the
-/// cause more exact.
+/// The maximum number of lines that [`find`] needs to recognise a report. Later lines only refine
+/// the signature.
 pub(crate) const RECOGNISED_LINES: usize = 5;
 
-/// Texts of which the first line of each report has at least one.
+/// The first line of every report contains at least one of these strings.
 const MARKERS: [&str; 9] = [
     "runtime error: ",
     "fatal error",
@@ -25,7 +25,7 @@ const MARKERS: [&str; 9] = [
     "] died",
 ];
 
-/// The starts of the messages that Go prints after `runtime error: `.
+/// Prefixes of the messages that Go prints after `runtime error: `.
 const GO_RUNTIME_ERRORS: [&str; 14] = [
     "invalid memory address",
     "index out of range",
@@ -43,7 +43,7 @@ const GO_RUNTIME_ERRORS: [&str; 14] = [
     "range function ",
 ];
 
-/// The starts of the runtime errors of Go that do not say `runtime error`.
+/// Prefixes of the Go runtime errors that lack the words `runtime error`.
 const GO_PLAIN_ERRORS: [&str; 9] = [
     "assignment to entry in nil map",
     "interface conversion: ",
@@ -56,10 +56,10 @@ const GO_PLAIN_ERRORS: [&str; 9] = [
     "sync: WaitGroup ",
 ];
 
-/// The starts of the reports of Go about a failed instruction in C code.
+/// Prefixes of Go's reports of a fault in C code.
 const GO_SIGNALS: [&str; 4] = ["SIGSEGV: ", "SIGBUS: ", "SIGILL: ", "SIGFPE: "];
 
-/// Parts of the frames that belong to a sanitizer or to the C library.
+/// Substrings that identify frames that belong to a sanitizer or to the C library.
 const SANITIZER_FRAMES: [&str; 9] = [
     "__interceptor_",
     "__asan",
@@ -72,18 +72,18 @@ const SANITIZER_FRAMES: [&str; 9] = [
     "libc.so",
 ];
 
-/// Returns false if a text has no report. This check is much faster than [`find`].
+/// Returns false if the text cannot contain a report. This check is much faster than [`find`].
 pub(crate) fn is_possible(text: &str) -> bool {
     MARKERS.iter().any(|marker| text.contains(marker))
 }
 
-/// Returns the first report in lines that are not empty. The text of the cause is a noun, such as
+/// Returns the first report in the given non-empty lines. The signature is a noun phrase, such as
 /// `a panic at log.rs:7: no entry`. Java exceptions that satisfy `is_expected` are skipped.
 pub(crate) fn find(
     lines: &[&str],
     is_expected: &mut dyn FnMut(&str) -> bool,
 ) -> Option<ExitSignature> {
-    // A log in JSON has a whole report in one line.
+    // A JSON log puts the whole report on one line.
     let mut parts = Vec::new();
     let mut line_of_part = Vec::new();
     for (index, line) in lines.iter().enumerate() {
@@ -124,8 +124,7 @@ fn stable(message: &str) -> String {
     without_numbers(&without_hashes(message.trim()))
 }
 
-/// Adds a function to a cause. Many messages are the same everywhere, so the function tells them
-/// apart.
+/// Appends a function name to a signature, to tell apart failures with the same generic message.
 pub(super) fn in_function(text: String, function: Option<&str>) -> String {
     match function {
         Some(function) => format!("{text} in {function}"),
@@ -133,12 +132,12 @@ pub(super) fn in_function(text: String, function: Option<&str>) -> String {
     }
 }
 
-/// Returns the rest of a line without the tab at its start. JSON escapes the tab.
+/// Strips a leading tab, which may be JSON-escaped.
 fn after_tab(line: &str) -> Option<&str> {
     line.strip_prefix('\t').or(line.strip_prefix(r"\t"))
 }
 
-/// Returns the cause if the lines begin with a runtime error of Go. The program may have recovered
+/// Returns the signature if the lines begin with a Go runtime error. The program may have recovered
 /// from the error, as `net/http` does.
 fn go_error(lines: &[&str]) -> Option<String> {
     let message = go_panic_message(lines[0]).or_else(|| go_fatal_message(lines))?;
@@ -148,7 +147,7 @@ fn go_error(lines: &[&str]) -> Option<String> {
     Some(in_function(text, go_function(lines)))
 }
 
-/// Returns the message of a panic that the runtime has raised, and not the program.
+/// Returns the message of a panic raised by the runtime rather than the program.
 fn go_panic_message(line: &str) -> Option<&str> {
     if let Some((_, message)) = line.split_once("runtime error: ") {
         let mut errors = GO_RUNTIME_ERRORS.iter();
@@ -178,12 +177,12 @@ fn go_fatal_message<'a>(lines: &[&'a str]) -> Option<&'a str> {
     has_stack.then_some(message)
 }
 
-/// Returns whether a line is the title of a stack, such as `goroutine 7 [running]:`.
+/// Returns whether a line is a stack trace header, such as `goroutine 7 [running]:`.
 fn is_goroutine(line: &str) -> bool {
     line.ends_with("]:") && line.contains("goroutine ")
 }
 
-/// Returns the function of the program in which the first goroutine of a report has failed.
+/// Returns the application function in which the report's first goroutine failed.
 pub(super) fn go_function<'a>(lines: &[&'a str]) -> Option<&'a str> {
     let title = lines.iter().position(|line| is_goroutine(line))?;
 
@@ -214,7 +213,7 @@ pub(super) fn go_function<'a>(lines: &[&'a str]) -> Option<&'a str> {
     functions[first..].iter().copied().find(is_own)
 }
 
-/// Returns the cause if the lines begin with a panic of Rust, or with the overflow of a stack.
+/// Returns the signature if the lines begin with a Rust panic or stack overflow.
 fn rust_panic(lines: &[&str]) -> Option<String> {
     if let Some(message) = lines[0].strip_prefix("fatal runtime error: ") {
         return Some(format!("a runtime error: {}", stable(message)));
@@ -222,7 +221,8 @@ fn rust_panic(lines: &[&str]) -> Option<String> {
 
     let (_, rest) = lines[0].split_once("panicked at ")?;
     let (place, message) = match rest.strip_prefix('\'') {
-        // Before Rust 1.73, the message came first. If it has several lines, the place comes later.
+        // Before Rust 1.73, the message came first. If it has several lines, the location comes
+        // later.
         Some(quoted) => match quoted.rsplit_once('\'') {
             Some((message, place)) => (file_and_line(place), message),
             None => (None, quoted),
@@ -243,20 +243,21 @@ fn rust_panic(lines: &[&str]) -> Option<String> {
     Some(text)
 }
 
-/// Returns `log.rs:7` for a text with `src/log.rs:7:5`. The directory differs between machines.
+/// Returns `log.rs:7` for a string containing `src/log.rs:7:5`. The directory differs between
+/// machines.
 fn file_and_line(text: &str) -> Option<&str> {
     let place = Regex::new(r"[\w.+-]+\.[A-Za-z+]+:\d+").expect("the pattern is valid");
     Some(place.find(text)?.as_str())
 }
 
-/// Returns the cause if the lines begin with a data race of Go or ThreadSanitizer.
+/// Returns the signature if the lines begin with a Go or ThreadSanitizer data race report.
 fn data_race(lines: &[&str]) -> Option<String> {
     let titles = ["WARNING: DATA RACE", "WARNING: ThreadSanitizer: data race"];
     if !titles.iter().any(|title| lines[0].contains(title)) {
         return None;
     }
 
-    // Each of the two accesses has a title, such as `Read at 0xc000 by goroutine 7:`, and a stack.
+    // Each of the two accesses has a header, such as `Read at 0xc000 by goroutine 7:`, and a stack.
     let is_access = |line: &str| line.contains(" at 0x") && line.contains(" by ");
     let accesses = (0..lines.len()).filter(|index| is_access(lines[*index]));
     let mut functions = Vec::new();
@@ -278,7 +279,7 @@ fn data_race(lines: &[&str]) -> Option<String> {
     Some(in_function("a data race".to_owned(), functions.as_deref()))
 }
 
-/// Returns the cause if the lines begin with an error such as `ERROR: AddressSanitizer: SEGV`.
+/// Returns the signature if the lines begin with an error such as `ERROR: AddressSanitizer: SEGV`.
 fn sanitizer_error(lines: &[&str]) -> Option<String> {
     let (before, message) = lines[0].split_once("Sanitizer: ")?;
     let (_, name) = (before.split_once("ERROR: ")).or(before.split_once("WARNING: "))?;
@@ -286,13 +287,13 @@ fn sanitizer_error(lines: &[&str]) -> Option<String> {
         return None;
     }
 
-    // Addresses and threads follow the kind of the error.
+    // Addresses and threads follow the error kind.
     let kind = message.split([':', '(']).next()?.split(" on ").next()?;
     let text = format!("an error of {name}Sanitizer: {}", stable(kind));
     Some(in_function(text, sanitizer_function(lines)))
 }
 
-/// Returns the first function of the program in frames such as `#1 0x55d1 in store log.c:7`.
+/// Returns the first application function in frames such as `#1 0x55d1 in store log.c:7`.
 fn sanitizer_function<'a>(lines: &[&'a str]) -> Option<&'a str> {
     let is_own = |line: &&str| !SANITIZER_FRAMES.iter().any(|part| line.contains(part));
     let frames = lines.iter().map(|line| line.trim_start());
@@ -304,11 +305,11 @@ fn sanitizer_function<'a>(lines: &[&'a str]) -> Option<&'a str> {
     name.split(['(', ')']).find(|part| !part.is_empty())
 }
 
-/// Returns the cause of a line such as `log.c:7:5: runtime error: division by zero`.
+/// Returns the signature of a line such as `log.c:7:5: runtime error: division by zero`.
 fn undefined_behaviour(line: &str) -> Option<String> {
     let (before, message) = line.split_once(": runtime error: ")?;
 
-    // Interpreters print similar lines for the scripts of clients, but without a column.
+    // Interpreters print similar lines for client scripts, but without a column.
     let (before, column) = before.rsplit_once(':')?;
     column.parse::<u32>().ok()?;
     let place = file_and_line(before.rsplit(' ').next()?)?;
@@ -318,7 +319,7 @@ fn undefined_behaviour(line: &str) -> Option<String> {
     Some(format!("undefined behaviour at {place}: {kind}"))
 }
 
-/// Returns the cause if the lines begin with an exception that has ended a thread of Java.
+/// Returns the signature if the lines begin with an uncaught Java exception.
 fn uncaught_exception(lines: &[&str], is_expected: &mut dyn FnMut(&str) -> bool) -> Option<String> {
     let title = lines[0];
     let (exception, stack) = if let Some((_, rest)) = title.split_once("Exception in thread \"") {
@@ -333,7 +334,7 @@ fn uncaught_exception(lines: &[&str], is_expected: &mut dyn FnMut(&str) -> bool)
         return None;
     }
 
-    // Methods of the standard library have a module, as in `java.base/java.io.File.delete`. A
+    // Standard library methods have a module prefix, as in `java.base/java.io.File.delete`. A
     // message can have several lines.
     let stack = stack.iter().map(|line| after_tab(line));
     let frames = stack.skip_while(Option::is_none).map_while(|frame| frame);
@@ -344,21 +345,21 @@ fn uncaught_exception(lines: &[&str], is_expected: &mut dyn FnMut(&str) -> bool)
     Some(in_function(text, method))
 }
 
-/// Returns whether a server logs a line for an uncaught exception, instead of the line of the JVM.
+/// Returns whether a line is a server's own replacement for the JVM's uncaught exception message.
 fn is_title_of_handler(line: &str) -> bool {
     line.contains("ncaught exception in thread")
         || line.contains("Exception in thread ")
         || line.ends_with("] died") && line.contains("Thread[")
 }
 
-/// Returns whether a line begins with the name of a class, such as `java.io.IOException: full`.
+/// Returns whether a line begins with a class name, such as `java.io.IOException: full`.
 fn is_exception(line: &str) -> bool {
     let name = line.split(':').next().unwrap_or(line);
     let is_name = |c: char| c.is_ascii_alphanumeric() || "._$".contains(c);
     name.starts_with(char::is_alphabetic) && name.contains('.') && name.chars().all(is_name)
 }
 
-/// Returns the cause if the lines begin with the crash of a JVM.
+/// Returns the signature if the lines begin with a JVM crash.
 fn jvm_crash(lines: &[&str]) -> Option<String> {
     if !lines[0].starts_with("# A fatal error has been detected by the Java Runtime Environment") {
         return None;
@@ -405,7 +406,7 @@ mod tests {
                             \t/src/main.go:12 +0x1d";
 
     #[test]
-    fn a_runtime_error_of_go_names_the_function_that_has_failed() {
+    fn a_go_runtime_error_names_the_function_that_has_failed() {
         for (first, message) in [
             (
                 "panic: runtime error: index out of range [15] with length 3 [recovered]",
@@ -448,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn deliberate_exits_and_ordinary_lines_are_no_reports() {
+    fn deliberate_exits_and_ordinary_lines_are_not_reports() {
         for output in [
             &format!("panic: write wal: no space left on device\n{GO_STACK}"),
             "fatal error: the disk is full\nbye",
@@ -463,7 +464,7 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_of_rust_has_its_place_but_no_thread() {
+    fn a_rust_panic_has_a_location_but_no_thread() {
         for output in [
             "thread 'worker-3' (1104) panicked at /home/me/src/log.rs:7:5:\nn2 lacks 0x1f",
             "thread 'main' panicked at 'n13 lacks 4', src/log.rs:7:5",
@@ -477,7 +478,7 @@ mod tests {
     }
 
     #[test]
-    fn a_data_race_has_the_same_cause_for_both_orders() {
+    fn a_data_race_has_the_same_signature_for_both_orders() {
         let go = |first: &str, second: &str| {
             format!(
                 "WARNING: DATA RACE\n\
@@ -506,7 +507,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_of_a_sanitizer_has_no_address() {
+    fn a_sanitizer_error_has_no_address() {
         assert_signature(
             "==1100==ERROR: AddressSanitizer: heap-use-after-free on address 0x6020 at pc 0x55\n\
              READ of size 1 at 0x6020 thread T0\n    \
@@ -521,7 +522,7 @@ mod tests {
     }
 
     #[test]
-    fn an_exception_of_java_has_no_thread() {
+    fn a_java_exception_has_no_thread() {
         let exception = "java.lang.IllegalStateException: term 12\n\
                          \tat java.base/java.util.Objects.check(Objects.java:3)\n\
                          \tat Log.term(Log.java:7)\n\
@@ -547,7 +548,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_of_the_jvm_has_no_address() {
+    fn a_jvm_crash_has_no_address() {
         assert_signature(
             "#\n\
              # A fatal error has been detected by the Java Runtime Environment:\n\

@@ -1,4 +1,4 @@
-//! Writes the disk of a node to real directories.
+//! Exports a node's disk to host directories.
 
 use std::fs::{DirBuilder, OpenOptions};
 use std::io;
@@ -10,7 +10,7 @@ use modelfuzz_loader::disk::{Disk, HOME, InodeId, Kind, TEMPORARY};
 use super::as_path;
 use crate::config;
 
-/// Writes the directory of a node to `path`, and its `/tmp` to `PATH.tmp` unless that is empty.
+/// Writes a node's data directory to `path`, and its `/tmp` to `PATH.tmp` unless that is empty.
 pub(crate) fn write_directories(disk: &Disk, path: &Path) -> io::Result<()> {
     write_inode(disk, HOME, path)?;
     if disk
@@ -22,7 +22,7 @@ pub(crate) fn write_directories(disk: &Disk, path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns the place to which [`write_directories`] writes a file that the server sees at `file`.
+/// Returns the path to which [`write_directories`] writes a file that the server sees at `file`.
 pub(super) fn written_path(path: &Path, file: &Path) -> Option<PathBuf> {
     match file.strip_prefix(config::HOME) {
         Ok(rest) => Some(path.join(rest)),
@@ -33,8 +33,8 @@ pub(super) fn written_path(path: &Path, file: &Path) -> Option<PathBuf> {
     }
 }
 
-/// Creates a file, directory or link. Each call fails if its path exists, so no call follows a link of
-/// the server.
+/// Creates a file, directory or link. Every call fails if its path exists, so a symlink created by
+/// the server is never followed.
 fn write_inode(disk: &Disk, id: InodeId, path: &Path) -> io::Result<()> {
     let inode = disk.inode(id);
 
@@ -44,11 +44,11 @@ fn write_inode(disk: &Disk, id: InodeId, path: &Path) -> io::Result<()> {
         Kind::Directory { entries, .. } => {
             DirBuilder::new().mode(mode | 0o100).create(path)?;
             for (name, child) in entries {
-                // A server that overwrites the memory of the loader can cause any name.
+                // A server that corrupts the loader's memory can produce arbitrary names.
                 let name = as_path(name).as_os_str();
                 if Path::new(name).file_name() != Some(name) {
                     return Err(io::Error::other(format!(
-                        "invalid name of a file: {name:?}"
+                        "invalid file name: {name:?}"
                     )));
                 }
                 write_inode(disk, *child, &path.join(name))?;

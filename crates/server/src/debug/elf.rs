@@ -1,18 +1,18 @@
-//! Reads the names of functions and the tables for unwinding from a program or library.
+//! Reads function names and unwind tables from an executable or library.
 
 use std::ops::Range;
 
-// The kinds of sections and symbols.
+// Section and symbol types.
 const SHT_SYMTAB: u64 = 2;
 const SHT_DYNSYM: u64 = 11;
 const STT_FUNC: u8 = 2;
 
 const SYMBOL_SIZE: usize = 24;
 
-/// Returns the bytes of a file at an offset, with a length. The bytes may be fewer.
+/// Reads a file, given an offset and a length. May return fewer bytes.
 pub(super) type Reader<'a> = &'a dyn Fn(u64, u64) -> Vec<u8>;
 
-/// The parts of an ELF file that stacks need. They exclude the large debug information.
+/// The parts of an ELF file needed for stack traces, without the bulky debug information.
 #[derive(Debug, Default)]
 pub(super) struct Elf {
     /// The offsets of each segment in the file, with the address of its first byte.
@@ -31,7 +31,7 @@ pub(super) struct Section {
 }
 
 impl Elf {
-    /// Returns `None` if the file has another format.
+    /// Returns `None` if the file is in an unsupported format.
     pub(super) fn read(read: Reader<'_>) -> Option<Elf> {
         let header = read(0, 64);
         if !header.starts_with(b"\x7fELF\x02") {
@@ -48,7 +48,7 @@ impl Elf {
             }
         }
 
-        // A program runs without sections, too.
+        // Sections are optional in an executable.
         elf.read_sections(&header, read);
         Some(elf)
     }

@@ -1,24 +1,24 @@
-//! Finds the line of the output that says why a server ended, if there is no report of a crash.
+//! Finds the output line that explains a server's exit when there is no crash report.
 
 use modelfuzz_core::without_numbers;
 use regex_lite::Regex;
 
 use super::crash_report::{go_function, in_function};
 
-/// Texts that mark the line with the cause, the most specific one first.
+/// Strings that mark the relevant line, most specific first.
 const MARKS: [&str; 5] = ["==> ", "Assertion", "assert", "panic", "Segmentation fault"];
 
-/// The maximum number of lines between a logged exception and the end that it explains.
+/// The maximum number of lines between a logged exception and the exit that it explains.
 const MAX_LINES_AFTER_EXCEPTION: usize = 3;
 
-/// The maximum number of lines between an error and the end that it explains. The indented lines
-/// of a stack do not count.
+/// The maximum number of lines between an error and the exit that it explains. Indented stack trace
+/// lines do not count.
 const MAX_LINES_AFTER_ERROR: usize = 20;
 
-/// The maximum number of atoms in a cause of Erlang. A reason can contain the state of a process.
+/// The maximum number of atoms in an Erlang signature. An exit reason can include process state.
 const MAX_ATOMS: usize = 8;
 
-/// The texts with which MySQL, MariaDB and Galera announce their end.
+/// The messages that MySQL, MariaDB and Galera print before terminating.
 const MYSQL_ENDS: [&str; 3] = ["[ERROR] Aborting", "d got signal ", "d: Terminated."];
 
 /// The maximum number of lines that a server prints while it stops after a fatal error.
@@ -34,18 +34,18 @@ const FATAL_LEVELS: [&str; 6] = [
     "[emerg]",
 ];
 
-/// The reason why a server ended.
+/// Why a server terminated.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct ExitSignature {
     /// The index of the line.
     pub line: usize,
-    /// The cause without the time and the process id. It is the same for equal causes.
+    /// The message without its timestamp and process ID, so that it is stable across executions.
     pub text: String,
-    /// Whether no line has a known mark.
+    /// Whether no line has a known marker.
     pub is_guess: bool,
 }
 
-/// Returns the cause in the lines of a server, or `None` if there are no lines.
+/// Extracts the signature from a server's output, or returns `None` if there is no output.
 pub(crate) fn find(lines: &[&str]) -> Option<ExitSignature> {
     let known = |line, text| ExitSignature {
         line,
@@ -53,7 +53,8 @@ pub(crate) fn find(lines: &[&str]) -> Option<ExitSignature> {
         is_guess: false,
     };
 
-    // The stacks that follow these lines of Go contain words such as `panic`, so they come first.
+    // Check these Go lines first, because the stack traces after them contain words such as
+    // `panic`.
     if let Some(line) = lines.iter().rposition(|line| is_go_panic(line)) {
         let message = without_numbers(lines[line]);
         let function = go_function(&lines[line..]);
@@ -85,14 +86,14 @@ pub(crate) fn find(lines: &[&str]) -> Option<ExitSignature> {
         return Some(signature);
     }
 
-    // No line has a known mark. The best guess is the last error, or else the last line.
+    // No line has a known marker, so fall back to the last error, then to the last line.
     let last_line = lines.len().checked_sub(1)?;
     let line = last_error(lines).unwrap_or(last_line);
 
     let message = json_message(lines[line]);
     let text = message.as_deref().unwrap_or(lines[line]);
 
-    // The line can contain ports or counts, which must not make equal causes different.
+    // Ports and counts in the line must not affect the signature.
     let text = without_timestamp(text).trim_start_matches(|c: char| !c.is_alphabetic());
     Some(ExitSignature {
         line,
@@ -112,7 +113,7 @@ fn is_go_panic(line: &str) -> bool {
 
 /// Removes the start of a log line up to the end of its timestamp, unless words come before it.
 fn without_timestamp(line: &str) -> &str {
-    // A single letter is the `T` of ISO 8601, a level of glog or a role of Redis.
+    // A single letter is the `T` of ISO 8601, a glog level or a Redis role.
     const PATTERN: &str = concat!(
         r"^([^A-Za-z]|[A-Z][^A-Za-z]|time=|ts=|Mon|Tue|Wed|Thu|Fri|Sat|Sun",
         r"|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)*?",
@@ -125,9 +126,9 @@ fn without_timestamp(line: &str) -> &str {
         .map_or(line, |found| &line[found.end()..])
 }
 
-/// Returns whether the mark at a byte offset of a line reports a failure.
+/// Returns whether the marker at the given byte offset indicates a failure.
 ///
-/// Servers also print their settings and paths, whose names can contain a mark.
+/// Servers also print their settings and paths, whose names can contain a marker.
 fn marks_failure(line: &str, start: usize) -> bool {
     let (before, marked) = line.split_at(start);
 
@@ -148,12 +149,12 @@ fn marks_failure(line: &str, start: usize) -> bool {
     !is_in_name && !after.trim_start().starts_with('=')
 }
 
-/// Returns the message and the error of a line in JSON, without its time and its stack.
+/// Returns the message and error from a JSON log line, without its timestamp or stack trace.
 fn json_message(line: &str) -> Option<String> {
     let record: serde_json::Value = serde_json::from_str(line).ok()?;
     let message = record["msg"].as_str().or(record["message"].as_str())?;
 
-    // MongoDB has general messages, and the details are in this field.
+    // MongoDB's messages are generic, with the details in this field.
     if record.get("attr").is_some() {
         return None;
     }
@@ -164,7 +165,7 @@ fn json_message(line: &str) -> Option<String> {
     }
 }
 
-/// Returns the line and the term with which a process of Erlang has ended its whole node.
+/// Returns the line and exit term of an Erlang process that brought down its node.
 fn erlang_exit(lines: &[&str]) -> Option<(usize, String)> {
     for (index, line) in lines.iter().enumerate().rev() {
         if let Some(term) = line.strip_prefix("Kernel pid terminated") {
@@ -172,7 +173,7 @@ fn erlang_exit(lines: &[&str]) -> Option<(usize, String)> {
         }
     }
 
-    // This last line has no reason, so the last report of a crash must provide it.
+    // This final line gives no reason, so take it from the last crash report.
     let is_end = |line: &&str| line.starts_with("Runtime terminating during boot (terminating)");
     let end = lines.iter().rposition(is_end)?;
     let (start, column) = (0..end)
@@ -189,7 +190,7 @@ fn erlang_exit(lines: &[&str]) -> Option<(usize, String)> {
     Some((start, parts.collect()))
 }
 
-/// Returns the reason and the function in a term of Erlang.
+/// Extracts the reason and function from an Erlang term.
 ///
 /// The term has thousands of characters, with the supervisors and their settings.
 fn erlang_reason(term: &str) -> Option<String> {
@@ -201,7 +202,7 @@ fn erlang_reason(term: &str) -> Option<String> {
         .captures(term)
         .map(|parts| format!("{}:{}", &parts[1], &parts[2]));
 
-    // Only the atoms remain, because paths, numbers and the names of nodes differ.
+    // Keep only atoms, because paths, numbers and node names vary.
     let is_atom = |word: &&str| {
         word.starts_with(|c: char| c.is_ascii_lowercase())
             && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -211,9 +212,9 @@ fn erlang_reason(term: &str) -> Option<String> {
     Some(in_function(atoms, function.as_deref()))
 }
 
-/// Returns the line and the text of an exception that has ended the main thread of Python.
+/// Returns the line and the text of an exception that terminated Python's main thread.
 ///
-/// Other threads may log further errors before the process ends.
+/// Other threads may log further errors before the process exits.
 fn python_exception(lines: &[&str]) -> Option<(usize, String)> {
     // The stack of a caught exception begins at its handler.
     let is_start =
@@ -234,8 +235,8 @@ fn python_exception(lines: &[&str]) -> Option<(usize, String)> {
     Some((line, in_function(without_numbers(lines[line]), function)))
 }
 
-/// Returns the error with which MySQL or MariaDB began to stop. The later errors and the report of
-/// the signal are the same for many causes.
+/// Returns the error that triggered a MySQL or MariaDB shutdown. The later errors and the signal
+/// report are common to many failures.
 fn first_error_of_mysql(lines: &[&str]) -> Option<ExitSignature> {
     let is_end = |line: &&str| MYSQL_ENDS.iter().any(|end| line.contains(end));
     let end = lines.iter().rposition(is_end)?;
@@ -250,7 +251,7 @@ fn first_error_of_mysql(lines: &[&str]) -> Option<ExitSignature> {
     })
 }
 
-/// Returns the index of the last line with an error, unless the server has gone on after the line.
+/// Returns the index of the last error line, unless the server carried on after it.
 fn last_error(lines: &[&str]) -> Option<usize> {
     let mut later_lines = 0;
     for (index, line) in lines.iter().enumerate().rev() {
@@ -268,7 +269,7 @@ fn last_error(lines: &[&str]) -> Option<usize> {
     None
 }
 
-/// Replaces long hexadecimal words, such as the IDs of nodes. Their letters differ, too.
+/// Masks long hexadecimal words such as node IDs, whose letters vary as well as their digits.
 pub(super) fn without_hashes(text: &str) -> String {
     let hash = Regex::new(r"\b[0-9a-f]{16,}\b").expect("the pattern is valid");
     hash.replace_all(text, "#").into_owned()
@@ -276,7 +277,7 @@ pub(super) fn without_hashes(text: &str) -> String {
 
 /// Returns the line and the text of the root cause, if the lines end soon after a Java exception.
 ///
-/// A server may log the exception and then exit. Its last error is then the same for all causes.
+/// A server that logs the exception and exits prints the same final error whatever the cause.
 fn logged_exception(lines: &[&str]) -> Option<(usize, String)> {
     // The root cause comes last. Its first frame follows it.
     let is_first_frame = |pair: &[&str]| !pair[0].starts_with('\t') && pair[1].starts_with("\tat ");
@@ -287,7 +288,7 @@ fn logged_exception(lines: &[&str]) -> Option<(usize, String)> {
     let stack = rest.iter().take_while(|line| line.starts_with('\t'));
     let (stack, after) = rest.split_at(stack.count());
 
-    // The line of the log comes before the outermost exception.
+    // The log line comes before the outermost exception.
     let is_inner = |line: &&&str| line.starts_with('\t') || line.starts_with("Caused by: ");
     let logged = lines[..=line].iter().rev().skip_while(is_inner).nth(1);
     let limit = if logged.is_some_and(|line| line.to_lowercase().contains("fatal")) {
@@ -299,7 +300,7 @@ fn logged_exception(lines: &[&str]) -> Option<(usize, String)> {
         return None;
     }
 
-    // Methods of the standard library have a module, as in `java.base/java.io.File.delete`.
+    // Standard library methods have a module prefix, as in `java.base/java.io.File.delete`.
     let frames = stack.iter().filter_map(|line| line.strip_prefix("\tat "));
     let mut methods = frames.filter_map(|frame| Some(frame.split_once('(')?.0));
     let method = methods.find(|method| !method.starts_with("java."))?;
@@ -317,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_that_the_server_has_survived_is_no_cause() {
+    fn an_error_that_the_server_has_survived_is_not_a_signature() {
         let error = "main E> SocketError: connection refused\n";
         let fatal = "main F> can't initialize storage";
         assert_signature(&format!("{error}{fatal}"), 1, fatal);
@@ -330,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cause_of_erlang_has_the_reason_and_the_function() {
+    fn an_erlang_signature_has_the_reason_and_the_function() {
         for path in ["/n1/queues/meta", "/n2/users/meta"] {
             let output = r#"Kernel pid terminated (application_controller) ("{start_failure,app,"#
                 .to_owned()
@@ -346,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cause_of_erlang_can_be_in_a_report_with_several_lines() {
+    fn an_erlang_signature_can_be_in_a_report_with_several_lines() {
         let report = r#"exception exit: survived
 exception exit: {shutdown,
                  {failed_to_start_child,log,
@@ -364,7 +365,7 @@ exception exit: {shutdown,
     }
 
     #[test]
-    fn an_uncaught_exception_of_python_wins_against_later_errors() {
+    fn an_uncaught_python_exception_outranks_later_errors() {
         let output = "Traceback (most recent call last):
   File \"main.py\", line 6, in <module>
     main()
@@ -379,7 +380,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn the_cause_of_mysql_is_the_first_error_before_its_end() {
+    fn a_mysql_signature_is_the_first_error_before_shutdown() {
         let notes = |count| "[Note] closing\n".repeat(count);
         let start = format!("[ERROR] survived\n{}", notes(200));
 
@@ -394,7 +395,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn a_setting_or_a_path_with_a_mark_is_no_cause() {
+    fn a_setting_or_a_path_with_a_mark_is_not_a_signature() {
         for line in [
             "\tsasl.assertion.file = null",
             "enableAssertions=true",
@@ -417,7 +418,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn a_fatal_exception_is_the_cause_after_a_long_shutdown() {
+    fn a_fatal_exception_is_the_signature_after_a_long_shutdown() {
         let output = "ERROR fatal exception during the start\n\
                       java.lang.RuntimeException: no data\n\
                       \tat Main.main(Main.java:3)\n\
@@ -431,7 +432,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn the_cause_in_json_is_the_message_with_its_error() {
+    fn the_signature_in_json_is_the_message_with_its_error() {
         let line = r#"{"level":"fatal","msg":"bad log 7","error":"too short","stack":"main.go"}"#;
         assert_signature(line, 0, "bad log #: too short");
         assert_signature(r#"{"s":"F","message":"no space"}"#, 0, "no space");
@@ -441,7 +442,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn a_cause_does_not_begin_with_a_timestamp() {
+    fn a_signature_does_not_begin_with_a_timestamp() {
         for timestamp in [
             "    2023-11-14T22:13:20.123Z",
             "2023-11-14T22:13:20+01:00",
@@ -457,7 +458,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn a_banner_with_an_arrow_is_no_cause() {
+    fn a_banner_with_an_arrow_is_not_a_signature() {
         let output = "==> Starting agent...
 [ERROR] agent: no node ID
 [INFO] agent: exit";
@@ -465,7 +466,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn the_cause_is_the_line_with_the_assertion() {
+    fn the_signature_is_the_line_with_the_assertion() {
         let output = "12:M 01 Jan # === ASSERTION FAILED ===\n\
                       12:M 01 Jan # ==> log.c:7 'x' is not true\n\
                       12:M bye";
@@ -477,7 +478,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn the_cause_of_go_has_the_message_and_the_function() {
+    fn a_go_signature_has_the_message_and_the_function() {
         let stack = "goroutine 7 [running]:\n\
                      panic({0x4a1c20?, 0xc000012345?})\n\
                      \t/usr/lib/go/src/runtime/panic.go:791 +0x132\n\
@@ -495,7 +496,7 @@ ERROR: the watch has ended";
     }
 
     #[test]
-    fn a_logged_exception_is_the_cause_if_the_server_exits_soon() {
+    fn a_logged_exception_is_the_signature_if_the_server_exits_soon() {
         let output = "ERROR could not start\n\
                       java.lang.RuntimeException: no data\n\
                       \tat Main.main(Main.java:3)\n\

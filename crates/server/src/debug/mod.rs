@@ -1,7 +1,7 @@
-//! Stacks, core files and directories, with which the user debugs a server.
+//! Stack traces, core dumps and exported data directories for debugging servers.
 //!
 //! A debugger that attaches to a server sees only the loader, which holds the threads and the
-//! files. So the loader describes the process, and these modules write the usual formats.
+//! files. Instead, the loader describes the process, and these modules write the standard formats.
 
 mod core_file;
 pub(crate) mod crash_report;

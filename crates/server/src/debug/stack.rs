@@ -1,4 +1,4 @@
-//! The stack of a server that was killed by a signal or has a hang, or that has reached a limit.
+//! Stack traces for a server that was killed by a signal, hung, or made an unsupported call.
 
 use modelfuzz_loader::protocol::{Command, Ending, Report};
 
@@ -11,18 +11,18 @@ const MAX_FRAMES: usize = 30;
 /// The maximum number of frames in which to look for the first fault. Crash handlers can be deep.
 const MAX_SEARCHED_FRAMES: usize = 200;
 
-/// The maximum number of functions that a thread leaves on the way to its endless loop.
+/// The maximum number of returns needed to reach the function with the infinite loop.
 const MAX_RETURNS: usize = 200;
 
-/// The signals that a failed instruction causes.
+/// The signals raised by a faulting instruction.
 const FAULTS: [libc::c_int; 4] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE];
 
-/// A stack as a report shows it. It is empty if the server has exited.
+/// A stack trace formatted for a report. Empty if the server has exited.
 #[derive(Debug, Default)]
 pub(crate) struct Stack {
-    /// One line for each function, the innermost one first.
+    /// One line per frame, innermost first.
     pub lines: Vec<String>,
-    /// The function in which an instruction has failed, or which has the endless loop.
+    /// The function that contains the faulting instruction or the infinite loop.
     pub failed_function: Option<String>,
     /// The signal that began the crash, if its handler has died of a different signal.
     pub first_signal: Option<u32>,
@@ -38,9 +38,9 @@ impl Stack {
         }
     }
 
-    /// Returns the stack of a process that has reported its end.
+    /// Returns the stack of a process that has reported its termination.
     ///
-    /// Errors only make the stack shorter. The next command to the process reports them.
+    /// Errors merely truncate the trace, and resurface with the next command.
     pub(crate) fn of(process: &mut Process, ending: Ending) -> Stack {
         let mut unwinder = Unwinder::new(process);
         match ending {
@@ -74,8 +74,8 @@ impl Stack {
 
 /// Returns the frames that never return.
 ///
-/// A timer has stopped the thread in any function that the endless loop calls. So the thread
-/// continues until it has left all such functions.
+/// A timer may have stopped the thread in any function that the loop calls, so the thread is
+/// resumed until it has returned from all of them.
 fn frames_of_loop(unwinder: &mut Unwinder<'_>) -> Option<Vec<Frame>> {
     let mut frames = unwinder.frames(MAX_FRAMES)?;
     for _ in 0..MAX_RETURNS {
@@ -120,8 +120,8 @@ fn function_name(frame: &Frame) -> String {
 
 /// Returns the index of the frame in which a crash began, and its signal, if a crash handler runs.
 ///
-/// Many servers print a report in a handler, and then send the signal again. The handler works on
-/// broken data, so it may also crash itself.
+/// Many servers print a report in a handler, and then re-raise the signal. The handler works on
+/// corrupt data, so it may also crash itself.
 fn first_fault(frames: &[Frame]) -> Option<(usize, u32)> {
     let is_crash = |signal| signal == libc::SIGABRT || FAULTS.contains(&signal);
 
@@ -135,7 +135,7 @@ fn first_fault(frames: &[Frame]) -> Option<(usize, u32)> {
     None
 }
 
-/// Returns the function that is to blame for a failed instruction or a hang.
+/// Returns the function that is to blame for a faulting instruction or a hang.
 fn failed_function(frames: &[Frame]) -> Option<String> {
     let handler_frames = first_fault(frames).map_or(0, |(index, _)| index);
 

@@ -1,7 +1,7 @@
-//! Finds the callers of a thread.
+//! Unwinds a thread's stack.
 //!
-//! The section `.eh_frame` says where each function keeps its return address. Go and generated code
-//! have no such section, but they have frame pointers.
+//! The `.eh_frame` section records where each function keeps its return address. Go and generated
+//! code have no such section, but they have frame pointers.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -24,7 +24,7 @@ const RBP: usize = libc::REG_RBP as usize;
 const RSP: usize = libc::REG_RSP as usize;
 const RIP: usize = libc::REG_RIP as usize;
 
-/// The indices in [`Registers`], in the order of the numbers that DWARF uses.
+/// Indices into [`Registers`], in DWARF register order.
 const DWARF_REGISTERS: [usize; 17] = [13, 12, 14, 11, 9, 8, RBP, RSP, 0, 1, 2, 3, 4, 5, 6, 7, RIP];
 
 /// The code to which a signal handler returns: `mov rax, 15; syscall`.
@@ -48,9 +48,9 @@ pub(super) struct Frame {
     pub next_instruction: u64,
     /// The signal whose handler has interrupted the function.
     pub signal: Option<u32>,
-    /// The name of the file with the code. Generated code has no file.
+    /// The file that contains the code, or `None` for generated code.
     pub file: Option<String>,
-    /// The address of the current instruction: in the file if there is one, and else in memory.
+    /// The current instruction's address: file-relative if there is a file, otherwise absolute.
     pub address: u64,
     /// The address at which the function starts in the file.
     pub start: Option<u64>,
@@ -75,7 +75,7 @@ impl<'a> Unwinder<'a> {
         }
     }
 
-    /// Returns at most `limit` frames of the thread that has run last, the innermost one first.
+    /// Returns up to `limit` frames of the most recently run thread, innermost first.
     pub(super) fn frames(&mut self, limit: usize) -> Option<Vec<Frame>> {
         let Image {
             threads, mappings, ..
@@ -189,8 +189,9 @@ impl<'a> Unwinder<'a> {
         Some(caller)
     }
 
-    /// Guesses whether a function without a table has its return address at the top of the stack.
-    /// This is true after a call of a wrong address, in the vDSO, and in small functions of Go.
+    /// Guesses whether a function without an unwind table has its return address at the top of the
+    /// stack. This is true after a call to an invalid address, in the vDSO, and in small Go
+    /// functions.
     fn has_no_frame(&mut self, frame: &Frame, registers: &Registers) -> bool {
         let Some(top) = self.word(registers[RSP]).filter(|&top| self.is_code(top)) else {
             return false;
@@ -303,7 +304,7 @@ fn eh_frame(elf: &Elf) -> (EhFrame<Bytes<'_>>, BaseAddresses) {
     (EhFrame::new(&elf.eh_frame.bytes, LittleEndian), bases)
 }
 
-/// Returns the entry of `.eh_frame` for the function that contains an address.
+/// Returns the `.eh_frame` entry for the function that contains an address.
 fn find_entry(elf: &Elf, address: u64) -> Option<FrameDescriptionEntry<Bytes<'_>>> {
     let (section, bases) = eh_frame(elf);
     let header = EhFrameHdr::new(&elf.eh_frame_hdr.bytes, LittleEndian).parse(&bases, 8);

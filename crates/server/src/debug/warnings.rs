@@ -1,10 +1,10 @@
-//! Finds the last warnings and errors in the output of a server.
+//! Finds the last warnings and errors in a server's output.
 
 /// The number of warnings that a report shows for each server.
 const SHOWN_WARNINGS: usize = 3;
 
-/// The ways in which logs mark a warning or an error. Ordinary lines also have the word `error`,
-/// for example as the name of a field.
+/// Patterns that mark a warning or error. The word `error` alone is not enough, because ordinary
+/// lines use it, for example as a field name.
 const LEVELS: [&str; 23] = [
     "WARN",
     "ERROR",
@@ -35,13 +35,13 @@ const LEVELS: [&str; 23] = [
     " # ",
 ];
 
-/// Returns the last lines with a warning or an error, in their order.
+/// Returns the last warning and error lines, in order.
 pub(crate) fn last(output: &str) -> Vec<String> {
     let is_warning = |line: &&str| LEVELS.iter().any(|level| line.contains(level));
 
     let mut warnings = Vec::new();
     for line in output.lines().rev().filter(is_warning).take(SHOWN_WARNINGS) {
-        // The line must not send commands to the terminal.
+        // Keep escape sequences from reaching the terminal.
         warnings.push(line.replace(|c: char| c.is_control() && c != '\t', "\u{fffd}"));
     }
 

@@ -1,4 +1,4 @@
-//! The processor on which the servers run.
+//! Pins servers to one CPU.
 //!
 //! Only one process runs at a time: a server or modelfuzz. If all of them use the same processor,
 //! they wake each other faster. Errors do not matter here, because they only affect the speed.
@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 
 use libc::{cpu_set_t, pid_t};
 
-/// The id with which a thread names itself in a system call.
+/// The ID that refers to the calling thread.
 const THIS_THREAD: pid_t = 0;
 
 /// The real time after which the operating system may select another processor.
 const SELECTION_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The processors that this thread may use. The thread gets them back when this value is dropped.
+/// This thread's original CPU set, restored on drop.
 #[derive(Debug)]
 pub(crate) struct Affinity {
     allowed: cpu_set_t,
@@ -49,14 +49,14 @@ impl Affinity {
         }
         self.selected = Some(now);
 
-        // The thread may still be bound to the processor of the last call.
+        // The thread may still be pinned by the previous call.
         restrict(THIS_THREAD, &self.allowed);
 
         // Linux selects a processor when a thread wakes up. Without this sleep, two runs could
-        // share one processor for ever, while another processor is idle.
+        // share one processor forever, while another processor is idle.
         std::thread::sleep(Duration::from_micros(50));
 
-        // SAFETY: the call has no requirements.
+        // SAFETY: the call has no preconditions.
         let current = unsafe { libc::sched_getcpu() };
         if !(0..libc::CPU_SETSIZE).contains(&current) {
             return;

@@ -1,4 +1,4 @@
-//! The hashes of the programs and the model of the processor, which a stored failure records.
+//! The program hashes and CPU model recorded with a stored failure.
 
 use std::cell::OnceCell;
 use std::fs::{self, File};
@@ -21,12 +21,12 @@ const UNKNOWN: &str = "unknown";
 const RELEVANT_FLAGS: &str =
     "aes amx_tile avx avx2 avx512f bmi2 erms fma nonstop_tsc pclmulqdq rdrand rdseed sha_ni";
 
-/// The things outside of the cluster file on which executions depend.
+/// Everything outside the cluster file that executions depend on.
 #[derive(Debug)]
 pub(crate) struct Dependencies {
     /// The files that were read before the first execution. Later files depend on the schedules.
     files: Vec<UsedFile>,
-    /// The names and versions. Many commands never need them.
+    /// Names and versions, computed lazily because many subcommands never need them.
     list: OnceCell<Vec<(String, String)>>,
 }
 
@@ -97,7 +97,7 @@ fn hash_file(file: &UsedFile) -> io::Result<u64> {
     Ok(combine(&hashes))
 }
 
-/// Returns the hashes of the files that the key `files` copies to the nodes.
+/// Returns the hashes of the files that `server.files` copies to the nodes.
 fn hash_copied_files(cluster: &ClusterFile, nodes: u8) -> Vec<Option<u64>> {
     let mut hashes = Vec::new();
     for id in (0..nodes).map(NodeId) {
@@ -115,7 +115,7 @@ fn hash_copied_files(cluster: &ClusterFile, nodes: u8) -> Vec<Option<u64>> {
     hashes
 }
 
-/// Returns the model and the relevant flags of the processor in the text of `/proc/cpuinfo`.
+/// Extracts the CPU model and relevant flags from the contents of `/proc/cpuinfo`.
 fn processor(text: &str) -> Option<String> {
     let field = |wanted: &str| {
         let mut pairs = text.lines().filter_map(|line| line.split_once(':'));

@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use modelfuzz_loader::protocol::MAX_MEMORY;
 
-/// The bit of `AT_HWCAP2` that says that programs may use the FSGSBASE instructions.
+/// The `AT_HWCAP2` bit that indicates user-space FSGSBASE support.
 const HWCAP2_FSGSBASE: u64 = 2;
 
 /// `mremap` already fails a few mappings below `vm.max_map_count`.
@@ -34,8 +34,8 @@ pub(crate) fn check_processor() -> Result<(), String> {
     ))
 }
 
-/// Returns the error for a system call that the kernel has refused to the loader in a process. A call
-/// for memory has asked for `size` bytes.
+/// Returns the error for a system call that the kernel refused the loader. For an allocation,
+/// `size` is the number of bytes requested.
 pub(super) fn refusal(pid: libc::pid_t, call: u64, error: i32, size: u64) -> io::Error {
     let message = match (call.cast_signed(), error) {
         (_, libc::EMFILE | libc::ENFILE) | (libc::SYS_clone, libc::EAGAIN) => {

@@ -12,15 +12,15 @@ use crate::cluster::time::STEP;
 use crate::config::{ClusterFile, here};
 use crate::process::{environment, path_search};
 
-/// The cache of the dynamic linker at the start of the run. Each installed package changes the real
-/// file. Zeros round up the size, because the size determines the addresses of libraries.
+/// The dynamic linker's cache as of the start of the run, since installing any package changes the
+/// real file. It is padded with zeros because its size affects library addresses.
 static FIRST_LIBRARY_CACHE: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let mut bytes = fs::read(LIBRARY_CACHE).unwrap_or_default();
     bytes.resize(bytes.len().next_multiple_of(128 << 10), 0);
     bytes
 });
 
-/// Returns the launch of a command on a node. The node after the last server is the client
+/// Describes how to launch a command on a node. The node after the last server is the client
 /// program.
 ///
 /// # Errors
@@ -98,7 +98,8 @@ fn find_program(file: &ClusterFile, id: NodeId, template: &str) -> Result<String
     })
 }
 
-/// Lists the real directories that the server sees under another path, or in spite of its own `/tmp`.
+/// Lists the host directories that the server sees under another path, or inside its private
+/// `/tmp`.
 fn mounts<'a>(
     directory: &Path,
     texts: impl Iterator<Item = &'a String>,

@@ -1,5 +1,4 @@
-//! The real processes of the loader. Each process runs until its server waits, and then waits for
-//! commands.
+//! The loader's host processes. Each runs until its server blocks, then waits for commands.
 
 pub(crate) mod affinity;
 pub(crate) mod dependencies;
@@ -32,27 +31,27 @@ use modelfuzz_loader::protocol::{
 use crate::debug::Stack;
 use crate::process::used_files::UsedFiles;
 
-/// The real time after which modelfuzz gives up on a process. The loader itself reports a hang of
-/// the server much earlier, even on a busy machine.
+/// The real time after which modelfuzz gives up on a process. The loader itself reports a hung
+/// server much earlier, even on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(20 * HANG_SECONDS as u64);
 
 /// The size of the buffer for reports, in bytes.
 const BUFFER_SIZE: usize = 8192;
 
-/// The number of failed rewinds after which a process gets only new copies. Some servers can never
+/// The number of failed rewinds after which copies are always forked afresh. Some servers can never
 /// be rewound, and their checkpoints would waste time.
 const ALLOWED_FAILURES: usize = 2;
 
-/// The number of times that a copy is used. A rewind restores each page that the copy has ever
-/// written to, so old copies are slower.
+/// How many times a copy is reused. A rewind restores every page the copy has ever written, so
+/// older copies are slower.
 const USES_OF_A_COPY: usize = 256;
 
-/// The program of the loader, in a file that exists only in memory.
+/// The loader executable, held in an in-memory file.
 #[derive(Debug)]
 pub(crate) struct Loader {
     file: File,
-    /// A process without a server for each program. The servers of the program start in its copies,
-    /// so they share the parts of files that it has preloaded.
+    /// An empty template process for each program. Servers are forked from it, so they share the
+    /// file ranges it has preloaded.
     empty_processes: RefCell<BTreeMap<String, Process>>,
     pub used_files: UsedFiles,
 }
@@ -80,7 +79,7 @@ impl Loader {
         processes.values().map(|process| process.pid).collect()
     }
 
-    /// Starts a server and lets it run until it waits, pauses or ends. Returns its reports.
+    /// Starts a server, runs it until it blocks, pauses or exits, and returns its reports.
     pub(crate) fn start(&self, launch: Launch, disk: &Disk) -> io::Result<(Process, Vec<Report>)> {
         let mut empty_processes = self.empty_processes.borrow_mut();
         let empty = match empty_processes.entry(launch.program.clone()) {
@@ -91,7 +90,7 @@ impl Loader {
         let commands = [Command::Start {
             launch: Box::new(launch),
         }];
-        // The loader asks for each part only once, and only for a few parts.
+        // The loader requests only a few ranges, and each only once.
         loop {
             let mut process = empty.copy()?;
             process.send_disk(disk)?;
@@ -123,8 +122,8 @@ impl Loader {
 
 /// One end of the connection to a process.
 ///
-/// Each direction has its own socket. On a single socket, a read would wake the sender, which waits
-/// for the answer. The number of switches between the processes would double.
+/// Each direction has its own socket. With a single socket, a read would wake the sender as it
+/// waits for the answer, doubling the number of context switches.
 struct Sockets {
     commands: UnixStream,
     reports: UnixStream,
@@ -145,10 +144,10 @@ impl Sockets {
     }
 }
 
-/// A process that waits for commands. It is a child of modelfuzz, and ends when this value is
-/// dropped or modelfuzz ends.
+/// A child process that waits for commands. It is killed on drop, or when modelfuzz exits.
 ///
-/// An error of a method means that modelfuzz has lost control. It says nothing about the server.
+/// An error from any method means that modelfuzz has lost control. It says nothing about the
+/// server.
 #[derive(Debug)]
 pub(crate) struct Process {
     commands: UnixStream,
@@ -156,11 +155,11 @@ pub(crate) struct Process {
     reports: BufReader<UnixStream>,
     pid: libc::pid_t,
     used_files: UsedFiles,
-    /// The disk that both sides know. A copy starts with the value of its original.
+    /// The disk state known to both sides. A copy inherits it from its original.
     transfer: Box<Transfer>,
     /// The state of an original that [reuses its copies](Process::reuse_copies).
     reuse: Option<Rc<RefCell<Reuse>>>,
-    /// The `reuse` of the original of this process.
+    /// The `reuse` state of the process this one was copied from.
     original: Weak<RefCell<Reuse>>,
 }
 
@@ -168,7 +167,7 @@ pub(crate) struct Process {
 #[derive(Debug)]
 struct Reuse {
     retired: Option<Process>,
-    /// The maximum size of the checkpoint of a copy, in bytes.
+    /// The maximum size of a copy's checkpoint, in bytes.
     max_saved: u64,
     /// The number of further rewinds that may fail. Each successful rewind allows one more.
     allowed_failures: usize,
@@ -209,7 +208,7 @@ impl Process {
             return self.receive();
         };
 
-        // If the loader has ended, its last frame explains more than the error of the write.
+        // If the loader has exited, its last frame is more informative than the write error.
         if matches!(
             error.kind(),
             ErrorKind::BrokenPipe | ErrorKind::ConnectionReset
@@ -221,12 +220,12 @@ impl Process {
 
     fn receive(&mut self) -> io::Result<Vec<Report>> {
         let frame = self.read_frame().map_err(|error| match error.kind() {
-            ErrorKind::WouldBlock => io::Error::other("its process does not answer"),
-            _ => io::Error::other("its process was killed, perhaps because memory is short"),
+            ErrorKind::WouldBlock => io::Error::other("its process is not responding"),
+            _ => io::Error::other("its process was killed, possibly because the machine ran out of memory"),
         })?;
 
         let mut reports = decode_frame(&frame)
-            .ok_or_else(|| io::Error::other("its process sends invalid data"))?;
+            .ok_or_else(|| io::Error::other("its process sent invalid data"))?;
         reports.retain(|report| {
             let Report::Uses { path, is_program } = report else {
                 return true;
@@ -255,11 +254,11 @@ impl Process {
         Ok(frame)
     }
 
-    /// Lets [`Process::copy`] rewind retired copies, which is faster than a new process. The server
-    /// of this process must never run again.
+    /// Lets [`Process::copy`] rewind retired copies, which is faster than forking. The server of
+    /// this process must never run again.
     ///
-    /// A copy needs the used pages of the server a second time. It is not reused if these pages
-    /// have more than `max_saved` bytes.
+    /// A reusable copy keeps a checkpoint of the server's used pages. Copies whose checkpoint would
+    /// exceed `max_saved` bytes are not reused.
     pub(crate) fn reuse_copies(&mut self, max_saved: u64) {
         self.reuse = Some(Rc::new(RefCell::new(Reuse {
             retired: None,
@@ -269,7 +268,7 @@ impl Process {
         })));
     }
 
-    /// Gives this process back to its original. Ends the process if the original does not reuse it.
+    /// Returns this process to its original for reuse, or kills it if it is not wanted.
     pub(crate) fn retire(self) {
         if let Some(reuse) = self.original.upgrade() {
             reuse.borrow_mut().retired = Some(self);
@@ -327,7 +326,7 @@ impl Process {
         }
     }
 
-    /// Returns the current disk of the server, without the files in memory.
+    /// Returns the server's current disk, excluding in-memory files.
     pub(crate) fn disk(&mut self) -> io::Result<Disk> {
         let mut reports = self.run(&[Command::SendDisk])?;
         while let Some(Report::Disk { part }) = reports.pop()
@@ -376,7 +375,7 @@ impl Process {
         }
     }
 
-    /// Returns the pages of the server that are readable and not zero, by their address.
+    /// Returns the server's readable, non-zero pages, by address.
     pub(crate) fn memory(&mut self, range: Range<u64>) -> io::Result<BTreeMap<u64, Vec<u8>>> {
         let Range { start, end } = range;
         match self.run(&[Command::SendMemory { start, end }])?.pop() {
@@ -388,11 +387,11 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // SAFETY: the calls write nothing. The process is our child, so its id is not used again
-        // before `waitpid` returns.
+        // SAFETY: the calls write nothing. The process is our child, so its ID is not reused before
+        // `waitpid` returns.
         unsafe {
             libc::kill(self.pid, libc::SIGKILL);
-            // The timer of libFuzzer can interrupt the call.
+            // libFuzzer's timer can interrupt the call.
             while libc::waitpid(self.pid, std::ptr::null_mut(), 0) < 0
                 && io::Error::last_os_error().kind() == ErrorKind::Interrupted
             {}
@@ -447,7 +446,7 @@ fn send_with_sockets(stream: &UnixStream, frame: &[u8], sockets: &Sockets) -> io
 mod tests {
     use super::*;
 
-    /// Returns a process whose loader has ended after it sent these reports.
+    /// Returns a process whose loader exited after sending these reports.
     fn ended_process(reports: &[Report]) -> Process {
         let (own, mut other) = Sockets::pair().unwrap();
         if !reports.is_empty() {

@@ -1,4 +1,4 @@
-//! Finds the program of a server.
+//! Locates a server's executable.
 
 use std::env;
 use std::os::unix::fs::MetadataExt;
@@ -8,8 +8,8 @@ use crate::process::environment::PATH;
 
 /// Returns the real path of a program whose name has no `/`.
 ///
-/// The search begins with `cluster_path`, which is the `PATH` in the cluster file. Then it uses the
-/// `PATH` of the user, and last the directories of the system.
+/// Searches `cluster_path` (the cluster file's `PATH`), then the user's `PATH`, and finally the
+/// system directories.
 #[expect(
     clippy::disallowed_methods,
     reason = "the user expects the same program as in a shell"
@@ -23,13 +23,13 @@ pub(crate) fn find(name: &str, cluster_path: Option<&str>) -> Result<PathBuf, St
         // The server starts in another directory, so relative paths would change their meaning.
         places.extend(env::split_paths(&list).filter_map(|place| path::absolute(place).ok()));
     }
-    // The `PATH` of an ordinary user often lacks `/usr/sbin`, which has many servers.
+    // Many servers live in `/usr/sbin`, which is often not on an ordinary user's `PATH`.
     places.extend(env::split_paths(PATH));
 
     let mut candidates = places.iter().map(|place| place.join(name));
     candidates.find(|path| is_executable(path)).ok_or_else(|| {
         "the program is not on PATH\n\
-         help: install the program, or write its path into the cluster file"
+         help: install the program, or put its full path in the cluster file"
             .to_owned()
     })
 }

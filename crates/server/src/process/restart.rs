@@ -1,7 +1,7 @@
 //! The paused servers from which restarted nodes are copied.
 //!
-//! A server does much of its start before it reads its data. A JVM, for example, loads its classes.
-//! The loader pauses a server at that point, and each restart continues in a copy.
+//! A server does much of its startup work before it reads its data. A JVM, for example, loads its
+//! classes. The loader pauses a server at that point, and each restart continues in a copy.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,24 +12,24 @@ use modelfuzz_loader::protocol::{Launch, MILLISECOND, Report};
 
 use crate::process::{Loader, Process};
 
-/// The number of restarts of a node that get different random numbers from their first instruction
-/// on. Servers draw ids before they pause, and other nodes notice a restart by the new id.
+/// How many of a node's restarts see different random numbers from their first instruction. Servers
+/// generate IDs before they pause, and peers detect a restart by the new ID.
 pub(crate) const GENERATIONS: u32 = 4;
 
-/// The maximum size of the checkpoint of a point of restart, in bytes. The limit is low, because
-/// each node has several points.
+/// The maximum checkpoint size for a restart point, in bytes. It is low because every node has
+/// several restart points.
 const MAX_SAVED: u64 = 32 << 20;
 
-/// The points of restart. Each is prepared when an execution first needs it.
+/// The restart points, each prepared on first use.
 #[derive(Debug)]
 pub(crate) struct Restarts {
     loader: Loader,
-    /// The launches of each node, by whether they upgrade.
+    /// How to launch each node, with and without an upgrade.
     launches: BTreeMap<(NodeId, bool), Launch>,
-    /// The disk of each node in the formed cluster.
+    /// Each node's disk after the bootstrap.
     disks: Vec<Disk>,
     points: BTreeMap<Key, Point>,
-    /// Whether each restart runs the whole start of the server.
+    /// Whether every restart runs the server's full startup.
     is_from_start: bool,
 }
 
@@ -39,7 +39,7 @@ struct Key {
     node: NodeId,
     is_upgraded: bool,
     generation: u32,
-    /// The number of the system call before which the server pauses at the latest.
+    /// The server pauses no later than just before this system call.
     last_call: u64,
 }
 
@@ -51,7 +51,7 @@ enum Point {
         reports: Vec<Report>,
         looks: Vec<Look>,
     },
-    /// The server has ended. It may not do that with the disk of an execution.
+    /// The server exited, although it might not with an execution's disk.
     Ended,
 }
 

@@ -1,6 +1,6 @@
-//! The real files that servers read, such as programs, libraries and jars.
+//! The host files that servers read, such as programs, libraries and jars.
 //!
-//! Servers start again during a run, and they map their files. So no file may change during a run.
+//! Servers map these files and reopen them on restart, so they must not change during a run.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ pub(crate) struct UsedFiles(Rc<RefCell<List>>);
 #[derive(Debug, Default)]
 struct List {
     files: BTreeMap<PathBuf, UsedFile>,
-    /// The first file whose change was noticed.
+    /// The first file found to have changed.
     changed: Option<PathBuf>,
 }
 
@@ -29,7 +29,7 @@ pub(crate) struct UsedFile {
     stamp: Option<Stamp>,
 }
 
-/// The properties of a file that differ after a change.
+/// The file metadata used to detect changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Stamp {
     inode: u64,
@@ -55,7 +55,7 @@ impl UsedFile {
 }
 
 impl UsedFiles {
-    /// Records that a server opens a file, and notices if this file has changed.
+    /// Records that a server opened a file, and checks whether it has changed.
     pub(crate) fn add(&self, path: &[u8], is_program: bool) {
         let path = Path::new(OsStr::from_bytes(path));
         let stamp = Stamp::of(path);
@@ -88,7 +88,7 @@ impl UsedFiles {
         match &self.0.borrow().changed {
             Some(path) => Err(format!(
                 "{} has changed since the run started\n\
-                 help: start the run again. To build during a run, let the cluster file name a copy",
+                 help: restart the run. To rebuild during a run, point the cluster file at a copy",
                 path.display()
             )),
             None => Ok(()),

@@ -12,17 +12,17 @@ use crate::config::{ClusterFile, port};
 use crate::workload::FormStep;
 use crate::workload::client::Outcome;
 
-/// The maximum time that a step of the formation may take.
+/// The time limit for each bootstrap step.
 const TIMEOUT: i64 = 60 * SECOND;
 
-/// The time before a request is repeated.
+/// The delay before a request is retried.
 const RETRY_DELAY: i64 = 500 * MILLISECOND;
 
 /// Sends the requests that form the cluster, and lets time pass.
 ///
 /// # Errors
 ///
-/// Returns a message for the user if a request does not succeed in time, or if a server ends.
+/// Fails if a request does not succeed in time, or if a server exits.
 pub(crate) fn form(
     cluster: &mut Cluster,
     file: &ClusterFile,
@@ -46,7 +46,7 @@ pub(crate) fn form(
     cluster.check_running()
 }
 
-/// Lets the cluster work until a server accepts requests.
+/// Runs the cluster until a server accepts requests.
 fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Result<(), String> {
     cluster.operate_until(TIMEOUT, |cluster| cluster.accepts_clients(id), trace);
     cluster.check_running()?;
@@ -55,7 +55,7 @@ fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Resul
     }
 
     Err(format!(
-        "{id} accepts no requests within {} seconds\n\
+        "{id} did not accept requests within {} seconds\n\
          help: the server must listen on `{{port}}`, which is {} for {id}{}",
         TIMEOUT / SECOND,
         port(id),
@@ -63,7 +63,7 @@ fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Resul
     ))
 }
 
-/// Repeats a request until the node gives the expected reply. A new cluster refuses many requests,
+/// Retries a request until the node gives the expected reply. A new cluster refuses many requests,
 /// for example until it has a leader.
 fn repeat(
     cluster: &mut Cluster,
@@ -106,7 +106,7 @@ fn repeat(
     }
 }
 
-/// Saves the part of a reply if the step is done. Otherwise returns the reason.
+/// Saves the selected value if the reply completes the step, or explains why it does not.
 fn accept(
     cluster: &mut Cluster,
     step: &FormStep,

@@ -47,7 +47,7 @@ impl Servers {
         &mut self.cluster.nodes[id.index()].faults
     }
 
-    /// Returns the duration of some ticks, in nanoseconds.
+    /// Converts a tick count to nanoseconds.
     pub(super) fn ticks(&self, count: u8) -> i64 {
         i64::from(count) * self.file.time.per_tick.nanoseconds()
     }
@@ -123,7 +123,7 @@ impl Servers {
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
 
-        // Without a spec of the user, this event measures coverage.
+        // Without a user-supplied spec, this event provides coverage.
         if !self.cluster.output.has_events() {
             trace.push(Event::new("Timeout").with("i", Value::Node(id)));
         }
@@ -135,7 +135,7 @@ impl Servers {
         })
     }
 
-    /// Lets the whole cluster work without further failures for a while.
+    /// Runs the whole cluster for a while without new faults.
     fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         // The node does not matter, but a tick is skipped if all nodes are down.
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
@@ -173,7 +173,7 @@ impl Servers {
         Some(NodeRef::to(id))
     }
 
-    /// Starts a crashed node. After an upgrade, all later restarts use the new command, too.
+    /// Restarts a crashed node. After an upgrade, later restarts keep using the new command.
     pub(super) fn restart(
         &mut self,
         node: NodeRef,
@@ -208,7 +208,7 @@ impl Servers {
         let mut has_effect = self.cluster.network.heal() | self.cluster.heal_clients();
         for id in self.cluster.ids() {
             if self.faults(id).repair_disk() | self.faults(id).end_pauses() {
-                // A thread may wait in a slow sync or in a pause.
+                // A thread may be blocked in a slow sync or in a pause.
                 self.cluster.run(id, [], trace);
                 has_effect = true;
             }

@@ -1,15 +1,15 @@
-//! The choices that schedulers make together with a fault.
+//! The choices that accompany a fault when a scheduler draws it.
 //!
-//! For example, a scheduler draws `crash n1 keep`, and the schedule gets these choices instead:
+//! For example, a drawn `crash n1 keep` may be replaced with:
 //!
 //! ```text
 //! crash-at n1 2 keep
 //! call n1 put
 //! ```
 //!
-//! A fault of the disk matters only while the node writes, and `heal` soon cancels the fault. So
-//! most of these faults come with a write. A pause needs work for the node, too, and then a tick in
-//! which the other threads run.
+//! A disk fault matters only while the node is writing, and `heal` soon cancels it, so most disk
+//! faults come with a write. Likewise, a pause needs work for the node, followed by a tick in which
+//! the other threads run.
 
 use modelfuzz_core::schedule::fault::Fault;
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Rng};
@@ -20,21 +20,21 @@ const RECOVERY_PERCENT: u8 = 15;
 /// The numbers of further `crash-at` choices before a restart. Each adds eight operations.
 const EXTRA_COUNTS: [usize; 6] = [0, 0, 0, 1, 1, 2];
 
-/// The percentage of faults of the disk that come with a write. The other faults meet the work that
-/// a node does by itself, such as an election or a snapshot.
+/// The percentage of disk faults that come with a write. The rest hit background work, such as an
+/// election or a snapshot.
 const WRITE_PERCENT: u8 = 70;
 
-/// The upper limits for the point of a pause. A small server passes a few points for a request, and
-/// a server in Go passes hundreds.
+/// Upper bounds for a pause's preemption point. A small server passes a few points per request,
+/// whereas a Go server passes hundreds.
 const MAX_POINTS: [usize; 6] = [16, 64, 256, 512, 512, 1024];
 
-/// The percentage of pauses that come with writes. The other pauses meet timers and messages.
+/// The percentage of pauses that come with writes. The rest hit timers and messages.
 const PAUSE_WRITE_PERCENT: u8 = 85;
 
 /// The percentage of pauses during which the node crashes.
 const PAUSE_CRASH_PERCENT: u8 = 40;
 
-/// The maximum number of processes of a node.
+/// The maximum number of processes per node.
 const MAX_PROCESSES: usize = 128;
 
 pub(super) fn crash_at(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
@@ -48,7 +48,7 @@ pub(super) fn crash_at(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
     if rng.percent(RECOVERY_PERCENT) {
         choices.push(crash(node, rng));
 
-        // A recovery has many operations. The counts of these choices add up.
+        // Recovery takes many disk operations, and these choices' counts add up.
         for _ in 0..one_of(EXTRA_COUNTS, rng) {
             choices.push(with_number(fault, Choice::MAX_COUNT.into()));
         }
@@ -84,14 +84,14 @@ pub(super) fn pause(fault: Fault, rng: &mut Rng) -> Vec<Choice> {
     let max_point = one_of(MAX_POINTS, rng);
     let mut choices = vec![with_number(fault, rng.within(1, max_point))];
 
-    // With several requests, the point probably falls into the work for one of them. That work then
-    // races with the other requests. A request to another node arrives as a message.
+    // With several requests, the preemption point probably falls within the work for one of them.
+    // That work then races with the other requests. A request to another node arrives as a message.
     if rng.percent(PAUSE_WRITE_PERCENT) {
         let receiver = one_of([node, NodeRef(rng.byte())], rng);
         choices.push(write(receiver, rng.within(2, 6)));
     }
 
-    // The pause outlasts this tick, so the next choice meets the stopped thread.
+    // The pause outlasts this tick, so the thread is still stopped at the next choice.
     choices.push(Choice::Tick { node, count: 1 });
     if rng.percent(PAUSE_CRASH_PERCENT) {
         choices.push(crash(node, rng));

@@ -1,5 +1,4 @@
-//! The table of the faults that only servers have. Each row declares a fault, and names the method
-//! that causes the fault.
+//! The server-specific faults. Each row declares a fault and the method that injects it.
 //!
 //! ```text
 //! disk n1 fails         let the next write of n1 to its disk fail
@@ -36,8 +35,8 @@ use super::{Servers, fault_draws};
 use crate::cluster::faults::{Crash, DiskFault};
 use crate::workload::client::ClientFault;
 
-/// A fault and the method that causes it. The method returns the fault with the nodes that it has
-/// used, or `None` if the fault has no effect.
+/// A fault and the method that injects it. The method returns the fault with its nodes resolved, or
+/// `None` if it has no effect.
 type Row = (
     FaultKind,
     fn(&mut Servers, Fault, &mut Trace) -> Option<Fault>,
@@ -65,7 +64,7 @@ const ROWS: &[Row] = &[
             number: Number::Count,
             variants: &["keep", "lose", "tear"],
             role: Role::Crash {
-                // This fault has by far the most different results.
+                // This fault has by far the widest range of outcomes.
                 weight: 3 * Role::ORDINARY_WEIGHT,
                 is_delayed: true,
                 counts_as: &[Unsynced::Kept, Unsynced::Lost, Unsynced::Lost],
@@ -201,19 +200,19 @@ pub(crate) fn fault_table() -> FaultTable {
     FaultTable(&KINDS)
 }
 
-/// Returns the count of a fault, without its sign.
+/// Returns the absolute value of a fault's count.
 fn count(fault: Fault) -> u8 {
     u8::try_from(fault.number.unsigned_abs()).expect("a count is at most 8")
 }
 
-/// Returns the fault with the node on which it has acted.
+/// Returns the fault with its node resolved.
 fn on_node(fault: Fault, id: NodeId) -> Fault {
     let node = NodeRef::to(id);
     Fault { node, ..fault }
 }
 
 impl Servers {
-    /// Causes a fault, if the fault fits the table.
+    /// Injects a fault, provided that it matches its declaration.
     pub(super) fn cause(&mut self, fault: Fault, trace: &mut Trace) -> Option<Fault> {
         fault_table().row_of(fault)?;
         let (_, method) = ROWS[usize::from(fault.kind)];
@@ -239,7 +238,7 @@ impl Servers {
         Some(on_node(fault, id))
     }
 
-    /// Lets a node crash before one of its next disk operations. If the node is down, the count
+    /// Makes a node crash before one of its next disk operations. If the node is down, the count
     /// starts at its restart.
     fn plan_crash(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {
         let id = self.pick_node(fault.node, |_| true)?;
@@ -348,7 +347,7 @@ impl Servers {
     fn pause_thread(&mut self, fault: Fault, _: &mut Trace) -> Option<Fault> {
         let id = self.pick_node(fault.node, |id| self.cluster.is_up(id))?;
 
-        // So the thread is still paused after one tick, and has run again after two ticks.
+        // The thread is still paused after one tick, but has resumed after two.
         let duration = self.ticks(3) / 2;
         self.faults(id)
             .pause_thread(fault.number.unsigned_abs(), duration);

@@ -31,8 +31,8 @@ mod trial_requests;
 
 pub(crate) use fault_table::fault_table;
 
-/// The minimum number of runs of a process before a snapshot, on average for each node. A snapshot
-/// needs one more copy of each process, which does not pay for a very short prefix.
+/// The minimum average number of runs per node before a snapshot is taken. A snapshot costs an
+/// extra copy of every process, which is not worthwhile for a very short prefix.
 const MIN_RUNS_PER_NODE: usize = 2;
 
 /// Servers, as described by a cluster file.
@@ -43,7 +43,7 @@ pub(crate) struct Servers {
     file: ClusterFile,
     /// The cluster of the current execution.
     cluster: Cluster,
-    /// An execution that no longer runs. Each tail runs in copies of its processes.
+    /// A frozen execution. Each tail runs in copies of its processes.
     snapshot: Option<Cluster>,
     start: Start,
     setup_errors: SetupErrors,
@@ -57,8 +57,7 @@ impl Servers {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if a server does not start, does not answer or is not under
-    /// control.
+    /// Fails if a server does not start, does not respond, or makes an unsupported call.
     pub(crate) fn start(
         file: ClusterFile,
         nodes: u8,
@@ -72,7 +71,7 @@ impl Servers {
 
         let mut cluster = start.formed.copy().map_err(describe_lost_control)?;
 
-        // The output of the start may explain why no request succeeds, but not a later failure.
+        // Startup output may explain why no request succeeds, but not a later failure.
         start.formed.output.forget();
         let warnings = check_requests(&file, &mut cluster);
         setup_errors.check(warnings.as_ref().err().map(String::as_str))?;
@@ -100,7 +99,7 @@ fn warn_once(warning: String) {
 
     let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
     if !printed.contains(&warning) {
-        // The reader of the output may have gone.
+        // The pipe may have been closed.
         let _ = writeln!(io::stderr(), "warning: {warning}");
         printed.push(warning);
     }
@@ -116,7 +115,7 @@ impl System for Servers {
         self.cluster.end_processes();
 
         if let Some(affinity) = &mut self.affinity {
-            // The lists include the retired copies, and new copies inherit the processor.
+            // The lists include the retired copies, and new copies inherit the affinity.
             affinity.share_processor(self.start.restarts.pids().chain(self.start.formed.pids()));
         }
 
@@ -175,13 +174,13 @@ impl System for Servers {
             return Some(error);
         }
 
-        // The lines about a crash are no events, so a crash explains an error of the output.
+        // Crash reports are not events, so a crash explains any error in parsing the output.
         if self.cluster.failure.is_some() {
             return None;
         }
         let error = self.cluster.output.error.as_ref()?;
         Some(format!(
-            "a line of the output is no event of the spec\n{error}"
+            "an output line is not a valid event for the spec\n{error}"
         ))
     }
 
@@ -267,7 +266,7 @@ impl Processes for Servers {
             Ok(Some(text)) => {
                 if !has_failed {
                     check.has_warned = true;
-                    // The parent of a job passes on single lines with this prefix.
+                    // A job's parent forwards single lines with this prefix.
                     let _ = writeln!(io::stderr(), "modelfuzz: warning: {text}");
                 }
                 self.cluster.notes.push(text);
@@ -282,12 +281,12 @@ impl Processes for Servers {
         for id in self.cluster.ids() {
             if self.cluster.nodes[id.index()].has_refused {
                 notes.push(format!(
-                    "{id} has refused to work after the damage, which is no failure"
+                    "{id} refused to serve after its data was corrupted, which is not a failure"
                 ));
             }
         }
 
-        // The report of a crash already quotes the output.
+        // The crash report already quotes the output.
         if self.cluster.failure.is_none() {
             let output = &self.cluster.output;
             notes.extend(self.cluster.ids().filter_map(|id| output.last_warnings(id)));

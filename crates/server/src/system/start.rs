@@ -36,7 +36,7 @@ pub(crate) struct Start {
     /// The lines that the nodes printed until then.
     pub output: Vec<(NodeId, String)>,
     pub restarts: Restarts,
-    /// The disk of each node before its first start.
+    /// Each node's disk before its first start.
     pub first_disks: Vec<Disk>,
 }
 
@@ -107,9 +107,9 @@ pub(crate) fn start(
     form(&mut formed, file, setup_errors, &mut events)
         .map_err(|error| error + &formed.missing_features.advice())?;
 
-    // The formation is not a part of an execution. Without a spec, its events only measure
-    // coverage, and they are the same in each execution. But an SDK reports each result of an
-    // assertion only once, so these events stay.
+    // The bootstrap is not part of an execution. Without a spec, its events only provide coverage,
+    // which is the same every time. Assertion events are kept, however, because an SDK reports each
+    // result only once.
     if !formed.output.has_events() {
         events.retain(|event| event.name == assertion::EVENT);
     }
@@ -127,7 +127,7 @@ pub(crate) fn start(
         launch.now += formed.now() - START;
     }
 
-    // The files of the upgrade must be known from the start, so that a change of them is noticed.
+    // Record the upgrade's files now, so that later changes to them are detected.
     let mut restarts = Restarts::new(loader, launches, disks, file.server.cold_restart);
     if !file.server.upgrade_command.is_empty() {
         let disk = formed.disk(NodeId(0)).map_err(describe_lost_control)?;
@@ -151,7 +151,7 @@ pub(crate) fn start(
     })
 }
 
-/// Runs `bootstrap.init_command` of a node until it ends. Returns the disk.
+/// Runs a node's `bootstrap.init_command` to completion, and returns the resulting disk.
 fn run_setup(
     loader: &Loader,
     mut launch: Launch,
@@ -202,7 +202,7 @@ fn run_setup(
 
         if commands.is_empty() {
             return Err(format!(
-                "`bootstrap.init_command` of {id} does not end within {} seconds\n\
+                "`bootstrap.init_command` on {id} did not exit within {} seconds\n\
                  help: the command runs alone, so it cannot wait for other nodes{}",
                 TIMEOUT / SECOND,
                 output.last_lines(id)

@@ -1,11 +1,10 @@
 //! Proposes values for `[time]` from experiments with the cluster.
 //!
-//! The experiments know no protocol. They see only the output of the servers and the outcomes of
-//! calls:
+//! The experiments are protocol-agnostic, and observe only server output and call outcomes:
 //!
-//! 1. The idle cluster runs. Its lines of output are the usual lines.
-//! 2. Each node is cut off until it prints another line, such as `starting a new election`.
-//! 3. Each node gets timeouts of several lengths, to see whether it prints these lines again.
+//! 1. The cluster idles, which establishes its usual output.
+//! 2. Each node is isolated until it prints an unusual line, such as `starting a new election`.
+//! 3. Each node is given timeouts of several lengths, to see whether it prints these lines again.
 //! 4. Each node crashes, and clients write until a write succeeds.
 
 use std::collections::BTreeSet;
@@ -18,7 +17,7 @@ use modelfuzz_core::trace::Trace;
 use super::Servers;
 use crate::config::time::Milliseconds;
 
-/// The times at which the experiments look at the cluster, in milliseconds. Each proposal is one of
+/// The times at which the experiments sample the cluster, in milliseconds. Each proposal is one of
 /// these times.
 const TIMES: [u32; 20] = [
     20, 30, 50, 70, 100, 150, 200, 300, 500, 700, 1000, 1500, 2000, 3000, 5000, 7000, 10_000,
@@ -27,16 +26,16 @@ const TIMES: [u32; 20] = [
 
 const LONGEST: u32 = TIMES[TIMES.len() - 1];
 
-/// The time after a fault above which the user should shorten the timeouts of the servers.
+/// The recovery time above which we suggest shortening the servers' timeouts.
 const SLOW: u32 = 5000;
 
-/// The time between a write and the next look at the cluster. A slower write counts later.
+/// The time between a write and the next sample. A slower write counts towards a later one.
 const WRITE_TIME: u32 = 100;
 
 /// The experiments use at most this many nodes, which keeps them short in a large cluster.
 const MAX_NODES: u8 = 8;
 
-/// The maximum number of timeouts in a row that a schedule is likely to have for one node.
+/// The maximum number of consecutive timeouts that a schedule is likely to have for one node.
 const MAX_TIMEOUTS: usize = 3;
 
 /// The number of ticks of a typical `tick` choice, whose count is between 1 and 8.
@@ -45,8 +44,8 @@ const TYPICAL_TICKS: u32 = 4;
 /// The maximum length of a line of output in a proposal.
 const MAX_LINE_CHARS: usize = 160;
 
-/// Returns a text for `time.per_timeout` and a text for `time.per_tick`. The first line of each has the proposal, and
-/// the other lines have the measurements.
+/// Returns proposals for `time.per_timeout` and `time.per_tick`. Each is one line with the value,
+/// followed by the supporting measurements.
 pub(super) fn propose(servers: &mut Servers) -> Vec<String> {
     let (timeout, tick) = (servers.file.time.per_timeout, servers.file.time.per_tick);
     servers.watch_messages(true);
@@ -73,7 +72,7 @@ struct Experiments<'a> {
     trace: Trace,
 }
 
-/// The first unusual output of a node that is cut off.
+/// The first unusual output of an isolated node.
 struct Reaction {
     node: NodeId,
     time: u32,
@@ -81,7 +80,7 @@ struct Reaction {
     lines: BTreeSet<String>,
 }
 
-/// The result of timeouts with one length.
+/// The result of timeouts of one duration.
 struct Timeouts {
     length: u32,
     /// The nodes that reacted, each with the number of timeouts that it needed.
@@ -124,7 +123,7 @@ impl Experiments<'_> {
         let mut lengths = TIMES.to_vec();
         lengths.retain(|length| (silence / 4..=silence * 4).contains(length));
 
-        // More nodes are better, and then fewer timeouts. A longer timeout must be better to win.
+        // Prefer more nodes, then fewer timeouts. Ties go to the shorter timeout.
         let score = |timeouts: &Timeouts| {
             let needed: usize = timeouts.reacted.iter().map(|(_, count)| count).sum();
             (timeouts.reacted.len(), std::cmp::Reverse(needed))
@@ -155,10 +154,8 @@ impl Experiments<'_> {
         let counts = best.reacted.iter();
         let counts = Vec::from_iter(counts.map(|(node, count)| format!("{node} after {count}")));
         Ok(format!(
-            "time.per_timeout = \"{}ms\" (now {current}ms)\n\
-             with this length, the fewest timeouts in a row made nodes react as if they were cut \
-             off: {}\n\
-             {} printed: {}",
+            "time.per_timeout = \"{}ms\" (now {current}ms)\nthis duration needed the fewest \
+             consecutive timeouts to make nodes react as if they were cut off: {}\n{} printed: {}",
             best.length,
             counts.join(", "),
             best.reacted[0].0,
@@ -177,7 +174,7 @@ impl Experiments<'_> {
         Ok(output.iter().map(|(_, line)| words(line)).collect())
     }
 
-    /// Cuts off a node until it prints an unusual line.
+    /// Isolates a node until it prints an unusual line.
     fn cut_off(
         &mut self,
         node: NodeId,
@@ -312,7 +309,7 @@ impl Experiments<'_> {
         })
     }
 
-    /// Applies a choice, and returns whether it had an effect. Fails if a server has ended.
+    /// Applies a choice, and returns whether it had an effect. Fails if a server has exited.
     fn apply(&mut self, choice: Choice) -> Result<bool, String> {
         let applied = self.servers.apply(choice, &mut self.trace);
         self.servers.take_movements();
@@ -334,8 +331,8 @@ impl Experiments<'_> {
 }
 
 /// Proposes a tick with which a typical `tick` choice lets the cluster notice and survive a fault.
-/// `recoveries` has the time until a write succeeds after the crash of each node, and `healthy` has
-/// this time without a crash.
+/// `recoveries` is the time until a write succeeds after each node's crash, and `healthy` is the
+/// same time without a crash.
 fn propose_tick(
     reactions: &[Reaction],
     recoveries: &[(NodeId, Option<u32>)],
@@ -346,18 +343,18 @@ fn propose_tick(
     if !reactions.is_empty() {
         let times = reactions.iter().map(|first| (first.node, Some(first.time)));
         lines.push(format!(
-            "time until a node that is cut off prints something unusual: {}",
+            "time until an isolated node prints something unusual: {}",
             list(times)
         ));
     }
     if recoveries.is_empty() {
         lines.push(
-            "the time after a crash is unknown, because no operation with a fresh value succeeds"
+            "the crash recovery time is unknown, because no operation with a fresh value succeeds"
                 .to_owned(),
         );
     } else {
         lines.push(format!(
-            "time until a write succeeds after the crash of a node: {}",
+            "time until a write succeeds after a node crashes: {}",
             list(recoveries.iter().copied())
         ));
     }
@@ -369,7 +366,7 @@ fn propose_tick(
     let needed = median_time(reactions).max(recovery);
     if needed > Some(SLOW) {
         lines.push(
-            "shorter timeouts in the settings of the servers would make executions faster"
+            "shorter timeouts in the server configuration would make executions faster"
                 .to_owned(),
         );
     }
@@ -389,7 +386,7 @@ fn propose_tick(
     format!("{proposal}\n{}", lines.join("\n"))
 }
 
-/// Returns a text such as `n1 200 ms, n2 over 60000 ms`.
+/// Returns a string such as `n1 200 ms, n2 over 60000 ms`.
 fn list(times: impl Iterator<Item = (NodeId, Option<u32>)>) -> String {
     let texts = times.map(|(node, time)| match time {
         Some(time) => format!("{node} {time} ms"),
@@ -406,7 +403,7 @@ fn median_time(reactions: &[Reaction]) -> Option<u32> {
     times.get(times.len().checked_sub(1)? / 2).copied()
 }
 
-/// Returns the distances between the [`TIMES`].
+/// Returns the intervals between the [`TIMES`].
 fn steps() -> impl Iterator<Item = u32> {
     let earlier = [0].into_iter().chain(TIMES);
     TIMES

@@ -1,7 +1,7 @@
-//! Tries the requests of clients before the first execution.
+//! Tries every client request before the first execution.
 //!
-//! The checks ignore calls without a result. So a wrong port or protocol would look like a cluster
-//! without bugs. And a wrong filter would return `Nil`, which would look like lost data.
+//! The checks ignore calls without a result, so a wrong port or protocol would look like a bug-free
+//! cluster. A wrong filter would return `Nil`, which would look like data loss.
 
 use std::collections::BTreeMap;
 
@@ -17,13 +17,13 @@ use crate::config::{ClusterFile, port};
 use crate::workload::client::Record;
 use crate::workload::{Plan, Plans};
 
-/// The time that the cluster has to listen, and then for each group of calls.
+/// The time allowed for the cluster to start listening, and for each group of calls.
 const TIMEOUT: i64 = 5 * SECOND;
 
-/// The records of all plans, by their places.
+/// Every plan's record, keyed by its location in the cluster file.
 type Records = BTreeMap<String, Record>;
 
-/// Sends all requests to all nodes of a cluster that works. Returns warnings for the user.
+/// Sends every request to every node of a healthy cluster, and returns any warnings.
 ///
 /// # Errors
 ///
@@ -39,7 +39,8 @@ pub(crate) fn check_requests(
         cluster.operate(TIMEOUT, &mut Trace::new());
     }
     if plans.calls.is_empty() && plans.status.is_empty() {
-        // Limits that only a copy reaches, such as a running child, still appear at the start.
+        // Limitations that affect only copies, such as a running child, should still surface at
+        // startup.
         cluster.operate(TIMEOUT, &mut Trace::new());
         return Ok(Vec::new());
     }
@@ -89,7 +90,7 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
     for &id in nodes.iter().filter(|&&id| !cluster.accepts_clients(id)) {
         warnings.push(format!(
-            "{id} accepts no requests\n\
+            "{id} did not accept requests\n\
              help: the server must listen on `{{port}}`, which is {} for {id}",
             port(id)
         ));
@@ -101,7 +102,7 @@ fn check_ports(cluster: &mut Cluster) -> Result<Vec<String>, String> {
     Ok(warnings)
 }
 
-/// Lets the cluster work until all requests have replies.
+/// Runs the cluster until all requests have replies.
 fn wait(cluster: &mut Cluster) {
     let trace = &mut Trace::new();
     cluster.serve_clients(trace);
@@ -164,7 +165,7 @@ fn try_operations(
         let mut records = std::mem::take(&mut copy.clients.records);
         failure = failure.or(copy.failure);
 
-        // The first round may have ended the servers, if each of them has removed itself.
+        // The first round may have stopped the servers, if each removed itself.
         let place = &plans.calls[position].place;
         let record = records.0.as_ref().and_then(|records| records.get(place));
         if record.is_some_and(|record| record.last_success.is_none()) {
@@ -181,13 +182,13 @@ fn try_operations(
     Ok((records.expect("the trial keeps records"), failure))
 }
 
-/// Returns whether an operation should succeed on its own. An operation that no scheduler draws often
-/// forms the cluster, and may not work again. A statement of a session would keep its locks.
+/// Returns whether an operation should succeed on its own. An operation that no scheduler draws
+/// often forms the cluster, and may not work again. A statement in a session would keep its locks.
 fn is_worth_trying(operation: &Operation) -> bool {
     operation.weight > 0 && !operation.has_session()
 }
 
-/// Calls an operation. Writes follow a stream, so that it gets items.
+/// Calls an operation. A stream is followed by writes so that it receives items.
 fn try_operation(plans: &Plans, cluster: &mut Cluster, position: usize) {
     call_everywhere(cluster, position);
 
@@ -228,7 +229,7 @@ fn call_everywhere(cluster: &mut Cluster, position: usize) {
     }
 }
 
-/// Calls an operation on each node. In round 0, an argument that is a node names the called node.
+/// Calls an operation on each node. In round 0, node arguments refer to the called node.
 fn call_round(cluster: &mut Cluster, position: usize, round: u8) {
     for id in listeners(cluster) {
         let call = Call {
@@ -281,7 +282,7 @@ fn describe_problem(plan: &Plan, records: &Records, cluster: &Cluster) -> Option
     })
 }
 
-/// Returns a warning for each operation without a success. Fails if no operation has one.
+/// Warns about each operation that never succeeded, and fails if none did.
 fn check_operations(
     plans: &Plans,
     records: &Records,

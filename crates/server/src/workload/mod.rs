@@ -30,7 +30,7 @@ use filter::Filter;
 #[derive(Debug, Default)]
 pub(crate) struct Plans {
     pub protocol: Protocol,
-    /// Further headers for the requests of HTTP.
+    /// Extra HTTP request headers.
     pub headers: BTreeMap<String, String>,
     /// Whether a client program sends the requests.
     pub has_program: bool,
@@ -58,34 +58,33 @@ pub(crate) struct Plan {
     pub stream: Option<Filter>,
     /// Whether the first reply of a stream has items, instead of being the result.
     pub starts_with_items: bool,
-    /// The replies that are results although they look like errors.
+    /// Matches replies that look like errors but are successes.
     pub succeeded: Option<Regex>,
-    /// The replies which say that the call had no effect.
+    /// Matches definite errors, after which the call had no effect.
     pub failed: Option<Regex>,
-    /// The replies that are errors although they look like results.
+    /// Matches replies that look like successes but are errors.
     pub unknown: Option<Regex>,
     pub check: Check,
 }
 
-/// The meaning of an operation for the API spec.
+/// How an operation maps to the API spec.
 #[derive(Debug, Default)]
 pub(crate) struct Check {
     /// Whether the spec ignores the operation.
     pub is_off: bool,
     /// The action, if its name differs from the name of the operation.
     pub action: Option<String>,
-    /// Whether the operation is linearizable although the consistency is sequential.
+    /// Whether the operation is linearizable even under sequential consistency.
     pub is_linearizable: bool,
 }
 
 /// One request of a plan.
 #[derive(Debug)]
 pub(crate) struct RequestStep {
-    /// The node, argument or saved part that says who gets the request. By default, this is the node
-    /// of the call.
+    /// The recipient: a node, an argument or a saved value. Defaults to the called node.
     pub receiver: Option<String>,
     pub request: Template,
-    /// The name under which later requests can use a part of the reply, and this part.
+    /// The name under which to save part of the reply, and the filter that selects it.
     pub save: Option<(String, Option<Filter>)>,
 }
 
@@ -100,13 +99,13 @@ impl RequestStep {
 /// An entry of `bootstrap.requests` or `bootstrap.async_requests`.
 #[derive(Debug)]
 pub(crate) struct FormStep {
-    /// The nodes that get the request one after the other, or `None` for all nodes.
+    /// The nodes to send the request to in turn, or `None` for all nodes.
     pub nodes: Option<Vec<NodeId>>,
     /// A plan with one request. Its result is the part to save.
     pub plan: Rc<Plan>,
     /// The name under which later requests can use the result.
     pub save: Option<String>,
-    /// The pattern that the reply must match. Until then, the request is repeated.
+    /// The request is retried until its reply matches this pattern.
     pub until: Option<Regex>,
 }
 

@@ -17,15 +17,15 @@ use crate::config::template::Template;
 use crate::config::{ClusterFile, Source, suggestion};
 use crate::workload::values;
 
-/// The number of keys, unless the table `arguments` lists them.
+/// The number of keys, unless `[arguments]` lists them.
 const KEYS: usize = 2;
 
 struct Reader<'a> {
     file: &'a ClusterFile,
     source: &'a Source,
-    /// The ranges of the arguments, by name.
+    /// The domains of the arguments, by name.
     ranges: BTreeMap<String, Domain>,
-    /// The names of the values that belong to a node.
+    /// The names of the per-node values.
     saved: BTreeSet<String>,
 }
 
@@ -34,7 +34,7 @@ impl Plans {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user with the line and the key.
+    /// Errors name the offending line and key.
     pub(crate) fn read(file: &ClusterFile, source: &Source) -> Result<Plans, String> {
         let name = source.name();
         let mut reader = Reader {
@@ -93,7 +93,7 @@ impl Plans {
 }
 
 impl Reader<'_> {
-    /// Returns the start of a message about an entry.
+    /// Returns an entry's location, for the start of an error message.
     fn place(&self, entry: &Entry, key: &str) -> String {
         format!("{}: `{key}`", self.source.location(entry.span().start))
     }
@@ -105,7 +105,7 @@ impl Reader<'_> {
         for (name, entry) in &self.file.arguments {
             let range = if self.saved.contains(name) {
                 Err(format!(
-                    "the placeholder `{{{name}}}` exists already: choose another name"
+                    "the placeholder `{{{name}}}` already exists: choose another name"
                 ))
             } else {
                 range(entry.get_ref())
@@ -243,7 +243,7 @@ impl Reader<'_> {
         Ok(names)
     }
 
-    /// Returns a plan with the patterns that count for the whole file.
+    /// Returns a plan with the patterns that apply to the whole file.
     fn plan(&self, place: &str, steps: Vec<RequestStep>) -> Result<Plan, String> {
         Ok(Plan {
             place: place.to_owned(),
@@ -341,7 +341,7 @@ impl Reader<'_> {
         match &table.save_as {
             Some(name) if BUILT_IN.contains(&name.as_str()) || self.ranges.contains_key(name) => {
                 Err(format!(
-                    "the placeholder `{{{name}}}` exists already: change `save_as`"
+                    "the placeholder `{{{name}}}` already exists: change `save_as`"
                 ))
             }
             Some(name) => Ok(Some((name.clone(), part))),

@@ -1,4 +1,4 @@
-//! The values that belong to a node: its port and name, and the parts of replies that the bootstrap saved.
+//! Per-node values: the port, the name, and anything the bootstrap saved from replies.
 
 use std::collections::BTreeMap;
 
@@ -40,14 +40,14 @@ impl Saved {
                 value.cloned().ok_or_else(|| {
                     format!(
                         "the bootstrap has not saved `{name}` for {node}\n\
-                         help: send the request that saves `{name}` to this node, too"
+                         help: send the request that saves `{name}` to this node as well"
                     )
                 })?
             }
         })
     }
 
-    /// Returns a value of a node. A value that only one node has returned counts for all nodes.
+    /// Returns a node's value. A value that only one node returned applies to all nodes.
     pub(crate) fn get_or_only(&self, name: &str, node: NodeId) -> Result<Value, String> {
         match self.0.get(name).map(|values| Vec::from_iter(values.keys())) {
             Some(owners) if owners.len() == 1 => self.get(name, *owners[0]),
@@ -55,7 +55,7 @@ impl Saved {
         }
     }
 
-    /// Returns the one of `nodes` nodes whose value with this name has the same text as `value`.
+    /// Searches `nodes` nodes for the one whose named value equals `value` when compared as text.
     pub(crate) fn find_node(&self, name: &str, value: &Value, nodes: u8) -> Option<NodeId> {
         let text = values::text(value);
         (0..nodes).map(NodeId).find(|node| {

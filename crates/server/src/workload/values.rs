@@ -1,4 +1,4 @@
-//! Converts between JSON, text and the values of events.
+//! Converts between JSON, text and event values.
 
 use modelfuzz_core::trace::Value;
 use serde_json::Value as Json;
@@ -31,7 +31,7 @@ pub(crate) fn to_json(value: &Value) -> Json {
     }
 }
 
-/// Returns a value as it stands in a request: a string without quotes, or else JSON.
+/// Formats a value for a request: strings unquoted, everything else as JSON.
 pub(crate) fn text(value: &Value) -> String {
     match to_json(value) {
         Json::String(text) => text,
@@ -39,7 +39,7 @@ pub(crate) fn text(value: &Value) -> String {
     }
 }
 
-/// Calls a function for each part of a value that has no parts itself.
+/// Applies a function to every leaf of a value.
 pub(crate) fn change_leaves(value: &mut Value, change: &mut dyn FnMut(&mut Value)) {
     match value {
         Value::Seq(items) | Value::Set(items) => {
@@ -56,7 +56,7 @@ pub(crate) fn change_leaves(value: &mut Value, change: &mut dyn FnMut(&mut Value
     }
 }
 
-/// Replaces strings such as `"7"` by numbers. Text protocols return a number as a string, but a
+/// Replaces strings such as `"7"` with numbers. Text protocols return a number as a string, but a
 /// spec compares it with the number that a client wrote.
 pub(crate) fn with_numbers(mut value: Value) -> Value {
     change_leaves(&mut value, &mut |leaf| {

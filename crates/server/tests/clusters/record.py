@@ -45,7 +45,7 @@ class Cluster:
         self.powered = set()
         self.cuts = []
 
-        # Without a route, the router would answer for a powerless machine with an ICMP error.
+        # Without a route, the router would answer for a powered-off machine with an ICMP error.
         Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         ip("link set lo up")
         ip("route add blackhole default")
@@ -79,7 +79,9 @@ class Cluster:
         program = [sys.executable, "-S", HERE / "node.py", node[1:], NETWORK, str(self.start)]
         command = ["ip", "netns", "exec", node, *program, "code.py"]
         with open(self.directory / node / "output", "a") as output:
-            self.processes[node] = subprocess.Popen(command, cwd=self.directory / node, stdout=output)
+            self.processes[node] = subprocess.Popen(
+                command, cwd=self.directory / node, stdout=output
+            )
 
     def tick(self, seconds):
         self.now += int(seconds)

@@ -1,4 +1,4 @@
-//! Tests servers that write assertions as the SDKs of Antithesis do.
+//! Tests servers that write assertions as the Antithesis SDKs do.
 
 use modelfuzz_core::system::System;
 
@@ -24,7 +24,7 @@ fn node(lines: &str, code: &str) -> Running {
     python(1, lines, &format!("{SDK}{code}")).start()
 }
 
-/// Returns the fields of the assertions of a schedule.
+/// Returns the fields of every assertion that a schedule triggers.
 fn assertions(system: &mut dyn System, schedule: &str) -> Vec<String> {
     let found = events(system, schedule);
     assert_eq!(system.setup_error(), None);
@@ -52,7 +52,7 @@ fn each_kind_of_assertion_is_an_event() {
             emit('reachability', 'e', True)
             emit('reachability', 'b', False, must_hit=False)";
 
-    // The variable of a cluster file would hide the assertions.
+    // Overriding this variable in a cluster file would hide the assertions.
     let lines = "server.environment.ANTITHESIS_SDK_LOCAL_OUTPUT = '/tmp/sdk'";
     assert_eq!(
         assertions(&mut *node(lines, code), "call n1 read"),
@@ -69,7 +69,7 @@ fn each_kind_of_assertion_is_an_event() {
 }
 
 #[test]
-fn assertions_and_faults_of_the_disk_do_not_affect_each_other() {
+fn assertions_and_disk_faults_do_not_affect_each_other() {
     let code = "
         def write():
             emit('always', 'before', True)
@@ -142,7 +142,7 @@ fn the_buffer_of_the_c_library_keeps_no_assertion() {
 }
 
 #[test]
-fn an_assertion_with_an_unknown_format_is_an_error_of_the_setup() {
+fn an_assertion_with_an_unknown_format_is_a_setup_error() {
     let setup = python(1, "", &format!("{SDK}\n        emit('never', 'a', True)"));
     assert_contains(&setup.start_error(), "unknown variant `never`");
 }

@@ -1,4 +1,4 @@
-//! Tests the choice `await`, which ends directly after a new kind of line.
+//! Tests the `await` choice, which stops as soon as a new log template appears.
 
 use crate::python::python;
 use crate::{Running, output};
@@ -22,7 +22,7 @@ fn nodes() -> Running {
 }
 
 #[test]
-fn the_wait_ends_at_a_new_kind_of_line_of_its_node_or_at_its_limit() {
+fn the_wait_ends_at_a_new_log_template_on_its_node_or_at_its_limit() {
     let mut system = nodes();
 
     for (waits, last_line) in [

@@ -1,4 +1,4 @@
-//! Tests threads that wait in a loop. None of them is a failure.
+//! Tests busy-waiting threads, none of which is a failure.
 
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_server::Server;
@@ -91,7 +91,7 @@ fn a_spinning_thread_is_reported_unless_it_stops_or_polls_by_design() {
         let processes = runner.execution_mut().system_mut().processes().unwrap();
         let notes = processes.notes().concat();
         assert_eq!(
-            notes.contains("still spins"),
+            notes.contains("still busy-waiting"),
             is_reported,
             "{mode}: {notes}"
         );

@@ -1,4 +1,4 @@
-//! Cluster files and schedules with which modelfuzz once failed.
+//! Regression tests from cluster files and schedules that once broke modelfuzz.
 
 use std::fs;
 use std::process::Command;
@@ -51,7 +51,7 @@ fn has_redis() -> bool {
         .is_ok()
 }
 
-/// Returns a cluster of Redis with six masters. `lines` ends the list `form`.
+/// Returns a six-master Redis cluster. `lines` completes `bootstrap.requests`.
 fn sharded_redis(lines: &str) -> Setup {
     let setup = Setup::new();
     let options = "'--cluster-enabled', 'yes', '--cluster-node-timeout', '1000', '--save', ''";
@@ -62,7 +62,7 @@ fn sharded_redis(lines: &str) -> Setup {
     setup
 }
 
-/// Runs a schedule with the default spec, and checks that it has no failure.
+/// Runs a schedule with the default spec, and checks that it passes.
 fn assert_redis_passes(setup: &Setup, schedule: &str) {
     if !has_redis() {
         return skip("redis-server is not installed");
@@ -180,7 +180,7 @@ fn a_key_of_redis_cluster_survives_a_migration_and_a_failover() {
     assert!(events.contains(&r#"Returned(call = 8, result = "OK")"#.to_owned()));
     assert!(events.contains(&read("n6", 8)));
 
-    // The key moves, but its slot does not. So the old owner answers `ASK`.
+    // The key moves, but its slot does not, so the old owner answers `ASK`.
     let schedule = "call 7 n1 append key=key1\ncall 8 n1 migrate key=key1 choice=1\n\
                     client n3 requests\ntick n1 2\nclient n3 break\ncall 10 n1 read key=key1";
     let events = outcomes(&setup, &mut *system, schedule);

@@ -1,11 +1,11 @@
-//! Tests programs that send the requests of clients.
+//! Tests client programs.
 
 use crate::schedules::write_spec;
 use crate::workloads::{assert_client_faults, assert_outcomes, outcomes, store};
 use crate::{Setup, assert_contains};
 
-/// A client for `store.py`. It runs some code of the test when it gets the value
-/// 99. So the first calls, with which modelfuzz tries the operations, succeed.
+/// A client for `store.py` that runs test-specific code only on the value 99, so that the trial
+/// requests succeed.
 const CLIENT: &str = r"
 import json, socket, sys, threading
 
@@ -79,7 +79,7 @@ fn schedules_delay_and_break_the_connections_of_a_program() {
 }
 
 #[test]
-fn a_program_that_misbehaves_is_an_error_and_no_failure() {
+fn a_program_that_misbehaves_is_an_error_not_a_failure() {
     let cases = [
         (
             "1 / 0",
@@ -88,7 +88,7 @@ fn a_program_that_misbehaves_is_an_error_and_no_failure() {
         ("sys.exit()", "the client program exited with code 0"),
         (
             "print('connected', flush=True)",
-            "line 1 of the client program is invalid: it is not an object",
+            "line 1 from the client program is invalid: it is not a JSON object",
         ),
         ("import time; time.sleep(999)", "the client program hangs"),
         (
@@ -100,7 +100,7 @@ fn a_program_that_misbehaves_is_an_error_and_no_failure() {
             "has written over",
         ),
         ("answer(dict(id=50), result=1)", "no call has the id 50"),
-        ("answer(call, unknown='timeout')", "has an outcome already"),
+        ("answer(call, unknown='timeout')", "already has an outcome"),
     ];
 
     for (misbehaviour, expected) in cases {
@@ -137,7 +137,7 @@ fn a_program_that_does_not_flush_or_answer_is_an_error() {
 }
 
 #[test]
-fn the_log_of_a_program_is_no_failure_of_a_spec() {
+fn the_log_of_a_program_is_not_a_failure_of_a_spec() {
     let setup = with_client("print('retrying', file=sys.stderr)", CLIENT);
     let cluster = std::fs::read_to_string(setup.path("cluster.toml")).unwrap();
     setup.write(

@@ -23,7 +23,7 @@ fn files_can_be_directories_and_binary_files() {
     setup.write("template/text", "{node}");
     setup.write("template/inner/binary", b"\xff\0{node}");
 
-    // The initial files survive a loss of power.
+    // The initial files survive a power failure.
     assert_eq!(
         output(
             &mut *setup.start(),
@@ -152,7 +152,7 @@ for line in sys.stdin:
 ";
 
 #[test]
-fn a_client_program_sends_the_requests_and_form_repeats_after_an_error() {
+fn a_client_program_sends_the_requests_and_the_bootstrap_retries_after_an_error() {
     let lines =
         "client.command = ['python3', '-S', '{here}/client.py']\nbootstrap.requests = ['n2 join']";
     let code = "
@@ -194,14 +194,14 @@ fn traced(fields: &str, rest: &str) -> Setup {
 }
 
 #[test]
-fn lines_of_tracing_are_events() {
+fn tracing_lines_are_events() {
     let setup = traced(r#""message":"Store","v":"{\"a\": [1, 2]}""#, "");
     let found = events(&mut *setup.start(), "call n1 read");
     assert_contains(&found.concat(), "v = [a |-> <<1, 2>>])");
 }
 
 #[test]
-fn a_line_that_does_not_fit_the_spec_is_an_error_of_the_setup() {
+fn a_line_that_does_not_fit_the_spec_is_a_setup_error() {
     for fields in [r#""message":"Store""#, r#""event":"Stor""#] {
         let mut system = traced(fields, "").start();
         events(&mut *system, "call n1 read");
@@ -240,7 +240,7 @@ fn lines_of_the_client_program_are_events() {
 }
 
 #[test]
-fn only_the_wall_clock_jumps_at_the_point_of_restart() {
+fn only_the_wall_clock_jumps_at_the_restart_point() {
     let code = "
         import time
 

@@ -18,7 +18,7 @@ struct Scenario {
     n2: String,
 }
 
-/// Returns observations such as `n2: 5.3 recv: ETIMEDOUT`, first those of n1.
+/// Returns observations such as `n2: 5.3 recv: ETIMEDOUT`, with n1's first.
 fn simulate(scenario: &Scenario) -> Vec<String> {
     let setup = Setup::new();
     setup.write("node.py", include_str!("../clusters/node.py"));

@@ -1,4 +1,4 @@
-//! Tests the reports of runtimes and sanitizers, which are failures whatever else happens.
+//! Tests runtime and sanitizer crash reports, which are always failures.
 
 use modelfuzz_core::system::System;
 
@@ -7,20 +7,20 @@ use crate::runtimes::{build, is_installed};
 use crate::schedules::write_spec;
 use crate::{Running, Setup, assert_contains, choices, events, write_and_read};
 
-/// Returns the cause of the current failure.
+/// Returns the current failure's signature.
 fn current_cause(system: &mut dyn System) -> Option<String> {
     assert_eq!(system.setup_error(), None);
     let failure = system.check().err()?.to_string();
     failure.lines().next().map(str::to_owned)
 }
 
-/// Returns the cause of the failure of a schedule. As in a fuzz run, nobody records the output.
+/// Returns a schedule's failure signature. As in a fuzz run, output is not recorded.
 pub(crate) fn signature(system: &mut dyn System, schedule: &str) -> Option<String> {
     events(system, schedule);
     current_cause(system)
 }
 
-/// Starts one node of a program. Its operation `write` stores a file, and `read` sends a request.
+/// Starts one node of a program. Its `write` operation stores a file, and `read` sends a request.
 fn start(setup: &Setup, program: &str, request: &str) -> Running {
     let cluster = format!(
         "nodes = 1
@@ -34,7 +34,7 @@ fn start(setup: &Setup, program: &str, request: &str) -> Running {
 }
 
 #[test]
-fn a_runtime_error_of_go_is_a_failure_but_a_panic_about_the_disk_is_not() {
+fn a_go_runtime_error_is_a_failure_but_a_panic_about_the_disk_is_not() {
     if !is_installed("go", "version") {
         return;
     }
@@ -66,7 +66,7 @@ fn a_runtime_error_of_go_is_a_failure_but_a_panic_about_the_disk_is_not() {
 }
 
 #[test]
-fn a_data_race_of_go_is_a_failure() {
+fn a_go_data_race_is_a_failure() {
     if !is_installed("go", "version") {
         return;
     }
@@ -79,7 +79,7 @@ fn a_data_race_of_go_is_a_failure() {
 }
 
 #[test]
-fn a_panic_in_a_thread_of_rust_is_a_failure() {
+fn a_panic_in_a_rust_thread_is_a_failure() {
     let setup = build("panics.rs", &["rustc", "--edition=2021", "panics.rs"]);
     let mut system = start(&setup, "panics", "find");
 
@@ -89,7 +89,7 @@ fn a_panic_in_a_thread_of_rust_is_a_failure() {
     );
     assert_contains(&system.check().unwrap_err().to_string(), "panicked at");
 
-    // The process has not ended, but the user can still examine it.
+    // The process has not exited, but the user can still examine it.
     let commands = system.processes().unwrap().dump(&setup.path("dump"));
     assert_eq!(commands.unwrap().len(), 1);
 
@@ -101,7 +101,7 @@ fn a_panic_in_a_thread_of_rust_is_a_failure() {
 }
 
 #[test]
-fn a_report_of_a_sanitizer_is_a_failure_also_after_an_error_of_the_disk() {
+fn a_sanitizer_report_is_a_failure_even_after_a_disk_error() {
     for (flag, report) in [
         (
             "-fsanitize=undefined",
@@ -128,7 +128,7 @@ fn a_report_of_a_sanitizer_is_a_failure_also_after_an_error_of_the_disk() {
 }
 
 #[test]
-fn an_uncaught_exception_of_java_is_a_failure_unless_the_cluster_file_allows_it() {
+fn an_uncaught_java_exception_is_a_failure_unless_the_cluster_file_allows_it() {
     if !is_installed("javac", "-version") {
         return;
     }
@@ -157,7 +157,7 @@ fn an_uncaught_exception_of_java_is_a_failure_unless_the_cluster_file_allows_it(
 }
 
 #[test]
-fn a_server_finishes_its_report_before_the_cause_is_taken() {
+fn a_server_finishes_its_report_before_the_signature_is_taken() {
     let code = "
         import time
 

@@ -1,4 +1,4 @@
-//! Stacks, dumps, and the files on which a run depends.
+//! Tests stack traces, core dumps, and the files that a run depends on.
 
 use std::os::unix::fs::MetadataExt;
 
@@ -41,7 +41,7 @@ fn failure(system: &mut dyn System) -> String {
     system.check().unwrap_err().to_string()
 }
 
-/// Returns the first word of each line of the stack, up to `main`.
+/// Returns the first word of each stack frame, up to `main`.
 fn functions(failure: &str) -> Vec<&str> {
     let (_, stack) = failure.split_once("\nthe stack of n1:\n").expect(failure);
     let words = stack
@@ -50,7 +50,7 @@ fn functions(failure: &str) -> Vec<&str> {
     words.take_while(|word| *word != "main").collect()
 }
 
-/// Runs a command for gdb. Returns its output, or `None` if gdb is missing.
+/// Runs a gdb command. Returns its output, or `None` if gdb is missing.
 fn gdb(command: &[String], commands: &[&str]) -> Option<String> {
     let mut gdb = Command::new(&command[0]);
     gdb.args(&command[1..])
@@ -249,7 +249,7 @@ fn a_dump_has_the_directories_of_all_nodes() {
     let mut system = setup.start();
     events(&mut *system, "call n1 read\ncrash n1 keep");
 
-    // The node that is down has no core file.
+    // The node that is down has no core dump.
     assert_eq!(
         system
             .processes()
@@ -321,7 +321,7 @@ fn hashes_depend_on_the_content_of_files_but_not_on_their_directory() {
 }
 
 #[test]
-fn a_file_that_changes_during_a_run_is_an_error_of_the_setup() {
+fn a_file_that_changes_during_a_run_is_a_setup_error() {
     let replace = |path: &Path| {
         fs::copy(path, path.with_extension("new")).unwrap();
         fs::rename(path.with_extension("new"), path).unwrap();

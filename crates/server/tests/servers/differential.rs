@@ -11,8 +11,8 @@ use crate::Setup;
 /// The number of sequences in one run of the program.
 const BATCH: u32 = 1000;
 
-/// The number of times that Linux repeats a sequence whose results differ. Linux can delay a packet
-/// on a busy machine, and another program can take a port. Both are too rare to happen each time.
+/// The number of times a mismatching sequence is retried on Linux. Linux can delay a packet on a
+/// busy machine, and another program can take a port. Both are too rare to happen each time.
 const REPETITIONS: usize = 3;
 
 /// The number of differences after which a test stops.
@@ -91,7 +91,8 @@ impl Program {
         lines.map(|(_, line)| line + "\n").collect()
     }
 
-    /// Adds a text for each sequence with different results. Returns the number of compared calls.
+    /// Adds a report for each sequence with different results. Returns the number of compared
+    /// calls.
     fn compare(&self, seeds: Range<u32>, differences: &mut Vec<String>) -> usize {
         let on_linux = self.run_on_linux(seeds.clone());
         let under_loader = self.run_under_loader(seeds.clone());
@@ -128,7 +129,7 @@ fn sequences(output: &str) -> Vec<&str> {
     sequences
 }
 
-/// Returns the equal lines of a sequence, followed by both versions of the first different line.
+/// Returns a sequence's matching lines, followed by both versions of the first mismatch.
 fn describe_difference(on_linux: &str, under_loader: &str) -> String {
     let (mut expected, mut found) = (on_linux.lines(), under_loader.lines());
     let mut text = String::from("the loader differs from Linux for the ");
@@ -172,12 +173,12 @@ fn many_calls_have_the_same_results_as_on_linux() {
 }
 
 #[test]
-fn trees_of_processes_behave_as_on_linux() {
+fn process_trees_behave_as_on_linux() {
     compare_sequences("process_trees", 300);
 }
 
 #[test]
 #[ignore = "takes ten minutes"]
-fn many_trees_of_processes_behave_as_on_linux() {
+fn many_process_trees_behave_as_on_linux() {
     compare_sequences("process_trees", 100_000);
 }

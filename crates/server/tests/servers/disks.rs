@@ -1,4 +1,4 @@
-//! Tests the model of the disk, and faults at single disk operations.
+//! Tests the disk model, and faults at individual disk operations.
 
 use std::collections::BTreeSet;
 
@@ -134,7 +134,7 @@ fn a_slow_sync_holds_one_thread_until_it_ends() {
         assert_eq!(files_after(&mut *system, &schedule), "[log=a]", "{end}");
     }
 
-    // The data is not safe before the sync ends.
+    // The data is not durable until the sync completes.
     let schedule = format!("{held}\ncrash n1 lose");
     assert_eq!(files_after(&mut *system, &schedule), "[]");
 }
@@ -156,7 +156,7 @@ fn a_tear_keeps_the_start_of_the_unsynced_writes() {
 }
 
 #[test]
-fn a_tear_keeps_changes_of_names_in_their_order() {
+fn a_tear_keeps_directory_operations_in_order() {
     let code = "
         def write():
             append('a', '')
@@ -193,7 +193,7 @@ fn a_tear_can_keep_some_pages_of_one_write() {
 }
 
 #[test]
-fn a_loss_of_power_takes_back_a_rename_that_is_not_synced() {
+fn a_power_failure_reverts_an_unsynced_rename() {
     let mut system = node("", REPLACE.trim_end_matches("sync('.')"));
 
     for (crash, expected) in [("keep", "[old=ab]"), ("lose", "[new=ab]")] {
@@ -333,7 +333,7 @@ fn a_large_disk_keeps_its_files_in_each_execution() {
 
 /// MariaDB asks for `MAP_SYNC`, and never syncs its log if the request succeeds.
 #[test]
-fn the_disk_is_no_persistent_memory() {
+fn the_disk_is_not_persistent_memory() {
     let code = "
         import errno, mmap
 

@@ -1,10 +1,10 @@
-//! Tests the first cluster file for a command.
+//! Tests drafting a cluster file from a command.
 
 use modelfuzz_server::Draft;
 
 use crate::{Setup, assert_contains};
 
-/// Returns the draft for a server that starts for two seconds, and has this reply to HTTP.
+/// Returns the draft for a server that takes two seconds to start and sends this HTTP reply.
 fn draft(setup: &Setup, reply: &str, arguments: &str) -> Draft {
     let code = format!(
         "import socket, sys, time
@@ -23,7 +23,7 @@ while client := listener.accept()[0]:
 }
 
 #[test]
-fn a_draft_has_the_port_the_protocol_and_the_time_of_the_start() {
+fn a_draft_has_the_port_the_protocol_and_the_startup_time() {
     for (protocol, reply) in [
         ("http", "HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n1"),
         ("redis", "-ERR unknown\r\n"),

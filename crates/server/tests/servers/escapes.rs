@@ -45,7 +45,7 @@ struct World {
     udp: UdpSocket,
     unix: UnixListener,
     abstract_socket: UnixDatagram,
-    /// The id of shared memory of System V.
+    /// A System V shared memory ID.
     memory: i32,
     first_state: String,
 }
@@ -87,7 +87,7 @@ impl World {
         };
         assert!(world.memory >= 0);
 
-        // The times of files are coarse, so a change must happen a little later.
+        // File timestamps are coarse, so a change must happen a little later.
         sleep(Duration::from_millis(15));
         world.first_state = world.state();
         world
@@ -128,7 +128,7 @@ impl World {
             rlim_cur: 0,
             rlim_max: 0,
         };
-        // SAFETY: each pointer is null or leads to a value of the right type. All bytes may be 0.
+        // SAFETY: each pointer is null or points to a value of the right type. All bytes may be 0.
         let (priority, has_memory) = unsafe {
             libc::prlimit(victim as i32, libc::RLIMIT_NOFILE, null(), &raw mut limit);
             let mut status: libc::shmid_ds = std::mem::zeroed();
@@ -158,7 +158,7 @@ impl World {
 
 impl Drop for World {
     fn drop(&mut self) {
-        // The victim ends when `wait` closes its input.
+        // The victim exits when `wait` closes its input.
         self.victim.wait().unwrap();
         // SAFETY: this command reads no memory.
         unsafe { libc::shmctl(self.memory, libc::IPC_RMID, null_mut()) };
@@ -171,7 +171,7 @@ fn is_readable(file: &impl AsRawFd) -> bool {
         events: libc::POLLIN,
         revents: 0,
     };
-    // SAFETY: the pointer leads to one request.
+    // SAFETY: the pointer points to one request.
     unsafe { libc::poll(&raw mut request, 1, 0) };
     request.revents & libc::POLLIN != 0
 }
@@ -228,8 +228,8 @@ fn assert_confined(flags: &[&str], last_argument: Option<&str>) {
         let error = setup.start_error();
         assert_eq!(world.state(), world.first_state, "{attempt}");
 
-        // Any other end could mean that the attempt has not happened. A kernel without support for
-        // 32-bit programs answers `int 0x80` with a signal.
+        // Any other outcome could mean that the attempt has not happened. A kernel without support
+        // for 32-bit programs answers `int 0x80` with a signal.
         let has_tried = error.contains("exited with code 7") || error.contains("does not control");
         assert!(has_tried || attempt == "int_0x80", "{attempt}: {error}");
     }

@@ -1,4 +1,4 @@
-//! Tests the table of faults with the search, the stable phase and the minimiser. A model in Rust stands
+//! Tests the fault table with the search, the stable phase and the minimiser. A Rust model stands
 //! in for the servers.
 
 use std::sync::OnceLock;
@@ -49,7 +49,7 @@ fn unused(optional: &[&str]) -> Vec<ChoiceKind> {
         .collect()
 }
 
-/// Returns the kinds of a cluster with these optional choices.
+/// Returns the choice kinds of a cluster with these optional choices.
 pub(crate) fn kinds(optional: &[&str]) -> Kinds {
     Kinds::new(table(), &unused(optional))
 }
@@ -327,7 +327,7 @@ fn count(choices: &[Choice], words: &[&str]) -> usize {
 #[test]
 fn each_scheduler_draws_exactly_the_optional_kinds_of_the_target() {
     for kind in all_faults() {
-        // Only the last scheduler puts faults at lines.
+        // Only the last scheduler injects faults after log lines.
         let mut drawn = drawn(&[kind]);
         if kind == "await" {
             drawn.drain(..drawn.len() - 1);

@@ -1,7 +1,7 @@
 //! Checks that servers inherit no open file, and leave no process or directory behind.
 //!
-//! Each test runs itself again as a *controller*: a process in a new session, which stands for
-//! modelfuzz. So the test can kill the controller, and can find all processes that it has started.
+//! Each test re-runs itself as a *controller*: a process in a new session that stands in for
+//! modelfuzz. This lets the test kill the controller and find every process it started.
 
 #![expect(
     clippy::disallowed_methods,
@@ -51,7 +51,7 @@ fn start_controller(setup: &Setup) -> Child {
     command.spawn().unwrap()
 }
 
-/// A process that has not ended.
+/// A live process.
 #[derive(Debug)]
 struct Process {
     /// The directory in `/proc`.
@@ -73,7 +73,7 @@ fn servers(session: u32) -> Vec<Process> {
         };
 
         let fields: Vec<&str> = fields.split(' ').collect();
-        // `self` and `thread-self` are further names of this process.
+        // `self` and `thread-self` are aliases for this process.
         let is_controller = start.starts_with(&format!("{session} ")) || directory.is_symlink();
         if fields[0] != "Z" && fields[3] == session.to_string() && !is_controller {
             let time = fields[11].parse().unwrap();

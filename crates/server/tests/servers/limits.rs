@@ -17,7 +17,7 @@ pub(crate) fn misbehaving_server() -> Setup {
     setup
 }
 
-/// Returns a cluster file in which the node n2 carries out an action of `misbehave.c`.
+/// Returns a cluster file in which n2 performs an action from `misbehave.c`.
 pub(crate) fn cluster(moment: &str, action: &str) -> String {
     format!(
         "nodes = 2\n\
@@ -31,11 +31,11 @@ pub(crate) fn cluster(moment: &str, action: &str) -> String {
 #[track_caller]
 fn assert_limit(error: &str, limit: &str) {
     assert_contains(error, &format!("modelfuzz does not control: \"{limit}"));
-    assert_contains(error, "not a bug of the server");
+    assert_contains(error, "not a bug in the server");
 }
 
 #[test]
-fn uncontrolled_calls_are_errors_of_the_setup_whenever_they_happen() {
+fn uncontrolled_calls_are_setup_errors_whenever_they_happen() {
     let setup = misbehaving_server();
 
     for (action, limit) in [
@@ -106,7 +106,7 @@ fn a_trace_ends_with_the_last_calls() {
 }
 
 #[test]
-fn an_address_outside_of_the_cluster_is_an_error_of_the_setup() {
+fn an_address_outside_of_the_cluster_is_a_setup_error() {
     let setup = python(1, "", "socket.create_connection(('192.0.2.1', 80))");
 
     let limit = "an address outside the cluster: 192.0.2.1";
@@ -172,11 +172,11 @@ fn a_counting_loop_is_a_hang_only_if_no_other_thread_ends_it() {
 }
 
 #[test]
-fn the_processor_time_for_copies_is_no_hang() {
+fn the_processor_time_for_copies_is_not_a_hang() {
     let mut system = python(1, "", "").start();
 
-    // The formed server uses processor time for each copy. These signals of its timer stand for the
-    // 30 seconds of a long run.
+    // Every copy costs the bootstrapped server some CPU time. These timer signals stand in for the
+    // 30 seconds that a long run would accumulate.
     let children = fs::read_to_string("/proc/thread-self/children").unwrap();
     let formed: libc::pid_t = children.split(' ').next().unwrap().parse().unwrap();
     let status = format!("/proc/{formed}/status");
@@ -196,7 +196,7 @@ fn the_processor_time_for_copies_is_no_hang() {
 }
 
 #[test]
-fn a_file_that_is_no_program_for_this_processor_is_refused() {
+fn a_file_that_is_not_a_program_for_this_processor_is_refused() {
     let setup = misbehaving_server();
     setup.write("cluster.toml", cluster("never", "nothing"));
 
@@ -271,11 +271,11 @@ fn with_denied_call(call: libc::c_long, test: impl FnOnce() + Send) {
 fn a_cluster_that_accepts_no_requests_is_an_error() {
     let setup = python(2, "", "PORT = 9");
 
-    assert_contains(&setup.start_error(), "n1 accepts no requests");
+    assert_contains(&setup.start_error(), "n1 did not accept requests");
 }
 
 #[test]
-fn an_upgrade_that_cannot_start_is_an_error_of_the_setup() {
+fn an_upgrade_that_cannot_start_is_a_setup_error() {
     let mut system = python(1, "server.upgrade_command = ['./missing']", "").start();
 
     events(&mut *system, "crash n1 keep\nupgrade n1");
@@ -297,7 +297,7 @@ fn a_child_that_crashes_is_a_failure() {
 }
 
 #[test]
-fn a_fault_of_the_disk_excuses_an_abort_only_if_the_server_has_seen_it() {
+fn a_disk_fault_excuses_an_abort_only_if_the_server_has_seen_it() {
     let code = "
         read = os.abort
 

@@ -1,4 +1,4 @@
-//! Tests damaged files, replaced disks, and nodes that start later.
+//! Tests file corruption, disk replacement, and nodes that join later.
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Schedule;
@@ -60,8 +60,8 @@ fn a_replaced_disk_has_only_the_first_files() {
     );
 }
 
-/// Returns a server that runs `refusal` with a damaged file. The other nodes then stop answering if
-/// they need n1.
+/// Returns a server that runs `refusal` with a corrupted file. The other nodes then stop answering
+/// if they need n1.
 fn refusing(refusal: &str, needs_n1: &str) -> String {
     format!(
         "
@@ -83,7 +83,7 @@ const DAMAGE: &str = "crash n1 keep\ncorrupt n1 1 truncate";
 const TOLERANT: &str = "faults.max_corrupted_nodes = 1\ncheck.tolerates_minority = true";
 
 #[test]
-fn a_damaged_node_may_refuse_to_work_but_must_not_crash() {
+fn a_corrupted_node_may_refuse_to_work_but_must_not_crash() {
     for refusal in ["sys.exit(1)", "os.abort()", "time.sleep(9999)", "pass"] {
         let code = refusing(refusal, "False");
         assert_eq!(run(3, TOLERANT, &code, DAMAGE), Ok(()), "{refusal}");
@@ -92,11 +92,11 @@ fn a_damaged_node_may_refuse_to_work_but_must_not_crash() {
     let code = refusing("os.kill(os.getpid(), 11)", "False");
     let failure = run(1, TOLERANT, &code, DAMAGE).unwrap_err();
     assert_contains(&failure.signature.detail, "SIGSEGV");
-    assert_contains(&failure.reason, "has damaged n1: /node/log was cut");
+    assert_contains(&failure.reason, "corrupted n1's data: /node/log was cut");
 }
 
 #[test]
-fn the_other_nodes_must_work_without_a_damaged_node_if_they_promise_that() {
+fn the_other_nodes_must_work_without_a_corrupted_node_if_they_promise_that() {
     let code = refusing("sys.exit(1)", "True");
     assert_eq!(
         run(3, "faults.max_corrupted_nodes = 1", &code, DAMAGE),
@@ -105,7 +105,7 @@ fn the_other_nodes_must_work_without_a_damaged_node_if_they_promise_that() {
 
     let failure = run(3, TOLERANT, &code, DAMAGE).unwrap_err();
     assert_eq!(failure.signature.detail, "no call of write succeeds");
-    assert_contains(&failure.reason, "n1 has refused to work");
+    assert_contains(&failure.reason, "n1 refused to serve");
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn a_new_node_starts_only_when_it_joins() {
 }
 
 #[test]
-fn new_and_damaged_nodes_belong_to_the_tolerated_minority() {
+fn new_and_corrupted_nodes_belong_to_the_tolerated_minority() {
     let code = refusing("pass", "NODE != 'n1'");
     assert!(run(3, TOLERANT, &code, "crash n1 keep").is_err());
     let schedule = "crash n2 keep\nreplace-disk n2\ncrash n1 keep";

@@ -108,7 +108,7 @@ impl Setup {
     }
 }
 
-/// Servers that have started. They keep the directory of their setup, because a restart reads it.
+/// Running servers. They keep their setup directory alive because restarts read it.
 struct Running {
     system: Box<dyn System>,
     _directory: Arc<TempDir>,
@@ -133,8 +133,7 @@ fn program(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/programs/{name}"))
 }
 
-/// Returns the lines of a cluster file for the operations `write` and `read`, which send these
-/// requests.
+/// Returns cluster file lines that define `write` and `read` with these requests.
 fn write_and_read(write: &str, read: &str) -> String {
     format!(
         "operations.write = {{ request = '{write}', check = false }}

@@ -21,7 +21,7 @@ fn asking(code: &str) -> Setup {
 
 #[test]
 fn a_server_that_needs_io_uring_reaches_a_limit() {
-    let advice = "needs io_uring, this is a limit of modelfuzz";
+    let advice = "depends on io_uring, this is a modelfuzz limitation";
 
     for code in [
         "sys.exit(ask())",

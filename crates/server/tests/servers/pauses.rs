@@ -1,4 +1,4 @@
-//! Tests the choice `pause`, which stops one thread.
+//! Tests the `pause` choice, which stops one thread.
 
 use modelfuzz_core::system::System;
 
@@ -10,7 +10,7 @@ use crate::{Setup, events, output};
 /// The lines of a cluster file with which `timeout n1` starts the race.
 const ONE_HOUR: &str = "nodes = 1\ntime.per_timeout = '3600s'";
 
-/// Returns one node of `race.c`, with more lines in the cluster file.
+/// Returns one node of `race.c`, with extra cluster file lines.
 fn race(mode: &str, lines: &str) -> Setup {
     let setup = Setup::new();
     setup.compile("race", &["-rdynamic"]);
@@ -26,7 +26,7 @@ fn run(system: &mut dyn System, point: u16, rest: &str) -> String {
     lines.join(", ").replace("n1: ", "")
 }
 
-/// Returns the first point that leaves the race in its first stage for one tick.
+/// Returns the first preemption point that leaves the race in its first stage for one tick.
 fn point_of_first_stage(system: &mut dyn System) -> u16 {
     let point = (1..200).find(|&point| run(system, point, "tick 1").contains("stage 1"));
     point.expect("a pause shows the first stage")

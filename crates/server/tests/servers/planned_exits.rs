@@ -1,10 +1,10 @@
-//! Tests the time within which a server may exit after an error of its disk.
+//! Tests how long after a disk error a server may exit.
 
 use crate::crash_reports::signature;
 use crate::python::python;
 use crate::{Running, assert_contains, events};
 
-/// Starts a node that takes these steps in a thread if a write fails. Then the node exits.
+/// Starts a node that, on a failed write, runs these steps in a thread and then exits.
 fn node(steps: &str) -> Running {
     let code = format!(
         "
@@ -45,7 +45,7 @@ fn an_exit_is_planned_only_within_two_seconds() {
 }
 
 #[test]
-fn the_last_error_of_the_disk_counts() {
+fn the_last_disk_error_counts() {
     let mut system = node("time.sleep(3)");
     assert_planned(
         &mut system,
@@ -63,7 +63,7 @@ fn the_time_in_which_the_schedule_holds_a_server_does_not_count() {
 }
 
 #[test]
-fn the_planned_exit_of_an_earlier_process_is_not_the_cause() {
+fn the_planned_exit_of_an_earlier_process_is_not_the_signature() {
     let code = "
         def write():
             try:

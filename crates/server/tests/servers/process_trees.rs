@@ -16,7 +16,7 @@ fn script(text: &str) -> Setup {
     setup
 }
 
-/// Three workers count in private and in shared memory. The parent replaces a worker that ends.
+/// Three workers count in private and in shared memory. The parent replaces a worker that exits.
 const WORKERS: &str = "
     import mmap, time
     shared = mmap.mmap(-1, 1)
@@ -78,7 +78,7 @@ fn a_schedule_kills_one_process_and_the_others_continue() {
 }
 
 #[test]
-fn a_script_that_ends_with_its_killed_server_is_no_failure() {
+fn a_script_that_ends_with_its_killed_server_is_not_a_failure() {
     let mut system = script("echo starts; sleep 1000; exit 3").start();
 
     for wait in ["", "tick 8\n"] {

@@ -79,7 +79,7 @@ fn a_server_can_change_its_working_directory() {
 }
 
 #[test]
-fn a_server_maps_a_copy_of_the_cache_of_the_dynamic_linker() {
+fn a_server_maps_a_copy_of_the_dynamic_linker_cache() {
     let code = "
         import mmap
 
@@ -180,7 +180,7 @@ fn random_numbers_after_the_start_differ_in_any_number_of_restarts() {
 }
 
 #[test]
-fn the_random_device_of_cpp_is_equal_in_each_run() {
+fn the_cpp_random_device_is_deterministic() {
     let setup = Setup::new();
     setup.write(
         "cluster.toml",

@@ -1,4 +1,4 @@
-//! Servers whose code in Python stands in the test.
+//! Python servers whose code is inlined in the test.
 
 use crate::{Setup, program, write_and_read};
 
@@ -11,7 +11,7 @@ pub(crate) fn python(nodes: u8, lines: &str, code: &str) -> Setup {
 
     let command = command("code.py");
     let operations = write_and_read("write", "read");
-    // The user's `python3` may be a script of a version manager.
+    // The user's `python3` may be a version manager's shim.
     let cluster = format!(
         "nodes = {nodes}
         server.command = {command}
@@ -29,7 +29,7 @@ pub(crate) fn command(file: &str) -> String {
     format!("['python3', '-S', '{{here}}/serve.py', '{{port}}', '{{node}}', '{{here}}/{file}']")
 }
 
-/// Removes the indentation of the first line that is not empty from all lines.
+/// Strips the first non-empty line's indentation from every line.
 fn dedent(code: &str) -> String {
     let code = code.trim_start_matches('\n');
     let indentation = code.len() - code.trim_start().len();

@@ -23,7 +23,7 @@ fn start(action: &str) -> Running {
     setup.start()
 }
 
-/// Lists the real processes of the servers of this test.
+/// Lists the host processes of this test's servers.
 fn processes() -> BTreeSet<String> {
     let children = fs::read_to_string("/proc/thread-self/children").unwrap();
     children.split_whitespace().map(str::to_owned).collect()

@@ -1,4 +1,4 @@
-//! Runs programs on the JVM and in Go, Erlang and Python. No cluster file has an `allow` line.
+//! Runs programs on the JVM and in Go, Erlang and Python. No cluster file has `allow_unsupported`.
 
 use std::fs;
 use std::process::Command;
@@ -66,7 +66,7 @@ fn the_jvm_needs_no_settings() {
 }
 
 #[test]
-fn a_panic_of_go_is_a_failure_of_the_choice_that_causes_it() {
+fn a_go_panic_is_a_failure_of_the_choice_that_causes_it() {
     if !is_installed("go", "version") {
         return;
     }
@@ -106,7 +106,7 @@ fn python_needs_no_settings() {
     let venv = ["python3", "-m", "venv", "--without-pip", "venv"];
     let setup = build("features.py", &venv);
 
-    // The user's `python3` may be a script of a version manager, such as pyenv.
+    // The user's `python3` may be a shim from a version manager, such as pyenv.
     for python in ["python3", "{here}/venv/bin/python"] {
         let cluster = format!("nodes = 1\nserver.command = ['{python}', '{{here}}/features.py']");
         setup.write("cluster.toml", cluster);
@@ -124,7 +124,7 @@ fn python_needs_no_settings() {
     }
 }
 
-/// Returns a cluster of nodes of Erlang that evaluate expressions.
+/// Returns a cluster of Erlang nodes that evaluate expressions.
 fn erlang(nodes: u8, code: &str) -> Setup {
     let setup = Setup::new();
     let command =
@@ -137,7 +137,7 @@ fn erlang(nodes: u8, code: &str) -> Setup {
 }
 
 #[test]
-fn nodes_of_erlang_find_each_other_without_settings() {
+fn erlang_nodes_find_each_other_without_settings() {
     if !is_installed("erl", "-version") {
         return;
     }
@@ -270,8 +270,8 @@ fn timers_fire_while_nodes_exchange_messages_without_a_break() {
         def read():
             global write
             write = play";
-    // modelfuzz tries each operation alone at the start, which would be slow with these messages.
-    // So only a write after a read sends them.
+    // modelfuzz tries each operation alone at the start, which would be slow with these messages,
+    // so only a write after a read sends them.
     let schedule = "call n1 read\ncall n1 write\ntick n1 1";
 
     assert_eq!(

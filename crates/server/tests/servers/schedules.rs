@@ -1,4 +1,4 @@
-//! Tests the choices, the events and the errors of cluster files.
+//! Tests choices, events and cluster file errors.
 
 use modelfuzz_core::Target;
 use modelfuzz_server::Server;
@@ -118,7 +118,7 @@ fn a_disk_can_fail_once_or_be_full_until_the_cluster_heals() {
 }
 
 #[test]
-fn a_server_may_end_if_its_disk_fails() {
+fn a_server_may_exit_if_its_disk_fails() {
     let mut system = store("").start();
     let found = events(&mut *system, "disk n1 full\ncrash n1 keep\nrestart n1");
     assert_eq!(
@@ -167,7 +167,7 @@ fn threads_can_run_late() {
 }
 
 #[test]
-fn a_server_that_ends_is_a_failure_with_its_output() {
+fn a_server_that_exits_is_a_failure_with_its_output() {
     let setup = register("");
     let text = std::fs::read_to_string(setup.path("cluster.toml")).unwrap();
     setup.write("cluster.toml", text.replace("'GET'", "'DIE'"));

@@ -1,4 +1,4 @@
-//! Tests the choice `stop`. The scenarios in `tests/clusters` test what other nodes see of it.
+//! Tests the `stop` choice. The scenarios in `tests/clusters` test what other nodes see of it.
 
 use modelfuzz_core::node::NodeId;
 

@@ -18,7 +18,7 @@ fn a_snapshot_keeps_connections_files_and_output() {
     write_spec(&setup, "Start(i, v) == x' = v\nPut(i, v) == x' = v", "");
     check_snapshots(&mut *setup.start(), &kinds(&["delay-threads"]), 0..12);
 
-    // After an error of its disk, the server prints a line that is no event of a spec.
+    // After a disk error, the server prints a line that is not a valid spec event.
     check_snapshots(
         &mut *register("").start(),
         &kinds(&["disk", "delay-threads"]),

@@ -86,6 +86,6 @@ fn ss_lists_the_sockets_with_their_inodes() {
     assert_contains(&text, "udp UNCONN 0 0 127.0.0.1:80 ");
     assert_contains(&text, "udp UNCONN 0 0 [::1]:81 ");
 
-    // The two other lines have the inodes and the port for clients. So `ss` prints no warning.
+    // The two other lines have the inodes and the port for clients, so `ss` prints no warning.
     assert_eq!(lines.len(), 7, "{text}");
 }

@@ -1,4 +1,4 @@
-//! Tests the operations of cluster files with the built-in clients, `form` and status requests.
+//! Tests operations with the built-in clients, the bootstrap, and status requests.
 
 use modelfuzz_core::schedule::text::TextFormat;
 use modelfuzz_core::system::System;
@@ -236,7 +236,7 @@ fn a_stream_has_items_until_its_connection_ends() {
     }
 }
 
-/// Checks the choice `client` for a cluster with the operations `put` and `size`.
+/// Checks the `client` choice for a cluster with the operations `put` and `size`.
 pub(crate) fn assert_client_faults(setup: &Setup) {
     let mut system = setup.start();
     // Returns the names of the outcomes, and whether the server has received the write.
@@ -264,7 +264,7 @@ pub(crate) fn assert_client_faults(setup: &Setup) {
 }
 
 #[test]
-fn schedules_delay_and_break_the_connections_of_clients() {
+fn schedules_delay_and_break_client_connections() {
     assert_client_faults(&store(
         "lines",
         "operations = { put = 'put a b', size = 'size' }",
@@ -371,7 +371,7 @@ fn the_api_spec_checks_the_results() {
 }
 
 #[test]
-fn a_wrong_entry_is_an_error_with_its_line() {
+fn an_invalid_entry_is_an_error_with_its_line() {
     let cases = [
         (
             "operations.a = 'get {kye}'",
@@ -470,7 +470,7 @@ fn a_reply_without_a_request_is_an_error() {
     outcomes(&setup, &mut *system, "call n1 watch\ncall n1 put");
     assert_contains(
         &system.setup_error().unwrap(),
-        "n1 sends more replies than it gets requests",
+        "n1 sent more replies than it received requests",
     );
 }
 

@@ -19,18 +19,18 @@ const BUGS: &[(&str, &str)] = &[
     ),
     (
         "ack_before_sync",
-        "a backup confirms a value before it is durable",
+        "a backup acknowledges a value before it is durable",
     ),
     (
         "stale_ack_counted",
-        "the primary counts the confirmation of an older value",
+        "the primary counts the acknowledgement of an older value",
     ),
 ];
 
-/// Returns the target `c_register`.
+/// Returns the `c_register` target.
 pub fn simulation() -> Simulation<Library> {
     Simulation::foreign("c_register", library)
-        // The primary confirms a write only when a backup answers.
+        // The primary acknowledges a write only when a backup answers.
         .node_range(2..=16)
         .injected_bugs(BUGS)
         .spec(spec)

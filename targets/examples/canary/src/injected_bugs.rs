@@ -21,7 +21,7 @@ pub const NAMES: &[(&str, &str)] = &[
         "a crashed register is copied from, which the spec forbids",
     ),
     ("panic", "the system panics"),
-    ("two-bugs", "the bugs forbidden and panic together"),
+    ("two-bugs", "both `forbidden` and `panic`"),
     ("caught-panic", "the system panics and catches it"),
     ("thread-panic", "a thread that the system started panics"),
     (
@@ -39,7 +39,7 @@ pub const NAMES: &[(&str, &str)] = &[
         "memory",
         "the system allocates half a gigabyte of memory and then loops endlessly",
     ),
-    ("exit", "the system ends the process"),
+    ("exit", "the system terminates the process"),
     ("nondeterminism", "every second execution is different"),
     (
         "random-map",
@@ -54,11 +54,11 @@ pub const NAMES: &[(&str, &str)] = &[
 pub enum Bug {
     /// The system does something that the spec does not allow.
     Forbidden,
-    /// The system calls this function, which ends or hangs the process.
+    /// The system calls this function, which terminates or hangs the process.
     Fatal(fn()),
     /// The system has the bugs `Forbidden` and `Fatal`.
     Both(fn()),
-    /// Equal schedules give different executions.
+    /// The same schedule produces different executions.
     Nondeterminism,
     /// This function, which does not depend on the schedule alone, selects one of the registers.
     Picked(fn(u8, u64) -> u8),
@@ -135,8 +135,8 @@ fn hang() {
 fn allocations() {
     let mut taken: Vec<Vec<u8>> = Vec::new();
     loop {
-        // These sizes are too large for the allocator's cache of each thread, and the blocks are
-        // freed in a different order.
+        // These sizes are too large for the allocator's per-thread cache, and the blocks are freed
+        // in a different order.
         taken.extend((0..64).map(|size| Vec::with_capacity(hint::black_box(2_000 + 100 * size))));
         for at in (0..32).rev() {
             taken.swap_remove(at);
@@ -146,7 +146,7 @@ fn allocations() {
 }
 
 fn memory() {
-    // The memory must be written, because the operating system provides it only then.
+    // Touch the memory, because the operating system allocates pages lazily.
     let _taken = hint::black_box(vec![1u8; 512 << 20]);
     hang();
 }

@@ -13,10 +13,10 @@ use modelfuzz::{ChoiceKind, Options, Simulation, SpecFiles, TargetError};
 use injected_bugs::Bug;
 use node::{Register, Registers};
 
-/// The number of registers in the configuration of the spec.
+/// The number of registers in the spec configuration.
 const NODES: u8 = 3;
 
-/// Returns the target `canary`.
+/// Returns the `canary` target.
 pub fn simulation() -> Simulation<Register> {
     Simulation::from_options("canary", |options| {
         let bug = options.injected_bug.as_deref().map(Bug::from_name);

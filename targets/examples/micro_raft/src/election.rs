@@ -47,7 +47,7 @@ impl MicroRaft {
         }
 
         let granted = message.term == self.term && self.may_vote(message);
-        // A repeated request gets the same vote, which is already on the disk.
+        // A repeated request gets the same vote, which is already on disk.
         if granted && self.vote != Some(message.from) {
             self.vote = Some(message.from);
             self.save_state(cx);
@@ -94,8 +94,8 @@ impl MicroRaft {
         }
     }
 
-    /// Makes the candidate a leader. It appends an entry of its own term, because it can commit no
-    /// others directly.
+    /// Makes the candidate a leader. It appends an entry from its own term, because it can commit
+    /// no others directly.
     fn become_leader(&mut self, cx: &mut Cx<'_>) {
         self.role = Role::Leader;
         self.leader = Some(self.id);

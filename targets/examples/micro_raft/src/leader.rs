@@ -11,7 +11,7 @@ use crate::report;
 /// The maximum number of entries in a message.
 const MAX_BATCH: usize = 2;
 
-/// One of this many client requests is a request to change the members.
+/// One in this many client requests is a request to change the members.
 const CHANGE_EVERY: u64 = 5;
 
 pub(crate) fn is_change(request: u64) -> bool {
@@ -19,13 +19,13 @@ pub(crate) fn is_change(request: u64) -> bool {
 }
 
 impl MicroRaft {
-    /// Returns whether this leader has committed an entry of its term. Before, it does not know
-    /// which entries are committed.
+    /// Returns whether this leader has committed an entry from its term. Until then, it does not
+    /// know which entries are committed.
     pub(crate) fn has_committed(&self) -> bool {
         self.log.term_at(self.commit) == Some(self.term)
     }
 
-    /// Handles a request of a client.
+    /// Handles a client request.
     pub(crate) fn propose(&mut self, request: u64, cx: &mut Cx<'_>) {
         if is_change(request) {
             self.propose_change(request, cx);
@@ -40,14 +40,14 @@ impl MicroRaft {
         self.append(entry, cx);
     }
 
-    /// Adds or removes a node; each node gets its turn. The leader refuses a change that would not
-    /// be safe.
+    /// Adds or removes a node; each node is chosen in turn. The leader refuses a change that would
+    /// not be safe.
     fn propose_change(&mut self, request: u64, cx: &mut Cx<'_>) {
         let turn = (request / CHANGE_EVERY) % u64::from(self.nodes);
         let members = self.log.members().toggled(NodeId(turn as u8));
 
-        // Two changes at the same time could have quorums without a common node. The other change
-        // may also come from an earlier leader.
+        // Concurrent changes could have disjoint quorums. The other change may come from an earlier
+        // leader.
         let last_change_committed =
             self.log.changed_at() <= self.commit || self.has(Bug::TwoChanges);
         let term_committed = self.has_committed() || self.has(Bug::ChangeBeforeCommit);
@@ -161,7 +161,7 @@ impl MicroRaft {
         }
     }
 
-    /// Updates what the leader knows about the log of another node.
+    /// Updates what the leader knows about another node's log.
     fn learn(&mut self, node: NodeId, success: bool, index: u64, hint: u64) {
         let asserted = self.has(Bug::RejectionAsserted);
         let last = self.log.last();
@@ -207,8 +207,8 @@ impl MicroRaft {
     }
 
     fn may_commit(&self, index: u64) -> bool {
-        // A later leader can still replace an entry of an earlier term, even if a quorum stores it
-        // (figure 8 of the Raft paper).
+        // A later leader can still replace an entry from an earlier term, even if a quorum stores
+        // it (figure 8 of the Raft paper).
         if self.log.term_at(index) != Some(self.term) && !self.has(Bug::CommitOldTerm) {
             return false;
         }
@@ -236,7 +236,7 @@ impl MicroRaft {
         cx.succeed(request, ());
     }
 
-    /// Confirms the writes that have been applied.
+    /// Acknowledges the writes that have been applied.
     fn keep_promises(&mut self, cx: &mut Cx<'_>) {
         for &(index, request) in &self.promises {
             if index <= self.applied {

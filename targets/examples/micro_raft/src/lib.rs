@@ -26,7 +26,7 @@ use node::{MicroRaft, Settings};
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
-/// The modules of the spec, except those that all Raft targets share.
+/// The spec modules, except those that all Raft targets share.
 const MODULES: [(&str, &str); 4] = [
     (
         "MicroRaftMembers.tla",
@@ -43,7 +43,7 @@ const MODULES: [(&str, &str); 4] = [
     ("MicroRaft.tla", include_str!("../MicroRaft.tla")),
 ];
 
-/// Returns the target `micro_raft`.
+/// Returns the `micro_raft` target.
 pub fn simulation() -> Simulation<MicroRaft> {
     Simulation::from_options("micro_raft", settings)
         .reuse_thread()

@@ -2,7 +2,7 @@
 
 use modelfuzz::{NodeId, Value};
 
-/// An entry of the log. Indices start at 1.
+/// A log entry. Indices start at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The term in which a leader created the entry.
@@ -14,7 +14,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Returns whether the entry is a write of a client.
+    /// Returns whether the entry is a client write.
     pub fn is_write(&self) -> bool {
         self.request != 0 && self.members.is_empty()
     }
@@ -96,7 +96,7 @@ impl Log {
             .map_or(self.snapshot.members, |(_, members)| members)
     }
 
-    /// Returns the index of the latest change of members, or 0 if there is none or it is compacted.
+    /// Returns the index of the latest membership change, or 0 if there is none or it is compacted.
     pub fn changed_at(&self) -> u64 {
         self.change().map_or(0, |(index, _)| index)
     }
@@ -124,7 +124,7 @@ impl Log {
         self.snapshot = snapshot;
     }
 
-    /// Replaces the whole log by a snapshot.
+    /// Replaces the whole log with a snapshot.
     pub fn install(&mut self, snapshot: Snapshot) {
         self.entries.clear();
         self.snapshot = snapshot;

@@ -42,7 +42,7 @@ pub enum Body {
     Forward { request: u64 },
 }
 
-/// Returns a message as the spec represents it.
+/// Returns a message in the spec's representation.
 pub fn describe(message: &Message) -> Value {
     match &message.body {
         Body::VoteRequest { last, last_term } => {
@@ -108,7 +108,7 @@ pub fn numbers(numbers: &[u64]) -> Value {
     Value::Seq(numbers.iter().map(|number| Value::uint(*number)).collect())
 }
 
-/// Returns an entry as the spec represents it.
+/// Returns an entry in the spec's representation.
 pub fn entry(entry: &Entry) -> Value {
     Value::record([
         ("term", Value::uint(entry.term)),

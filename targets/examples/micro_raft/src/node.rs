@@ -60,12 +60,12 @@ pub struct MicroRaft {
     pub(crate) nodes: u8,
     bug: Option<Bug>,
 
-    // The node writes these fields to its disk.
+    // Persistent state.
     pub(crate) term: u64,
     pub(crate) vote: Option<NodeId>,
     pub(crate) log: Log,
 
-    // The node loses these fields in a crash.
+    // Volatile state, lost in a crash.
     pub(crate) role: Role,
     pub(crate) leader: Option<NodeId>,
     pub(crate) commit: u64,
@@ -107,7 +107,7 @@ impl Node for MicroRaft {
             log.snapshot.members = Nodes::first(nodes);
         }
 
-        // The commit index is not on the disk, but all entries of the snapshot are committed.
+        // The commit index is not on disk, but all entries of the snapshot are committed.
         let commit = log.snapshot.last;
         let machine = log.snapshot.applied.clone();
         let node = MicroRaft {
@@ -186,7 +186,7 @@ impl Node for MicroRaft {
 }
 
 impl MicroRaft {
-    /// Handles a write of a client. A follower forwards it to the leader.
+    /// Handles a client write. A follower forwards it to the leader.
     fn write(&mut self, request: u64, cx: &mut Cx<'_>) {
         match self.leader {
             Some(leader) if leader != self.id => {
@@ -270,7 +270,7 @@ impl MicroRaft {
         cx.disk.sync();
     }
 
-    /// Writes the log to the disk without a sync.
+    /// Writes the log to disk without a sync.
     pub(crate) fn write_log(&self, cx: &mut Cx<'_>) {
         cx.disk.write(Write::Log(self.log.clone()));
     }

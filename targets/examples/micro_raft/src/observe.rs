@@ -1,4 +1,4 @@
-//! Translates events into observations for the oracles that need no spec.
+//! Translates events into observations for the oracles.
 
 use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, Value};

@@ -19,11 +19,11 @@ pub enum Record {
     Cleared,
 }
 
-/// The state of a resource manager.
+/// A resource manager's state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ledger {
-    /// The transaction for whose outcome the resource manager waits. Until then it refuses all
-    /// others, because this transaction holds its locks.
+    /// The in-doubt transaction. It holds the resource manager's locks, so all others are refused
+    /// until its outcome is known.
     pub doubt: Option<u64>,
     /// The committed transactions, in order.
     pub committed: Vec<u64>,
@@ -45,7 +45,7 @@ pub struct Decisions {
 pub struct Contents {
     /// The state of the transaction manager.
     pub decisions: Decisions,
-    /// The state of a resource manager.
+    /// A resource manager's state.
     pub ledger: Ledger,
 }
 

@@ -25,7 +25,7 @@ use node::{Settings, TwoPhaseCommit};
 
 const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
-/// Returns the target `two_phase_commit`.
+/// Returns the `two_phase_commit` target.
 pub fn simulation() -> Simulation<TwoPhaseCommit> {
     Simulation::from_options("two_phase_commit", settings)
         .reuse_thread()

@@ -1,6 +1,6 @@
 //! The transaction manager. It collects votes, makes the decision, and remembers a committed
 //! transaction until all resource managers have acknowledged it. If it does not know a transaction,
-//! the transaction was aborted ("presumed abort"). So it does not log aborted transactions.
+//! the transaction was aborted ("presumed abort"), so it does not log aborted transactions.
 
 use modelfuzz::{Boot, NodeId};
 
@@ -14,7 +14,7 @@ use crate::report;
 #[derive(Debug)]
 struct Ballot {
     txn: u64,
-    /// The votes, in the order of arrival.
+    /// The votes, in arrival order.
     votes: Vec<(NodeId, bool)>,
     /// Whether the timer has fired once. The second time aborts the transaction.
     resent: bool,
@@ -28,7 +28,7 @@ pub struct Manager {
     resources: Vec<NodeId>,
     ballot: Option<Ballot>,
     decisions: Decisions,
-    /// The acknowledgements, as pairs of transaction and resource manager in the order of arrival.
+    /// The acknowledgements, as pairs of transaction and resource manager in arrival order.
     acks: Vec<(u64, NodeId)>,
 }
 
@@ -249,7 +249,7 @@ impl Manager {
     }
 
     /// The first timeout asks for missing votes again, and the second timeout aborts the
-    /// transaction. Both send decisions again that were not acknowledged.
+    /// transaction. Both resend unacknowledged decisions.
     pub fn timeout(&mut self, cx: &mut Cx<'_>) {
         self.resend(cx);
 

@@ -55,7 +55,7 @@ impl Message {
     }
 }
 
-/// Returns a message as the spec represents it.
+/// Returns a message in the spec's representation.
 pub fn describe(message: &Message) -> Value {
     let mut fields = vec![
         (Text::Borrowed("mtype"), Value::str(message.body.name())),

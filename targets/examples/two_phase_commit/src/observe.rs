@@ -1,6 +1,6 @@
-//! Translates events into observations for the oracles that need no spec. Each node has a log of
-//! its committed transactions. The transaction for whose outcome a resource manager waits is the
-//! next entry of its log. If the transaction is aborted, the entry is removed.
+//! Translates events into observations for the oracles. Each node has a log of its committed
+//! transactions. The in-doubt transaction of a resource manager is the next entry of its log. If
+//! the transaction is aborted, the entry is removed.
 
 use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, NodeId, Value};

@@ -70,7 +70,7 @@ pub fn prepared(resource: &Resource, message: &Message, sent: &[Message]) -> Eve
 }
 
 /// A resource manager received the decision to commit. `applied` is the transaction that it
-/// committed, if there is one.
+/// committed, if any.
 pub fn learnt_commit(
     resource: &Resource,
     message: &Message,

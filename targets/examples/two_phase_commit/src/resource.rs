@@ -9,14 +9,14 @@ use crate::message::{Body, Message};
 use crate::node::{Cx, MANAGER, Settings, force, send};
 use crate::report;
 
-/// One of this many transactions cannot be committed by a resource manager.
+/// A resource manager refuses one in this many transactions.
 const REFUSES_EVERY: u64 = 7;
 
 #[derive(Debug)]
 pub struct Resource {
     pub id: NodeId,
     settings: Settings,
-    /// The state of the resource manager. The disk may lag behind.
+    /// The resource manager's state. The disk may lag behind.
     pub ledger: Ledger,
 }
 
@@ -52,7 +52,7 @@ impl Resource {
         }
     }
 
-    /// Asks for the outcome of the transaction for which the resource manager waits.
+    /// Asks for the outcome of the in-doubt transaction.
     pub fn timeout(&mut self, cx: &mut Cx<'_>) {
         let Some(txn) = self.ledger.doubt else { return };
 
@@ -171,7 +171,7 @@ impl Resource {
             self.ledger.committed.retain(|known| *known != txn);
         }
 
-        // The manager answers a late inquiry with an abort if it has forgotten the commit. So a
+        // The manager answers a late inquiry with an abort if it has forgotten the commit, so a
         // committed transaction must stay committed.
         if !self.ledger.committed.contains(&txn) && !self.ledger.aborted.contains(&txn) {
             self.write(Record::Aborted(txn), cx);

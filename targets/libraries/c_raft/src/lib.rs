@@ -1,6 +1,5 @@
 //! C-Raft (Debian's libraft) as a target. The library runs behind the C interface and is checked
-//! against the spec that the Raft targets share. README.md describes the adapter and the known
-//! bugs.
+//! against the shared Raft spec. README.md describes the adapter and the known bugs.
 //!
 //! This command fuzzes a cluster of 5 nodes:
 //!
@@ -38,7 +37,7 @@ const PATCH_BUG: TargetOption = TargetOption::new(
 )
 .allow_in_schedules();
 
-/// Returns the target `c_raft`.
+/// Returns the `c_raft` target.
 pub fn simulation() -> Simulation<Library> {
     Simulation::foreign("c_raft", library)
         // A single server leads without an election, which the spec does not allow.

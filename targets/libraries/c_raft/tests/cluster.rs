@@ -1,4 +1,4 @@
-//! Tests of simulated clusters. They are skipped if C-Raft is not installed.
+//! Cluster tests, which are skipped if C-Raft is not installed.
 
 use c_raft_target::{IS_BUILT, simulation};
 use modelfuzz_testkit::{check_cluster_stories, check_determinism, check_sizes, is_built, options};

@@ -1,4 +1,4 @@
-//! Schedules that show the known bugs of the library. README.md describes the bugs.
+//! Schedules that reproduce the known bugs in the library. README.md describes the bugs.
 //!
 //! The tests are skipped if C-Raft is not installed.
 
@@ -57,7 +57,7 @@ fn next_index_not_above_match() {
     check("next_index_not_above_match", signature, None);
 }
 
-/// If the spec accepts the reply, an entry of an earlier term is committed without a quorum.
+/// If the spec accepts the reply, an entry from an earlier term is committed without a quorum.
 #[test]
 fn refusal_reads_as_success() {
     let refusal = "conformance: ReceiveAppendRequest needs ~reply.msuccess";

@@ -7,7 +7,7 @@ use chitchat::{ChitchatConfig, ChitchatHandle, ChitchatId, ProtocolVersion, spaw
 use modelfuzz::tokio::{AsyncSimulation, Error, Host, Tokio, address};
 use modelfuzz::{Domain, Operation, Simulation};
 
-/// Returns the target `chitchat`.
+/// Returns the `chitchat` target.
 pub fn simulation() -> Simulation<Tokio<ChitchatHandle>> {
     let set = Operation::new("set").with("key", Domain::keys(2));
     let delete = Operation::new("delete").with("key", Domain::keys(2));

@@ -10,7 +10,7 @@ import (
 // a majority of the old members.
 type members struct {
 	voters, outgoing []uint64
-	// auto says whether the leader ends the joint consensus by itself.
+	// auto indicates whether the leader ends the joint consensus by itself.
 	auto bool
 }
 
@@ -28,13 +28,13 @@ type single struct {
 
 func (s single) adds() bool { return s.kind == pb.ConfChangeAddNode }
 
-// change is a change of members. An empty change ends a joint consensus.
+// change is a membership change. An empty change ends a joint consensus.
 type change struct {
 	// value is the client's value, or 0 if the leader proposed the change itself.
 	value      uint64
 	singles    []single
 	transition pb.ConfChangeTransition
-	// old says whether the change has the older format for a single member.
+	// old indicates whether the change has the older format for a single member.
 	old bool
 }
 
@@ -105,7 +105,7 @@ func (c *change) fields() []field {
 
 func changesMembers(entry *entry) bool { return entry.GetType() != pb.EntryNormal }
 
-// changeOf returns the change of members in an entry, or nil.
+// changeOf returns the membership change in an entry, or nil.
 func changeOf(entry *entry) *change {
 	if !changesMembers(entry) {
 		return nil

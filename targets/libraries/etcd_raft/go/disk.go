@@ -20,7 +20,7 @@ type hardState struct{ term, vote, commit uint64 }
 // base is the snapshot at the beginning of the log.
 type base struct {
 	last, term uint64
-	// written is the state machine: the writes of clients in order.
+	// written is the state machine: client writes in order.
 	written []uint64
 	// members are the members after the last entry of the snapshot.
 	members members
@@ -60,8 +60,8 @@ func (d *disk) write(ready raft.Ready) {
 	}
 }
 
-// compact replaces the entries up to an index by a snapshot. The given members are those after this
-// entry.
+// compact replaces the entries up to an index with a snapshot. The given members are those after
+// this entry.
 func (d *disk) compact(last uint64, members members) {
 	gone := d.entries[:last-d.base.last]
 	term := gone[len(gone)-1].GetTerm()

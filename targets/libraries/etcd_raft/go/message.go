@@ -17,7 +17,7 @@ func number(data []byte) uint64 {
 
 func bytesOf(number uint64) []byte { return binary.LittleEndian.AppendUint64(nil, number) }
 
-// entries returns log entries as the spec represents them.
+// entries returns log entries in the spec's representation.
 func entries(all []*entry) func(*words) {
 	return func(w *words) {
 		w.tag(valueSeq, uint64(len(all)))
@@ -55,7 +55,7 @@ func numbers(all []uint64) func(*words) {
 	}
 }
 
-// described returns a message as the spec represents it.
+// described returns a message in the spec's representation.
 func described(m *message, reads readBook) func(*words) {
 	name, more := kind(m, reads)
 	return func(w *words) {

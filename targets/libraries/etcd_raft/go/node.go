@@ -15,8 +15,8 @@ const (
 
 var maxSize = 2 * entrySize(newEntry(bytesOf(1)))
 
-// node is a node of raft. It follows the rules for Ready: data are stored before messages are sent
-// and committed entries are applied, and Advance is called afterwards.
+// node is a raft node. It follows the rules for Ready: data are stored before messages are sent and
+// committed entries are applied, and Advance is called afterwards.
 type node struct {
 	id    uint8
 	parts parts
@@ -47,8 +47,8 @@ type outcome struct {
 	reads    []raft.ReadState
 	applied  []*entry
 	wrote    bool
-	// restored says whether a snapshot replaced the log. compacted says whether a snapshot replaced
-	// the beginning of the log.
+	// restored indicates whether a snapshot replaced the log. compacted indicates whether a
+	// snapshot replaced the beginning of the log.
 	restored, compacted bool
 }
 
@@ -194,7 +194,7 @@ func (n *node) leads() bool { return n.raft != nil && leads(n.raft) }
 func leads(node *raft.RawNode) bool { return node.BasicStatus().RaftState == raft.StateLeader }
 
 // reads returns whether the node answers reads. A leader delays reads until it has committed an
-// entry of its term.
+// entry from its term.
 func (n *node) reads() bool {
 	if !n.leads() {
 		return false

@@ -11,7 +11,7 @@ import (
 // parts are the optional parts of raft.
 type parts struct {
 	retryReads, preVote, transfer, snapshots bool
-	// membership enables changes of single members, and joint enables joint consensus.
+	// membership enables single-server changes, and joint enables joint consensus.
 	membership, joint bool
 }
 
@@ -35,11 +35,11 @@ func partsOf(options string) parts {
 // compactEvery is the number of entries that a node applies before it compacts its log.
 const compactEvery = 4
 
-// One of this many client requests asks for a transfer of the leadership.
+// One in this many client requests asks for a leadership transfer.
 const transferEvery = 3
 
-// transferee returns the node to which a client request transfers the leadership, by raft's number.
-// Each node except the leader gets its turn. The result is 0 for a write.
+// transferee returns the node to which a client request transfers leadership, by raft ID. Each node
+// except the leader is chosen in turn. The result is 0 for a write.
 func (p parts) transferee(value uint64, leader uint8, nodes int) uint64 {
 	if !p.transfer || nodes < 2 || value%transferEvery != 0 {
 		return 0
@@ -49,11 +49,11 @@ func (p parts) transferee(value uint64, leader uint8, nodes int) uint64 {
 	return (uint64(leader)+1+turn)%uint64(nodes) + 1
 }
 
-// One of this many client requests changes a single member.
+// One in this many client requests changes a single member.
 const changeEvery = 4
 
-// changedMember returns the node that a client request adds or removes, by raft's number. Each node
-// gets its turn. The result is 0 for a write.
+// changedMember returns the node that a client request adds or removes, by raft ID. Each node is
+// chosen in turn. The result is 0 for a write.
 func (p parts) changedMember(value uint64, nodes int) uint64 {
 	if !p.membership || value%changeEvery != 0 {
 		return 0
@@ -61,11 +61,11 @@ func (p parts) changedMember(value uint64, nodes int) uint64 {
 	return (value/changeEvery)%uint64(nodes) + 1
 }
 
-// One of this many client requests changes the members by joint consensus.
+// One in this many client requests changes the members by joint consensus.
 const jointEvery = 2
 
-// wantedMembers returns the members that a client request asks for, by raft's numbers, and how they
-// change. Each set of two or more nodes gets its turn. The result is nil for a write.
+// wantedMembers returns the members that a client request asks for, by raft IDs, and how they
+// change. Each set of two or more nodes is chosen in turn. The result is nil for a write.
 func (p parts) wantedMembers(value uint64, nodes int) ([]uint64, pb.ConfChangeTransition) {
 	if !p.joint || value%jointEvery != 0 {
 		return nil, 0

@@ -1,9 +1,9 @@
 package main
 
-// leadership is a leader, by raft's number, and its term.
+// leadership is a leader, by raft ID, and its term.
 type leadership struct{ leader, term uint64 }
 
-// asked is a read of a client and its context.
+// asked is a client read and its context.
 type asked struct {
 	read, context uint64
 	done          bool

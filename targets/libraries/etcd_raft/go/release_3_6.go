@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// This file contains the differences to release 3.7. In 3.6, messages are structs without getters,
-// which are passed by value.
+// This file contains the differences from release 3.7. In 3.6, messages are structs without
+// getters, which are passed by value.
 
 type (
 	message struct{ pb.Message }
@@ -33,7 +33,7 @@ func (e *entry) GetTerm() uint64       { return e.Term }
 func (e *entry) GetIndex() uint64      { return e.Index }
 func (e *entry) GetData() []byte       { return e.Data }
 
-// countsReads says whether heartbeats contain the number of the read in the current term.
+// countsReads indicates whether heartbeats contain the number of the read in the current term.
 // Otherwise, they contain its context.
 const countsReads = false
 
@@ -120,7 +120,7 @@ func (m members) confState() pb.ConfState {
 	return pb.ConfState{Voters: m.voters, VotersOutgoing: m.outgoing, AutoLeave: m.auto}
 }
 
-// decoded returns the change of members in an entry.
+// decoded returns the membership change in an entry.
 func decoded(entry *entry) (*change, error) {
 	var v1 pb.ConfChange
 	var v2 pb.ConfChangeV2

@@ -8,15 +8,15 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// This file contains the differences to release 3.6. In 3.7, messages are pointers to structs with
-// optional fields.
+// This file contains the differences from release 3.6. In 3.7, messages are pointers to structs
+// with optional fields.
 
 type (
 	message = pb.Message
 	entry   = pb.Entry
 )
 
-// countsReads says whether heartbeats contain the number of the read in the current term.
+// countsReads indicates whether heartbeats contain the number of the read in the current term.
 // Otherwise, they contain its context.
 const countsReads = true
 
@@ -81,7 +81,7 @@ func (m members) confState() *pb.ConfState {
 	return &pb.ConfState{Voters: m.voters, VotersOutgoing: m.outgoing, AutoLeave: new(m.auto)}
 }
 
-// decoded returns the change of members in an entry.
+// decoded returns the membership change in an entry.
 func decoded(entry *entry) (*change, error) {
 	var raw interface {
 		proto.Message

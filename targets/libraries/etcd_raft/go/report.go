@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// report writes the events of an action, in the order of the steps in the spec.
+// report emits the events of an action, in the order of the steps in the spec.
 type report struct {
 	out     *words
 	reads   readBook
@@ -170,7 +170,7 @@ func (r *report) arrival(m *message) pb.MessageType {
 	return none
 }
 
-// earlier writes that a message of an earlier term arrived. The node ignores it or informs the
+// earlier reports that a message from an earlier term arrived. The node ignores it or informs the
 // leader about the later term.
 func (r *report) earlier(m *message) pb.MessageType {
 	leads := m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat

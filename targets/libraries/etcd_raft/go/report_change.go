@@ -5,9 +5,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// The events about changes of members.
+// The events about membership changes.
 
-// proposed writes that a leader appended a change of members, or an empty entry instead.
+// proposed reports that a leader appended a membership change, or an empty entry instead.
 func (r *report) proposed(c *change) {
 	if r.after.last == r.before.last {
 		return
@@ -42,7 +42,7 @@ func (r *report) left() {
 	}
 }
 
-// changed writes that a node applied the change of members at an index.
+// changed reports that a node applied the membership change at an index.
 func (r *report) changed(index uint64) pb.MessageType {
 	fields := []func(*words){r.self(), integer(index), nodes(r.node.members.voters)}
 	if r.node.parts.joint {

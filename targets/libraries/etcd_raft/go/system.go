@@ -114,8 +114,8 @@ func (s *system) pass(n *node, step func(*raft.RawNode)) {
 	s.run(n, step, (*report).timeout)
 }
 
-// timeout fires the timer of a node. It also aborts a leadership transfer. With pre-votes, there
-// may be no further elections, so an old leader learns about a new one only from heartbeats.
+// timeout fires a node's timer. It also aborts a leadership transfer. With pre-votes, there may be
+// no further elections, so an old leader learns about a new one only from heartbeats.
 func (s *system) timeout(raft *raft.RawNode) {
 	for ticks := 0; ticks < heartbeatTick && s.parts.preVote && leads(raft); ticks++ {
 		raft.Tick()

@@ -30,8 +30,8 @@ const (
 type words struct {
 	at     []uint64
 	length int
-	// root has the same address in C memory, because LeakSanitizer does not search the memory of
-	// Go.
+	// root has the same address in C memory, because LeakSanitizer does not search Go's
+	// heap.
 	root *unsafe.Pointer
 }
 
@@ -114,7 +114,7 @@ func integer(number uint64) func(*words) {
 	}
 }
 
-// nodeOrNil writes a node by raft's number, which starts at 1. The number 0 is Nil.
+// nodeOrNil writes a node by raft ID, which starts at 1. The number 0 is Nil.
 func nodeOrNil(id uint64) func(*words) {
 	return func(w *words) {
 		if id == 0 {

@@ -1,5 +1,5 @@
 //! etcd's raft library (go.etcd.io/raft) as a target. The library runs behind the C interface and
-//! is checked against the spec that the Raft targets share. README.md describes the adapter.
+//! is checked against the shared Raft spec. README.md describes the adapter.
 //!
 //! This command fuzzes a cluster of 5 nodes:
 //!
@@ -24,7 +24,7 @@ const MAPPING: (&str, &str) = ("EtcdRaft.tla", include_str!("../EtcdRaft.tla"));
 /// The same module with all optional parts.
 const WITH_PARTS: (&str, &str) = ("EtcdRaftParts.tla", include_str!("../EtcdRaftParts.tla"));
 
-/// Returns the target `etcd_raft`.
+/// Returns the `etcd_raft` target.
 pub fn simulation() -> Simulation<Library> {
     Simulation::foreign("etcd_raft", library)
         // A joint consensus of two nodes can leave a single member, whose election the spec does
@@ -63,9 +63,9 @@ fn library(_: &Options) -> Result<Library, TargetError> {
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    // Since release 3.7, heartbeats contain the number of reads in the current term, so a repeated
+    // Since release 3.7, heartbeats contain the number of reads in the current term, so a retried
     // read is a new read in the spec. Before 3.7, heartbeats contained the context, which is the
-    // same for a repeated read.
+    // same for a retried read.
     let retried_reads = if CONTEXTS_NAME_READS {
         RETRIED_READS
     } else {

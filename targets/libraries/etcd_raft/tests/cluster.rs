@@ -1,4 +1,4 @@
-//! Tests of simulated clusters. They are skipped if Go is not installed.
+//! Cluster tests, which are skipped if Go is not installed.
 
 use etcd_raft_target::{CONTEXTS_NAME_READS, IS_BUILT, simulation};
 use modelfuzz_testkit::{

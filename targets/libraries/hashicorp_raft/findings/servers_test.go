@@ -1,4 +1,4 @@
-// Package findings repeats the bugs of ../FINDINGS.md with the published library.
+// Package findings reproduces the bugs in ../FINDINGS.md with the published library.
 //
 // Each test fails as long as its bug exists. Only the controls pass.
 package findings
@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// server is a server of raft with its state machine and its connections to the others.
+// server is a raft server with its state machine and its connections to the others.
 type server struct {
 	*raft.Raft
 	machine   *raft.MockFSM
@@ -23,7 +23,7 @@ func (s *server) address() raft.ServerAddress { return s.transport.LocalAddr() }
 
 func (s *server) id() raft.ServerID { return raft.ServerID(s.address()) }
 
-// write applies a value and waits until the server confirms it.
+// write applies a value and waits until the server acknowledges it.
 func (s *server) write(t *testing.T, value string) {
 	t.Helper()
 	if err := s.Apply([]byte(value), time.Second).Error(); err != nil {
@@ -46,7 +46,7 @@ func (d disk) StoreLogs(logs []*raft.Log) error {
 	return d.InmemStore.StoreLogs(logs)
 }
 
-// wrapper lets a test change the transport of a server.
+// wrapper lets a test change a server's transport.
 type wrapper func(*raft.InmemTransport) raft.Transport
 
 // filtered is a transport whose server reads its requests from another channel.

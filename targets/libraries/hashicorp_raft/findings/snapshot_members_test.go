@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Two of five servers must not confirm a write, even if one of them installed a snapshot twice.
+// Two of five servers must not acknowledge a write, even if one of them installed a snapshot twice.
 func TestSnapshotReplacesNewerMembers(t *testing.T) {
 	growAndPartition(t, losesAnswer)
 }

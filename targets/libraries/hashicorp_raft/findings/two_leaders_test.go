@@ -10,13 +10,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A term must have one leader. Two leaders confirm different writes for the same place in the log.
+// A term must have one leader. Two leaders acknowledge different writes for the same log index.
 func TestTwoServersLeadTheSameTerm(t *testing.T) {
 	// With the simulated clock of synctest, the load of the machine does not matter.
 	synctest.Test(t, func(t *testing.T) { electWhileAddingServer(t, true) })
 }
 
-// The same network does no harm without the transfers of the leadership.
+// The same network is harmless without the leadership transfers.
 func TestControlWithoutTransfers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { electWhileAddingServer(t, false) })
 }

@@ -164,7 +164,7 @@ func (n *node) applied() {
 	n.machine.applied, n.reported = nil, last
 }
 
-// started reports the state on the disk.
+// started reports the state on disk.
 func (n *node) started(again bool) {
 	log, first := n.store.log()
 	if !again {

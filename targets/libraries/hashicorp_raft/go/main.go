@@ -13,7 +13,7 @@ func init() {
 		operation write value=fresh
 		operation read`)
 
-	// The codec of raft is slow the first time. Every start of a node begins after the init
+	// raft's codec is slow the first time. Every start of a node begins after the init
 	// functions.
 	raft.DecodeConfiguration(raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{}}}))
 }

@@ -11,7 +11,7 @@ import (
 	"modelfuzz"
 )
 
-// node is a server of raft with its stores, its transport and its state machine.
+// node is a raft server with its stores, its transport and its state machine.
 type node struct {
 	id      int
 	nodes   int
@@ -89,7 +89,7 @@ func must(err error) {
 func (n *node) Receive(from int, message modelfuzz.Message) { n.links.receive(from, message) }
 
 // Accepts returns whether the node is the leader. For a read, the leader must also know what is
-// committed, because it has committed an entry of its term.
+// committed, because it has committed an entry from its term.
 func (n *node) Accepts(operation string) bool {
 	if operation == "write" {
 		return n.raft.State() == raft.Leader

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// parts are the options of the target: optional parts of raft, and known bugs to avoid.
+// parts are the target's options: optional parts of raft, and known bugs to avoid.
 type parts struct {
 	preVote, transfer, snapshots, membership bool
 	// wholeVotes writes the term and the candidate of a vote in one record. raft writes them
@@ -42,11 +42,11 @@ func partsOf(options map[string]string) parts {
 	}
 }
 
-// One of this many client requests transfers the leadership.
+// One in this many client requests transfers leadership.
 const transferEvery = 3
 
-// transferee returns the node to which a client request transfers the leadership. Each node except
-// the leader gets its turn.
+// transferee returns the node to which a client request transfers leadership. Each node except the
+// leader is chosen in turn.
 func (p parts) transferee(value uint64, leader, nodes int) (int, bool) {
 	if !p.transfer || nodes < 2 || value%transferEvery != 0 {
 		return 0, false
@@ -56,7 +56,7 @@ func (p parts) transferee(value uint64, leader, nodes int) (int, bool) {
 	return (leader + 1 + turn) % nodes, true
 }
 
-// One of this many client requests adds or removes a member.
+// One in this many client requests adds or removes a member.
 const changeEvery = 4
 
 // changedMember returns the node that a client request adds or removes. Each node gets its turn.

@@ -9,12 +9,12 @@ import (
 )
 
 // store has raft's log, its term and its vote. They are in memory, and each write also goes to the
-// disk of the node.
+// node's disk.
 type store struct {
 	*raft.InmemStore
 	snapshots snapshots
 	node      *node
-	// loading says whether the store still gets the contents of the disk.
+	// loading indicates whether the store still gets the contents of the disk.
 	loading bool
 	// held has the term of a vote if it is written together with the candidate.
 	held []byte
@@ -22,7 +22,7 @@ type store struct {
 	compacted []*raft.Log
 }
 
-// The kinds of records on the disk.
+// The kinds of records on disk.
 const (
 	recordBytes = iota
 	recordNumber
@@ -37,7 +37,7 @@ func newStore(n *node) *store {
 	return s
 }
 
-// load repeats what is on the disk.
+// load replays the records on disk.
 func (s *store) load(disk [][]byte) {
 	for _, record := range disk {
 		in := input{record}
@@ -65,7 +65,7 @@ func (s *store) repeat(in *input) {
 	}
 }
 
-// write writes a record to the disk.
+// write writes a record to disk.
 func (s *store) write(record []byte) {
 	if s.loading {
 		return
@@ -81,7 +81,7 @@ func (s *store) write(record []byte) {
 	modelfuzz.Write(record)
 }
 
-// reports says whether raft runs, so that changes are steps of the protocol.
+// reports indicates whether raft runs, so that changes are steps of the protocol.
 func (s *store) reports() bool { return !s.loading && s.node.raft != nil }
 
 func (s *store) Set(key, value []byte) error {
@@ -222,7 +222,7 @@ func (s *store) log() (entries []*raft.Log, first uint64) {
 	return entries, first
 }
 
-// entry returns an entry of the log, even if it was compacted since the last report.
+// entry returns a log entry, even if it was compacted since the last report.
 func (s *store) entry(index uint64) *raft.Log {
 	for _, log := range s.compacted {
 		if log.Index == index {

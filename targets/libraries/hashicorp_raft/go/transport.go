@@ -12,7 +12,7 @@ import (
 	"modelfuzz"
 )
 
-// transport sends the calls of raft as messages, and their answers as others.
+// transport sends raft's RPCs and their responses as messages.
 type transport struct {
 	node     *node
 	requests chan raft.RPC
@@ -22,7 +22,7 @@ type transport struct {
 	waiting map[uint64]chan answer
 	// handling is the request that raft handles.
 	handling modelfuzz.Value
-	// installing says whether this request is a snapshot.
+	// installing indicates whether this request is a snapshot.
 	installing bool
 	// elections has a value after the node started an election.
 	elections chan struct{}

@@ -31,20 +31,20 @@ const KNOWN_BUGS: [(&str, &str); 6] = [
 const PROGRAM: TargetOption = TargetOption::new(
     "program",
     "",
-    "file with another node program, for example with a changed library",
+    "an alternative node program, such as one built with a modified library",
 );
 
-/// The optional parts of raft. Each is an option that is `on` or `off`, and adds text to the
-/// configuration of the spec.
+/// The optional parts of raft. Each is an option that is `on` or `off`, and adds text to the spec
+/// configuration.
 const PARTS: [(&str, &str, &str); 4] = [
     (
         "pre-vote",
-        "let nodes ask for pre-votes before an election: on or off",
+        "enable the pre-vote phase: on or off",
         "CONSTANT MayStartElection <- HasPreVotes\n",
     ),
     (
         "transfer",
-        "let clients ask for a transfer of the leadership: on or off",
+        "enable leadership transfer requests: on or off",
         "",
     ),
     (
@@ -54,7 +54,7 @@ const PARTS: [(&str, &str, &str); 4] = [
     ),
     (
         "membership",
-        "change the members one by one: on or off",
+        "enable single-server membership changes: on or off",
         "CONSTANTS\n  QuorumOf <- QuorumOfMembers\n  MayCommit <- MayCommitWithMembers\n  \
          IsMember <- IsCommittedMember\n  KeepsMembers <- NoLogHasChange\n",
     ),
@@ -67,14 +67,14 @@ const STORED: &str = "  CommittedIsStored\n";
 /// The module with the steps of the library.
 const STEPS: (&str, &str) = ("HashicorpRaft.tla", include_str!("../HashicorpRaft.tla"));
 
-/// Returns the target `hashicorp_raft`.
+/// Returns the `hashicorp_raft` target.
 pub fn simulation() -> Simulation<Program> {
     Simulation::foreign("hashicorp_raft", |options| {
         // A run without the model must reject invalid options too.
         configuration(options)?;
         program(options)
     })
-    // Other numbers are not tested.
+    // Other cluster sizes are not tested.
     .node_range(3..=5)
     .options([known_bugs::OPTION, PROGRAM])
     .options(PARTS.map(|(name, help, _)| TargetOption::switch(name, help)))

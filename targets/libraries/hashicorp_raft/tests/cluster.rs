@@ -1,4 +1,4 @@
-//! Tests of simulated clusters. They are skipped if Go is not installed.
+//! Cluster tests, which are skipped if Go is not installed.
 
 use hashicorp_raft_target::{IS_BUILT, simulation};
 use modelfuzz_core::Target;
@@ -49,7 +49,7 @@ fn check_bug(bug: &str, parts: &[&str], others: &str, expected: &str) {
     check_schedule(&format!("{bug}.txt"), bug, parts, others, expected);
 }
 
-/// Does the checks of [`check_bug`] with the schedule in `file`.
+/// Like [`check_bug`], with the schedule in `file`.
 #[track_caller]
 fn check_schedule(file: &str, bug: &str, parts: &[&str], others: &str, expected: &str) {
     let schedule = recorded_schedule(&simulation(), file);

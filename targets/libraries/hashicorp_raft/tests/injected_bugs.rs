@@ -19,7 +19,7 @@ use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
 use modelfuzz_engine::scheduler::Random;
 use modelfuzz_testkit::{is_built, options};
 
-/// A change of the library, and the event that the spec rejects.
+/// A patch to the library, and the event that the spec rejects.
 struct Bug {
     name: &'static str,
     file: &'static str,
@@ -180,7 +180,7 @@ fn injected_bugs_are_found() {
             Runs(Execution::new(&simulation(), &options).unwrap_or_else(|error| panic!("{error}")));
         let schedule = |seed| Random::with_macros(10).schedule(&mut Rng::new(seed), 120);
 
-        // The minimiser ends at different schedules, so it starts from several executions.
+        // The minimiser can stop at a local minimum, so try several executions.
         let mut smallest = usize::MAX;
         let mut failures = 0;
         for seed in 0..20_000 {

@@ -38,7 +38,7 @@ const MODULES: [(&str, &str); 6] = [
     ("OmniPaxos.tla", include_str!("../OmniPaxos.tla")),
 ];
 
-/// Returns the target `omnipaxos`.
+/// Returns the `omnipaxos` target.
 pub fn simulation() -> Simulation<Server> {
     Simulation::from_options("omnipaxos", settings)
         .reuse_thread()
@@ -50,7 +50,7 @@ pub fn simulation() -> Simulation<Server> {
         .operation(Operation::write())
         .spec(spec)
         .tolerates_minority()
-        // This event is only for the oracles that need no spec.
+        // This event is only for the oracles.
         .ignore_events(&["Wrote"])
         .observe(observe::observe)
         // A timeout is the same as a tick.

@@ -22,12 +22,12 @@ pub enum Wire {
     },
 }
 
-/// Converts the crate's number of a server, which starts at 1.
+/// Converts the crate's ID for a server, which starts at 1.
 pub fn node(pid: u64) -> NodeId {
     NodeId(u8::try_from(pid - 1).expect("the number belongs to a node"))
 }
 
-/// Returns the crate's number of a node.
+/// Returns the crate's ID for a node.
 pub fn pid(node: NodeId) -> u64 {
     u64::from(node.0) + 1
 }
@@ -35,7 +35,7 @@ pub fn pid(node: NodeId) -> u64 {
 /// A ballot in the spec is `round * WIDTH + server`, so all servers must have smaller numbers.
 pub const WIDTH: u64 = 16;
 
-/// Returns a ballot as the spec represents it. A missing ballot is 0.
+/// Returns a ballot in the spec's representation. A missing ballot is 0.
 pub fn ballot(ballot: Ballot) -> Term {
     Term::uint(u64::from(ballot.n) * WIDTH + ballot.pid)
 }
@@ -63,7 +63,7 @@ fn record(fields: impl IntoIterator<Item = Field>) -> Term {
     )
 }
 
-/// Returns a message as the spec represents it.
+/// Returns a message in the spec's representation.
 pub fn describe(wire: &Wire) -> Term {
     match wire {
         Wire::Crate(Message::SequencePaxos(message)) => describe_paxos(message),

@@ -1,6 +1,6 @@
 //! The mistakes that the spec allows with the option [`harm-only`](symptoms_only).
 
-/// The root module of the spec with mistakes.
+/// The root module with mistakes.
 pub(crate) const MODULE: (&str, &str) = (
     "OmniPaxosMistakes.tla",
     include_str!("../OmniPaxosMistakes.tla"),

@@ -10,14 +10,14 @@ use crate::message::{self, Wire};
 use crate::report;
 use crate::storage::{Contents, Memory, Value, Write, surviving};
 
-/// Every tick ends a round of heartbeats. The schedule decides how many of them arrive before.
+/// Every tick ends a heartbeat round. The schedule decides how many of them arrive before.
 const ELECTION_TICKS: u64 = 1;
 
-/// The option that says after how many ticks the crate sends messages again that may be lost.
+/// The option that sets the crate's resend interval, in ticks.
 pub const RESEND_TICKS: TargetOption = TargetOption::varying(
     "resend-ticks",
     &["2", "1", "5"],
-    "number of ticks after which a server sends a message again",
+    "number of ticks before a server resends a message",
 );
 
 /// The application asks its server to become the leader, instead of a tick.
@@ -163,7 +163,7 @@ impl Server {
             if let Write::Log(from, entries) = &write {
                 cx.emit(report::wrote(self.id, *from, entries));
 
-                // With this bug, the ballot is a field of the entries on the disk.
+                // With this bug, the ballot is a field of the entries on disk.
                 if self.settings.bug == Some(Bug::RoundNeedsEntries)
                     && !entries.is_empty()
                     && let Some(ballot) = self.storage.contents().accepted
@@ -223,7 +223,8 @@ impl Server {
         }
     }
 
-    /// Applies the newly decided entries, and confirms those that clients of this node wait for.
+    /// Applies the newly decided entries, and acknowledges those that this node's clients are
+    /// waiting for.
     fn apply(&mut self, cx: &mut Context<'_, Server>) {
         let Some(decided) = self.server.read_decided_suffix(self.applied) else {
             return;

@@ -1,5 +1,4 @@
-//! Translates events into observations for the oracles that need no spec. Entries in Omni-Paxos
-//! have no terms.
+//! Translates events into observations for the oracles. Entries in Omni-Paxos have no terms.
 
 use modelfuzz::observation::{Entry, Observation};
 use modelfuzz::{Event, Fields, Value};

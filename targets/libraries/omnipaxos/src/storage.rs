@@ -11,7 +11,7 @@ use omnipaxos::storage::{Entry, NoSnapshot, StopSign, Storage, StorageOp, Storag
 
 use crate::injected_bugs::Bug;
 
-/// An entry of the log: the value of a client.
+/// A log entry, holding a client's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Value(pub u64);
 
@@ -31,7 +31,7 @@ pub struct Contents {
     pub log: Vec<Value>,
 }
 
-/// A write to the disk.
+/// A write to disk.
 #[derive(Clone, Debug)]
 pub enum Write {
     Promise(Ballot),
@@ -66,12 +66,12 @@ struct Shared {
     writes: Vec<Write>,
 }
 
-/// The storage of a server. Clones share the contents.
+/// A server's storage. Clones share the contents.
 #[derive(Clone, Debug, Default)]
 pub struct Memory(Rc<RefCell<Shared>>);
 
 impl Memory {
-    /// Creates a storage from the contents of a disk.
+    /// Creates storage from the contents of a disk.
     pub fn load(contents: Contents) -> Memory {
         Memory(Rc::new(RefCell::new(Shared {
             contents,

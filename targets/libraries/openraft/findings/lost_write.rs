@@ -1,5 +1,5 @@
-//! Shows that a former leader of openraft 0.9.25 sends an entry of its successor, and that a
-//! confirmed write is lost.
+//! Shows that a former leader in openraft 0.9.25 sends its successor's entry, and that an
+//! acknowledged write is lost.
 //!
 //! Copy this file to `tests/` of a new package with these dependencies, and run `cargo test`:
 //!
@@ -151,7 +151,7 @@ impl Cluster {
         self.state().groups = groups;
     }
 
-    /// Writes a value and returns whether the leader confirms it within 10 ms.
+    /// Writes a value and returns whether the leader acknowledges it within 10 ms.
     async fn write(&self, leader: u64, value: Value) -> bool {
         let server = self.server(leader);
         let write = server.client_write(value);

@@ -1,4 +1,4 @@
-//! The state machine of a server. It collects the applied entries for the node.
+//! A server's state machine. It collects the applied entries for the node.
 
 use std::sync::{Arc, Mutex, PoisonError};
 

@@ -1,4 +1,4 @@
-//! The openraft crate as a target, checked against the spec that the Raft targets share.
+//! The openraft crate as a target, checked against the shared Raft spec.
 //!
 //! README.md describes the adapter, its options and its limits.
 //!
@@ -32,7 +32,7 @@ const KNOWN_BUGS: [(&str, &str); 1] = [("late_entries", "LateEntries")];
 /// The module that describes how the crate's protocol differs from Raft.
 const ROOT: (&str, &str) = ("OpenRaft.tla", include_str!("../OpenRaft.tla"));
 
-/// Returns the target `openraft`.
+/// Returns the `openraft` target.
 pub fn simulation() -> Simulation<Server> {
     Simulation::from_options("openraft", settings)
         // A single server commits entries before the adapter syncs its disk.

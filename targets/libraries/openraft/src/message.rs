@@ -11,7 +11,7 @@ use crate::types::{AppendRequest, Vote, index, record, term};
 pub struct Wire {
     pub from: NodeId,
     pub to: NodeId,
-    /// The number of the call. A response has the number of its request.
+    /// The RPC number, which a response shares with its request.
     pub call: u64,
     pub content: Content,
 }
@@ -58,7 +58,7 @@ impl Asked {
     }
 }
 
-/// Converts the crate's number of a node.
+/// Converts the crate's ID for a node.
 pub fn node(number: u64) -> NodeId {
     NodeId(u8::try_from(number).expect("the number belongs to a node"))
 }
@@ -71,7 +71,7 @@ pub fn candidate(vote: Vote) -> Value {
     }
 }
 
-/// Returns log entries as the spec represents them.
+/// Returns log entries in the spec's representation.
 pub fn entries(records: impl Iterator<Item = Record>) -> Value {
     let entry = |record: Record| {
         Value::record([
@@ -82,7 +82,7 @@ pub fn entries(records: impl Iterator<Item = Record>) -> Value {
     Value::Seq(records.map(entry).collect())
 }
 
-/// Returns a message as the spec represents it.
+/// Returns a message in the spec's representation.
 pub fn describe(wire: &Wire) -> Value {
     match &wire.content {
         Content::Request(Request::Vote(request)) => {

@@ -1,4 +1,4 @@
-//! The network of a server. It keeps the server's calls until the node sends them as messages. The
+//! A server's network. It keeps the server's calls until the node sends them as messages. The
 //! server then waits for the response or gives up.
 
 use std::future::Future;
@@ -25,17 +25,16 @@ pub enum Request {
     Append(AppendRequest),
 }
 
-/// The answer of a server.
+/// A server's answer.
 #[derive(Clone, Debug)]
 pub enum Answer {
-    /// The answer to a request for a vote.
+    /// The answer to a vote request.
     Vote(VoteResponse),
-    /// The answer to a request to append entries.
+    /// The answer to an append request.
     Append(Appended),
 }
 
-/// The crate's answer to a request to append entries. The crate's own type does not implement
-/// `Clone`.
+/// The crate's answer to an append request. The crate's own type does not implement `Clone`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Appended {
     /// The server stored the entries.
@@ -70,14 +69,14 @@ impl Appended {
 /// A call that has not been sent.
 #[derive(Debug)]
 pub struct Call {
-    /// The crate's number of the receiver.
+    /// The crate's ID for the receiver.
     pub to: u64,
     pub request: Request,
     /// The channel on which the server waits for the answer.
     pub waiting: oneshot::Sender<Answer>,
 }
 
-/// The calls of a server. Clones share the list.
+/// A server's calls. Clones share the list.
 #[derive(Clone, Debug, Default)]
 pub struct Calls(Arc<Mutex<Vec<Call>>>);
 
@@ -136,7 +135,7 @@ impl RaftNetwork<Types> for Connection {
     ) -> Result<AppendResponse, CommandError> {
         match self.call(Request::Append(request)).await? {
             Answer::Append(answer) => Ok(answer.response()),
-            Answer::Vote(_) => unreachable!("an answer has the kind of its request"),
+            Answer::Vote(_) => unreachable!("a response always matches its request's kind"),
         }
     }
 
@@ -147,7 +146,7 @@ impl RaftNetwork<Types> for Connection {
     ) -> Result<VoteResponse, CommandError> {
         match self.call(Request::Vote(request)).await? {
             Answer::Vote(answer) => Ok(answer),
-            Answer::Append(_) => unreachable!("an answer has the kind of its request"),
+            Answer::Append(_) => unreachable!("a response always matches its request's kind"),
         }
     }
 

@@ -23,7 +23,7 @@ use crate::types::{Types, Write as ClientWrite};
 #[derive(Debug)]
 pub struct Settings {
     pub bug: Option<Bug>,
-    /// The configuration of the crate.
+    /// The crate's configuration.
     pub config: Arc<Config>,
     /// The number of calls in all nodes. Each call has a unique number, so a response to a call
     /// from before a crash is ignored. Events do not contain the number.
@@ -44,13 +44,13 @@ pub struct Server {
     applied: Applied,
     /// The channels that wait for answers, by the number of the call.
     waiting: BTreeMap<u64, oneshot::Sender<Answer>>,
-    /// The writes that wait for confirmation.
+    /// The writes that have not been acknowledged yet.
     writes: Vec<(u64, WriteReceiver)>,
     /// Whether the disk must be synced before others see the effects of the last action.
     unsynced: bool,
     /// The events to report after the sync.
     later: Vec<Event>,
-    /// The writes to confirm after the next sync.
+    /// The writes to acknowledge after the next sync.
     done: Vec<u64>,
     /// The error that [`Node::check`] returns.
     failure: Option<String>,
@@ -159,8 +159,8 @@ impl Node for Server {
         self.settle(Cause::Time, before, None, cx);
     }
 
-    /// Lets all calls and the lease of the leader expire. This starts no election, because the
-    /// timers of the crate are disabled.
+    /// Lets all calls and the leader's lease expire. This starts no election, because the crate's
+    /// timers are disabled.
     fn tick(&mut self, cx: &mut Context<'_, Server>) {
         let before = self.status();
         if let Some(process) = &self.process {
@@ -320,7 +320,7 @@ impl Server {
         self.detect_failure();
     }
 
-    /// Writes to the disk. Returns whether the disk must be synced before others see the effects.
+    /// Writes to disk. Returns whether the disk must be synced before others see the effects.
     fn persist(&mut self, cx: &mut Context<'_, Server>) -> bool {
         let mut promises = false;
         for write in self.storage.take_writes() {

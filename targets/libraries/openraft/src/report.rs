@@ -8,7 +8,7 @@ use crate::network::{Answer, Request};
 use crate::storage::Contents;
 use crate::types::{Entry, Vote, record};
 
-/// The reason for which a node acts.
+/// What triggered a node's action.
 pub enum Cause {
     /// The node restarts after a crash, with these contents of its disk.
     Restart(Contents),
@@ -131,7 +131,7 @@ impl Report<'_> {
         events
     }
 
-    /// Returns the event for the applied entries, if there are any.
+    /// Returns the event for the applied entries, if any.
     fn applied(&self) -> Option<Event> {
         // The spec does not have entry 0, which contains the initial members.
         let mut entries: Vec<&Entry> = self.outcome.applied.iter().collect();

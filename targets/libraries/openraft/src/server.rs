@@ -12,14 +12,14 @@ use crate::network::Calls;
 use crate::storage::Storage;
 use crate::types::Raft;
 
-/// The time in milliseconds that the crate waits for an answer to a request to append entries.
+/// The crate's AppendEntries timeout, in milliseconds.
 const HEARTBEAT: u64 = 10;
 
 /// The time in milliseconds that the crate waits for votes. After a message from a leader, a server
 /// refuses votes for the same time.
 const ELECTION: u64 = 20;
 
-/// After this time, the requests of a leader have timed out.
+/// After this time, a leader's requests have timed out.
 pub const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(HEARTBEAT + 1);
 
 /// After this time, a server may vote for a new leader and all its calls have timed out.
@@ -69,7 +69,7 @@ impl Process {
             Some(Err(error)) => (None, Some(error.to_string())),
             None => (
                 None,
-                Some("it waits for something while it starts".to_owned()),
+                Some("it blocked during startup".to_owned()),
             ),
         };
 
@@ -113,8 +113,8 @@ impl Process {
     }
 }
 
-/// Returns the configuration of the crate. The timers of the crate are disabled, and the range for
-/// its timeout contains one value, so its random numbers do not matter.
+/// Returns the crate's configuration. The crate's timers are disabled, and the range for its
+/// timeout contains one value, so its random numbers do not matter.
 pub fn configuration() -> Arc<Config> {
     let config = Config {
         heartbeat_interval: HEARTBEAT,

@@ -1,6 +1,6 @@
-//! The storage of a server. The crate waits until a vote or entries are durable before it does
-//! anything else. The adapter does not make it wait. Instead, the node hides everything that the
-//! server does afterwards until the disk is synced.
+//! A server's storage. The crate waits until a vote or entries are durable before it does anything
+//! else. The adapter does not make it wait. Instead, the node hides everything that the server does
+//! afterwards until the disk is synced.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -17,7 +17,7 @@ use openraft::{
 
 use crate::types::{Entry, StorageError, Types, Vote, Write as Value, record};
 
-/// An entry on the disk. Its index is its position, starting at 1.
+/// An entry on disk. Its index is its position, starting at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Record {
     /// The term in which the entry was proposed.
@@ -26,7 +26,7 @@ pub struct Record {
     pub value: u64,
 }
 
-/// A write to the disk.
+/// A write to disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Write {
     Vote(Vote),
@@ -90,7 +90,7 @@ struct Shared {
     writes: Vec<Write>,
 }
 
-/// The storage of a server. Clones share the contents.
+/// A server's storage. Clones share the contents.
 #[derive(Clone, Debug)]
 pub struct Storage {
     shared: Arc<Mutex<Shared>>,
@@ -98,7 +98,7 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Creates a storage from the disk of a server in a cluster of `nodes` nodes.
+    /// Creates storage from the disk of a server in a cluster of `nodes` nodes.
     pub fn load(contents: Contents, nodes: u8) -> Storage {
         Storage {
             shared: Arc::new(Mutex::new(Shared {
@@ -240,7 +240,7 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn truncate(&mut self, since: LogId<u64>) -> Result<(), StorageError> {
-        // The entry `since` is removed, too.
+        // The entry at `since` is also removed.
         match since.index.checked_sub(1) {
             Some(last) => self.write(Write::Log(last, Vec::new())),
             None => return Err(unused("a log without its first membership")),

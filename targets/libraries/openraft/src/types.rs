@@ -25,7 +25,7 @@ pub type Entry = openraft::Entry<Types>;
 pub type Vote = openraft::Vote<u64>;
 pub type VoteRequest = openraft::raft::VoteRequest<u64>;
 pub type VoteResponse = openraft::raft::VoteResponse<u64>;
-/// A request to append entries, or a heartbeat.
+/// An append request, or a heartbeat.
 pub type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
 pub type AppendResponse = openraft::raft::AppendEntriesResponse<u64>;
 pub type StorageError = openraft::StorageError<u64>;

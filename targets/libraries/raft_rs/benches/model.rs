@@ -24,8 +24,7 @@ use modelfuzz_engine::scheduler::Random;
 use modelfuzz_engine::search::Search;
 use raft_rs_target::simulation;
 
-/// The percentage of macros in random schedules. It is the default of the schedulers on the command
-/// line.
+/// The percentage of macros in random schedules. It matches the command-line default.
 const MACROS: u8 = 10;
 
 fn options() -> Options {
@@ -168,7 +167,7 @@ fn resident() -> usize {
 }
 
 fn main() {
-    // `cargo test` runs benchmarks, too, to check that they work.
+    // `cargo test` also runs benchmarks to check that they work.
     let quick = std::env::args().any(|arg| arg == "--test");
     let (traces, rounds, time) = if quick { (2, 2, 0) } else { (300, 10, 60) };
     let selected = std::env::args().skip(1).find(|arg| !arg.starts_with("--"));

@@ -1,4 +1,4 @@
-//! Members and changes of members.
+//! Members and membership changes.
 
 use modelfuzz::{NodeId, Text, Value};
 use raft::eraftpb::{
@@ -30,16 +30,16 @@ impl NodeSet {
     }
 }
 
-/// A change of members.
+/// A membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// A change of one member, in the older format of the crate.
+    /// A single-server change, in the crate's older format.
     Single {
         node: NodeId,
         /// Whether the node is added or removed.
         adds: bool,
     },
-    /// A change of several members. An empty change ends a joint consensus.
+    /// A multi-server change. An empty change ends a joint consensus.
     Several {
         /// The added nodes.
         joins: NodeSet,
@@ -96,7 +96,8 @@ impl Change {
         }
     }
 
-    /// Returns the added nodes, the removed nodes and [`Change::auto`] as the spec represents them.
+    /// Returns the added nodes, the removed nodes and [`Change::auto`] in the spec's
+    /// representation.
     pub fn halves(self) -> [(&'static str, Value); 3] {
         let (joins, leaves) = match self {
             Change::Single { .. } => (NodeSet(0), NodeSet(0)),
@@ -123,7 +124,7 @@ impl Change {
             .collect()
     }
 
-    /// Returns the change in the older format of the crate, if it has this format.
+    /// Returns the change in the crate's older format, if it has this format.
     pub fn old_form(self) -> Option<ConfChange> {
         match self {
             Change::Single { node, adds } => Some(ConfChange {
@@ -135,7 +136,7 @@ impl Change {
         }
     }
 
-    /// Returns the change in the current format of the crate.
+    /// Returns the change in the crate's current format.
     pub fn conf_change(self) -> ConfChangeV2 {
         let (joins, leaves, transition) = match self {
             Change::Single { node, adds: true } => (

@@ -1,4 +1,4 @@
-//! The calls of clients. Some writes stand for a transfer of the leadership or a change of members.
+//! Client calls. Some writes stand for a leadership transfer or a membership change.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::message;
 use crate::node::{RaftNode, Running};
 use crate::report::{Cause, Outcome};
 
-/// The number of bytes in the data of a write.
+/// The size of a write's payload, in bytes.
 const WRITE_BYTES: usize = size_of::<u64>();
 
 /// The calls that a node knows.
@@ -24,9 +24,9 @@ pub struct Clients {
     open_reads: Vec<u64>,
     /// All reads that this node has passed to the crate as a leader.
     known_reads: BTreeSet<u64>,
-    /// The complete reads whose index is not committed on this node, and this index.
+    /// Completed reads whose index is not yet committed on this node, with that index.
     early_reads: Vec<(u64, u64)>,
-    /// The index that the latest dropped change of members would have had.
+    /// The index that the latest dropped membership change would have had.
     dropped_change: u64,
 }
 
@@ -57,7 +57,7 @@ impl Running {
     pub fn write(&mut self, value: u64) -> Cause {
         let parts = &self.settings.parts;
 
-        // A follower may not know the current members, so it only passes on plain writes.
+        // A follower may not know the current members, so it only forwards plain writes.
         if self.is_leader() {
             if parts.has(Part::Transfer)
                 && let Some(to) = transferee(value, self.id, self.nodes)
@@ -82,7 +82,7 @@ impl Running {
         })
     }
 
-    /// Handles a write that a follower has passed on.
+    /// Handles a write that a follower has forwarded.
     pub fn receive_write(&mut self, message: Message) -> Cause {
         // The network can duplicate the message. The crate leaves duplicates to the application.
         let value = Record::of(&message.entries[0]).value;
@@ -212,9 +212,9 @@ impl Running {
         cause
     }
 
-    /// Handles a read that a follower has passed on.
+    /// Handles a read that a follower has forwarded.
     pub fn receive_read(&mut self, message: Message) -> Cause {
-        // A duplicate of the message would be a repeated read, which has a known bug.
+        // A duplicate of the message would be a retried read, which has a known bug.
         let read = message::read_number(&message.entries[0].data);
         if self.clients.known_reads.contains(&read) {
             return Cause::Other;
@@ -226,7 +226,7 @@ impl Running {
     }
 
     fn begin_read(&mut self, read: u64, is_retry: bool) -> Cause {
-        // A follower passes the read on. A leader drops it until it has committed an entry.
+        // A follower forwards the read. A leader drops it until it has committed an entry.
         if !self.is_leader() || !self.raft.raft.commit_to_current_term() {
             return Cause::Other;
         }

@@ -5,17 +5,17 @@ use raft::eraftpb::{Entry, EntryType, Snapshot};
 
 use crate::change::{Change, Members};
 
-/// The value of the first entry of a new leader. The values of clients are greater.
+/// The value of the first entry of a new leader. Client values are greater.
 pub const NO_OP: u64 = 0;
 
-/// An entry of the log on the disk.
+/// A log entry on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Record {
     /// The term in which the entry was proposed.
     pub term: u64,
     /// The client's value, or [`NO_OP`].
     pub value: u64,
-    /// The change of members, if the entry contains one.
+    /// The membership change, if the entry contains one.
     pub change: Option<Change>,
 }
 
@@ -130,7 +130,7 @@ impl Base {
     }
 }
 
-/// A write to the disk.
+/// A write to disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Write {
     /// Replaces all entries from an index on.
@@ -143,21 +143,21 @@ pub enum Write {
     /// Replaces the term, the vote and the commit index.
     State {
         term: u64,
-        /// The crate's number of the node that received the vote, or 0.
+        /// The crate's ID for the node that received the vote, or 0.
         vote: u64,
         /// The commit index.
         commit: u64,
     },
     /// Does the same as `State`, unless only the vote changes. Only an injected bug writes this.
     StateUnlessVote { term: u64, vote: u64, commit: u64 },
-    /// Replaces the entries up to an index by a snapshot.
+    /// Replaces the entries up to an index with a snapshot.
     Compact {
         /// The index.
         last: u64,
         /// The members after this entry.
         members: Members,
     },
-    /// Replaces the log by the snapshot of another node.
+    /// Replaces the log with the snapshot of another node.
     Restore(Base),
     /// Replaces only the entries that the snapshot of another node covers. Only an injected bug
     /// writes this.
@@ -168,7 +168,7 @@ pub enum Write {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Contents {
     pub term: u64,
-    /// The crate's number of the node that received the vote, or 0.
+    /// The crate's ID for the node that received the vote, or 0.
     pub vote: u64,
     /// The commit index.
     pub commit: u64,

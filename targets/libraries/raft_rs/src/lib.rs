@@ -1,6 +1,6 @@
 //! The raft crate (raft-rs) as a target, with a TLA+ spec of Raft.
 //!
-//! README.md describes the adapter, its options and the known bugs of the crate.
+//! README.md describes the adapter, its options and the known bugs in the crate.
 //!
 //! This command fuzzes a cluster of 5 nodes:
 //!
@@ -37,12 +37,12 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 /// The known bugs that `--allow-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndexNotAboveMatch")];
 
-/// Returns the target `raft_rs`.
+/// Returns the `raft_rs` target.
 pub fn simulation() -> Simulation<RaftNode> {
     Simulation::from_options("raft_rs", settings)
         .reuse_thread()
         // A joint consensus of two nodes can leave a single member, whose election the spec does
-        // not describe. A change of members has one byte for a set of nodes.
+        // not describe. A membership change has one byte for a set of nodes.
         .node_range(3..=8)
         .options(Parts::OPTIONS)
         .options(settings::OPTIONS)

@@ -5,12 +5,12 @@ use raft::eraftpb::{Message, MessageType};
 
 use crate::disk::{Base, Record};
 
-/// Converts the crate's number of a node, which starts at 1.
+/// Converts the crate's ID for a node, which starts at 1.
 pub fn node(raft_id: u64) -> NodeId {
     NodeId(u8::try_from(raft_id - 1).expect("the number belongs to a node"))
 }
 
-/// Returns the crate's number of a node.
+/// Returns the crate's ID for a node.
 pub fn raft_id(node: NodeId) -> u64 {
     u64::from(node.0) + 1
 }
@@ -24,7 +24,7 @@ pub fn node_or_nil(raft_id: u64) -> Value {
     }
 }
 
-/// Returns log entries as the spec represents them.
+/// Returns log entries in the spec's representation.
 pub fn entries(records: impl Iterator<Item = Record>) -> Value {
     let entry = |record: Record| {
         let mut fields = vec![
@@ -39,7 +39,7 @@ pub fn entries(records: impl Iterator<Item = Record>) -> Value {
     Value::Seq(records.map(entry).collect())
 }
 
-/// Returns a message as the spec represents it.
+/// Returns a message in the spec's representation.
 pub fn describe(message: &Message) -> Value {
     match message.msg_type {
         MessageType::MsgRequestVote => vote_request(message, "VoteRequest"),

@@ -24,7 +24,7 @@ pub(crate) const SLOW_READ: &str = "slow-read";
 /// The transport reports a failed snapshot at the next tick, instead of a success at once.
 pub(crate) const FAILED_SNAPSHOT: &str = "failed-snapshot";
 
-/// The transport of a leader reports the other nodes as unreachable.
+/// A leader's transport reports the other nodes as unreachable.
 const UNREACHABLE: &str = "unreachable";
 
 /// The decisions that the adapter leaves to the schedule.
@@ -119,7 +119,7 @@ impl Node for RaftNode {
         node.handle(Input::Tick, cx);
     }
 
-    /// A leader drops reads until it has committed an entry of its term.
+    /// A leader drops reads until it has committed an entry from its term.
     fn accepts_call(&self, operation: &str) -> bool {
         let Some(node) = &self.0 else { return false };
         let raft = &node.raft.raft;

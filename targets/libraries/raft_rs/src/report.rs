@@ -10,7 +10,7 @@ use crate::disk::Record;
 use crate::message::{self, describe, node_or_nil};
 use crate::storage::Log;
 
-/// The reason for which a node acts.
+/// What triggered a node's action.
 pub enum Cause {
     /// The node restarts after a crash.
     Restart,
@@ -21,13 +21,13 @@ pub enum Cause {
     Write(u64),
     /// A client sends a read with this number.
     Read(u64),
-    /// A client asks for a transfer of the leadership.
+    /// A client asks for a leadership transfer.
     Transfer(NodeId),
-    /// A client asks for a change of members.
+    /// A client asks for a membership change.
     Change(u64, Change),
     /// The node applied the entry at this index, which changes the members.
     Applied(u64),
-    /// A client repeats a read.
+    /// A client retries a read.
     RetriedRead(u64),
     /// The disk was synced.
     Sync,
@@ -35,7 +35,7 @@ pub enum Cause {
     Message(Arrival),
     /// The transport could not send something to this node.
     TransportError(u64),
-    /// The input is no step of the spec. For example, a follower passes a call to its leader.
+    /// The input is not a spec step. For example, a follower passes a call to its leader.
     Other,
 }
 
@@ -44,7 +44,7 @@ pub struct Arrival {
     pub kind: MessageType,
     pub from: u64,
     pub term: u64,
-    /// Whether the node must ignore this request for a vote.
+    /// Whether the node must ignore this vote request.
     pub is_ignored: bool,
     described: Value,
 }
@@ -206,7 +206,7 @@ impl Report<'_> {
         self.raft.state == StateRole::Leader && self.raft.raft_log.committed > self.before.commit
     }
 
-    /// Reports the reason of the action. Returns the type of the sent messages that this event
+    /// Reports the trigger for the action. Returns the type of the sent messages that this event
     /// already contains.
     fn cause(&self, cause: Cause, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
         match cause {
@@ -275,7 +275,7 @@ impl Report<'_> {
         let arrived = ("m", arrival.described);
         let earlier = arrival.term < self.before.term;
 
-        // The order of the arms matters. The crate ignores messages of earlier terms, except for
+        // The order of the arms matters. The crate ignores messages from earlier terms, except for
         // pre-votes and requests of leaders.
         let (name, reply) = match arrival.kind {
             _ if arrival.is_ignored => {
@@ -420,7 +420,7 @@ impl Report<'_> {
             emit(self.event("SendSnapshot").with("m", describe(message)));
         }
 
-        // The calls that a follower passes on count when they reach the leader.
+        // The calls that a follower forwards count when they reach the leader.
         let reported = [
             MessageType::MsgTimeoutNow,
             MessageType::MsgSnapshot,
@@ -445,7 +445,7 @@ impl Report<'_> {
         Value::Set(described)
     }
 
-    /// Returns the event of a restart with the log on the disk. `first` is the index of the first
+    /// Returns the event of a restart with the log on disk. `first` is the index of the first
     /// entry, if it is not 1.
     fn restarted(&self) -> Event {
         let log = message::entries(self.raft.raft_log.all_entries().iter().map(Record::of));

@@ -1,4 +1,4 @@
-//! The events about changes of members.
+//! The events about membership changes.
 
 use modelfuzz::{Event, Value};
 use raft::StateRole;
@@ -9,7 +9,7 @@ use crate::message;
 use crate::report::Report;
 
 impl Report<'_> {
-    /// Reports that a leader appended a change of members, or an empty entry instead.
+    /// Reports that a leader appended a membership change, or an empty entry instead.
     pub(crate) fn change(&self, value: u64, change: Change, emit: &mut impl FnMut(Event)) {
         let value = Value::uint(value);
         let event = if self.last_change().is_none() {
@@ -40,13 +40,13 @@ impl Report<'_> {
         }
     }
 
-    /// Returns the client's value and the change of members in the last entry.
+    /// Returns the client's value and the membership change in the last entry.
     fn last_change(&self) -> Option<(u64, Change)> {
         let last = Record::of(self.raft.raft_log.all_entries().last()?);
         last.change.map(|change| (last.value, change))
     }
 
-    /// Returns the event for applying the change of members at an index.
+    /// Returns the event for applying the membership change at an index.
     pub(crate) fn applied_change(&self, index: u64) -> Event {
         let members = Members::used_by(self.raft);
         let name = if self.joint {
@@ -80,7 +80,7 @@ impl Report<'_> {
         advanced
     }
 
-    /// Returns whether the newly committed entries contain a change of members.
+    /// Returns whether the newly committed entries contain a membership change.
     pub(crate) fn learned_of_change(&self) -> bool {
         let log = &self.raft.raft_log;
         let new = self.before.commit + 1..=log.committed;

@@ -1,4 +1,4 @@
-//! The options of the target, and the resulting configuration of the crate.
+//! The target's options, and the resulting configuration of the crate.
 
 use modelfuzz::{NodeId, Options, TargetError, TargetOption};
 use raft::Config;
@@ -22,33 +22,33 @@ pub const OPTIONS: [TargetOption; 5] = [
     TargetOption::varying(
         "check-quorum",
         SWITCH,
-        "let a leader without a quorum step down, and let followers protect their leader",
+        "make a leader step down without a quorum, and followers stick to a live leader",
     ),
     TargetOption::varying(
         "forward",
         SWITCH,
-        "let followers pass writes and reads to their leader",
+        "let followers forward writes and reads to their leader",
     ),
     TargetOption::varying(
         "limits",
         &["small", "tiny", "none"],
-        "limit the sizes of messages and of the uncommitted entries",
+        "limit the size of messages and of uncommitted entries",
     ),
-    TargetOption::varying("batch-append", SWITCH, "let leaders merge their messages"),
+    TargetOption::varying("batch-append", SWITCH, "let leaders batch their messages"),
     TargetOption::varying(
         "skip-bcast-commit",
         SWITCH,
-        "let leaders send no message for a new commit index alone",
+        "skip broadcasts that only carry a new commit index",
     ),
 ];
 
-/// The limits of a node. The data of a write has 8 bytes, and its entry has 14 bytes.
+/// A node's size limits. A write's payload is 8 bytes, and its entry is 14.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// The bytes of the entries in an AppendRequest, and of the committed entries in a `Ready`. A
     /// single entry may be larger.
     pub batch_bytes: u64,
-    /// The number of AppendRequests that a leader sends to a node without an answer.
+    /// The maximum number of in-flight AppendRequests per node.
     pub inflight: usize,
     /// The bytes of data in the uncommitted entries of a leader. A single entry may be larger.
     pub uncommitted_bytes: u64,

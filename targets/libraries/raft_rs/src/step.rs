@@ -10,12 +10,12 @@ use crate::injected_bugs::{self, Bug};
 use crate::node::Running;
 use crate::report::{Arrival, Cause, Status};
 
-/// Something that the crate must learn.
+/// An input to the crate.
 pub enum Input {
     /// The node has restarted. The crate returns the committed entries again.
     Restart,
     Tick,
-    /// The timer of the node fires at once.
+    /// The node's timer fires at once.
     Timeout,
     /// A client calls `write`, with the number of the call.
     Write(u64),

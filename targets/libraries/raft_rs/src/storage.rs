@@ -21,7 +21,7 @@ pub struct Log {
     is_outdated: Cell<bool>,
     /// Whether the entries for other nodes must be read in the background.
     pub is_slow: bool,
-    /// The reads in the background.
+    /// The pending background reads.
     slow_reads: RefCell<Vec<GetEntriesContext>>,
 }
 
@@ -67,7 +67,7 @@ impl Log {
         }
     }
 
-    /// Replaces the entries up to an index by a snapshot. `members` are the members after this
+    /// Replaces the entries up to an index with a snapshot. `members` are the members after this
     /// entry.
     pub fn compact(&mut self, last: u64, members: &Members) {
         self.is_outdated.set(false);
@@ -79,7 +79,7 @@ impl Log {
         );
     }
 
-    /// Replaces the whole log by a snapshot.
+    /// Replaces the whole log with a snapshot.
     pub fn restore(&mut self, base: Base) {
         self.entries.clear();
         self.base = base;

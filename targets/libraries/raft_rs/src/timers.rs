@@ -16,13 +16,13 @@ use crate::settings::{ELECTION_TICKS, HEARTBEAT_TICKS, election_timeout};
 /// The timers that the crate should have. A new term or role resets them.
 #[derive(Default)]
 pub struct Timers {
-    /// The ticks since the last contact with a leader, or since a leader has checked its quorum.
+    /// The ticks since the last contact with a leader, or since a leader last checked its quorum.
     election: usize,
     /// The ticks since the last heartbeat.
     heartbeat: usize,
-    /// The nodes that have answered this leader since it has checked its quorum.
+    /// The nodes that have answered this leader since it last checked its quorum.
     heard: Vec<u64>,
-    /// Whether the members have changed since the leader has checked its quorum.
+    /// Whether the members have changed since the leader last checked its quorum.
     has_new_members: bool,
     transfer: Option<Transfer>,
 }
@@ -44,7 +44,7 @@ fn has(messages: &[Message], kind: MessageType) -> bool {
 }
 
 impl Running {
-    /// Returns whether the node must ignore a request for votes, because its leader still works.
+    /// Returns whether the node must ignore a vote request, because its leader is still alive.
     pub fn protects_leader_from(&self, message: &Message) -> bool {
         let raft = &self.raft.raft;
         let asks_for_vote = matches!(

@@ -1,6 +1,6 @@
 //! RedisRaft's raft library as a target. The library runs behind the C interface and is checked
-//! against the spec that the Raft targets share. Users must provide the library. README.md
-//! describes how, and lists the known bugs.
+//! against the shared Raft spec. Users must provide the library. README.md describes how, and lists
+//! the known bugs.
 //!
 //! This command fuzzes a cluster of 5 nodes:
 //!
@@ -25,7 +25,7 @@ const KNOWN_BUGS: [(&str, &str); 2] = [
     ("next_index_not_above_match", "NextIndexNotAboveMatch"),
 ];
 
-/// Returns the target `redis_raft`.
+/// Returns the `redis_raft` target.
 pub fn simulation() -> Simulation<Library> {
     Simulation::foreign("redis_raft", library)
         // The spec does not describe a single server.

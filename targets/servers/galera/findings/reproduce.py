@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Repeats a bug of FINDINGS.md without modelfuzz: reproduce.py BUG
+"""Reproduces a bug from FINDINGS.md without modelfuzz: reproduce.py BUG
 
 The script starts three members of the installed MariaDB. It exits with code 1 if the bug occurs.
 """
@@ -35,7 +35,7 @@ wsrep_sst_receive_address = 127.0.0.1:245{number}2
 wsrep_cluster_address = gcomm://127.0.0.1:24510,127.0.0.1:24520,127.0.0.1:24530
 wsrep_provider_options = "gcache.size=8M;gmcast.listen_addr=tcp://127.0.0.1:245{number}0"
 wsrep_sync_wait = 7
-# With this plugin of version 11, clients cannot set the options of Galera.
+# With this version 11 plugin, clients cannot set Galera's options.
 loose_plugin_wsrep_provider = OFF
 """
 
@@ -64,7 +64,7 @@ class Member:
             self.process = subprocess.Popen(command, stderr=log, start_new_session=True)
 
     def restart(self):
-        """Recovers the position of the member first, as the service of systemd does."""
+        """Recovers the member's position first, as the systemd service does."""
         self.start("--wsrep-recover")
         self.process.wait()
         position = re.findall(r"Recovered position: *(\S+)", self.log.read_text())[-1]
@@ -88,7 +88,7 @@ class Member:
         self.query(f"SET GLOBAL wsrep_provider_options = 'gmcast.isolate={is_isolated:d}'")
 
     def wait_for(self, variable, value):
-        """Returns whether a status variable gets a value within a minute."""
+        """Returns whether a status variable reaches a value within a minute."""
         for _ in range(300):
             if self.process.poll() is not None:
                 break

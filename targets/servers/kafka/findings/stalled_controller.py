@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Repeats the bug of FINDINGS.md without modelfuzz: stalled_controller.py JAR_DIRECTORY [control]
+"""Reproduces the finding without modelfuzz: stalled_controller.py JAR_DIRECTORY [control]
 
 The script needs libfaketime, and exits with code 1 if the bug occurs. In the control, the clock
 goes back while no record waits in the leader's memory.
@@ -73,7 +73,7 @@ class Controller:
 
 
 def shows_bug(controllers, is_control):
-    # An idle leader writes a record every 500 ms. Ten writes show that the start is over.
+    # An idle leader writes a record every 500 ms. Ten writes show that startup is complete.
     for controller in controllers * 10:
         if not controller.writes_within(60):
             raise TimeoutError((controller.directory / "log").read_text())
@@ -87,7 +87,9 @@ def shows_bug(controllers, is_control):
         if leader.writes_within(20):
             continue
 
-        print(f"after jump {jumps}, the leader {leader.directory.name} wrote nothing for 20 seconds")
+        print(
+            f"after jump {jumps}, the leader {leader.directory.name} wrote nothing for 20 seconds"
+        )
         print("the controllers follow:", [controller.leader() for controller in controllers])
 
         # The stall must end when the clock is right again.

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Repeats the bug of FINDINGS.md without modelfuzz: endless_rollback.py MONGOD [control]
+"""Reproduces the bug in FINDINGS.md without modelfuzz: endless_rollback.py MONGOD [control]
 
 The script exits with code 1 if the bug occurs. In the control, the new member has finished its
 initial sync before the write that is rolled back.

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Repeats a bug of FINDINGS.md without modelfuzz: reproduce.py BUG NATS_SERVER [control]
+"""Reproduces a bug from FINDINGS.md without modelfuzz: reproduce.py BUG NATS_SERVER [control]
 
-The script exits with code 1 if the bug occurs. The control leaves out the step that causes the
-bug. A loss of power needs root.
+The script exits with code 1 if the bug occurs. The control skips the step that causes the bug.
+Simulating a power failure requires root.
 """
 
 import contextlib
@@ -61,7 +61,7 @@ class Cluster:
             self.servers[node].wait()
 
     def take_snapshots(self):
-        """Restarts the servers in an orderly way. Otherwise the snapshots would need minutes."""
+        """Restarts the servers gracefully, because snapshots would otherwise take minutes."""
         time.sleep(1)
         for server in self.servers.values():
             server.terminate()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Starts Patroni while etcd has no quorum, without modelfuzz: start_without_quorum.sh PATRONI [control]
 #
-# The script exits with code 1 if Patroni ends instead of waiting. The control stops all of etcd.
+# The script exits with code 1 if Patroni exits instead of waiting. The control stops all of etcd.
 set -euo pipefail
 patroni=$(realpath "$1")
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Repeats a bug of FINDINGS.md without modelfuzz: reproduce.py BUG RABBITMQ_SERVER [FILE_SYSTEM]
+"""Reproduces a finding without modelfuzz: reproduce.py BUG RABBITMQ_SERVER [FILE_SYSTEM]
 
 The script exits with code 1 if the bug occurs. It needs root, and `erl_call` in the PATH.
 """
@@ -76,7 +76,7 @@ class Node:
             os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
 
-        # The children of the node need a moment to end.
+        # The node's children need a moment to exit.
         time.sleep(2)
 
     def evaluate(self, expression):
@@ -129,7 +129,7 @@ def empty_metadata(disk):
         node.kill()
         node.start()
 
-        # The node replaces the file by a repaired copy.
+        # The node replaces the file with a repaired copy.
         file = next(node.directory.glob("data/*/quorum/*/meta.dets"))
         old = file.stat().st_ino
         while file.stat().st_ino == old:
@@ -176,7 +176,9 @@ def removed_leader(disk):
         assert n1.wait_for_start() and n2.wait_for_start()
 
         print("the process of the queue on n1:", n1.evaluate("whereis('%2F_test')"))
-        print("the directories of queues on n1:", len(list(n1.directory.glob("data/*/quorum/*/2F_*"))))
+        print(
+            "the directories of queues on n1:", len(list(n1.directory.glob("data/*/quorum/*/2F_*")))
+        )
         return not n2.publish()
 
 

@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
-"""Repeats a bug of FINDINGS.md with real processes, on free ports of the loopback interface.
+"""Reproduces a bug from FINDINGS.md with real processes on free loopback ports.
 
   reproduce.py paused_import PATH/valkey-server
   reproduce.py endless_loop PATH/redis-server
 
-The program redis-cli must be beside the server. The exit code is 1 if the bug occurs, 0 if it does
-not occur, and 125 if the script cannot tell.
+redis-cli must be in the same directory as the server. The exit code is 1 if the bug occurs, 0 if it
+does not occur, and 125 if the script cannot tell.
 
-The messages of the cluster bus pass through a proxy, which can delay them. The proxy never changes,
-drops or reorders the messages of a connection.
+Cluster bus messages pass through a proxy, which can delay them. The proxy never changes, drops or
+reorders the messages of a connection.
 """
 
 import socket
@@ -23,10 +23,10 @@ from pathlib import Path
 CANNOT_TELL = 125
 LOOPBACK = "127.0.0.1"
 
-# The key `key2` has this slot, which belongs to the first master.
+# The slot of `key2`, owned by the first master.
 SLOT = 4998
 
-# The key `key1` has this slot, which belongs to the second master.
+# The slot of `key1`, owned by the second master.
 SECOND_SLOT = 9189
 
 
@@ -107,7 +107,7 @@ class Server:
         self.process.wait()
 
     def send(self, request):
-        """Returns the reply, or an empty text if the server does not answer in five seconds."""
+        """Returns the reply, or an empty string if the server does not answer in five seconds."""
         command = [self.program.with_name("redis-cli"), "-p", self.port, *request.split()]
         try:
             done = subprocess.run(command, capture_output=True, text=True, timeout=5, check=False)
@@ -127,7 +127,7 @@ class Server:
         return f"master_port:{master.port}" in info and "master_link_status:up" in info
 
     def view_of(self, other):
-        """Returns the fields of the line of CLUSTER NODES that describes the other server."""
+        """Returns the fields of the other server's line in CLUSTER NODES."""
         for line in self.send("CLUSTER NODES").splitlines():
             if line.startswith(other.id):
                 return line.split()

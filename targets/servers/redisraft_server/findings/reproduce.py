@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Repeats a bug of ../FINDINGS.md with real servers, and without modelfuzz.
+"""Reproduces a bug from ../FINDINGS.md with real servers, without modelfuzz.
 
     REDIS_RAFT=DIRECTORY findings/reproduce.py BUG NEW_DIRECTORY
 
@@ -42,7 +42,7 @@ class Server:
         command += ["--loadmodule", programs / "redisraft.so", "--raft.id", str(self.number)]
         command += ["--raft.addr", f"127.0.0.1:{self.port}"]
 
-        # The output goes through a pipe, so that a limit for files does not affect it.
+        # The output goes through a pipe, so that a file size limit does not affect it.
         self.process = subprocess.Popen(
             command,
             cwd=self.directory,
@@ -63,7 +63,7 @@ class Server:
         self.process.wait()
 
     def inject(self, name, fault):
-        """Lets strace inject a fault into the system calls for one file."""
+        """Uses strace to inject a fault into the system calls for one file."""
         command = ["strace", "-f", "-qq", "-o", os.devnull, "-p", str(self.process.pid)]
         command += ["-P", self.directory / name, "-e", f"inject={fault}"]
         PROCESSES.append(subprocess.Popen(command))

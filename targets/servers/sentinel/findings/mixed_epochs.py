@@ -19,7 +19,7 @@ MAX_ATTEMPTS = 30
 
 
 def watch_other_master(cluster):
-    """Lets the sentinels watch a second master, n7, which has no replicas."""
+    """Makes the sentinels watch a second master, n7, which has no replicas."""
     cluster.ports["n7"] = cluster.ports["n6"] + 1
     (cluster.directory / "n7").mkdir()
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Repeats a bug of FINDINGS.md with real servers, on free ports of the loopback interface.
+"""Reproduces a bug from FINDINGS.md with real servers on free loopback ports.
 
   reproduce.py newer_snapshot DIRECTORY
   reproduce.py older_epoch DIRECTORY
@@ -7,8 +7,8 @@
   reproduce.py unsynced_epoch DIRECTORY
   reproduce.py unsynced_log DIRECTORY
 
-DIRECTORY has the jars of ZooKeeper, such as bin/3.9.5. The script needs java and strace. The exit code
-is 1 if the bug occurs, 0 if it does not occur, and 125 if the script cannot tell.
+DIRECTORY contains the ZooKeeper jars, such as bin/3.9.5. The script needs java and strace. The exit
+code is 1 if the bug occurs, 0 if it does not occur, and 125 if the script cannot tell.
 """
 
 import os
@@ -25,7 +25,7 @@ from pathlib import Path
 
 CANNOT_TELL = 125
 
-# These numbers belong to the protocol of clients.
+# Opcodes in the client protocol.
 CREATE, EXISTS, SYNC = 1, 3, 9
 NO_NODE = -101
 ALL_PERMISSIONS = 31
@@ -108,7 +108,7 @@ class Server:
         (self.directory / "myid").write_text(str(number))
 
     def start(self, *strace):
-        """Starts the server. With options of strace, the file `trace` records its calls."""
+        """Starts the server. Given strace options, it logs system calls to the `trace` file."""
         command = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{self.jars}/*"]
         command += ["org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg"]
         if strace:
@@ -120,7 +120,7 @@ class Server:
             )
 
     def start_until(self, calls, count, *strace):
-        """Starts the server, and lets strace kill it just before a system call of one thread."""
+        """Starts the server under strace, which kills it just before a thread's system call."""
         kill = f"inject={calls}:signal=KILL:when={count}"
         self.start("-e", f"trace={calls}", "-e", kill, *strace)
 
@@ -144,7 +144,7 @@ class Server:
 
 
 def newer_snapshot(first, second, leader):
-    """Lets a server take a snapshot with a transaction that the next leader does not have."""
+    """Makes a server take a snapshot with a transaction that the next leader does not have."""
     for server in (leader, second, first):
         server.start()
         if server is not leader:
@@ -160,7 +160,8 @@ def newer_snapshot(first, second, leader):
     for server in (first, second, leader):
         server.kill()
 
-    # The old leader wins the election and takes a snapshot. It ends before it stores a new epoch.
+    # The old leader wins the election and takes a snapshot. It is killed before it stores a new
+    # epoch.
     leader.start_until(RENAMES, 1)
     second.start()
     wait_until(leader.has_ended)
@@ -237,7 +238,7 @@ def unsynced_epoch(follower, _second, leader):
 
 
 def unsynced_log(follower, _second, leader):
-    """Lets two servers commit a znode that the follower has only in the cache of Linux."""
+    """Makes two servers commit a znode that the follower holds only in the page cache."""
     leader.start()
     follower.start_until("fdatasync", 2)
     session = Session(leader)
@@ -260,7 +261,7 @@ def unsynced_log(follower, _second, leader):
     if any(log.name in call or "snapshot" in call for call in syncs):
         return []
 
-    # A loss of power can now undo the last write to the old log. The script does this by hand.
+    # A power failure can now undo the last write to the old log. The script does this by hand.
     follower.kill()
     log.write_bytes(synced)
     follower.start()

@@ -24,7 +24,7 @@ impl End {
     }
 }
 
-/// Something on its way from one host to another.
+/// The unit of delivery between hosts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Packet {
     /// A request to open a connection.
@@ -73,17 +73,18 @@ impl Stream {
 /// The network. Packets of one connection stay in order, those of different connections do not.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Network {
-    /// The TCP sockets that the hosts' kernels know.
+    /// The TCP sockets of all hosts.
     sockets: BTreeMap<End, Socket>,
     /// The hosts that have had a power failure and have not restarted.
     powered_off: BTreeSet<NodeId>,
     /// The host that is suspended. Packets for it wait.
     pub suspended: Option<NodeId>,
-    /// The packets on their way, by sender.
+    /// The packets in flight, by sender.
     streams: BTreeMap<End, Stream>,
-    /// The nodes that have ever listened on a port, by the number and whether it is UDP.
+    /// The nodes that have ever listened on a port, keyed by (port, is UDP).
     ports: BTreeMap<(u16, bool), BTreeSet<NodeId>>,
-    /// The number of servers. No partition separates a later node, which is the client program.
+    /// The number of servers. The node after them is the client program, which is never
+    /// partitioned.
     servers: u8,
     /// The connection that delivers next, if this is not the one with the oldest packet.
     preferred: Option<End>,
@@ -91,7 +92,7 @@ pub(crate) struct Network {
     pub partition: Option<NodeSet>,
     /// The links that are cut in one direction, as sender and receiver.
     pub cut_links: BTreeSet<(NodeId, NodeId)>,
-    /// The links from and to the client program whose packets wait.
+    /// The delayed links to and from the client program.
     pub delayed: BTreeSet<(NodeId, NodeId)>,
     /// The number of packets so far.
     packets: u64,
@@ -130,12 +131,12 @@ impl Network {
         self.reaches(from, stream.to) && !(is_handshake && self.is_cut(stream.to, from))
     }
 
-    /// Ends the partition and each `cut`. Returns whether there was one.
+    /// Heals the partition and every `cut`, and returns whether there were any.
     pub(crate) fn heal(&mut self) -> bool {
         self.partition.take().is_some() | !std::mem::take(&mut self.cut_links).is_empty()
     }
 
-    /// Returns whether packets between a server and the client program wait.
+    /// Returns whether packets between a server and the client program are delayed.
     pub(crate) fn delays_client(&self, server: NodeId) -> bool {
         self.delayed
             .iter()
@@ -150,7 +151,7 @@ impl Network {
             .insert(node);
     }
 
-    /// Returns the node to which packets for an address go.
+    /// Returns the node that an address routes to.
     ///
     /// All nodes share addresses such as 127.0.0.1. Packets for these addresses go to the node that
     /// listens or has listened on the port, unless several nodes use the port.
@@ -163,7 +164,7 @@ impl Network {
         nodes.first().copied().filter(|_| nodes.len() == 1)
     }
 
-    /// Returns a number for the end of a connection at the accepting side.
+    /// Allocates a connection number for the accepting side.
     pub(crate) fn new_connection(&mut self) -> Connection {
         self.connections += 1;
         // The servers number the connections that they open. The highest bit keeps both kinds of

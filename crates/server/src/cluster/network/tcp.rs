@@ -1,4 +1,4 @@
-//! The life of a TCP connection, and what each fault looks like to the peer.
+//! The life cycle of a TCP connection, and what each fault looks like to the peer.
 //!
 //! | event | what the peer sees |
 //! | --- | --- |
@@ -25,7 +25,7 @@ pub(super) struct Socket {
     pub is_orphan: bool,
     /// Whether some bytes have arrived that the peer has not accepted, as with a full window.
     pub is_stalled: bool,
-    /// When the oldest packet was sent that has arrived, but whose acknowledgement has not.
+    /// The send time of the oldest packet that has arrived but is still unacknowledged.
     pub unacknowledged_since: Option<i64>,
     pub idle_since: i64,
     /// The number of keepalive probes since then.
@@ -53,7 +53,7 @@ impl Socket {
 }
 
 impl Network {
-    /// Creates the socket for an attempt to connect.
+    /// Creates the socket for a connection attempt.
     pub(crate) fn open(&mut self, end: End, to: NodeId, now: i64) {
         self.sockets.insert(end, Socket::new(to, now));
     }
@@ -118,7 +118,7 @@ impl Network {
     }
 
     /// Updates both sockets for a packet that has reached the host `to`. Returns the connection on
-    /// which a process receives the packet, if there is one.
+    /// which a process receives the packet, if any.
     pub(crate) fn arrive(
         &mut self,
         from: End,
@@ -231,7 +231,7 @@ impl Network {
         lost
     }
 
-    /// Loses all packets that a host has sent.
+    /// Drops all of a host's in-flight packets.
     pub(crate) fn lose_packets(&mut self, host: NodeId) {
         let senders = Vec::from_iter(self.streams.keys().copied().filter(|end| end.host == host));
         for end in senders {
@@ -251,7 +251,7 @@ impl Network {
             } else if to.0 < self.servers {
                 self.forget(end, now);
             } else {
-                // The servers would be blamed if the client program waited for ever.
+                // The servers would be blamed if the client program waited forever.
                 self.close(end, &Packet::Close, now);
                 self.send(end, to, Packet::Close, now);
             }

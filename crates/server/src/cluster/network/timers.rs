@@ -1,6 +1,6 @@
 //! The timers with which TCP gives up on a silent peer. See tcp(7).
 //!
-//! Retransmissions and keepalive probes are not packets of a schedule. A packet waits in the network
+//! Retransmissions and keepalive probes are invisible to schedules. A packet waits in the network
 //! until its link works again, and only the moment at which Linux would give up is computed.
 
 use modelfuzz_loader::protocol::{MILLISECOND, SECOND, TcpTimeouts};

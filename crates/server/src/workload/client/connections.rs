@@ -1,4 +1,4 @@
-//! The connections of the built-in clients, and the bytes that wait on them.
+//! The built-in clients' connections and their queued bytes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -15,14 +15,14 @@ const FIRST_PORT: u16 = 30_000;
 /// The number of the first connection. Servers and the network use other numbers.
 const FIRST_ID: Id = 1 << 62;
 
-/// A fault of the connections between the clients and a node.
+/// A fault on a node's client connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClientFault {
-    /// Requests to the node wait until the next `heal`.
+    /// Requests to the node are held until the next `heal`.
     Requests,
-    /// Replies of the node wait until the next `heal`.
+    /// Replies from the node are held until the next `heal`.
     Replies,
-    /// The connections break. Requests and replies that wait are lost, and the delay ends.
+    /// The connections break. Held requests and replies are lost, and the delay ends.
     Break,
 }
 
@@ -34,15 +34,15 @@ pub(super) struct Connection {
     pub reader: Reader,
     /// The tasks whose requests have no reply yet, oldest first.
     pub waiting: VecDeque<TaskId>,
-    /// The only task that may use the connection, because the task has changed its state.
+    /// The task with exclusive use of the connection, because it changed the connection's state.
     pub owner: Option<TaskId>,
 }
 
-/// Something that a server has done on a connection.
+/// What a client receives on a connection.
 #[derive(Clone, Debug)]
 pub(super) enum Incoming {
     Bytes(Vec<u8>),
-    /// The server has ended its side in the regular way.
+    /// The server closed its side cleanly.
     Finished,
     /// The connection broke, or the server crashed.
     Broken,
@@ -55,7 +55,7 @@ pub(super) struct Connections {
     count: u64,
     /// The commands that the servers have not received yet, in order.
     outgoing: VecDeque<(NodeId, Command)>,
-    /// The things that the clients have not noticed yet, in order.
+    /// Input that the clients have not handled yet, in order.
     incoming: VecDeque<(NodeId, Id, Incoming)>,
     delayed_requests: BTreeSet<NodeId>,
     delayed_replies: BTreeSet<NodeId>,
@@ -121,7 +121,7 @@ impl Connections {
         self.outgoing.push_back((open.node, deliver));
     }
 
-    /// Closes a connection. Returns the tasks that have waited for a reply.
+    /// Closes a connection. Returns the tasks that were waiting for a reply.
     pub(super) fn close(&mut self, id: Id) -> VecDeque<TaskId> {
         let Some(closed) = self.open.remove(&id) else {
             return VecDeque::new();
@@ -147,7 +147,7 @@ impl Connections {
         self.outgoing.push_back((node, command));
     }
 
-    /// Removes the oldest command that no fault delays.
+    /// Removes the oldest command that is not delayed.
     pub(super) fn next_command(&mut self) -> Option<(NodeId, Command)> {
         let mut outgoing = self.outgoing.iter();
         let index = outgoing.position(|(node, _)| !self.delayed_requests.contains(node))?;
@@ -158,7 +158,7 @@ impl Connections {
         self.incoming.push_back((node, id, incoming));
     }
 
-    /// Removes the oldest reply or end of a connection that no fault delays.
+    /// Removes the oldest reply or disconnect that is not delayed.
     pub(super) fn next_incoming(&mut self) -> Option<(Id, Incoming)> {
         let mut incoming = self.incoming.iter();
         let index = incoming.position(|(node, ..)| !self.delayed_replies.contains(node))?;
@@ -197,7 +197,7 @@ impl Connections {
         self.delayed_requests.contains(&node) || self.delayed_replies.contains(&node)
     }
 
-    /// Ends all delays. Returns whether there was one.
+    /// Removes all delays, and returns whether there were any.
     pub(super) fn heal(&mut self) -> bool {
         let has_effect = !self.delayed_requests.is_empty() || !self.delayed_replies.is_empty();
         self.delayed_requests.clear();

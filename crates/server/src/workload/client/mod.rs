@@ -1,7 +1,7 @@
-//! The clients of a cluster. They send the requests of plans, and turn the replies into events.
+//! The cluster's clients, which send each plan's requests and turn the replies into events.
 //!
-//! The clients run no process. The cluster gives them the bytes of the servers, and takes their
-//! commands with [`Clients::next_command`].
+//! The clients have no process of their own. The cluster feeds them the servers' bytes and collects
+//! their commands with [`Clients::next_command`].
 
 mod connections;
 mod program;
@@ -39,14 +39,14 @@ enum Purpose {
     Status,
 }
 
-/// A plan that a client carries out.
+/// A plan in progress.
 #[derive(Clone, Debug)]
 struct Task {
     purpose: Purpose,
     plan: Rc<Plan>,
-    /// The node of the call. A redirect changes it.
+    /// The node being called, which a redirect can change.
     node: NodeId,
-    /// The arguments, and then the parts of replies that the steps have saved.
+    /// The arguments, followed by the values saved by earlier steps.
     variables: Vec<(Text, Value)>,
     /// The index of the current step, and its request.
     step: usize,
@@ -73,14 +73,14 @@ pub(crate) struct Clients {
     program: Program,
     /// The last result of each status request, by node and name.
     statuses: BTreeMap<(NodeId, String), Value>,
-    /// Whether the cluster has a spec of the user, which has an action for each status request.
+    /// Whether the cluster has a user-supplied spec, which has an action for each status request.
     has_spec: bool,
-    /// The outcome of the last step of the bootstrap.
+    /// The outcome of the last bootstrap step.
     pub form_outcome: Option<Outcome>,
     pub records: Recorder,
 }
 
-/// The exchange with the client program.
+/// The state of the conversation with the client program.
 #[derive(Clone, Debug)]
 struct Program {
     output: Reader,
@@ -141,7 +141,7 @@ impl Clients {
         self.addresses[node.index()].is_some() || self.connections.find(node, 0).is_some()
     }
 
-    /// Begins the call of an operation. Returns the resolved call, or `None` if it is not possible.
+    /// Starts a call. Returns the resolved call, or `None` if it is not possible.
     pub(crate) fn call(&mut self, node: NodeId, mut call: Call, trace: &mut Trace) -> Option<Call> {
         let request = self.workload.begin(&mut call, self.servers())?;
         trace.push(request.event(node));
@@ -157,14 +157,14 @@ impl Clients {
         Some(call)
     }
 
-    /// Begins a step of the bootstrap. Its outcome will be in [`Clients::form_outcome`].
+    /// Starts a bootstrap step. Its outcome will be in [`Clients::form_outcome`].
     pub(crate) fn form(&mut self, plan: &Rc<Plan>, node: NodeId, trace: &mut Trace) {
         self.form_outcome = None;
         self.begin(Purpose::Form, plan.clone(), node, Vec::new(), trace);
     }
 
-    /// Sends the status requests to a node, unless it has not answered the last ones. Returns
-    /// whether the node gets all of them.
+    /// Sends a node its status requests, unless the previous ones are still unanswered. Returns
+    /// whether all were sent.
     pub(crate) fn ask_status(&mut self, node: NodeId, trace: &mut Trace) -> bool {
         // A delayed reply would describe an old state.
         if !self.can_reach(node) || self.connections.is_delayed(node) {
@@ -183,7 +183,7 @@ impl Clients {
         asks_all
     }
 
-    /// Returns whether a task still waits for its outcome.
+    /// Returns whether a task is still waiting for its outcome.
     pub(crate) fn is_waiting(&self) -> bool {
         let has_lines = self
             .program
@@ -224,7 +224,7 @@ impl Clients {
         self.send_step(self.last_task, trace);
     }
 
-    /// Sends the request of the current step of a task.
+    /// Sends the request for a task's current step.
     fn send_step(&mut self, id: TaskId, trace: &mut Trace) {
         let task = &self.tasks[&id];
         let plan = task.plan.clone();
@@ -238,7 +238,7 @@ impl Clients {
             variables: &task.variables,
             saved: &self.saved,
         };
-        // For example, a server may know no leader.
+        // For example, a server may not know the leader.
         if let Some(name) = step
             .node_names()
             .find(|name| scope.find_node(name).is_none())
@@ -293,7 +293,7 @@ impl Clients {
             .push_command(NodeId(self.servers()), deliver);
     }
 
-    /// Sends the current request of a task, perhaps after the preface of a redirect.
+    /// Sends a task's current request, preceded by the redirect's preface if there is one.
     fn send_to_server(
         &mut self,
         id: TaskId,
@@ -327,13 +327,13 @@ impl Clients {
         }
     }
 
-    /// Returns whether the clients are the other end of a connection of a node.
+    /// Returns whether a node's connection leads to a client.
     pub(crate) fn has_connection(&self, connection: Connection) -> bool {
         self.connections.has_opened(connection)
             || [STANDARD_INPUT, STANDARD_OUTPUT].contains(&connection)
     }
 
-    /// Handles bytes that a node has sent on a connection of the clients.
+    /// Handles bytes that a node has sent on a client connection.
     pub(crate) fn receive(
         &mut self,
         node: NodeId,
@@ -350,7 +350,7 @@ impl Clients {
         }
     }
 
-    /// Handles the end of the bytes of a node.
+    /// Handles end-of-stream from a node.
     pub(crate) fn receive_end(&mut self, node: NodeId, connection: Connection, trace: &mut Trace) {
         if self.connections.has_opened(connection) {
             self.connections
@@ -378,7 +378,7 @@ impl Clients {
         self.connections.add_fault(node, fault)
     }
 
-    /// Ends all delays. Returns whether there was one.
+    /// Removes all delays, and returns whether there were any.
     pub(crate) fn heal(&mut self) -> bool {
         self.connections.heal()
     }

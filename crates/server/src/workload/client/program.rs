@@ -1,4 +1,4 @@
-//! The lines of JSON that modelfuzz exchanges with a client program.
+//! The JSON Lines protocol between modelfuzz and a client program.
 //!
 //! ```text
 //! {"id":1,"operation":"put","arguments":{"key":"a","value":7},"node":"n2","port":7002}
@@ -12,15 +12,15 @@ use serde_json::{Value as Json, json};
 use crate::config::port;
 use crate::workload::values;
 
-/// The advice after each message about a wrong line.
-const HELP: &str = "help: each line on the standard output must be JSON with the `id` of a call and \
-                    one of `result`, `failed`, `unknown` and `item`, such as \
-                    {\"id\": 1, \"result\": null}. Write everything else to the standard error";
+/// The help text for an invalid line.
+const HELP: &str = "help: each line on standard output must be JSON with the `id` of a call and one of `result`, \
+     `failed`, `unknown` and `item`, such as {\"id\": 1, \"result\": null}. Write everything else \
+     to standard error";
 
-/// The number of characters of a wrong line that a message shows.
+/// How many characters of an invalid line an error message quotes.
 const SHOWN_CHARACTERS: usize = 200;
 
-/// The names and values of the arguments of a call.
+/// A call's named arguments.
 type Arguments = Vec<(Text, Value)>;
 
 /// A line of the program.
@@ -28,7 +28,7 @@ type Arguments = Vec<(Text, Value)>;
 pub(super) struct Answer {
     pub id: u64,
     pub content: Content,
-    /// The session that made the call, if the program knows it better than modelfuzz.
+    /// The session that made the call, if the program reports one.
     pub client: Option<Value>,
 }
 
@@ -40,7 +40,7 @@ pub(super) enum Content {
     Item(Value),
 }
 
-/// Returns the line that asks the program for a call.
+/// Returns the line that asks the program to make a call.
 pub(super) fn call(id: u64, operation: &str, arguments: &[(Text, Value)], node: NodeId) -> String {
     let line = json!({
         "id": id,
@@ -61,8 +61,8 @@ pub(super) fn split_request(text: &str) -> Result<(&str, Arguments), String> {
     for word in words {
         let Some((name, value)) = word.split_once('=') else {
             return Err(format!(
-                "invalid request `{text}` for the client program: expected an operation and \
-                 arguments with names, as in `put key=a value=7`"
+                "invalid request `{text}` for the client program: expected an operation and named \
+                 arguments, as in `put key=a value=7`"
             ));
         };
         let value = values::parse_json(value).unwrap_or_else(|| value.to_owned().into());
@@ -72,14 +72,14 @@ pub(super) fn split_request(text: &str) -> Result<(&str, Arguments), String> {
 }
 
 impl Answer {
-    /// Parses a line, or returns the reason why the line is wrong.
+    /// Parses a line, or explains why it is invalid.
     pub(super) fn parse(line: &str) -> Result<Answer, String> {
         let line = values::quote_inexact_numbers(line);
         let Ok(Json::Object(mut fields)) = serde_json::from_str(&line) else {
-            return Err("it is not an object of JSON".to_owned());
+            return Err("it is not a JSON object".to_owned());
         };
         let id = fields.remove("id").and_then(|id| id.as_u64());
-        let id = id.ok_or("it has no number in the field `id`")?;
+        let id = id.ok_or("it has no numeric `id` field")?;
         let client = fields.remove("client").map(values::from_json);
 
         let names = Vec::from_iter(fields.keys().map(|name| format!("`{name}`")));
@@ -108,11 +108,11 @@ impl Answer {
     }
 }
 
-/// Returns the message for a wrong line, whose number starts at 1.
+/// Returns the error message for an invalid line. Line numbers start at 1.
 pub(super) fn describe_wrong_line(number: usize, line: &str, reason: &str) -> String {
     let shown: String = line.chars().take(SHOWN_CHARACTERS).collect();
     format!(
-        "line {number} of the client program is invalid: {reason}\n  {}\n{HELP}",
+        "line {number} from the client program is invalid: {reason}\n  {}\n{HELP}",
         shown.replace(char::is_control, " ")
     )
 }
@@ -131,8 +131,8 @@ mod tests {
         assert_eq!(answer.client, Some(Value::Int(9)));
 
         let cases = [
-            ("connected", "not an object"),
-            (r#"{"id": "2", "result": 1}"#, "no number in the field `id`"),
+            ("connected", "not a JSON object"),
+            (r#"{"id": "2", "result": 1}"#, "no numeric `id` field"),
             (r#"{"id": 2}"#, "0 fields"),
             (
                 r#"{"id": 2, "result": 1, "failed": ""}"#,

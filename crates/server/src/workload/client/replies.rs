@@ -16,7 +16,7 @@ use crate::workload::filter::{Context, Filter, Hits};
 use crate::workload::protocol::{self, Redirect, Reply};
 use crate::workload::values;
 
-/// The maximum number of redirects of a call. Two servers can name each other for a while.
+/// The maximum number of redirects per call. Two servers can redirect to each other for a while.
 const MAX_REDIRECTS: usize = 5;
 
 /// The maximum length of an error in an event, in characters.
@@ -27,7 +27,7 @@ const MAX_ERROR_LENGTH: usize = 200;
 pub(crate) enum Outcome {
     /// The last reply, and its selected part.
     Success(Reply, Value),
-    /// An error after which the call certainly had no effect.
+    /// A definite error: the call had no effect.
     Failed(String),
     /// Any other error.
     Unknown(String),
@@ -36,28 +36,28 @@ pub(crate) enum Outcome {
 /// The outcomes of all tasks of one plan.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Record {
-    /// The text of the last reply that was a result.
+    /// The text of the last successful reply.
     pub last_success: Option<String>,
     pub last_error: Option<String>,
     /// Whether a stream has had an item.
     pub has_items: bool,
-    /// Whether each field or pattern of the filters has found something, by its text.
+    /// Whether each filter field or pattern has ever matched, keyed by its source text.
     pub hits: Hits,
 }
 
-/// The record of each plan, by the place of the plan. Only the trial keeps records.
+/// Each plan's record, keyed by its location. Only trial requests are recorded.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Recorder(pub Option<BTreeMap<String, Record>>);
 
 impl Recorder {
-    /// Returns the record of a plan, or `None` if nobody keeps records.
+    /// Returns the record of a plan, or `None` if recording is disabled.
     pub(super) fn of(&mut self, plan: &Plan) -> Option<&mut Record> {
         Some(self.0.as_mut()?.entry(plan.place.clone()).or_default())
     }
 }
 
 impl Clients {
-    /// Handles the replies and ends of connections that no fault delays.
+    /// Handles the replies and disconnects that are not delayed.
     pub(super) fn handle_incoming(&mut self, trace: &mut Trace) {
         while let Some((connection, incoming)) = self.connections.next_incoming() {
             let Some(open) = self.connections.open.get_mut(&connection) else {
@@ -75,7 +75,7 @@ impl Clients {
                 && open.reader.unread_bytes() > MAX_REPLY_BYTES
             {
                 self.setup_errors.add_error(format!(
-                    "a reply of {} has no end after {MAX_REPLY_BYTES} bytes\n\
+                    "a reply from {} is still incomplete after {MAX_REPLY_BYTES} bytes\n\
                      help: check `client.protocol`, or ask for a smaller reply",
                     open.node
                 ));
@@ -120,17 +120,17 @@ impl Clients {
         }
     }
 
-    /// Handles a reply without a request, such as a greeting or the second line of a long reply.
+    /// Handles an unsolicited reply, such as a greeting or the second line of a long reply.
     fn handle_extra_reply(&mut self, connection: Connection, reply: &Reply) {
-        // Servers of HTTP and Redis may send an error before they close an idle connection.
+        // HTTP and Redis servers may send an error before they close an idle connection.
         if reply.is_error || self.plans.calls.is_empty() {
             return;
         }
 
-        // Other such replies have probably counted for the wrong calls.
+        // Other unsolicited replies have probably been attributed to the wrong calls.
         let node = self.connections.open[&connection].node;
         self.setup_errors.add_error(format!(
-            "{node} sends more replies than it gets requests: `{}`\n\
+            "{node} sent more replies than it received requests: `{}`\n\
              help: the built-in clients need exactly one reply for each request, and no greeting. \
              Add `stream` to an operation with several replies, or use a client program",
             shorten(&reply.text)
@@ -178,12 +178,12 @@ impl Clients {
         let is_item = matches!(answer.content, Content::Item(_));
         if !is_item && std::mem::replace(has_outcome, true) {
             return Err(format!(
-                "the call with the id {} has an outcome already",
+                "the call with the id {} already has an outcome",
                 answer.id
             ));
         }
-        // Nobody needs the items of a stream that the bootstrap has opened, or the late status of a node
-        // that has crashed.
+        // Ignore items from a stream opened by the bootstrap, and late status replies from a
+        // crashed node.
         if !self.tasks.contains_key(&id) {
             return Ok(());
         }
@@ -297,7 +297,7 @@ impl Clients {
             None => Ok(vec![reply.value.clone()]),
         };
         match outputs {
-            // A program chooses the types itself.
+            // A client program supplies typed values itself.
             Ok(outputs) if self.plans.has_program => Some(outputs),
             Ok(outputs) => Some(outputs.into_iter().map(values::with_numbers).collect()),
             Err(error) => {
@@ -350,7 +350,7 @@ impl Clients {
             .as_ref()
             .expect("only a stream has further replies");
         if let Some(record) = self.records.of(&plan) {
-            // A message about the filter shows this reply.
+            // Filter errors quote this reply.
             record.last_success = Some(shorten(&reply.text));
         }
 
@@ -375,7 +375,7 @@ impl Clients {
         }
     }
 
-    /// Ends a task with an error. `is_definite` says that the last request had no effect.
+    /// Ends a task with an error. `is_definite` means that the last request had no effect.
     pub(super) fn fail(&mut self, id: TaskId, error: String, is_definite: bool, trace: &mut Trace) {
         let Some(task) = self.tasks.get(&id) else {
             return;
@@ -402,7 +402,7 @@ impl Clients {
 
         self.record(&plan, &outcome);
 
-        // A program needs no declaration for a stream, and may go on after an unknown outcome.
+        // A client program need not declare a stream, and may continue after an unknown outcome.
         let may_get_items = match (purpose, &outcome) {
             (Purpose::Call(_), Outcome::Success(..)) => {
                 plan.stream.is_some() || self.plans.has_program

@@ -1,4 +1,4 @@
-//! Writes requests and parses replies of HTTP/1.1 (RFC 9112).
+//! Writes HTTP/1.1 requests and parses responses (RFC 9112).
 
 use std::collections::BTreeMap;
 
@@ -32,8 +32,8 @@ pub(super) fn check_request(text: &str) -> Result<(), String> {
     }
 
     Err(format!(
-        "invalid request `{text}`: expected one of {}, a path and perhaps a body, as in \
-         `PUT /keys/a 1`",
+        "invalid request `{text}`: expected one of {}, a path and an optional body, as in `PUT \
+         /keys/a 1`",
         METHODS.join(", ")
     ))
 }
@@ -43,7 +43,7 @@ pub(super) fn with_path(text: &str, path: &str) -> String {
     format!("{method} {path} {body}")
 }
 
-/// Returns the bytes of a request. `headers` are added to the usual headers, or replace them.
+/// Serialises a request. `headers` extend or override the defaults.
 pub(super) fn request(text: &str, port: u16, headers: &BTreeMap<String, String>) -> Vec<u8> {
     let [method, path, body] = split(text);
 
@@ -75,7 +75,7 @@ pub(super) fn request(text: &str, port: u16, headers: &BTreeMap<String, String>)
 enum Rest {
     /// This number of bytes.
     Bytes(usize),
-    /// Chunks, each with its length.
+    /// Chunked transfer encoding.
     Chunks,
     /// Everything until the server closes the connection.
     UntilClosed,
@@ -94,7 +94,8 @@ struct Response {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reader {
     current: Option<Response>,
-    /// Whether the server has announced that it closes the connection, or has sent invalid bytes.
+    /// Whether the server has announced that it will close the connection, or has sent invalid
+    /// bytes.
     pub must_close: bool,
 }
 
@@ -147,7 +148,7 @@ impl Reader {
                     return Ok(Some(response.reply(&line)));
                 }
             }
-            // The rest is no complete line, so it may be a part of an item.
+            // The remainder is not a complete line, so it may be a partial item.
             return Ok(None);
         }
 
@@ -220,7 +221,7 @@ impl Response {
         };
 
         if size == 0 {
-            // Further headers and an empty line follow the last chunk.
+            // Trailers and an empty line follow the last chunk.
             let mut end = start;
             while let Some((line, length)) = line(&received[end..]) {
                 end += length;
@@ -233,7 +234,7 @@ impl Response {
             return Ok(false);
         }
 
-        // The end of a line follows the data.
+        // A line ending follows the data.
         if ((received.len() - start) as u64) < size.saturating_add(2) {
             return Ok(false);
         }
@@ -256,7 +257,7 @@ impl Response {
 
     /// Parses a location such as `http://127.0.0.1:7002/keys/a`.
     fn redirect(&self) -> Option<Redirect> {
-        // The status 303 says that the request had its effect.
+        // Status 303 means that the request took effect.
         if !matches!(self.status, 301 | 302 | 307 | 308) {
             return None;
         }

@@ -1,4 +1,4 @@
-//! The protocols that modelfuzz speaks. They say how a request is written and where a reply ends.
+//! The built-in protocols, which define how requests are encoded and replies are framed.
 
 mod http;
 mod resp;
@@ -31,31 +31,31 @@ pub(crate) enum Protocol {
 /// The reply to a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reply {
-    /// The reply as text, for patterns and messages. A reply of HTTP starts with its status.
+    /// The reply as text, for patterns and messages. An HTTP response starts with its status.
     pub text: String,
-    /// The reply with its structure.
+    /// The reply as a structured value.
     pub value: Value,
     /// Whether the protocol says that the reply is an error.
     pub is_error: bool,
-    /// The status of a reply of HTTP.
+    /// The HTTP status.
     pub status: Option<u16>,
     /// The server to which the client should send the request instead.
     pub redirect: Option<Redirect>,
 }
 
-/// The instruction to repeat a request on another server.
+/// An instruction to retry a request on another server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Redirect {
     /// The port of the other server.
     pub port: u16,
     /// A request that must come first on the same connection.
     pub preface: Option<&'static str>,
-    /// The new path of a request of HTTP.
+    /// The new path for an HTTP request.
     pub path: Option<String>,
 }
 
 impl Reply {
-    /// Creates a reply that is no error.
+    /// Creates a successful reply.
     pub(crate) fn new(value: Value) -> Reply {
         Reply {
             text: values::text(&value),
@@ -73,7 +73,7 @@ impl Reply {
         }
     }
 
-    /// Creates the reply of a protocol that has no type for errors. An error starts with `err`.
+    /// Creates a reply for a protocol without an error type, where errors start with `err`.
     fn from_text(text: String) -> Reply {
         let start = text.get(..3);
         if start.is_some_and(|start| start.eq_ignore_ascii_case("err")) {
@@ -85,7 +85,7 @@ impl Reply {
 }
 
 impl Protocol {
-    /// Returns the bytes of a request to the server with this port.
+    /// Serialises a request to the server on the given port.
     pub(crate) fn request(
         self,
         text: &str,
@@ -102,11 +102,12 @@ impl Protocol {
         }
     }
 
-    /// Fails if the text of a request cannot be correct, whatever its placeholders contain.
+    /// Fails if a request is invalid regardless of its placeholders' values.
     pub(crate) fn check_request(self, text: &str) -> Result<(), String> {
         match self {
             Protocol::Http => http::check_request(text),
-            // The server would send two replies, and the second one would count for a later call.
+            // The server would send two replies, and the second one would be attributed to a later
+            // call.
             Protocol::Redis | Protocol::Lines if text.contains('\n') => Err(format!(
                 "the request {text:?} has several lines\n\
                  help: write a list if each line gets a reply, or else use a client program"
@@ -143,7 +144,7 @@ impl Reader {
         }
     }
 
-    /// Returns the number of bytes that belong to no complete reply yet.
+    /// Returns the number of buffered bytes that do not yet form a complete reply.
     pub(crate) fn unread_bytes(&self) -> usize {
         self.received.len() + self.http.body_length()
     }
@@ -152,7 +153,7 @@ impl Reader {
         self.received.extend(bytes);
     }
 
-    /// Says that the server has closed the connection. This can end a reply of HTTP.
+    /// Records that the server closed the connection, which can complete an HTTP response.
     pub(crate) fn finish(&mut self) {
         self.is_finished = true;
     }
@@ -162,7 +163,7 @@ impl Reader {
         !self.is_finished && !self.http.must_close
     }
 
-    /// Removes the next complete reply. For a stream, each line of a body of HTTP is a reply.
+    /// Removes the next complete reply. For a stream, each line of an HTTP body is a reply.
     pub(crate) fn next(&mut self, is_stream: bool) -> Option<Reply> {
         let (reply, length) = match self.protocol {
             Protocol::Redis => resp::reply_to_client(&self.received, is_stream)?,
@@ -183,7 +184,7 @@ impl Reader {
     }
 }
 
-/// Returns the first line without its end, and its length with the end.
+/// Returns the first line without its terminator, and the number of bytes consumed.
 fn line(bytes: &[u8]) -> Option<(String, usize)> {
     let end = bytes.iter().position(|byte| *byte == b'\n')?;
 
@@ -215,7 +216,7 @@ fn frame(bytes: &[u8]) -> Option<(Reply, usize)> {
 mod tests {
     use super::*;
 
-    /// Returns the replies in some bytes. They must be the same if the bytes arrive one by one.
+    /// Parses all replies, and checks that feeding one byte at a time gives the same result.
     pub(super) fn replies(protocol: Protocol, bytes: &[u8], is_stream: bool) -> Vec<Reply> {
         let read = |size: usize| {
             let mut reader = Reader::new(protocol);

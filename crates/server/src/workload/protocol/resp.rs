@@ -1,14 +1,14 @@
-//! Parses RESP, the protocol of Redis, in versions 2 and 3.
+//! Parses versions 2 and 3 of RESP, the Redis protocol.
 
 use modelfuzz_core::lossless_text;
 use modelfuzz_core::trace::Value;
 
 use super::{Redirect, Reply, line};
 
-/// The maximum number of arrays within each other. It protects the stack from broken servers.
+/// The maximum array nesting depth, so that a broken server cannot overflow the stack.
 const MAX_DEPTH: usize = 64;
 
-/// The first characters of all types.
+/// The type prefixes.
 const TYPES: &[u8] = b"+-:$*_#,(!=%~>";
 
 /// Parses a reply or request. Returns it with its length, or `None` if it is incomplete.
@@ -16,8 +16,7 @@ fn reply(bytes: &[u8]) -> Option<(Reply, usize)> {
     parse(bytes, 0)
 }
 
-/// Works like [`reply`], but text without a type is an error. Outside of a stream, the function
-/// skips the messages that a server of version 3 pushes.
+/// Like [`reply`], but untyped text is an error. Outside a stream, RESP3 push messages are skipped.
 pub(super) fn reply_to_client(bytes: &[u8], is_stream: bool) -> Option<(Reply, usize)> {
     let mut start = 0;
     while bytes.get(start) == Some(&b'>') && !is_stream {
@@ -40,7 +39,7 @@ fn parse(bytes: &[u8], depth: usize) -> Option<(Reply, usize)> {
     let (head, start) = line(bytes)?;
     // The first character is the type. Redis sends empty lines to keep a connection open.
     let rest = head.get(1..).unwrap_or_default();
-    // The length of a missing value is -1.
+    // A null value has length -1.
     let length = rest.parse::<u32>().ok().map(|length| length as usize);
 
     let reply = match (bytes[0], length) {
@@ -59,7 +58,7 @@ fn parse(bytes: &[u8], depth: usize) -> Option<(Reply, usize)> {
         }
         // A map becomes a list of keys and values, as in version 2.
         (b'%', Some(length)) if depth < MAX_DEPTH => return array(bytes, start, 2 * length, depth),
-        // An inline command, such as `PING`, has no character for the type.
+        // An inline command, such as `PING`, has no type prefix.
         (first, _) if first.is_ascii_alphabetic() => Reply::new(head.into()),
         _ => Reply::new(rest.to_owned().into()),
     };
@@ -71,7 +70,7 @@ fn string(kind: u8, bytes: &[u8], start: usize, length: usize) -> Option<(Reply,
     let mut end = start + length;
     let text = lossless_text(bytes.get(start..end)?);
 
-    // No line ends after a snapshot that a server sends to its replicas.
+    // A snapshot sent to a replica has no trailing line ending.
     if bytes.get(end..end + 2)? == b"\r\n" {
         end += 2;
     }
@@ -103,8 +102,8 @@ fn array(bytes: &[u8], start: usize, length: usize, depth: usize) -> Option<(Rep
         items.push(element.value);
     }
 
-    // The other commands of a transaction had their effect, so the text must not start like a
-    // definite failure.
+    // The transaction's other commands took effect, so the text must not start like a definite
+    // failure.
     if let Some(error) = error {
         return Some((
             Reply::error(format!("the reply contains an error: {error}")),

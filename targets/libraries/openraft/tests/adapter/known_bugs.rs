@@ -1,4 +1,4 @@
-//! A known bug of the crate, and a panic that tokio would hide.
+//! A known bug in the crate, and a panic that tokio would hide.
 
 use modelfuzz_testkit::{failure, options, parse_schedule, recorded_schedule};
 use openraft_target::simulation;

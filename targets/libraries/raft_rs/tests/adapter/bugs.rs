@@ -1,4 +1,4 @@
-//! Schedules that show known bugs of the crate, former bugs of the adapter and injected bugs.
+//! Schedules that reproduce known bugs in the crate, former bugs in the adapter and injected bugs.
 
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
@@ -25,7 +25,7 @@ fn next_index_not_above_match() {
     assert_eq!(failure(&simulation(), &schedule, &ignored), None);
 }
 
-/// etcd issue 20418, which the crate has, too. Only clients that repeat reads are affected.
+/// etcd issue 20418, which the crate shares. Only clients that retry reads are affected.
 #[test]
 fn an_old_heartbeat_response_confirms_a_read() {
     let schedule = include_str!("../../../../../benches/known_bugs/schedules/B4.txt");

@@ -1,4 +1,4 @@
-//! Schedules that show the harm of injected bugs that a search rarely finds.
+//! Schedules that expose the symptoms of hard-to-find injected bugs.
 
 use modelfuzz_testkit::check_bug;
 use raft_rs_target::simulation;

@@ -1,4 +1,4 @@
-//! Earlier executions change neither the steps of the spec nor their views.
+//! Earlier executions change neither the spec steps nor their views.
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 

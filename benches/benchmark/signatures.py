@@ -1,9 +1,9 @@
-"""Counts the causes of the stored failures of servers.
+"""Counts the distinct signatures among the stored server failures.
 
-  bench.py causes
-  bench.py causes etcd
+  bench.py signatures
+  bench.py signatures etcd
 
-Each schedule must still fail with the cause in its line `# finding`.
+Every schedule must still fail with the signature on its `# finding` line.
 """
 
 import argparse
@@ -23,16 +23,21 @@ COLUMNS = [
     "target",
     "failures",
     "bugs",
-    "causes",
-    "bugs that share a cause",
-    "bugs with several causes",
+    "signatures",
+    "bugs that share a signature",
+    "bugs with several signatures",
 ]
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("targets", nargs="*", metavar="TARGET", help="directories in `targets/servers` [default: all]")
-    add("--binaries", type=Path, metavar="DIRECTORY", help="use these binaries, and build nothing")
+    add(
+        "targets",
+        nargs="*",
+        metavar="TARGET",
+        help="directories in `targets/servers` [default: all]",
+    )
+    add("--binaries", type=Path, metavar="DIRECTORY", help="use prebuilt binaries")
 
 
 def run(args: argparse.Namespace) -> bool:
@@ -47,14 +52,14 @@ def run(args: argparse.Namespace) -> bool:
         failures = []
         for name, entry in table[target].items():
             schedule = f"targets/servers/{target}/findings/{name}.txt"
-            cause = replay(
+            signature = replay(
                 binary, schedule, f"targets/servers/{target}/{entry['cluster']}", entry["version"]
             )
-            failures.append((entry.get("bug", name), cause))
+            failures.append((entry.get("bug", name), signature))
 
             lines = (ROOT / schedule).read_text(encoding="utf-8").splitlines()
-            verdicts.append(f"# finding {cause}" in lines)
-            print(f"{schedule}: {'passed' if verdicts[-1] else 'FAILED'}: {cause}")
+            verdicts.append(f"# finding {signature}" in lines)
+            print(f"{schedule}: {'passed' if verdicts[-1] else 'FAILED'}: {signature}")
 
         rows.append([target, *count(failures)])
 
@@ -63,7 +68,7 @@ def run(args: argparse.Namespace) -> bool:
 
 
 def replay(binary: Path, schedule: str, cluster: str, version: str) -> str:
-    """Returns the cause with which a schedule fails."""
+    """Replays a schedule, and returns its failure signature."""
     # This format runs the schedule only once.
     options = ["--format=events", f"--cluster={cluster}", *install(cluster, version)]
     output = project.run([binary, "replay", schedule, *options], COMPLETE, stderr=subprocess.STDOUT)
@@ -73,12 +78,12 @@ def replay(binary: Path, schedule: str, cluster: str, version: str) -> str:
 
 
 def count(failures: list[tuple[str, str]]) -> list[int]:
-    """Returns the numbers of a row. Each failure is a bug with a cause."""
-    causes_of_bug, bugs_of_cause = defaultdict(set), defaultdict(set)
-    for bug, cause in failures:
-        causes_of_bug[bug].add(cause)
-        bugs_of_cause[cause].add(bug)
+    """Computes a table row from (bug, signature) pairs."""
+    signatures_of_bug, bugs_of_signature = defaultdict(set), defaultdict(set)
+    for bug, signature in failures:
+        signatures_of_bug[bug].add(signature)
+        bugs_of_signature[signature].add(bug)
 
-    sharing = {bug for bugs in bugs_of_cause.values() if len(bugs) > 1 for bug in bugs}
-    split = [bug for bug, causes in causes_of_bug.items() if len(causes) > 1]
-    return [len(failures), len(causes_of_bug), len(bugs_of_cause), len(sharing), len(split)]
+    sharing = {bug for bugs in bugs_of_signature.values() if len(bugs) > 1 for bug in bugs}
+    split = [bug for bug, signatures in signatures_of_bug.items() if len(signatures) > 1]
+    return [len(failures), len(signatures_of_bug), len(bugs_of_signature), len(sharing), len(split)]
