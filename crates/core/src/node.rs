@@ -57,6 +57,8 @@ impl std::error::Error for ParseNodeError {}
 /// let side = NodeSet::from_iter([NodeId(0), NodeId(19)]);
 /// assert_eq!(side.to_string(), "{n1, n20}");
 /// assert!(side.separates(NodeId(0), NodeId(8)));
+/// assert_eq!(side.resolve(3), Some(NodeSet::from_iter([NodeId(0)])));
+/// assert_eq!(side.resolve(1), None);
 /// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct NodeSet(pub [u8; MAX_NODES as usize / 8]);

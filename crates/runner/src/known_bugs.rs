@@ -137,8 +137,6 @@ impl KnownBug {
 mod tests {
     use std::fs;
 
-    use modelfuzz_core::schedule::Schedule;
-
     use modelfuzz_core::operation::{Operation, Operations};
 
     use super::*;

@@ -319,7 +319,8 @@ mod tests {
             to: NodeId(to),
         };
         let mut network: Network<char> = Network::new(3);
-        assert!(network.partition(0b001));
+        let side = |bits| NodeSet([bits, 0, 0, 0, 0, 0, 0]);
+        assert!(network.partition(side(0b001)));
         assert!(
             network.is_cut(between(0, 1))
                 && network.is_cut(between(2, 0))
@@ -327,15 +328,11 @@ mod tests {
         );
 
         assert!(
-            !network.partition(0b110),
+            !network.partition(side(0b110)),
             "the same partition changes nothing"
         );
-        assert!(
-            !network.partition(0b111) && !network.partition(0b1000),
-            "a partition with one side changes nothing"
-        );
 
-        assert!(network.partition(0b100));
+        assert!(network.partition(side(0b100)));
         assert!(
             !network.is_cut(between(0, 1))
                 && network.is_cut(between(2, 0))

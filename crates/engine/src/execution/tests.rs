@@ -5,7 +5,7 @@ use modelfuzz_core::oracle::Selection;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::system::{Applied, System};
 use modelfuzz_core::trace::{Event, Trace};
-use modelfuzz_core::{Api, ApiSpec, Options, Profile, SpecFiles, Target, TargetError};
+use modelfuzz_core::{Api, ApiSpec, Consistency, Options, Profile, SpecFiles, Target, TargetError};
 
 use crate::execution::Execution;
 use crate::failure::Failure;

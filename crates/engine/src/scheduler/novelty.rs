@@ -398,7 +398,7 @@ mod tests {
     fn links_count_by_their_nodes_if_the_system_reports_no_messages() {
         let mut scheduler = NoveltyScheduler::new(&Kinds::default());
         scheduler.event(&Event::new("Restart").with("i", Value::Node(NodeId(1))));
-        let deliver = |link| {
+        let deliver = |link: u8| {
             [Choice::Deliver {
                 link: LinkRef::between(NodeId(link >> 4), NodeId(link & 15)),
                 count: 1,

@@ -6,7 +6,7 @@
 
 use super::Node;
 use super::linux::*;
-use super::thread::{Thread, Wait};
+use super::thread::Wait;
 
 /// The number of steps in one run after which the other threads are assumed to be polling for a
 /// paused thread. No time passes while they poll, so the pause would never end.
