@@ -54,8 +54,9 @@ pub fn command(name: &str) -> Result<Command, CommandError> {
         return Err(disabled(name));
     }
 
-    let program = env::current_exe()
-        .map_err(|error| CommandError::Internal(format!("could not find the current executable: {error}")))?;
+    let program = env::current_exe().map_err(|error| {
+        CommandError::Internal(format!("could not find the current executable: {error}"))
+    })?;
     let mut command = Command::new(program);
     command.env(VARIABLE, name);
     Ok(command)

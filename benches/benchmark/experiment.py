@@ -56,13 +56,13 @@ REDIS = Subject(
 # These are all bugs of micro_raft in the group `held-out` of hard_bugs/bugs.toml.
 BUGS = {"reads_kept": "", "quorum_cached": "--nodes=5", "earlier_reply": ""}
 
-# With `--harm-only`, the spec still provides coverage but rejects only a bug's symptoms.
+# With `--symptoms-only`, the spec still provides coverage but rejects only a bug's symptoms.
 INJECTED = [
     Subject(
         f"{bug}{symptoms_only}", "micro_raft", 5, f"--inject={bug} {options}{symptoms_only}", ""
     )
     for bug, options in BUGS.items()
-    for symptoms_only in ("", " --harm-only")
+    for symptoms_only in ("", " --symptoms-only")
 ]
 
 

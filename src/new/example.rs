@@ -119,13 +119,8 @@ impl Example {
         const RUN_CLUSTER: &str = "modelfuzz run server --cluster=cluster.toml";
 
         match self {
-            Example::Sentinel => (
-                "Install redis-server and redis-sentinel.",
-                &[RUN_CLUSTER],
-            ),
-            Example::Redis | Example::RedisCluster => {
-                ("Install redis-server.", &[RUN_CLUSTER])
-            }
+            Example::Sentinel => ("Install redis-server and redis-sentinel.", &[RUN_CLUSTER]),
+            Example::Redis | Example::RedisCluster => ("Install redis-server.", &[RUN_CLUSTER]),
             Example::RedisraftServer => (
                 "Build Redis 7.2 and RedisRaft, and put redis-server and redisraft.so into a DIRECTORY.",
                 &["export REDIS_RAFT=DIRECTORY", RUN_CLUSTER],

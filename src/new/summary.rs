@@ -33,7 +33,10 @@ impl Summary<'_> {
         if self.is_new
             && let Some(url) = self.source.git_url()
         {
-            writeln!(out, "note: cargo will fetch the `modelfuzz` crate from {url}")?;
+            writeln!(
+                out,
+                "note: cargo will fetch the `modelfuzz` crate from {url}"
+            )?;
         }
         if self.is_new && self.target.shares_profile() {
             writeln!(

@@ -149,7 +149,8 @@ impl<'a> Results<'a> {
         if totals.rejected > 0 && self.args.history.is_on() {
             text += "help: check a rejected history on its own to see the reason\n";
         } else if totals.rejected > 0 {
-            text += "help: check a rejected log on its own to see its last lines and the spec state\n";
+            text +=
+                "help: check a rejected log on its own to see its last lines and the spec state\n";
         }
         text + &self.coverage(missing)
     }

@@ -240,11 +240,7 @@ fn each_verdict_for_a_history_has_its_own_exit_code() {
             "0.log: unknown: the search",
             Exit::Unknown,
         ),
-        (
-            "LOG1",
-            "error: 1.log:3: the record starting",
-            Exit::Usage,
-        ),
+        ("LOG1", "error: 1.log:3: the record starting", Exit::Usage),
         (
             "LOG0 LOG1",
             "2 histories: 1 accepted, 0 rejected, 1 not checked",

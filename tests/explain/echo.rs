@@ -36,7 +36,7 @@ impl Target for Echo {
     fn description(&self) -> Description {
         Description {
             defaults: Options {
-                choices: 1000,
+                max_choices: 1000,
                 ..Options::default()
             },
             ..Description::default()

@@ -26,7 +26,7 @@ fn failures(bug: Option<&str>) -> BTreeMap<&'static str, u64> {
 
     let mut failures = BTreeMap::new();
     for seed in 0..EXECUTIONS {
-        let schedule = Random::choices().schedule(&mut Rng::new(seed), options.choices);
+        let schedule = Random::choices().schedule(&mut Rng::new(seed), options.max_choices);
         if let Some(failure) = runner.run(&schedule, &mut ()).unwrap() {
             *failures.entry(failure.signature.oracle).or_default() += 1;
         }

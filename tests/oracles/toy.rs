@@ -43,7 +43,7 @@ impl Target for Toy {
         Description {
             defaults: Options {
                 nodes: NODES,
-                choices: 40,
+                max_choices: 40,
                 oracles: "all".parse().unwrap(),
                 frontier: 4,
                 ..Options::default()

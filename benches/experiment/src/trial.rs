@@ -133,7 +133,7 @@ impl Trial {
         reached: &mut Reached,
     ) -> Result<(Schedule, Option<Failure>), SetUpError> {
         let search = &mut self.search;
-        let mut plan = search.plan(&input.0, self.runner.options().choices, seed);
+        let mut plan = search.plan(&input.0, self.runner.options().max_choices, seed);
 
         let failure = self.runner.run_with(|execution| {
             compute_views(execution);
@@ -147,7 +147,7 @@ impl Trial {
         input: Schedule,
         rng: &mut Rng,
     ) -> Result<Schedule, SetUpError> {
-        let length = self.runner.options().choices;
+        let length = self.runner.options().max_choices;
 
         if !input.0.is_empty() && !rng.percent(RANDOM_PERCENT) {
             let mut choices = input.0;

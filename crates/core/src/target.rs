@@ -6,7 +6,7 @@ use crate::oracle::Selection;
 use crate::system::System;
 use crate::{Description, Profile, SpecFiles, TargetError};
 
-/// The default for [`Options::choices`].
+/// The default for [`Options::max_choices`].
 const DEFAULT_CHOICES: usize = 240;
 
 /// The options of an execution. Any release may add fields, so start from [`Options::default`].
@@ -15,7 +15,7 @@ pub struct Options {
     /// The number of nodes.
     pub nodes: u8,
     /// The maximum number of choices to execute. The rest of a longer schedule is ignored.
-    pub choices: usize,
+    pub max_choices: usize,
     /// Whether to check executions against the spec.
     #[doc(hidden)]
     pub model: bool,
@@ -47,7 +47,7 @@ impl Default for Options {
     fn default() -> Options {
         Options {
             nodes: 3,
-            choices: DEFAULT_CHOICES,
+            max_choices: DEFAULT_CHOICES,
             model: true,
             oracles: Selection::default(),
             frontier: 16,

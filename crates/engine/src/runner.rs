@@ -144,7 +144,7 @@ impl<'a> Runner<'a> {
     ///
     /// Fails like [`Runner::run`].
     pub fn failed_choices(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, SetUpError> {
-        let choices = &schedule.0[..schedule.0.len().min(self.options.choices)];
+        let choices = &schedule.0[..schedule.0.len().min(self.options.max_choices)];
         let mut applied = AppliedChoices::default();
 
         let failure = self.run_with(|execution| execution.begin_with(choices, &mut applied))?;
@@ -158,7 +158,7 @@ impl<'a> Runner<'a> {
     ///
     /// Fails like [`Runner::run`].
     pub fn applied_choices(&mut self, schedule: &Schedule) -> Result<Schedule, SetUpError> {
-        let choices = &schedule.0[..schedule.0.len().min(self.options.choices)];
+        let choices = &schedule.0[..schedule.0.len().min(self.options.max_choices)];
         let mut applied = AppliedChoices::default();
 
         self.run_with(|execution| execution.begin_with(choices, &mut applied))?;

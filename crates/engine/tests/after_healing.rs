@@ -300,7 +300,7 @@ fn mistakes_in_the_predicate_are_spec_errors() {
 fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
     let target = server(CAUGHT_UP);
     let options = Options {
-        choices: 40,
+        max_choices: 40,
         ..Options::default()
     };
     let mut execution = Execution::new(&target, &options).unwrap();
@@ -309,7 +309,7 @@ fn the_search_stops_extending_a_prefix_that_has_an_ignored_failure() {
 
     let mut tails = BTreeMap::<Vec<u8>, usize>::new();
     for seed in 0..500 {
-        let mut plan = search.plan(&[], options.choices, seed);
+        let mut plan = search.plan(&[], options.max_choices, seed);
         let planned = plan.schedule().clone();
         if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
             assert!(search.count_if_known(&failure));

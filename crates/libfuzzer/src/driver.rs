@@ -114,7 +114,7 @@ impl Driver {
         let mut driver = Driver {
             search,
             runner,
-            choices: settings.options.choices,
+            choices: settings.options.max_choices,
             original_signature: OriginalSignature::find(),
             log,
             job_log: line.job_directory.as_ref().and(line.log.clone()),

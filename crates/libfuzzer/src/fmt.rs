@@ -33,7 +33,7 @@ pub(crate) fn write(
     let bytes = std::fs::read(input).map_err(|error| CommandError::unreadable(input, error))?;
 
     let options = &line.settings.options;
-    let schedule = Schedule::from_bytes(&bytes, options.choices);
+    let schedule = Schedule::from_bytes(&bytes, options.max_choices);
     let mut runner = Runner::new(target, options)?;
 
     let format = runner.execution().text_format().clone();

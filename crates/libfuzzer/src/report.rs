@@ -45,7 +45,7 @@ pub(crate) fn install(target: &dyn Target, line: &CommandLine, file: ReproFile) 
     CONTEXT.get_or_init(|| Context {
         target: target.name(),
         options: line.settings.replay_args(target),
-        choices: line.settings.options.choices,
+        choices: line.settings.options.max_choices,
         file,
         known_bugs: KnownBugs::of(target, &line.settings.options),
         artifacts: line.artifacts.clone(),

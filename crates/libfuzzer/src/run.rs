@@ -104,9 +104,8 @@ fn inherited_options() -> Result<String, CommandError> {
 
     let text =
         std::fs::read_to_string(&path).map_err(|error| CommandError::unreadable(&path, error))?;
-    let options = split_options(&text).ok_or_else(|| {
-        CommandError::usage(format!("unclosed quote in {}", path.display()))
-    })?;
+    let options = split_options(&text)
+        .ok_or_else(|| CommandError::usage(format!("unclosed quote in {}", path.display())))?;
 
     let out = directory(&path).to_string_lossy().into_owned();
     let options = options.iter().map(|option| option.replace("$OUT", &out));
@@ -114,8 +113,9 @@ fn inherited_options() -> Result<String, CommandError> {
 }
 
 fn program() -> Result<PathBuf, CommandError> {
-    std::env::current_exe()
-        .map_err(|error| CommandError::Internal(format!("could not find the current executable: {error}")))
+    std::env::current_exe().map_err(|error| {
+        CommandError::Internal(format!("could not find the current executable: {error}"))
+    })
 }
 
 /// Chooses and prints a seed if libFuzzer would otherwise pick one silently.
@@ -282,7 +282,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     driver::install(driver, line.directories.clone());
 
     if line.directories.is_some() {
-        let capacity = settings.options.choices.saturating_mul(CHOICE_BYTES);
+        let capacity = settings.options.max_choices.saturating_mul(CHOICE_BYTES);
         input_recorder::install(line.artifacts.clone(), capacity, file.text());
     }
 

@@ -99,9 +99,7 @@ impl fmt::Display for ReproFileError {
                 "unsupported format '{format}': this version reads format {FORMAT}; use the \
                  version of modelfuzz that wrote the file, or a newer one"
             ),
-            ReproFileError::OpenQuote => {
-                f.write_str("unterminated quote in the '# options' line")
-            }
+            ReproFileError::OpenQuote => f.write_str("unterminated quote in the '# options' line"),
             ReproFileError::Schedule(error) => error.fmt(f),
         }
     }

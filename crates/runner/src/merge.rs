@@ -60,7 +60,10 @@ pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'
             runner.run_with(|execution| search.add(execution, &schedule, &mut |_, _| {}))?;
         if let Some(failure) = failure {
             if search.count_if_known(&failure) {
-                writeln!(console.err, "skipping {path}, which triggers a known failure")?;
+                writeln!(
+                    console.err,
+                    "skipping {path}, which triggers a known failure"
+                )?;
                 continue;
             }
 

@@ -76,7 +76,7 @@ impl Input {
             path,
             &bytes,
             recorded.as_ref(),
-            settings.options.choices,
+            settings.options.max_choices,
             console,
         )?;
 
@@ -190,7 +190,13 @@ pub(crate) fn read_schedule(
 
     let profile = profile(target, options)?;
     let recorded = parse_text(path, &bytes, &TextFormat::new(target, &profile))?;
-    let schedule = to_schedule(path, &bytes, recorded.as_ref(), options.choices, console)?;
+    let schedule = to_schedule(
+        path,
+        &bytes,
+        recorded.as_ref(),
+        options.max_choices,
+        console,
+    )?;
 
     if let Some(disabled) = profile.disabled.describe_in(&schedule.0) {
         writeln!(console.err, "warning: {path}: {disabled}")?;

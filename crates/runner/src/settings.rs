@@ -121,7 +121,7 @@ impl Settings {
         let options = &self.options;
         let mut args = vec![
             format!("--nodes={}", options.nodes),
-            format!("--max-choices={}", options.choices),
+            format!("--max-choices={}", options.max_choices),
             format!("--oracles={}", options.oracles),
             format!("--max-matching-states={}", options.frontier),
             format!("--coverage={}", self.coverage),
@@ -165,7 +165,7 @@ fn set_options(
     options: &mut Options,
 ) -> Result<(), CommandError> {
     options.nodes = args.nodes.unwrap_or(options.nodes);
-    options.choices = args.choices.unwrap_or(options.choices);
+    options.max_choices = args.choices.unwrap_or(options.max_choices);
     options.frontier = args.max_matching_states.unwrap_or(options.frontier);
 
     options.model &= !args.no_model;

@@ -35,7 +35,7 @@ impl Target for Toy {
     fn description(&self) -> Description {
         Description {
             defaults: Options {
-                choices: 8,
+                max_choices: 8,
                 ..Options::default()
             },
             options: vec![

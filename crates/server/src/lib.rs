@@ -91,7 +91,7 @@ impl Target for Server {
 
         Description {
             defaults: Options {
-                choices: 60,
+                max_choices: 60,
                 ..Options::default()
             },
             options,

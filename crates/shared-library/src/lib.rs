@@ -111,9 +111,8 @@ impl Target for SharedLibrary {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let spec = required_file(options, SPEC).map_err(|error| {
-            error + "\nhelp: to run without a protocol spec, pass `--no-model`"
-        })?;
+        let spec = required_file(options, SPEC)
+            .map_err(|error| error + "\nhelp: to run without a protocol spec, pass `--no-model`")?;
         let config = match value(options, "config") {
             "" => None,
             config => Some(Path::new(config)),

@@ -72,7 +72,7 @@ fn transcripts(target: &dyn Target, schedules: u64) -> Vec<Transcript> {
 
     let mut transcripts = Vec::new();
     for seed in 0..schedules {
-        let mut plan = search.plan(&[], options.choices, seed);
+        let mut plan = search.plan(&[], options.max_choices, seed);
         let outcome = runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}));
         outcome.unwrap();
 

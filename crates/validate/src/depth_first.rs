@@ -209,8 +209,7 @@ impl Search<'_, '_> {
             log: record.log.to_string(),
             line: Some(record.line),
             message: format!("the search visited {limit} states and did not get past this line"),
-            help: "raise --max-steps, log more state variables, or lower --unlogged"
-                .to_owned(),
+            help: "raise --max-steps, log more state variables, or lower --unlogged".to_owned(),
         })
     }
 }

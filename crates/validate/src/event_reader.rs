@@ -50,10 +50,9 @@ impl EventReader {
     /// worded for cluster file users.
     pub fn event(&self, line: &str, node: &str) -> Result<Option<Event>, LineError> {
         self.read(line, node).map_err(|error| LineError {
-            help: error.help.replace(
-                "--log-format=FILE",
-                "the cluster file's `log_format` key",
-            ),
+            help: error
+                .help
+                .replace("--log-format=FILE", "the cluster file's `log_format` key"),
             ..error
         })
     }

@@ -204,8 +204,7 @@ impl Checker<'_> {
     fn failed(&self, error: &EvalError) -> Verdict {
         let message = error.to_diagnostic().describe(self.spec.sources());
         let message = message.trim_end();
-        let help =
-            "fix the spec; to check a trace, modelfuzz must be able to enumerate the values of \
+        let help = "fix the spec; to check a trace, modelfuzz must be able to enumerate the values of \
              each choice";
         Verdict::Invalid(self.error(message, help))
     }

@@ -7,7 +7,7 @@ use crate::runner::{CRASH, Directory, SUCCESS, USAGE, repository};
 #[test]
 fn an_entry_leads_to_a_bug_that_the_same_run_misses() {
     let directory = Directory::new();
-    let options = "--inject=ack_for_oldest --harm-only=on --nodes=7";
+    let options = "--inject=ack_for_oldest --symptoms-only=on --nodes=7";
     let run = format!("--project=. -seed=1 -runs=200 -exact_artifact_path=failure {options}");
     directory.run("two_phase_commit", &run, SUCCESS);
 

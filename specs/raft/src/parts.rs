@@ -44,11 +44,7 @@ impl Parts {
     /// The options that enable the parts.
     pub const OPTIONS: [TargetOption; 5] = [
         TargetOption::switch("retry-reads", "let clients retry reads: on or off"),
-        TargetOption::varying(
-            "pre-vote",
-            &[OFF, "on"],
-            "enable the pre-vote phase",
-        ),
+        TargetOption::varying("pre-vote", &[OFF, "on"], "enable the pre-vote phase"),
         TargetOption::varying(
             "transfer",
             &[OFF, "on"],

@@ -1,4 +1,4 @@
-//! The benchmarks' `harm-only` option, which relaxes the spec to allow the injected bug.
+//! The benchmarks' `symptoms-only` option, which relaxes the spec to allow the injected bug.
 //!
 //! The correct spec rejects most injected bugs at their first faulty step. With this option, the
 //! search must reach a visible symptom, as it would for a flaw in the protocol's design.
@@ -7,7 +7,7 @@ use modelfuzz::{Options, TargetError, TargetOption};
 
 /// The option.
 pub const OPTION: TargetOption = TargetOption::switch(
-    "harm-only",
+    "symptoms-only",
     "relax the spec to allow the injected bug, so that only its symptoms are failures",
 )
 .weakening_checks();
@@ -44,5 +44,5 @@ pub fn configure(
 
     let bugs: Vec<&str> = replacements.iter().map(|(bug, _)| *bug).collect();
     let bugs = bugs.join(", ");
-    Err(format!("`--harm-only` needs `--inject` with one of these bugs: {bugs}").into())
+    Err(format!("`--symptoms-only` needs `--inject` with one of these bugs: {bugs}").into())
 }

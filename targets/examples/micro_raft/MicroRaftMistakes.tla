@@ -1,7 +1,7 @@
 ------------------------- MODULE MicroRaftMistakes --------------------------
 (***************************************************************************)
 (* Definitions that make the same mistakes as some injected bugs. With     *)
-(* --harm-only they replace the correct ones, so the spec allows the       *)
+(* --symptoms-only they replace the correct ones, so the spec allows the       *)
 (* mistake and only its symptoms, such as a lost entry, are failures.      *)
 (* src/mistakes.rs lists the replacements for each bug.                    *)
 (***************************************************************************)

@@ -1,6 +1,6 @@
 ---------------------------- MODULE RaftMistakes ----------------------------
 (***************************************************************************)
-(* Definitions that allow the injected bugs. With --harm-only they replace *)
+(* Definitions that allow the injected bugs. With --symptoms-only they replace *)
 (* the correct ones, so only a bug's symptoms are failures.                *)
 (* src/mistakes.rs lists the replacements.                                 *)
 (***************************************************************************)

@@ -279,7 +279,10 @@ mod tests {
             ("operation get\nweight get x", "`weight OPERATION NUMBER`"),
             ("operation get\nunchecked get", "expected `api SPEC`"),
             ("api Set\nunchecked get", "`operation get` before"),
-            ("api Set\napi Log", "`api Log`: expected only one `api` line"),
+            (
+                "api Set\napi Log",
+                "`api Log`: expected only one `api` line",
+            ),
             (
                 "api Set\nconsistency weak",
                 "`linearizable` or `sequential`",

@@ -197,7 +197,7 @@ impl Execution {
             model,
             model_stopped: false,
             trace: Trace::new(),
-            max_choices: options.choices,
+            max_choices: options.max_choices,
             runtime: target.description().runtime,
             text_format: TextFormat::new(target, &profile),
             selection: options.oracles,

@@ -28,9 +28,10 @@ impl Oracle for Leaders {
             return Ok(());
         }
 
-        let reason =
-            format!("{node} becomes the leader of term {term}, but {first} was already elected in \
-                that term");
+        let reason = format!(
+            "{node} becomes the leader of term {term}, but {first} was already elected in \
+                that term"
+        );
         Err(Violation::new("two nodes lead in a term", reason))
     }
 }

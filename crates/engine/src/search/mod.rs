@@ -15,7 +15,7 @@
 //!     let mut search = Search::new(target, &options, CoverageSource::Model, &mut execution);
 //!
 //!     for seed in 0..10_000 {
-//!         let mut plan = search.plan(&[], options.choices, seed);
+//!         let mut plan = search.plan(&[], options.max_choices, seed);
 //!         if search.run(&mut execution, &mut plan, &mut |_, _| {}).is_err() {
 //!             return Ok(Some(plan.schedule().clone()));
 //!         }
@@ -290,7 +290,7 @@ impl Search {
     /// from its corpus, and may be empty.
     pub fn plan(&mut self, input: &[Choice], limit: usize, seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
-        let limit = limit.min(self.options.choices).max(1);
+        let limit = limit.min(self.options.max_choices).max(1);
 
         let plan = if let Some(choices) = self.prefix_to_check(limit) {
             Plan::fixed(choices.len(), choices, Strategy::Archive, rng)
@@ -501,7 +501,7 @@ impl Search {
         self.begin(execution, true);
 
         let mut choices = schedule.0.clone();
-        choices.truncate(self.options.choices);
+        choices.truncate(self.options.max_choices);
         self.totals.begin(execution, 0..choices.len());
         let result = self.feedback.run(&mut Run {
             execution,

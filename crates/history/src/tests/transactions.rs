@@ -152,7 +152,10 @@ fn the_reads_of_an_unknown_commit_count_after_a_read_has_seen_its_write() {
 fn a_report_says_that_the_client_had_to_abort() {
     let text = statements("a+x1 a+y2") + " -> !\n" + &statements("a. b?x1 b.");
     let report = rejection(&built_in("Serializable"), &text).to_string();
-    assert!(report.contains("had to abort after a statement"), "{report}");
+    assert!(
+        report.contains("had to abort after a statement"),
+        "{report}"
+    );
 }
 
 #[test]

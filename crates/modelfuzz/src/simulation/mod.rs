@@ -137,7 +137,7 @@ impl<N> Simulation<N> {
 
     /// Sets the maximum number of choices in a schedule. The default is 240.
     pub fn max_choices(mut self, choices: usize) -> Self {
-        self.description.defaults.choices = choices;
+        self.description.defaults.max_choices = choices;
         self
     }
 

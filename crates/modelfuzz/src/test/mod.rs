@@ -301,7 +301,7 @@ impl Test<'_> {
                 break;
             }
 
-            let mut plan = search.plan(&[], options.choices, first_seed.wrapping_add(run));
+            let mut plan = search.plan(&[], options.max_choices, first_seed.wrapping_add(run));
             let mut failure =
                 runner.run_with(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
             if failure.is_none() {

@@ -118,6 +118,6 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
 
     let format = TextFormat::of(target, &options).map_err(|error| error.to_string())?;
     let schedule = format.parse(&text).map_err(|error| error.to_string())?;
-    options.choices = options.choices.max(schedule.0.len());
+    options.max_choices = options.max_choices.max(schedule.0.len());
     Ok((schedule, options))
 }

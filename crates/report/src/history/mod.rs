@@ -236,7 +236,9 @@ fn add_time_lines(explanation: &Explanation, html: &mut String) {
 
     let rule = match explanation.consistency {
         Consistency::Linearizable => "Each call must take effect at some point along its line.",
-        Consistency::Sequential => "Each client's calls must take effect in the order they were issued.",
+        Consistency::Sequential => {
+            "Each client's calls must take effect in the order they were issued."
+        }
         other => unreachable!("the report cannot explain {other:?}"),
     };
     push_line!(

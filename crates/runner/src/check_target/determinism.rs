@@ -16,13 +16,7 @@ use crate::{
 };
 
 /// The kinds of [`Observations`].
-const KINDS: [&str; 5] = [
-    "choice",
-    "event",
-    "spec state",
-    "failure",
-    "system hash",
-];
+const KINDS: [&str; 5] = ["choice", "event", "spec state", "failure", "system hash"];
 
 /// Everything observable about an execution, as text.
 #[derive(Debug, Default, PartialEq, Eq)]

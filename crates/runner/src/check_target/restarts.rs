@@ -36,7 +36,7 @@ pub(super) fn check_restarts(
 
         // The nodes take turns.
         let node = NodeId((run % usize::from(runner.execution().nodes())) as u8);
-        let (schedule, first) = with_restarts(schedule, settings.options.choices, node);
+        let (schedule, first) = with_restarts(schedule, settings.options.max_choices, node);
         let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
         if failure
             .as_ref()

@@ -216,9 +216,7 @@ fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult 
         return CheckResult::new("constants", checked.to_owned());
     }
 
-    let checked = format!(
-        "compared the spec configuration with the cluster's {nodes} nodes"
-    );
+    let checked = format!("compared the spec configuration with the cluster's {nodes} nodes");
     let mut result = CheckResult::new("constants", checked);
 
     for (number, in_spec) in (1..).zip(defined) {

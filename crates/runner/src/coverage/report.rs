@@ -180,8 +180,9 @@ impl Report {
 
         if !self.slow_parts.is_empty() {
             document.heading("Slow parts of the spec");
-            document
-                .line("Steps that evaluate these expressions take several times as long as others.");
+            document.line(
+                "Steps that evaluate these expressions take several times as long as others.",
+            );
             let parts = self
                 .slow_parts
                 .iter()
@@ -250,10 +251,7 @@ impl Report {
                 values.join(", "),
             ]);
         }
-        document.table(
-            &["variable", "distinct values", "values (if few)"],
-            rows,
-        );
+        document.table(&["variable", "distinct values", "values (if few)"], rows);
     }
 
     fn add_growth(&self, document: &mut Document) {

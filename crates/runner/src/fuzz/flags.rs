@@ -107,9 +107,8 @@ impl CommandLine {
         flags.splice(..0, equivalent_flags(&args));
         add_own_options(target, &matches, &mut args.search.execution);
 
-        let inherited = split_options(inherited).ok_or_else(|| {
-            CommandError::usage(format!("unclosed quote in {OPTIONS_VARIABLE}"))
-        })?;
+        let inherited = split_options(inherited)
+            .ok_or_else(|| CommandError::usage(format!("unclosed quote in {OPTIONS_VARIABLE}")))?;
         let mut search = args.search.or(parse_options(target, &inherited)?);
         let options_file = add_options_of_input(target, &args.corpus, &mut search)?;
         let settings = Settings::from_args(target, &search)?;
@@ -433,7 +432,7 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
         flags.push(format!("-report_slow_units={LONG_TIMEOUT_SECONDS}").into());
     }
     if !is_flag_on(rest, "minimize_crash") && !is_flag_on(rest, "minimize_crash_internal_step") {
-        let bytes = settings.options.choices.saturating_mul(CHOICE_BYTES);
+        let bytes = settings.options.max_choices.saturating_mul(CHOICE_BYTES);
         flags.push(format!("-max_len={bytes}").into());
     }
     flags
@@ -575,7 +574,7 @@ mod tests {
         assert_eq!(for_libfuzzer(&line), expected);
         assert_eq!(
             (
-                line.settings.options.choices,
+                line.settings.options.max_choices,
                 line.settings.options.injected_bug.as_deref()
             ),
             (30, Some("panic"))
@@ -591,7 +590,7 @@ mod tests {
         .unwrap();
         assert_eq!(
             (
-                line.settings.options.choices,
+                line.settings.options.max_choices,
                 line.settings.options.frontier
             ),
             (30, 7)

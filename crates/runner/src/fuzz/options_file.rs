@@ -91,7 +91,7 @@ fn restore_checks(
     }
 
     // A low limit would cut off the choices that fail.
-    if actual.choices < wanted.choices.min(length) {
+    if actual.max_choices < wanted.max_choices.min(length) {
         merged.choices = None;
         overruled.push("max-choices");
     }

@@ -104,7 +104,7 @@ impl Target for Store {
         Description {
             defaults: Options {
                 model: false,
-                choices: 60,
+                max_choices: 60,
                 ..Options::default()
             },
             ..Description::default()

@@ -419,8 +419,10 @@ impl Cluster {
                 | Report::DiskReceived
                 | Report::HostRefuses { .. }
                 | Report::Broken { .. } => {
-                    return self
-                        .lose_control(id, &io::Error::other("its process sent an unexpected report"));
+                    return self.lose_control(
+                        id,
+                        &io::Error::other("its process sent an unexpected report"),
+                    );
                 }
             }
         }

@@ -47,9 +47,7 @@ fn write_inode(disk: &Disk, id: InodeId, path: &Path) -> io::Result<()> {
                 // A server that corrupts the loader's memory can produce arbitrary names.
                 let name = as_path(name).as_os_str();
                 if Path::new(name).file_name() != Some(name) {
-                    return Err(io::Error::other(format!(
-                        "invalid file name: {name:?}"
-                    )));
+                    return Err(io::Error::other(format!("invalid file name: {name:?}")));
                 }
                 write_inode(disk, *child, &path.join(name))?;
             }

@@ -221,7 +221,9 @@ impl Process {
     fn receive(&mut self) -> io::Result<Vec<Report>> {
         let frame = self.read_frame().map_err(|error| match error.kind() {
             ErrorKind::WouldBlock => io::Error::other("its process is not responding"),
-            _ => io::Error::other("its process was killed, possibly because the machine ran out of memory"),
+            _ => io::Error::other(
+                "its process was killed, possibly because the machine ran out of memory",
+            ),
         })?;
 
         let mut reports = decode_frame(&frame)

@@ -366,8 +366,7 @@ fn propose_tick(
     let needed = median_time(reactions).max(recovery);
     if needed > Some(SLOW) {
         lines.push(
-            "shorter timeouts in the server configuration would make executions faster"
-                .to_owned(),
+            "shorter timeouts in the server configuration would make executions faster".to_owned(),
         );
     }
 

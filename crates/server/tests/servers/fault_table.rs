@@ -202,7 +202,7 @@ impl Target for Servers {
     fn description(&self) -> Description {
         Description {
             defaults: Options {
-                choices: 60,
+                max_choices: 60,
                 model: false,
                 ..Options::default()
             },

@@ -31,7 +31,7 @@ fn search(storage: &str, mistake: &str, executions: u64) -> Option<String> {
     let mut execution = Execution::new(&Server, options).unwrap();
     let mut search = Search::new(&Server, options, CoverageSource::default(), &mut execution);
     for seed in 0..executions {
-        let mut plan = search.plan(&[], options.choices, seed);
+        let mut plan = search.plan(&[], options.max_choices, seed);
         if let Err(failure) = search.run(&mut execution, &mut plan, &mut |_, _| {}) {
             println!("{mistake}: {} executions", seed + 1);
             return Some(format!("{}\n{}", failure.signature, failure.reason));

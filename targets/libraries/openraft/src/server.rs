@@ -67,10 +67,7 @@ impl Process {
         let (raft, refused) = match runtime.run(start) {
             Some(Ok(raft)) => (Some(raft), None),
             Some(Err(error)) => (None, Some(error.to_string())),
-            None => (
-                None,
-                Some("it blocked during startup".to_owned()),
-            ),
+            None => (None, Some("it blocked during startup".to_owned())),
         };
 
         let metrics = raft.as_ref().map(Raft::metrics);

@@ -59,7 +59,7 @@ fn record(traces: u64) -> Vec<Vec<Event>> {
     let mut recorded = Vec::new();
     for seed in 0..traces {
         let mut events = Events::default();
-        let end = execution.run(&draw(seed, options.choices), &mut events);
+        let end = execution.run(&draw(seed, options.max_choices), &mut events);
         end.unwrap_or_else(|failure| panic!("{failure}"));
         recorded.push(events.0);
     }
@@ -146,7 +146,7 @@ fn fuzz(duration: Duration) {
     let mut count = 0;
     while start.elapsed() < duration {
         count += 1;
-        let mut plan = search.plan(&[], options.choices, count);
+        let mut plan = search.plan(&[], options.max_choices, count);
         let end = search.run(&mut execution, &mut plan, &mut |_, _| {});
         end.unwrap_or_else(|finding| panic!("{finding}"));
     }

@@ -32,8 +32,7 @@ help: `modelfuzz minimize` accepts the file that libFuzzer writes
 ";
 
 /// The line that follows the list of signatures if a process has ended early.
-pub const INCOMPLETE_LIST: &str =
-    "modelfuzz: this list omits the failure that terminated a process, which is reported \
+pub const INCOMPLETE_LIST: &str = "modelfuzz: this list omits the failure that terminated a process, which is reported \
      separately\n";
 
 /// The final summary, prepared in advance because a signal handler may have to print it.

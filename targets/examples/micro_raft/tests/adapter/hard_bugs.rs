@@ -9,7 +9,7 @@ fn a_former_leader_answers_an_old_read() {
         &simulation(),
         include_str!("../../../../../benches/hard_bugs/schedules/reads_kept.txt"),
         &[],
-        &["inject=reads_kept", "harm-only=on"],
+        &["inject=reads_kept", "symptoms-only=on"],
         "conformance: ReadDone needs applied[i] >= read.floor",
     );
 }
@@ -20,7 +20,7 @@ fn an_old_quorum_loses_a_committed_entry() {
         &simulation(),
         include_str!("../../../../../benches/hard_bugs/schedules/quorum_cached.txt"),
         &["nodes=5"],
-        &["inject=quorum_cached", "harm-only=on"],
+        &["inject=quorum_cached", "symptoms-only=on"],
         "invariant: LeaderCompleteness",
     );
 }
@@ -31,7 +31,7 @@ fn a_reply_of_an_earlier_term_loses_a_committed_entry() {
         &simulation(),
         include_str!("../../../../../benches/hard_bugs/schedules/earlier_reply.txt"),
         &[],
-        &["inject=earlier_reply", "harm-only=on"],
+        &["inject=earlier_reply", "symptoms-only=on"],
         "invariant: LeaderCompleteness",
     );
 }

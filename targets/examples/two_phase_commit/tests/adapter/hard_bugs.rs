@@ -9,7 +9,7 @@ fn a_cleared_log_loses_a_commit() {
         &simulation(),
         include_str!("../../../../../benches/hard_bugs/schedules/end_clears_log.txt"),
         &["nodes=7"],
-        &["inject=end_clears_log", "harm-only=on"],
+        &["inject=end_clears_log", "symptoms-only=on"],
         "invariant: Agreement",
     );
 }
@@ -20,7 +20,7 @@ fn a_duplicate_acknowledgement_loses_a_commit() {
         &simulation(),
         include_str!("../../../../../benches/hard_bugs/schedules/ack_for_oldest.txt"),
         &["nodes=7"],
-        &["inject=ack_for_oldest", "harm-only=on"],
+        &["inject=ack_for_oldest", "symptoms-only=on"],
         "invariant: Agreement",
     );
 }

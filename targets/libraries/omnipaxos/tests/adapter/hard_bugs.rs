@@ -9,7 +9,7 @@ fn a_lost_ballot_replaces_a_chosen_entry() {
         &simulation(),
         include_str!("../../../../../benches/hard_bugs/schedules/round_needs_entries.txt"),
         &[],
-        &["inject=round_needs_entries", "harm-only=on"],
+        &["inject=round_needs_entries", "symptoms-only=on"],
         "invariant: Agreement",
     );
 }

@@ -9,7 +9,7 @@ fn lost_votes_elect_two_leaders() {
         &simulation(),
         include_str!("../../../../../benches/hard_bugs/schedules/lone_vote_not_persisted.txt"),
         &["nodes=5", "allow-bug=next_index_not_above_match"],
-        &["inject=lone_vote_not_persisted", "harm-only=on"],
+        &["inject=lone_vote_not_persisted", "symptoms-only=on"],
         "invariant: ElectionSafety",
     );
 }
