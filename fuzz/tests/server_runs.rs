@@ -274,7 +274,7 @@ fn a_cluster_file_can_require_actions() {
     let run = "-runs=30 -seed=1";
     let forget = "Forget == suspects' = suspects";
 
-    let missing = "modelfuzz: actions that never happened: Forget\n";
+    let missing = "modelfuzz: actions that never occurred: Forget\n";
     with_spec(forget, "check.require = ['Trust']").run(run, SUCCESS, &[missing]);
 
     let unknown = "unknown: these requirements were never met in 30 executions: \"Forget\"\n";

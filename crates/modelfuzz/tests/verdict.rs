@@ -156,7 +156,7 @@ fn failure(simulation: Simulation<Counter>) -> (String, String) {
 #[test]
 fn the_summary_lists_what_never_happened() {
     let expected = [
-        "actions that never happened: Reset",
+        "actions that never occurred: Reset",
         r#"assertions that never held: "the count is full", "the count overflows""#,
     ];
     assert_eq!(run(simulation(Bug::None)).unwrap().missing, expected);

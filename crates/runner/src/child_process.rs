@@ -443,7 +443,7 @@ impl EndedChild {
     /// stable.
     fn ending(&self) -> String {
         let Some(status) = self.status else {
-            return "no end within the time for one execution".to_owned();
+            return "the execution timed out".to_owned();
         };
         if self.err.contains("has overflowed its stack") {
             return "stack overflow".to_owned();
@@ -451,7 +451,7 @@ impl EndedChild {
 
         match (signal(status), status.code()) {
             (Some(signal), _) => format!("signal {signal}{}", signal_name(signal)),
-            (None, Some(code)) => format!("the system ends the process with code {code}"),
+            (None, Some(code)) => format!("the process exited with code {code}"),
             (None, None) => unreachable!("a process ends with a signal or a code"),
         }
     }
@@ -549,8 +549,7 @@ mod tests {
         };
         let message = child.start_error().to_string();
         assert!(
-            message
-                .ends_with("before the first execution: no end within the time for one execution"),
+            message.ends_with("before the first execution: the execution timed out"),
             "{message}"
         );
 

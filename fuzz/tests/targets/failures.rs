@@ -97,7 +97,7 @@ const CRASHES: [(&str, &str); 5] = [
     ("segfault", "crash: signal 11 (SIGSEGV)"),
     ("thread-segfault", "crash: signal 11 (SIGSEGV)"),
     ("stack-overflow", "crash: stack overflow"),
-    ("exit", "crash: the system ends the process with code 0"),
+    ("exit", "crash: the process exited with code 0"),
     ("panic", "crash: panic at injected_bugs.rs:"),
 ];
 
@@ -129,7 +129,7 @@ fn minimize_groups_inputs_that_crash() {
 #[test]
 #[ignore = "slow"]
 fn inputs_that_hang_can_be_minimised_and_grouped() {
-    let signature = "crash: no end within the time for one execution";
+    let signature = "crash: the execution timed out";
     check_minimize("hang", signature);
     check_directory("hang", signature);
 }

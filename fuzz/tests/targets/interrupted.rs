@@ -265,7 +265,7 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
         &format!("minimize {kept}.txt --out=small --timeout=1 --runs=1"),
         SUCCESS,
     );
-    output.prints("no end within the time for one execution");
+    output.prints("the execution timed out");
 
     let output = corpus.run("-runs=100", SUCCESS);
     assert!(!output.stderr.contains("process was killed"), "{output:#?}");

@@ -63,7 +63,7 @@ fn a_run_ends_with_the_actions_that_never_happened() {
     for jobs in [1, 2] {
         let arguments = format!("-runs=20 --jobs={jobs} --library=libsystem.so --spec=Any.tla");
         let output = directory.run("shared_library", &arguments, SUCCESS);
-        output.reports("\nmodelfuzz: actions that never happened: Lose\n");
+        output.reports("\nmodelfuzz: actions that never occurred: Lose\n");
     }
 }
 

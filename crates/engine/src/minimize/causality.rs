@@ -1,5 +1,7 @@
 //! Finds the choices that may have influenced the last choice of a schedule.
 
+use std::collections::BTreeSet;
+
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::Fault;
@@ -34,18 +36,15 @@ pub fn cone(choices: &[Choice]) -> Vec<Choice> {
 
 /// The nodes that influence the last choice, found so far.
 #[derive(Debug, Default)]
-struct Related([bool; 16]);
+struct Related(BTreeSet<NodeId>);
 
 impl Related {
     fn add(&mut self, node: NodeId) {
-        if let Some(related) = self.0.get_mut(node.index()) {
-            *related = true;
-        }
+        self.0.insert(node);
     }
 
     fn has(&self, node: NodeId) -> bool {
-        // Higher-numbered nodes are not tracked, so assume that they matter.
-        self.0.get(node.index()).copied().unwrap_or(true)
+        self.0.contains(&node)
     }
 
     /// Returns whether a choice concerns a related node. The sender of its message becomes related.

@@ -79,7 +79,7 @@ impl Reached {
         }
     }
 
-    /// Returns the spec actions that never happened.
+    /// Returns the spec actions that never occurred.
     ///
     /// An action counts as taken if one of its sub-actions, or an action containing it, was taken.
     /// An untaken composite action is listed without its sub-actions.
@@ -122,7 +122,7 @@ impl Reached {
         let actions = self.missing_actions();
         if !actions.is_empty() && !self.hides_actions {
             lines.push(format!(
-                "actions that never happened: {}",
+                "actions that never occurred: {}",
                 actions.join(", ")
             ));
         }
@@ -174,7 +174,7 @@ impl Reached {
         (!text.is_empty()).then_some(text)
     }
 
-    /// Returns the required names that never happened.
+    /// Returns the required names that never occurred.
     ///
     /// A step of an enclosing action does not count here, since it may belong to a different
     /// sub-action.
@@ -337,6 +337,6 @@ Next == Vote \/ Crash
 
         all.merge(other);
         assert_eq!((all.unknown(), all.executions), (None, 2));
-        assert_eq!(all.missing_lines(), ["actions that never happened: Refuse"]);
+        assert_eq!(all.missing_lines(), ["actions that never occurred: Refuse"]);
     }
 }

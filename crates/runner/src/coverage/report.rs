@@ -66,7 +66,7 @@ pub(crate) struct Gaps {
     pub actions_never_taken: BTreeMap<String, Vec<String>>,
     /// `sometimes` assertions that never held.
     pub assertions_never_held: Vec<String>,
-    /// Events that the target hides from the model, and that never happened.
+    /// Events that the target hides from the model, and that never occurred.
     pub events_never_seen: Vec<String>,
     /// Invariants that were never evaluated.
     pub invariants_never_evaluated: Vec<String>,

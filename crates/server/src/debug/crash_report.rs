@@ -289,7 +289,7 @@ fn sanitizer_error(lines: &[&str]) -> Option<String> {
 
     // Addresses and threads follow the error kind.
     let kind = message.split([':', '(']).next()?.split(" on ").next()?;
-    let text = format!("an error of {name}Sanitizer: {}", stable(kind));
+    let text = format!("{name}Sanitizer: {}", stable(kind));
     Some(in_function(text, sanitizer_function(lines)))
 }
 
@@ -377,7 +377,7 @@ fn jvm_crash(lines: &[&str]) -> Option<String> {
         let words: Vec<&str> = frame.split_whitespace().skip(1).collect();
         without_numbers(&words.join(" "))
     });
-    let text = format!("a crash of the JVM: {error}");
+    let text = format!("JVM crash: {error}");
     Some(in_function(text, function.as_deref()))
 }
 
@@ -513,7 +513,7 @@ mod tests {
              READ of size 1 at 0x6020 thread T0\n    \
              #0 0x7f12 in __interceptor_strlen ../libsanitizer/asan/common.inc:389\n    \
              #1 0x55d1 in Log::store(int) /src/log.cc:7",
-            "an error of AddressSanitizer: heap-use-after-free in Log::store",
+            "AddressSanitizer: heap-use-after-free in Log::store",
         );
         assert_signature(
             "src/log.c:8:90: runtime error: signed integer overflow: 2147483647 + 1 cannot be",
@@ -559,7 +559,7 @@ mod tests {
              # V  [libjvm.so+0xe7c1b4]  Unsafe_PutInt+0x124\n\
              #\n\
              # An error report file with more information is saved as:",
-            "a crash of the JVM: SIGSEGV (0xb) in [libjvm.so+#] Unsafe_PutInt+#",
+            "JVM crash: SIGSEGV (0xb) in [libjvm.so+#] Unsafe_PutInt+#",
         );
     }
 }

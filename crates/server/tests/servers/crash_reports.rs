@@ -109,7 +109,7 @@ fn a_sanitizer_report_is_a_failure_even_after_a_disk_error() {
         ),
         (
             "-fsanitize=address",
-            "an error of AddressSanitizer: heap-use-after-free in read_entry",
+            "AddressSanitizer: heap-use-after-free in read_entry",
         ),
     ] {
         let setup = Setup::new();
